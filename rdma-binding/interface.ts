@@ -13,8 +13,9 @@
  */
 export type ConnectionId = number;
 
-/** One connection, or up to 32. Numbers that name no connection with a link are skipped. */
+/** One connection, or up to `recipientsMax`. Numbers that name no connection with a link are skipped. */
 export type Recipients = ConnectionId | Int32Array;
+export const recipientsMax = 32;
 
 /** Names a region to the peer that it was granted to: 24 opaque bytes. */
 export type RegionToken = Uint8Array;
@@ -30,7 +31,11 @@ export const linkTokensBytes = 2 * tokenBytes;
 export const rings = { proposal: 0, control: 1, payload: 2 } as const;
 export type RingId = (typeof rings)[keyof typeof rings];
 
-/** Largest record of each ring, in bytes. */
+/** Size of each ring, in bytes, unless the link halves it. */
+export const ringBytes = [1 << 20, 1 << 20, 8 << 20] as const;
+/** How often a link halves its rings. Both sides must choose the same. */
+export type Halvings = 0 | 1 | 2;
+/** Largest record of each ring, in bytes. A halved ring may lack the room for more than half its size. */
 export const recordBytesMax = [256 << 10, 256 << 10, 2 << 20] as const;
 /** Largest read, in bytes. */
 export const readBytesMax = 1 << 20;
@@ -135,7 +140,11 @@ export interface Device {
    * Grants an authenticated peer the regions of a link with this many registers. The peer needs the
    * returned tokens. Throws if the connection has ended or memory is short.
    */
-  grantLinkRegions(connection: ConnectionId, registerCount: number): LinkTokens;
+  grantLinkRegions(
+    connection: ConnectionId,
+    registerCount: number,
+    halvings?: Halvings,
+  ): LinkTokens;
   /**
    * Starts the link. Returns false if the tokens do not name regions of the right size. The keys
    * are copied.
@@ -147,6 +156,7 @@ export interface Device {
     remoteTokens: LinkTokens,
     sendingKeys: Uint8Array,
     receivingKeys: Uint8Array,
+    halvings?: Halvings,
   ): boolean;
   /**
    * Grants an authenticated peer access to a new region of zeroes. Throws like `grantLinkRegions`.

@@ -2,9 +2,11 @@
  * Taking over a channel from Fabric's own orderers. It is in maintenance mode meanwhile, and the last
  * block that they order is a config block: all consenters continue from it.
  */
+
 import { parseBlock } from '../../ledger/block.ts';
 import { parseCertificate, parseConsenterMetadata } from '../../ledger/certificate.ts';
 import { isOwnBlock } from '../../ledger/config/config.ts';
+import { consentersMax } from '../../ledger/config/membership.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import type { Store } from '../../ledger/store/store.ts';
@@ -24,7 +26,7 @@ export async function findStandbyCause(
   store: Pick<Store, 'height' | 'block'>,
 ): Promise<string | undefined> {
   const { block: number, consenters } = config;
-  if (consenters.length === 0) return 'the config has more than 33 consenters';
+  if (consenters.length === 0) return `the config has more than ${consentersMax} consenters`;
   if (number === 0 || isOwnBlock(configBlock)) return undefined;
   const { consensus, faultModelError } = fabricConfigOfBlock(fastestCrypto, configBlock);
   if (faultModelError !== undefined) return faultModelError;

@@ -83,8 +83,8 @@ function readCounter(consenter: Uint8Array): { counter?: CounterEntry } {
   return counter.length === 0 ? {} : { counter: readMessage('Counter', counter) };
 }
 
-/** An orderer sends a record to at most 32 others. */
-const consentersMax = 33;
+/** With more, the rings and vote boards of a channel would exceed its budget of registered memory. */
+export const consentersMax = 64;
 
 /** Reads and validates the consenters. Throws an Error if the list cannot be used. */
 export function readConsenters(

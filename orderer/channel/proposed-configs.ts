@@ -5,7 +5,11 @@ import {
   type ProposalRejection,
 } from '../../ledger/config/proposed-update.ts';
 import type { ReplicaId } from '../consensus/types.ts';
-import { versionGateOf } from '../encoding/protocol-versions.ts';
+import {
+  earlierConsentersMax,
+  largeChannelProtocolMin,
+  versionGateOf,
+} from '../encoding/protocol-versions.ts';
 import { createLedgerClock } from '../runtime/ledger-clock.ts';
 import type { ChannelDependencies } from './dependencies.ts';
 import type { Peers } from './peers.ts';
@@ -57,8 +61,21 @@ export class ProposedConfigs {
     return checkProposedUpdate(crypto, epoch.configBlock, envelope, timeMs, findObstacle);
   }
 
-  /** A setting that earlier versions do not know needs the support of these peers. */
   #findVersionObstacle(next: NextConfig, peers: readonly ReplicaId[]): string | undefined {
+    return this.#findSizeObstacle(next, peers) ?? this.#findSettingObstacle(next, peers);
+  }
+
+  /** An earlier version would find a config with more consenters invalid, and stay in this epoch. */
+  #findSizeObstacle(next: NextConfig, peers: readonly ReplicaId[]): string | undefined {
+    const isLarge = ({ consenters }: NextConfig) => consenters.length > earlierConsentersMax;
+    if (!isLarge(next) || isLarge(this.#dependencies.epoch.config)) return undefined;
+    const obstacles = this.#peers.findVersionObstacles(peers, largeChannelProtocolMin);
+    if (obstacles.length === 0) return undefined;
+    return `a channel can get more than ${earlierConsentersMax} consenters only while all orderers run a version that supports them: ${obstacles.join(', ')}`;
+  }
+
+  /** A setting that earlier versions do not know needs the support of these peers. */
+  #findSettingObstacle(next: NextConfig, peers: readonly ReplicaId[]): string | undefined {
     const gate = versionGateOf(next.settings);
     const current = versionGateOf(this.#dependencies.epoch.config.settings);
     if (gate === undefined || gate.protocolMin <= (current?.protocolMin ?? 0)) return undefined;

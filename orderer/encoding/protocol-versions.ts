@@ -8,16 +8,21 @@
  *     3  authenticates the largest frames by a MAC instead of a hash (`transport/late-mac.ts`)
  *     4  supports the channel setting `fastPath`, and block signatures on demand
  *     5  supports the fault models `crash` and `hybrid`
+ *     6  supports 64 consenters, and smaller rings between many (`transport/memory-budget.ts`)
  */
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 import { recordKinds } from './record-kinds.ts';
 
-export const newestProtocol = 5;
+export const newestProtocol = 6;
 export const oldestProtocol = 1;
 
 /** The first protocol with the fast path and block signatures on demand. */
 export const fastPathProtocolMin = 4;
+
+/** The first protocol with smaller rings, and with more than `earlierConsentersMax` consenters. */
+export const largeChannelProtocolMin = 6;
+export const earlierConsentersMax = 33;
 
 type GatedSettings = { readonly faultModel: FaultModelName; readonly fastPath: boolean };
 

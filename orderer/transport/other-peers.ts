@@ -1,45 +1,72 @@
 /**
- * The connections to all peers, in the form in which the device takes the recipients of one write.
- * In a *mask*, bit i stands for the i-th of them.
+ * Writes the same record or register to all connected peers. The device takes up to 32 recipients in one
+ * call, so the peers form groups. In a *mask*, bit i stands for the i-th peer of a group.
  */
-import type { ConnectionId } from '../../rdma-binding/interface.ts';
+import {
+  type ConnectionId,
+  type Device,
+  type RingId,
+  recipientsMax,
+} from '../../rdma-binding/interface.ts';
 import type { PeerId } from './transport.ts';
+
+/** `connectionIds` has the order of `ids`, and 0 for a peer that is not connected. */
+type Group = { readonly ids: readonly PeerId[]; readonly connectionIds: Int32Array };
+
+/** The arguments of `Device.pushRecord`. `wake`: the peers that are woken; by default all. */
+export type OutgoingRecord = {
+  readonly ring: RingId;
+  readonly bytes: Uint8Array;
+  readonly split?: number;
+  readonly word1?: number;
+  readonly word2?: number;
+  readonly hash2?: Uint8Array | undefined;
+  readonly wake?: readonly PeerId[] | undefined;
+};
 
 const noPeers: readonly PeerId[] = [];
 
 export class OtherPeers {
   /** In ascending order, without this orderer. */
   readonly ids: readonly PeerId[];
-  /** In the same order; 0 for a peer that is not connected. */
-  readonly connectionIds: Int32Array;
-  readonly #allMask: number;
-  #connectedMask = 0;
+  readonly #groups: Group[] = [];
 
   constructor(ids: readonly PeerId[]) {
     this.ids = ids;
-    this.connectionIds = new Int32Array(ids.length);
-    this.#allMask = 2 ** ids.length - 1;
-  }
-
-  get connectedMask(): number {
-    return this.#connectedMask;
+    for (let first = 0; first < ids.length; first += recipientsMax) {
+      const members = ids.slice(first, first + recipientsMax);
+      this.#groups.push({ ids: members, connectionIds: new Int32Array(members.length) });
+    }
   }
 
   /** `connectionId`: 0 if the connection has ended. */
   setConnection(peer: PeerId, connectionId: ConnectionId): void {
-    this.connectionIds[this.ids.indexOf(peer)] = connectionId;
-    this.#connectedMask = this.maskWithout(this.ids.filter((_, i) => this.connectionIds[i] === 0));
+    for (const { ids, connectionIds } of this.#groups)
+      if (ids.includes(peer)) connectionIds[ids.indexOf(peer)] = connectionId;
   }
 
-  /** The mask of all peers except these. */
-  maskWithout(peers: readonly PeerId[]): number {
-    let mask = 0;
-    for (let i = 0; i < this.ids.length; i++) if (!peers.includes(this.ids[i]!)) mask |= 1 << i;
-    return mask >>> 0;
+  writeRegister(device: Device | undefined, register: number, bytes: Uint8Array): void {
+    for (const group of this.#groups) device?.writeRegister(group.connectionIds, register, bytes);
   }
 
-  /** The peers that are not in the mask. */
-  missingIn(mask: number): readonly PeerId[] {
-    return mask === this.#allMask ? noPeers : this.ids.filter((_, i) => (mask & (1 << i)) === 0);
+  /** Returns the peers that did not get the record: they are not connected, or have no room. */
+  pushRecord(device: Device | undefined, record: OutgoingRecord): readonly PeerId[] {
+    if (device === undefined) return this.ids;
+    const { ring, bytes, split = 0, word1 = 0, word2 = 0, hash2, wake } = record;
+    let skipped = noPeers;
+    for (const { ids, connectionIds: to } of this.#groups) {
+      const silentMask = wake === undefined ? 0 : maskWithout(ids, wake);
+      const sentMask = device.pushRecord(to, ring, bytes, split, word1, word2, hash2, silentMask);
+      if (sentMask === -1 >>> (recipientsMax - ids.length)) continue;
+      skipped = skipped.concat(ids.filter((_, i) => (sentMask & (1 << i)) === 0));
+    }
+    return skipped;
   }
+}
+
+/** The mask of all peers of a group, except these. */
+function maskWithout(ids: readonly PeerId[], peers: readonly PeerId[]): number {
+  let mask = 0;
+  for (let i = 0; i < ids.length; i++) if (!peers.includes(ids[i]!)) mask |= 1 << i;
+  return mask >>> 0;
 }

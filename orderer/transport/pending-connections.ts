@@ -17,7 +17,9 @@ import {
   commonProtocol,
   decodeVersion,
   describeMismatch,
+  earlierConsentersMax,
   encodeVersion,
+  largeChannelProtocolMin,
   legacyVersion,
 } from '../encoding/protocol-versions.ts';
 import {
@@ -27,7 +29,8 @@ import {
   messageTypes,
   senderOf,
 } from './handshake.ts';
-import { type RendezvousTokens, rendezvousBufferBytes } from './rendezvous.ts';
+import { fullLinkSize, type LinkSize, selectLinkSize } from './memory-budget.ts';
+import type { RendezvousTokens } from './rendezvous.ts';
 import type { PeerId, PeerInfo } from './transport.ts';
 
 /**
@@ -58,12 +61,15 @@ const rejectionReasons = {
 } as const;
 const lostPackets =
   'small packets arrive, and large ones are lost: set the same MTU on all hosts and switches';
+const otherLinkSize =
+  'the version of the peer needs rings of another size: the next attempt has them';
 
 type PendingConnection = {
   readonly isIncoming: boolean;
   /** Undefined after a dial request: the peer closes the connection. */
   awaited: keyof typeof rejectionReasons | undefined;
   handshake?: Handshake;
+  size?: LinkSize;
   regions?: LinkTokens;
   rendezvousToken?: RegionToken;
   heartbeats: number;
@@ -94,6 +100,8 @@ export class PendingConnections {
   readonly #identity: Identity;
   readonly #events: PendingConnectionEvents;
   readonly #connections = new Map<ConnectionId, PendingConnection>();
+  /** What each peer spoke last. Regions are opened before a peer tells its version. */
+  readonly #protocols = new Map<PeerId, number>();
   #answers = 0;
 
   constructor(device: Device, identity: Identity, events: PendingConnectionEvents) {
@@ -223,12 +231,15 @@ export class PendingConnections {
     this.#device.protect(connectionId, streamKeys.sending, streamKeys.receiving);
     streamKeys.sending.fill(0);
     streamKeys.receiving.fill(0);
+    const size = this.#linkSizeFor(handshake.peer);
+    connection.size = size;
     try {
       connection.regions = this.#device.grantLinkRegions(
         connectionId,
         this.#identity.registerCount,
+        size.halvings,
       );
-      connection.rendezvousToken = this.#device.grant(connectionId, rendezvousBufferBytes, 'read');
+      connection.rendezvousToken = this.#device.grant(connectionId, size.rendezvousBytes, 'read');
     } catch {
       return false; // The peer has disconnected, or memory is short. It may try again.
     }
@@ -240,6 +251,14 @@ export class PendingConnections {
     const region = Buffer.concat(parts, hasVersions ? regionBytes : undefined);
     if (hasVersions) region.write(nicAddress, regionBytes - nicAddressBytes, 'latin1');
     return this.#device.send(connectionId, handshake.encodeRegion(region));
+  }
+
+  #linkSizeFor(peer: PeerId): LinkSize {
+    const { keys, registerCount, version } = this.#identity;
+    const protocol = this.#protocols.get(peer) ?? version.newestProtocol;
+    // No earlier version runs a larger channel, so a peer gains no memory there by claiming to be one.
+    const isEarlier = protocol < largeChannelProtocolMin && keys.length <= earlierConsentersMax;
+    return isEarlier ? fullLinkSize : selectLinkSize(keys.length - 1, registerCount);
   }
 
   #establish(
@@ -261,6 +280,12 @@ export class PendingConnections {
       this.reject(connectionId, describeMismatch(this.#identity.version, version));
       return true;
     }
+    this.#protocols.set(handshake.peer, protocol);
+    const size = this.#linkSizeFor(handshake.peer);
+    if (size !== connection.size) {
+      this.reject(connectionId, otherLinkSize);
+      return true;
+    }
     const remoteRegions = region.subarray(0, linkTokensBytes);
     const remoteRendezvousToken = region.subarray(linkTokensBytes, tokensBytes);
     const { sending, receiving } = handshake.macKeys();
@@ -272,6 +297,7 @@ export class PendingConnections {
       remoteRegions,
       sending,
       receiving,
+      size.halvings,
     );
     sending.fill(0);
     receiving.fill(0);
@@ -280,6 +306,7 @@ export class PendingConnections {
     const rendezvousTokens = {
       local: connection.rendezvousToken!,
       remote: remoteRendezvousToken,
+      bytes: size.rendezvousBytes,
     };
     const { release } = version;
     this.#events.onEstablished(handshake.peer, connectionId, rendezvousTokens, {

@@ -10,7 +10,6 @@ import {
   type ConnectionId,
   type Device,
   type DeviceCallbacks,
-  type Recipients,
   type RingId,
   registerBytes,
   rings,
@@ -20,7 +19,7 @@ import { Connections } from './connections.ts';
 import { FrameReader, FrameWriter, frameBytesMax } from './frames.ts';
 import { Listener } from './listener.ts';
 import { NicMonitor } from './nic-monitor.ts';
-import { OtherPeers } from './other-peers.ts';
+import { OtherPeers, type OutgoingRecord } from './other-peers.ts';
 import { PeerState } from './peer-state.ts';
 import { type RdmaOptions, type RdmaSettings, withDefaults } from './rdma-options.ts';
 import { RendezvousBuffer, type RendezvousTokens, rendezvousBytesMin } from './rendezvous.ts';
@@ -38,11 +37,8 @@ const heartbeatMs = 500;
 /** Reasons in the debug log. */
 const notConnected = 'the peer is not connected';
 const noRoom = 'the peer has no room for it';
-/** Limit of `Device.pushRecord`. */
-const peersMax = 32;
 
 export function rdmaTransport(options: RdmaOptions): Transport {
-  assert(options.peers.length <= peersMax + 1, `at most ${peersMax} peers`);
   return new RdmaTransport(withDefaults(options));
 }
 
@@ -117,22 +113,8 @@ class RdmaTransport implements Transport {
     hash2?: Uint8Array,
     wake?: readonly PeerId[],
   ): void {
-    const others = this.#others;
-    if (others.connectedMask === 0) return;
-    const silentMask = wake === undefined ? 0 : others.maskWithout(wake);
-    const to = others.connectionIds;
-    const sentMask = this.#device!.pushRecord(
-      to,
-      rings.payload,
-      parts.length === 1 ? parts[0]! : Buffer.concat(parts),
-      split,
-      0,
-      0,
-      hash2,
-      silentMask,
-    );
-    this.#needsFlush = true;
-    for (const peer of others.missingIn(sentMask)) {
+    const bytes = parts.length === 1 ? parts[0]! : Buffer.concat(parts);
+    for (const peer of this.#pushToAll({ ring: rings.payload, bytes, split, hash2, wake })) {
       if (!this.isConnected(peer)) continue;
       this.#count('payloadPassedOver');
       this.#options.trace?.('batch not sent', peer, { reason: noRoom });
@@ -140,10 +122,14 @@ class RdmaTransport implements Transport {
   }
 
   sendProposal(to: Recipient, bytes: Uint8Array): boolean {
-    const sentMask = this.#push(this.#connectionsTo(to), rings.proposal, bytes, 0, 0);
-    if (to === 'all') for (const peer of this.#others.missingIn(sentMask)) this.#traceUnsent(peer);
-    else if (sentMask === 0) this.#traceUnsent(to);
-    return sentMask !== 0;
+    if (to !== 'all') {
+      const isSent = this.#push(this.#connectionIdOf(to), rings.proposal, bytes, 0, 0);
+      if (!isSent) this.#traceUnsent(to);
+      return isSent;
+    }
+    const skipped = this.#pushToAll({ ring: rings.proposal, bytes });
+    for (const peer of skipped) this.#traceUnsent(peer);
+    return skipped.length < this.#others.ids.length;
   }
 
   #traceUnsent(peer: PeerId): void {
@@ -156,10 +142,13 @@ class RdmaTransport implements Transport {
       register >= 0 && register < this.#options.registerCount && bytes.length === registerBytes,
       'a register of the vote board',
     );
-    if (to !== 'all') this.#peerStates[to]!.keepRegister(register, bytes);
-    else for (const peer of this.#others.ids) this.#peerStates[peer]!.keepRegister(register, bytes);
-    if (this.#others.connectedMask === 0) return;
-    this.#device!.writeRegister(this.#connectionsTo(to), register, bytes);
+    if (to === 'all') {
+      for (const peer of this.#others.ids) this.#peerStates[peer]!.keepRegister(register, bytes);
+      this.#others.writeRegister(this.#device, register, bytes);
+    } else {
+      this.#peerStates[to]!.keepRegister(register, bytes);
+      this.#device?.writeRegister(this.#connectionIdOf(to), register, bytes);
+    }
     this.#needsFlush = true;
   }
 
@@ -168,13 +157,12 @@ class RdmaTransport implements Transport {
     if (to !== 'all') return this.#sendFrame(to, kind, bytes);
     // A small frame is one record, which all get at once unless it would overtake queued frames.
     const isOneWrite = bytes.length < rendezvousBytesMin && !this.#peerStates.some(hasQueuedFrames);
-    const { connectionIds } = this.#others;
-    const sentMask = isOneWrite
-      ? this.#push(connectionIds, rings.control, bytes, kind, bytes.length)
-      : 0;
-    let isSent = sentMask !== 0;
-    for (const peer of this.#others.missingIn(sentMask))
-      if (this.#sendFrame(peer, kind, bytes)) isSent = true;
+    const { ids } = this.#others;
+    const skipped = isOneWrite
+      ? this.#pushToAll({ ring: rings.control, bytes, word1: kind, word2: bytes.length })
+      : ids;
+    let isSent = skipped.length < ids.length;
+    for (const peer of skipped) if (this.#sendFrame(peer, kind, bytes)) isSent = true;
     return isSent;
   }
 
@@ -189,11 +177,16 @@ class RdmaTransport implements Transport {
     return false;
   }
 
-  /** Returns the mask of the recipients that had room for the record. */
-  #push(to: Recipients, ring: RingId, bytes: Uint8Array, word1: number, word2: number): number {
-    if (this.#others.connectedMask === 0) return 0;
+  /** False if the peer is not connected, or has no room for the record. */
+  #push(to: ConnectionId, ring: RingId, bytes: Uint8Array, word1: number, word2: number): boolean {
     this.#needsFlush = true;
-    return this.#device!.pushRecord(to, ring, bytes, 0, word1, word2);
+    return this.#device?.pushRecord(to, ring, bytes, 0, word1, word2) === 1;
+  }
+
+  /** Returns the peers that did not get the record. */
+  #pushToAll(record: OutgoingRecord): readonly PeerId[] {
+    this.#needsFlush = true;
+    return this.#others.pushRecord(this.#device, record);
   }
 
   flush(): void {
@@ -225,10 +218,6 @@ class RdmaTransport implements Transport {
     return this.#connections?.connectionIdOf(peer) ?? 0;
   }
 
-  #connectionsTo(to: Recipient): Recipients {
-    return to === 'all' ? this.#others.connectionIds : this.#connectionIdOf(to);
-  }
-
   #count(name: string): void {
     this.#counters[name] = (this.#counters[name] ?? 0) + 1;
   }
@@ -240,8 +229,8 @@ class RdmaTransport implements Transport {
     const device = this.#device!;
     const state = this.#peerStates[peer]!;
     state.frameReader = new FrameReader();
-    state.frameWriter = new FrameWriter(
-      (kind, total, part) => this.#push(connectionId, rings.control, part, kind, total) === 1,
+    state.frameWriter = new FrameWriter((kind, total, part) =>
+      this.#push(connectionId, rings.control, part, kind, total),
     );
     const { frameWriter } = state;
     state.rendezvous = new RendezvousBuffer(device, connectionId, rendezvousTokens, {

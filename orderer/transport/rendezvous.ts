@@ -20,7 +20,6 @@ import {
 } from '../../rdma-binding/interface.ts';
 import { createLateMac, matchesLateMac } from './late-mac.ts';
 
-export const rendezvousBufferBytes = 2 << 20;
 /** For a smaller frame the ring is faster than the additional round trip. */
 export const rendezvousBytesMin = 64 << 10;
 /** For a smaller frame a hash is faster than the round trip for a MAC. */
@@ -35,8 +34,12 @@ export const rendezvousFrameKinds = {
   mac: 0xffff_fff3,
 } as const;
 
-/** `local`: the buffer that the peer reads; `remote`: the peer's buffer. */
-export type RendezvousTokens = { readonly local: RegionToken; readonly remote: RegionToken };
+/** `local`: the buffer that the peer reads; `remote`: the peer's buffer; `bytes`: the size of each. */
+export type RendezvousTokens = {
+  readonly local: RegionToken;
+  readonly remote: RegionToken;
+  readonly bytes: number;
+};
 
 export type RendezvousPort = {
   /** The protocol that is spoken with the peer (`encoding/protocol-versions.ts`). */
@@ -82,7 +85,7 @@ export class RendezvousBuffer {
 
   /** False if the frame must go through the ring: by its size, or because the buffer is in use. */
   trySend(kind: number, bytes: Uint8Array): boolean {
-    const fits = bytes.length >= rendezvousBytesMin && bytes.length <= rendezvousBufferBytes;
+    const fits = bytes.length >= rendezvousBytesMin && bytes.length <= this.#tokens.bytes;
     if (!fits || !this.#isFree) return false;
     if (!this.#device.writeLocal(this.#connectionId, this.#tokens.local, bytes)) return false;
     const header = Buffer.alloc(8);
@@ -136,8 +139,8 @@ export class RendezvousBuffer {
   #onReady(bytes: Buffer): boolean {
     if (this.#incoming !== undefined) return false;
     const [kind, length] = [bytes.readUInt32LE(0), bytes.readUInt32LE(4)];
-    if (length < rendezvousBytesMin || length > rendezvousBufferBytes) return false;
-    this.#frameBuffer ??= new Uint8Array(rendezvousBufferBytes);
+    if (length < rendezvousBytesMin || length > this.#tokens.bytes) return false;
+    this.#frameBuffer ??= new Uint8Array(this.#tokens.bytes);
     const frame = this.#frameBuffer.subarray(0, length);
     const hash = bytes.length > 8 ? bytes.subarray(8) : undefined;
     this.#incoming = { kind, hash, frame, filledBytes: 0 };

@@ -9,9 +9,9 @@ import {
   versionOf,
 } from '../../orderer/encoding/protocol-versions.ts';
 import { Handshake, type Identity } from '../../orderer/transport/handshake.ts';
+import { fullLinkSize } from '../../orderer/transport/memory-budget.ts';
 import type { RdmaOptions } from '../../orderer/transport/rdma-options.ts';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
-import { rendezvousBufferBytes } from '../../orderer/transport/rendezvous.ts';
 import type { Transport } from '../../orderer/transport/transport.ts';
 import { linkTokensBytes, rings } from '../../rdma-binding/interface.ts';
 import { RecordingDevice } from '../support/recording-device.ts';
@@ -144,6 +144,42 @@ export function pendingConnectionSuite(provider: Provider): void {
     t.notOk(transport.isConnected(2), 'one that is dialled');
   });
 
+  for (const [n, protocols] of [
+    [64, [6, 6, 6]],
+    [31, [5, 6, 5]],
+  ] as const) {
+    t.test(
+      `${provider} handshake: three of ${n} orderers with the protocols ${protocols} agree on their rings`,
+      async (t) => {
+        const { options, close } = createTransportGroup(provider, n, (2 + n) * 256);
+        t.teardown(close);
+        const ids = [0, 1, n - 1];
+        const members = await Promise.all(
+          protocols.map((newestProtocol, index) => {
+            const version = { ...versionOf(''), newestProtocol };
+            const shouldConnect = (peer: number) => ids.includes(peer);
+            return start(t, { ...options[ids[index]!]!, version, shouldConnect });
+          }),
+        );
+        const { transport } = members.splice(1, 1)[0]!;
+        await until(() => transport.isConnected(0) && transport.isConnected(n - 1));
+        // These wrap around halved rings. The first frame is read by RDMA, and the second fills its ring.
+        for (const [index, frameBytes] of [200 << 10, 3 << 20, 100].entries()) {
+          const [batch, frame] = [randomBytes(900 << 10), randomBytes(frameBytes)];
+          transport.broadcastPayload([batch], 0);
+          transport.send('all', 6, frame);
+          transport.writeRegister('all', index, Buffer.alloc(48, 1));
+          transport.flush();
+          for (const { recorder } of members) {
+            await recorder.next('register', index + 1);
+            t.ok(batch.equals((await recorder.next('payload', index + 1))[index]!.bytes));
+            t.ok(frame.equals((await recorder.next('frame', index + 1))[index]!.bytes));
+          }
+        }
+      },
+    );
+  }
+
   t.test(`${provider} handshake: a peer with an invalid proof gets no memory`, async (t) => {
     const { options, close } = createTransportGroup(provider, 2, 64);
     t.teardown(close);
@@ -256,7 +292,7 @@ async function startHandshake(
   const keys = handshake.streamKeys();
   device.protect(peer, keys.sending, keys.receiving);
   const ours = device.grantLinkRegions(peer, identity.registerCount);
-  const rendezvousToken = device.grant(peer, rendezvousBufferBytes, 'read');
+  const rendezvousToken = device.grant(peer, fullLinkSize.rendezvousBytes, 'read');
   if (progress === 'after proof') return { recorder, peer, handshake, ours };
   device.send(peer, handshake.encodeRegion(Buffer.concat([ours, rendezvousToken])));
   return { recorder, peer, handshake, ours };

@@ -183,6 +183,24 @@ t.test('fast path: is switched on only while all orderers are known to support i
   t.match(await switchOn(), { kind: 'admitted', status: 'certified' });
 });
 
+t.test('reconfiguration: a 34th consenter needs the support of all orderers', async (t) => {
+  const cluster = new TestCluster(34, { consenters: 33 });
+  t.teardown(() => cluster.close());
+  for (const self of [0, 1]) await cluster.start(self);
+  const [first] = cluster.orderers as [TestOrderer];
+  await until(() => first.transport.isConnected(1));
+  t.capture(first.transport, 'peerInfo', () => ({ ...unknownPeer, protocol: 5 }));
+  const consenters = members(
+    cluster,
+    cluster.signers.map((_, index) => index + 1),
+  );
+  const config = createUpdate(cluster, first, { consenters });
+  const answer = await first.channel.admission.submit(encodeList([config]), certified);
+  t.match(answer?.item(0), {
+    why: /more than 33 consenters .*orderer 2 runs an earlier version, orderer 3 is not connected/,
+  });
+});
+
 t.test('fast path: its record is in the journal until it is switched off', async (t) => {
   const settings = { fastPath: true, window: 8, checkpointInterval: 4, depth: 4 };
   const cluster = new TestCluster(4, { settings });

@@ -1,14 +1,11 @@
 import { createHash } from 'node:crypto';
 import t from 'tap';
-import {
-  RendezvousBuffer,
-  rendezvousBufferBytes,
-  rendezvousFrameKinds,
-} from '../../orderer/transport/rendezvous.ts';
+import { fullLinkSize } from '../../orderer/transport/memory-budget.ts';
+import { RendezvousBuffer, rendezvousFrameKinds } from '../../orderer/transport/rendezvous.ts';
 import { readBytesMax } from '../../rdma-binding/interface.ts';
 
 const token = Buffer.alloc(24);
-const tokens = { local: token, remote: token };
+const tokens = { local: token, remote: token, bytes: fullLinkSize.rendezvousBytes };
 
 /** One end of the protocol. The test plays the peer. */
 function createEnd({ answer = 'RDMA_OK', protocol = 2 } = {}) {
@@ -44,7 +41,7 @@ t.test('rendezvous: the buffer holds one large frame until the peer has read it'
   const { rendezvous, sent, written } = createEnd();
   t.notOk(rendezvous.trySend(16, Buffer.alloc(100)), 'a small frame goes through the ring');
   t.notOk(
-    rendezvous.trySend(16, Buffer.alloc(rendezvousBufferBytes + 1)),
+    rendezvous.trySend(16, Buffer.alloc(fullLinkSize.rendezvousBytes + 1)),
     'a frame larger than the buffer goes through the ring',
   );
   t.ok(rendezvous.trySend(16, large));
@@ -75,7 +72,7 @@ t.test('rendezvous: a frame is read in pieces and reported when it is complete',
 
 t.test('rendezvous: protocol violations of the peer are detected (X12)', async (t) => {
   const announcement = Buffer.from(announcementOf(large));
-  const lengths = [0, 100, rendezvousBufferBytes + 1, 2 ** 32 - 1].map((length) => {
+  const lengths = [0, 100, fullLinkSize.rendezvousBytes + 1, 2 ** 32 - 1].map((length) => {
     const corrupted = Buffer.from(announcement);
     corrupted.writeUInt32LE(length, 4);
     return corrupted;

@@ -5,9 +5,9 @@
 import t, { type Test } from 'tap';
 import { legacyVersion } from '../../orderer/encoding/protocol-versions.ts';
 import { Handshake } from '../../orderer/transport/handshake.ts';
+import { fullLinkSize } from '../../orderer/transport/memory-budget.ts';
 import type { RdmaOptions } from '../../orderer/transport/rdma-options.ts';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
-import { rendezvousBufferBytes } from '../../orderer/transport/rendezvous.ts';
 import type { Transport } from '../../orderer/transport/transport.ts';
 import { recordBytesMax, registerBytes, rings, tokenBytes } from '../../rdma-binding/interface.ts';
 import { encode, frameKinds, keyOf, RawPeer } from '../support/raw-tcp-peer.ts';
@@ -57,8 +57,8 @@ async function connectRawPeer(t: Test): Promise<{ members: Member[]; raw: RawPee
     raw.send({ kind: frameKinds.grantWrite, key: BigInt(i), amount });
     return createToken(BigInt(i), amount, 1);
   });
-  raw.send({ kind: frameKinds.grantRead, key: 8n, amount: BigInt(rendezvousBufferBytes) });
-  tokens.push(createToken(8n, BigInt(rendezvousBufferBytes), 2));
+  raw.send({ kind: frameKinds.grantRead, key: 8n, amount: BigInt(fullLinkSize.rendezvousBytes) });
+  tokens.push(createToken(8n, BigInt(fullLinkSize.rendezvousBytes), 2));
   raw.send({ kind: frameKinds.message, body: handshake.encodeRegion(Buffer.concat(tokens)) });
   await members[0]!.recorder.next('up', 2);
   return { members, raw, key: keyOf(remoteTokens) };

@@ -14,11 +14,13 @@ static_assert(std::endian::native == std::endian::little);
 
 enum RingId : uint32_t { proposalRing, controlRing, payloadRing, ringCount };
 
-constexpr uint64_t ringBytes(uint32_t ringId) noexcept {
+/** Powers of two. An orderer with many peers halves its rings, up to `halvingsMax` times. */
+constexpr uint64_t fullRingBytes(uint32_t ringId) noexcept {
   return ringId == payloadRing ? 8 << 20 : 1 << 20;
 }
-/** Largest payload of a record. */
-constexpr uint64_t recordBytesMax(uint32_t ringId) noexcept { return ringBytes(ringId) / 4; }
+constexpr uint32_t halvingsMax = 2;
+/** Largest payload of a record. A halved ring may lack the room for it. */
+constexpr uint64_t recordBytesMax(uint32_t ringId) noexcept { return fullRingBytes(ringId) / 4; }
 
 constexpr size_t linkRegions = 2;
 constexpr size_t regionOf(uint32_t ringId) noexcept { return ringId == payloadRing ? 1 : 0; }
@@ -72,7 +74,11 @@ constexpr uint64_t recordBytes(uint64_t length) noexcept {
  */
 struct Layout {
   uint32_t registerCount;
+  uint32_t halvings = 0;
 
+  constexpr uint64_t ringBytes(uint32_t ringId) const noexcept {
+    return fullRingBytes(ringId) >> halvings;
+  }
   constexpr uint32_t allRegisters() const noexcept { return registerCount + ringCount; }
   constexpr uint32_t creditRegister(uint32_t ringId) const noexcept {
     return registerCount + ringId;

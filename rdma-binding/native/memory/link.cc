@@ -1,5 +1,6 @@
 #include "link.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace rdma {
@@ -123,8 +124,9 @@ DisconnectReason Link::readBoard(int32_t connectionId, Burst& burst) noexcept {
     if (!ringWriters_[registerIndex - layout_.registerCount].updateCredit(consumed))
       return DisconnectReason::creditRule;
   }
-  if (awaitsDrain_ && ringWriters_[controlRing].hasRoom(recordBytesMax(controlRing)) &&
-      burst.hasRoom(0)) {
+  const auto drainedBytes = static_cast<uint32_t>(
+      std::min(recordBytesMax(controlRing), layout_.ringBytes(controlRing) / 2));
+  if (awaitsDrain_ && ringWriters_[controlRing].hasRoom(drainedBytes) && burst.hasRoom(0)) {
     awaitsDrain_ = false;
     burst.add({connectionId, Event::drain, 0, 0, 0, {}, 0});
   }

@@ -44,8 +44,8 @@ void hash(RecordContent& content, Bytes knownHash2) noexcept {
 }
 
 void RingWriter::writeWrapped(uint64_t position, Bytes bytes) noexcept {
-  const uint64_t offset = position % ringBytes(ringId_);
-  const size_t first = std::min<uint64_t>(bytes.size(), ringBytes(ringId_) - offset);
+  const uint64_t offset = position & (ringBytes_ - 1);
+  const size_t first = std::min<uint64_t>(bytes.size(), ringBytes_ - offset);
   if (first > 0) remote_.write(ringOffset_ + offset, bytes.data(), first);
   if (first < bytes.size()) remote_.write(ringOffset_, bytes.data() + first, bytes.size() - first);
 }
@@ -76,8 +76,8 @@ bool RingWriter::updateCredit(uint64_t consumed) noexcept {
 }
 
 void RingReader::copyWrapped(uint64_t position, std::byte* to, size_t count) const noexcept {
-  const uint64_t offset = position % ringBytes(ringId_);
-  const size_t first = std::min<uint64_t>(count, ringBytes(ringId_) - offset);
+  const uint64_t offset = position & (ringBytes_ - 1);
+  const size_t first = std::min<uint64_t>(count, ringBytes_ - offset);
   local_.copy(ringOffset_ + offset, to, first);
   local_.copy(ringOffset_, to + first, count - first);
 }
@@ -85,7 +85,7 @@ void RingReader::copyWrapped(uint64_t position, std::byte* to, size_t count) con
 RingReader::Next RingReader::next(RecordHeader& header) noexcept {
   const uint64_t unread = unreadBytes();
   if (unread == 0) return Next::none;
-  if (unread < sizeof header || unread > ringBytes(ringId_)) return Next::broken;
+  if (unread < sizeof header || unread > ringBytes_) return Next::broken;
   copyWrapped(position_, reinterpret_cast<std::byte*>(&header), sizeof header);
   const bool isValid = header.position == position_ && header.length <= recordBytesMax(ringId_) &&
                        header.split <= header.length && recordBytes(header.length) <= unread;

@@ -26,10 +26,14 @@ void hash(RecordContent& content, Bytes knownHash2 = {}) noexcept;
 class RingWriter {
  public:
   RingWriter(RemoteRegion remote, Layout layout, uint32_t ringId, const Mac& mac) noexcept
-      : remote_(remote), ringOffset_(layout.ringAt(ringId)), ringId_(ringId), mac_(mac) {}
+      : remote_(remote),
+        ringOffset_(layout.ringAt(ringId)),
+        ringBytes_(layout.ringBytes(ringId)),
+        ringId_(ringId),
+        mac_(mac) {}
 
   bool hasRoom(uint32_t length) const noexcept {
-    return recordBytes(length) <= ringBytes(ringId_) - (written_ - consumed_);
+    return recordBytes(length) <= ringBytes_ - (written_ - consumed_);
   }
   void write(const RecordContent& content) noexcept;
   /** Sets how far the peer has read. Returns false if that position is impossible. */
@@ -40,6 +44,7 @@ class RingWriter {
 
   RemoteRegion remote_;
   uint64_t ringOffset_;
+  uint64_t ringBytes_;
   uint32_t ringId_;
   const Mac& mac_;
   uint64_t written_ = 0;
@@ -49,7 +54,11 @@ class RingWriter {
 class RingReader {
  public:
   RingReader(LocalRegion local, Layout layout, uint32_t ringId, const Mac& mac) noexcept
-      : local_(local), ringOffset_(layout.ringAt(ringId)), ringId_(ringId), mac_(mac) {}
+      : local_(local),
+        ringOffset_(layout.ringAt(ringId)),
+        ringBytes_(layout.ringBytes(ringId)),
+        ringId_(ringId),
+        mac_(mac) {}
 
   enum class Next : uint8_t { none, record, broken };
 
@@ -65,7 +74,7 @@ class RingReader {
   bool readRecord(const RecordHeader& header, std::byte* to, Digest& hash1, Digest& hash2) noexcept;
 
   /** True once an eighth of the ring was read since the last credit. */
-  bool isCreditDue() const noexcept { return position_ - credited_ >= ringBytes(ringId_) / 8; }
+  bool isCreditDue() const noexcept { return position_ - credited_ >= ringBytes_ / 8; }
   uint64_t returnCredit() noexcept { return credited_ = position_; }
 
  private:
@@ -73,6 +82,7 @@ class RingReader {
 
   LocalRegion local_;
   uint64_t ringOffset_;
+  uint64_t ringBytes_;
   uint32_t ringId_;
   const Mac& mac_;
   uint64_t position_ = 0;

@@ -94,8 +94,17 @@ class Device final {
       connection->endpoint->protect(sending, receiving);
   }
 
+  /** Reads the optional last argument: the number of times that the rings are halved. */
+  static Layout readLayout(Call& call, uint32_t registerCount) {
+    const uint32_t halvings = call.hasMore() ? call.next<uint32_t>() : 0;
+    call.require(halvings <= halvingsMax, "rings can be halved at most twice");
+    return {registerCount, halvings};
+  }
+
   Napi::Value grantLinkRegions(Call& call, int32_t id, uint32_t registerCount) {
-    return grantRegions(call.env(), id, Layout{registerCount}.bytes(), Rights::write);
+    const Layout layout = readLayout(call, registerCount);
+    if (!call.good()) return {};
+    return grantRegions(call.env(), id, layout.bytes(), Rights::write);
   }
 
   Napi::Value grantRegions(Napi::Env env, int32_t id, std::span<const uint64_t> sizes,
@@ -120,10 +129,11 @@ class Device final {
 
   // ── boards and rings ──
 
-  bool link(int32_t id, uint32_t registerCount, LinkTokens localTokens, LinkTokens remoteTokens,
-            Bytes sending, Bytes receiving) {
+  bool link(Call& call, int32_t id, uint32_t registerCount, LinkTokens localTokens,
+            LinkTokens remoteTokens, Bytes sending, Bytes receiving) {
     Connection* connection = reactor_->find(id);
-    const Layout layout{registerCount};
+    const Layout layout = readLayout(call, registerCount);
+    if (!call.good()) return false;
     if (connection == nullptr || connection->link || registerCount > registersMax) return false;
     if (sending.size() != macKeysBytes || receiving.size() != macKeysBytes) return false;
     std::array<Region, linkRegions> localRegions;

@@ -101,13 +101,13 @@ t.test('genesis: rejects a config that cannot work', async (t) => {
     [{ consenters: [] }, /no consenters/],
     [
       {
-        consenters: Array.from({ length: 34 }, (_, i) => ({
+        consenters: Array.from({ length: 65 }, (_, i) => ({
           ...first,
           id: i + 1,
           identity: anyKey(),
         })),
       },
-      /at most 33 consenters/,
+      /at most 64 consenters/,
     ],
     [{ consenters: [first, first] }, /a unique ID above 0 and a unique key/],
     [{ consenters: [{ ...first, id: 0 }, ...others] }, /a unique ID above 0/],

@@ -1,6 +1,7 @@
 #include "remote-regions.h"
 
 #ifdef VERBATIM_HAS_VERBS
+#include <algorithm>
 
 namespace rdma::verbs {
 
@@ -52,8 +53,11 @@ Code RemoteRegions::read(const QueuePair& queuePair, uint64_t key, uint64_t offs
   const Entry* region = entries_.find(key, Rights::read, offset, bytes);
   if (region == nullptr) return Code::accessDenied;
   if (isReading(queuePair)) return Code::noSlot;
-  if (!readBuffer_) {
-    readBuffer_ = Pages(readBytesMax);
+  if (!readBuffer_ || readBuffer_.span().size() < bytes) {
+    // No larger than the region: with many peers, this pinned memory adds up.
+    readRegistration_ = {};
+    readBytes_ = 0;
+    readBuffer_ = Pages(std::min<uint64_t>(readBytesMax, region->token.bytes));
     if (!readBuffer_) return Code::system;
     readRegistration_ = Registration::forLocalUse(verbs_, queuePair.domain(), readBuffer_.span());
   }
