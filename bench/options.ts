@@ -1,6 +1,8 @@
 /** The options of `verbatim bench`, and those that its commands for REST orderers share with it. */
+
 import { availableParallelism } from 'node:os';
 import { InvalidArgumentError, Option } from 'commander';
+import { orderersMax } from '../cli/machine/orderer-ids.ts';
 import { isFastPathDefault } from '../cli/network/fast-path.ts';
 import type { Provider } from '../cli/network/home.ts';
 import {
@@ -98,7 +100,7 @@ const membershipOptions: readonly Option[] = [
   new Option(
     '--orderers <number>',
     'number of orderers (default: 4 in the fault model byzantine, otherwise 3)',
-  ).argParser(integerParser(1, 16)),
+  ).argParser(integerParser(1, orderersMax)),
   faultModelOption().default('byzantine'),
 ];
 

@@ -60,7 +60,7 @@ async function checkDevice(device: string, ports: readonly NicPort[]): Promise<b
   const problems = findNicProblems(ports, report, lockableBytes());
   if (problems.length === 0) {
     console.log(
-      `  uses a queue pair, a protection domain and ${mebibytes(pinnedPerPeerBytes)} of pinned memory for each other orderer`,
+      `  uses a queue pair, a protection domain and up to ${mebibytes(pinnedPerPeerBytes)} of pinned memory for each other orderer`,
     );
     problems.push(...(await moveData(ports)));
   }

@@ -1,9 +1,10 @@
 /** The numbers that the orderers of a network have, and how many a network needs. */
+import { consentersMax } from '../../ledger/config/membership.ts';
 import { type FaultModel, type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 import { Failure } from '../terminal/failure.ts';
 
-/** Maximum number of orderers. It keeps the ports of one kind apart from those 100 higher. */
-export const orderersMax = 16;
+/** Maximum number of orderers. It must stay below 100, the distance between two kinds of ports. */
+export const orderersMax = consentersMax;
 
 export const idsUpTo = (count: number): number[] =>
   Array.from({ length: count }, (_, index) => index + 1);

@@ -17,6 +17,7 @@ import {
   readGenesisFile,
 } from '../network/home.ts';
 import {
+  addMissingAddresses,
   createSettings,
   type OrdererSettings,
   readSettings,
@@ -90,7 +91,10 @@ export async function createJoiningFolder(
     rmSync(newFolder, { recursive: true, force: true });
     throw error;
   }
-  if (local) await supervise(local).stop([id]);
+  if (local) {
+    await addMissingAddresses(local, settings);
+    await supervise(local).stop([id]);
+  }
   keepOldFolder(folder);
   renameSync(newFolder, folder);
   await syncEntry(home);

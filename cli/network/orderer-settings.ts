@@ -8,7 +8,7 @@ import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { settingsRemedy } from '../../orderer/settings/settings-reader.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { readFolderConfig } from '../machine/orderer-folder.ts';
-import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
+import { idsUpTo } from '../machine/orderer-ids.ts';
 import { Failure } from '../terminal/failure.ts';
 import {
   apiHost,
@@ -47,16 +47,21 @@ export type OrdererSettings = {
 
 export const settingsFile = (folder: string): string => join(folder, 'orderer.json');
 
-/**
- * Returns the settings of orderer `id`. They include the addresses of all orderers up to
- * `orderersMax`, so that others can be added without changing them.
- */
+/** Settings have the addresses of at least this many orderers, so that adding one rarely changes them. */
+const listedOrderersMin = 16;
+
+const listedIds = (
+  { hosts, orderers }: Pick<Network, 'hosts' | 'orderers'>,
+  id: number,
+): number[] => idsUpTo(hosts?.length ?? Math.max(listedOrderersMin, id, ...orderers));
+
+/** Returns the settings of orderer `id`. */
 export function createSettings(
   { api, transport, ...others }: Omit<OrdererSettings, 'id'>,
   network: Omit<Network, 'channel'>,
   id: number,
 ): OrdererSettings {
-  const all = idsUpTo(network.hosts?.length ?? orderersMax);
+  const all = listedIds(network, id);
   const endpoints = Object.fromEntries(all.map((id) => [id, apiUrl(network, id)]));
   // A new orderer uses the sockets of the others, even if TMPDIR has changed.
   const addresses = transportAddresses(
@@ -78,6 +83,23 @@ export function createSettings(
   };
 }
 
+/** Gives the orderers of a local network the addresses of a new one, where they lack them. */
+export async function addMissingAddresses(network: Network, added: OrdererSettings): Promise<void> {
+  for (const id of network.orderers) {
+    const settings = findSettings(network, id);
+    if (settings === undefined || settings.api.endpoints?.[added.id] !== undefined) continue;
+    const { api, transport } = settings;
+    const endpoints = { ...added.api.endpoints, ...api.endpoints };
+    const addresses = { ...added.transport.addresses, ...transport.addresses };
+    const fallback = transport.fallback && { ...added.transport.fallback, ...transport.fallback };
+    await writeJson(settingsFile(ordererHome(network.home, id)), {
+      ...settings,
+      api: { ...api, endpoints },
+      transport: { ...transport, addresses, fallback },
+    });
+  }
+}
+
 /** Undefined if the orderers do not use sockets, or have no addresses yet. */
 function folderOfSockets({
   provider,
@@ -96,7 +118,7 @@ export async function replaceLostSockets(network: Network): Promise<void> {
     const settings = findSettings(network, id);
     const folder = settings && folderOfSockets(settings.transport);
     if (settings === undefined || folder === undefined || canHoldSockets(folder)) continue;
-    const addresses = transportAddresses(network, 'shm', idsUpTo(orderersMax));
+    const addresses = transportAddresses(network, 'shm', listedIds(network, id));
     const file = settingsFile(ordererHome(network.home, id));
     await writeJson(file, { ...settings, transport: { ...settings.transport, addresses } });
   }

@@ -37,7 +37,9 @@ t.test('fabric network options: hosts are names or IP addresses', async (t) => {
     t.throws(() => requireHosts(['a', 'b', 'c', invalid]), { message: /is not the name/ });
   }
   t.doesNotThrow(() => requireHosts(['a', 'b', 'c']));
-  t.throws(() => requireHosts([...'abcdefghijklmnopq']), { message: /up to 16/ });
+  t.throws(() => requireHosts(Array.from({ length: 65 }, (_, i) => `host${i}`)), {
+    message: /up to 64/,
+  });
   t.throws(() => requireHosts(['a', 'b', 'c', 'a']), { message: /different/ });
 });
 
