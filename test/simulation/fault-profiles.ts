@@ -2,6 +2,7 @@
  * Kinds of simulation runs: the named profiles that `npm run sim -- --help` lists, and runs that
  * are about certain Byzantine strategies.
  */
+import { consentersMax } from '../../ledger/config/membership.ts';
 import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 import { faultModelsOf, isPlacement, type Placement, profileFor } from './byzantine/placement.ts';
 import { drawAttacks, type ProfileOverrides } from './run-profile.ts';
@@ -206,6 +207,16 @@ export const faultProfiles = {
   large: {
     description: '10 to 16 orderers, with Byzantine ones and all faults',
     drawOverrides: (random) => ({ n: random.pick([10, 13, 16]), rate: 5, safetyMs: 2000 }),
+    expectedEvents: [...viewChangeEvents, ...fetchEvents],
+  },
+  largest: {
+    description: '64 orderers, with Byzantine ones and all faults; a run takes minutes',
+    drawOverrides: () => ({ n: consentersMax, rate: 2, safetyMs: 1000 }),
+    expectedEvents: viewChangeEvents,
+  },
+  'wide-area': {
+    description: 'orderers at four sites, with round trips of 70 to 280 ms, and all faults',
+    drawOverrides: () => ({ sitesMs: [0, 35, 75, 140], travelMs: 10 }),
     expectedEvents: [...viewChangeEvents, ...fetchEvents],
   },
 } satisfies Readonly<Record<string, FaultProfile>>;

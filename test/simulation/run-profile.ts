@@ -28,6 +28,11 @@ export type RunProfile = {
    */
   readonly amnesiaMax: number;
   readonly incidents: readonly Incident[];
+  /**
+   * The positions of sites on a line, in ms of travel. The orderers stand at them in turn, and a message
+   * takes their distance longer, also after the faults have ended. By default there is one site.
+   */
+  readonly sitesMs?: readonly number[];
   /** Maximum delays: network, journal write, ledger write, ledger read, signature verification. */
   readonly travelMs: number;
   readonly syncMs: number;

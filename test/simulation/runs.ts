@@ -67,6 +67,12 @@ export function* endlessRuns(
 /** The runs with which `npm run mutants` searches for a planted bug, the same ones each time. */
 export function runsForMutants(models: readonly FaultModelName[]): Generator<Run> {
   return models.every((model) => model === 'byzantine')
-    ? endlessRuns(models, 0n, { attacksPerRound: 0, omitted: ['large', 'power-cuts', 'models'] })
-    : endlessRuns(models, 1n, { attacksPerRound: 8, omitted: ['large', 'calm'] });
+    ? endlessRuns(models, 0n, {
+        attacksPerRound: 0,
+        omitted: ['large', 'largest', 'wide-area', 'power-cuts', 'models'],
+      })
+    : endlessRuns(models, 1n, {
+        attacksPerRound: 8,
+        omitted: ['large', 'largest', 'wide-area', 'calm'],
+      });
 }

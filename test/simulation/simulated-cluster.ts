@@ -235,7 +235,9 @@ export class SimulatedCluster {
   #drawLatencyMs(from: number, to: number): number {
     const stalledMs = (this.#stalledLinks.get(`${from} ${to}`) ?? 0) - this.eventQueue.now;
     const latencyMsMax = this.areFaultsOver ? 1 : this.profile.travelMs;
-    return Math.max(stalledMs, 0) + this.random.network.between(0, latencyMsMax);
+    const { sitesMs = [0] } = this.profile;
+    const distanceMs = Math.abs(sitesMs[from % sitesMs.length]! - sitesMs[to % sitesMs.length]!);
+    return Math.max(stalledMs, 0) + distanceMs + this.random.network.between(0, latencyMsMax);
   }
 
   disconnect(a: number, b: number, durationMs: number): void {

@@ -41,6 +41,8 @@ export class SimulatedTransport {
   /** All peers, connected or not. */
   readonly peers: readonly PeerId[];
   receiver: Receiver | undefined;
+  /** Of registers and records, once for each receiver, without the transport's headers and MACs. */
+  sentBytes = 0;
 
   constructor(network: SimulatedNetwork, self: PeerId) {
     this.#network = network;
@@ -138,7 +140,11 @@ export class SimulatedTransport {
     region.hasQuietPayload ||= quietRecords > 0;
     peerState.quietRecords = 0;
     work.registers += changedRegisters.size;
-    for (const { lane } of pendingRecords) work[workByLane[lane]]++;
+    this.sentBytes += changedRegisters.size * registerBytes;
+    for (const { lane, bytes } of pendingRecords) {
+      work[workByLane[lane]]++;
+      this.sentBytes += bytes.length;
+    }
     const usualDelayMs = drawLatencyMs(this.#self, peer);
     const delays = new Set([usualDelayMs]);
     /** Draws the time at which a write is complete. */

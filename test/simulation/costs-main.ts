@@ -1,0 +1,59 @@
+/** `npm run costs`: prints the table of `docs/performance.md` with the costs for 4 to 64 orderers. */
+import { Command, Option } from 'commander';
+import { integerParser } from '../../cli/terminal/output.ts';
+import { consentersMax } from '../../ledger/config/membership.ts';
+import { faultModelNames } from '../../ledger/fault-model.ts';
+import { type Costs, countCosts } from './costs.ts';
+
+const parseCount = integerParser(4, consentersMax);
+const parseCounts = (text: string): number[] => text.split(',').map((each) => parseCount(each));
+
+const { orderers, faultModel } = new Command('npm run costs --')
+  .description('Counts what one decision and one view change cost each simulated orderer.')
+  .option('--orderers <numbers>', 'separated by commas', parseCounts, [4, 7, 16, 31, 64])
+  .addOption(
+    new Option('--fault-model <name>').choices(faultModelNames).default('byzantine' as const),
+  )
+  .parse()
+  .opts();
+
+const columns: Awaited<ReturnType<typeof countCosts>>[] = [];
+for (const n of orderers) {
+  console.error(`Simulating ${n} orderers …`);
+  columns.push(await countCosts(n, faultModel));
+}
+
+const labels: Record<keyof Costs, string> = {
+  messages: 'messages sent',
+  bytes: 'bytes sent',
+  bytesMax: 'bytes sent by the busiest',
+  wakeups: 'wake-ups, at most',
+  signatures: 'signatures made',
+  verifications: 'signatures verified',
+};
+
+function printRow(label: string, values: readonly number[]): void {
+  const cells = values.map((value) => value.toLocaleString('en', { maximumSignificantDigits: 3 }));
+  console.log(`| ${label} | ${cells.join(' | ')} |`);
+}
+
+printRow('orderers', orderers);
+console.log(`|${'---|'.repeat(1 + orderers.length)}`);
+for (const [event, title] of [
+  ['decision', 'decision'],
+  ['viewChange', 'view change'],
+] as const) {
+  for (const [name, label] of Object.entries(labels))
+    printRow(
+      `${title}: ${label}`,
+      columns.map((column) => column[event][name as keyof Costs]),
+    );
+}
+printRow(
+  'registered memory, MiB',
+  columns.map(({ registeredBytes }) => registeredBytes / 2 ** 20),
+);
+printRow(
+  'queue pairs',
+  columns.map(({ queuePairs }) => queuePairs),
+);
