@@ -60,6 +60,8 @@ const envelopesMax = 10_000;
 const mebibyte = 2 ** 20;
 /** After this number of sequences, the compiler's work on their code will probably pay. */
 const sequencesUntilOptimised = 50;
+/** Up to this mean number of envelopes, the code that runs once for each block takes most of the time. */
+const smallBlockEnvelopesMax = 64;
 /** How long a stop waits for the signatures of decided blocks. The journal keeps those without. */
 const lastBlocksWaitMs = 100;
 const pruningIntervalMs = 1_000;
@@ -102,6 +104,7 @@ export async function openChannel(
   const toTicks = (ms: number): number => Math.max(1, Math.round(ms / settings.tickMs));
   const ticker = new Ticker(settings.tickMs, onFatal);
   let verifierPool: SignatureVerifierPool | undefined;
+  let isOptimised = false;
   const retention = retentionOf(settings);
   const epochs = new EpochManager(
     {
@@ -146,7 +149,7 @@ export async function openChannel(
       timers: systemTimers,
       onTurnEnd() {
         ticker.onTurnEnd();
-        if (metrics.get('sequences') >= sequencesUntilOptimised) optimiseEarly();
+        isOptimised ||= optimiseUnderLoad(metrics);
         onTurnEnd?.();
       },
       onEquivocation: ({ orderer, kind, statements }) => {
@@ -179,6 +182,15 @@ export async function openChannel(
     onOpened(() => closing.abort());
   }
   return { epochs, store, journal, metrics, evidence, incarnation };
+}
+
+/** False while the channel has had too little load. */
+function optimiseUnderLoad(metrics: Metrics): boolean {
+  const sequences = metrics.get('sequences');
+  if (sequences < sequencesUntilOptimised) return false;
+  const areSmall = metrics.get('envelopes') <= smallBlockEnvelopesMax * sequences;
+  optimiseEarly(areSmall ? 'small-blocks' : 'large-blocks');
+  return true;
 }
 
 function retentionOf({ ledger }: ChannelSettings): Retention | undefined {
