@@ -12,6 +12,7 @@ import type { Admission } from '../admission/admission.ts';
 import type { EnvelopePool } from '../admission/envelope-pool.ts';
 import type { ChannelState } from '../blocks/channel-state.ts';
 import { readSignatures } from '../blocks/signature-frames.ts';
+import { isSuspension } from '../consensus/config.ts';
 import type { ConsensusStatus, PeerStatus } from '../consensus/status.ts';
 import type { DeliverService } from '../deliver/deliver.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
@@ -35,9 +36,7 @@ export class Channel implements Receiver {
   readonly deliver: DeliverService;
   readonly #stages: Stages;
   readonly #dependencies: ChannelDependencies;
-  readonly #tickMs: number;
-  /** A tick that is this late shows that the process was suspended, and not merely busy. */
-  readonly #suspensionTicksMin: number;
+  readonly #options: NodeOptions;
   /** By peer: its last status before its connection ended. */
   readonly #outdatedStatuses: (PeerStatus | undefined)[] = [];
   #isTurnScheduled = false;
@@ -61,8 +60,7 @@ export class Channel implements Receiver {
     const previousStages = previous === undefined ? undefined : previous.#stages;
     this.#stages = new Stages(options, dependencies, port, recovered, previousStages);
     this.#dependencies = dependencies;
-    this.#tickMs = options.tickMs;
-    this.#suspensionTicksMin = options.viewTimeoutTicks / 2;
+    this.#options = options;
     this.epoch = dependencies.epoch;
     this.config = dependencies.epoch.config;
     this.genesis = dependencies.genesis;
@@ -292,9 +290,10 @@ export class Channel implements Receiver {
     const connected = this.config.consenters.map(
       (_, peer) => peer === this.consensus.self || transport.isConnected(peer),
     );
+    const { tickMs } = this.#options;
     // A slow disk lengthens the view timeout. A suspension during a write would do so for minutes.
-    if (missedTicks >= this.#suspensionTicksMin) journal.discountPause(missedTicks * this.#tickMs);
-    const diskTicks = Math.floor(journal.waitMs / this.#tickMs);
+    if (isSuspension(this.#options, missedTicks)) journal.discountPause(missedTicks * tickMs);
+    const diskTicks = Math.floor(journal.waitMs / tickMs);
     const clockMs = clock();
     const lacksCounter = counter?.problem !== undefined;
     replica.input({

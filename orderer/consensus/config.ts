@@ -38,3 +38,11 @@ export type ReplicaConfig = FaultModel & {
   /** Local: explains delays and rejections in the debug log. */
   readonly trace?: Trace | undefined;
 };
+
+/** True if a tick that is this late shows that the process was suspended, and not merely busy. */
+export function isSuspension(
+  config: Pick<ReplicaConfig, 'viewTimeoutTicks'>,
+  missedTicks: number,
+): boolean {
+  return 2 * missedTicks >= config.viewTimeoutTicks;
+}

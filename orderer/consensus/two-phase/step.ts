@@ -4,6 +4,7 @@
  * decides and votes as far as the state allows, so the order in which messages arrive does not matter.
  */
 
+import { isSuspension } from '../config.ts';
 import { requestStateTransfer } from '../shared/catch-up.ts';
 import { onCheckpoint, onCheckpointCertificate } from '../shared/checkpoint.ts';
 import { assert, checkInvariants, unreachable } from '../shared/invariants.ts';
@@ -124,6 +125,8 @@ function leaveView(state: Replica, next: View | undefined): void {
 
 function onTick(state: Replica, tick: Tick, out: Effect[]): void {
   const ticksPassed = passTime(state, tick);
+  // The length of a suspension says nothing about the network, and would raise the view timeout.
+  if (isSuspension(state.config, tick.missedTicks)) state.timedVote = undefined;
   state.signatureChecks.fill(0);
   if (state.shouldResend) {
     state.shouldResend = false;

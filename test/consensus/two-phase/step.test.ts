@@ -162,3 +162,14 @@ t.test(
     t.match(sent(effects, 'proposal'), [{ link: { proposal: { time: 1_060_000 } } }]);
   },
 );
+
+t.test('timers: a suspension of the process is not measured as a round of votes', async (t) => {
+  const core = new TestedCore({ self: 0 });
+  core.state.timers.voteRound = 0;
+  core.input({ kind: 'ready', reference: batch(0, 1) });
+  const report = core.state.own;
+  core.input({ kind: 'tick', clock: 0, missedTicks: 300, connected: [true, true, true] });
+  core.receive(1, { kind: 'report', report: new Host(1).call({ kind: 'accept', report }) });
+  t.equal(core.state.decided, 1);
+  t.equal(core.state.timers.voteRound, 0);
+});
