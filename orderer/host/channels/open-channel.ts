@@ -149,7 +149,7 @@ export async function openChannel(
       timers: systemTimers,
       onTurnEnd() {
         ticker.onTurnEnd();
-        isOptimised ||= optimiseUnderLoad(metrics);
+        if (!isOptimised) isOptimised = optimiseUnderLoad(metrics);
         onTurnEnd?.();
       },
       onEquivocation: ({ orderer, kind, statements }) => {
