@@ -104,6 +104,7 @@ t.test('chart: invalid values are rejected', { skip: skipReason('helm') }, async
   const cases = {
     'replicas=3': /replicas tolerate no fault/,
     'replicas=0': /replicas/,
+    'replicas=65': /replicas.*64/,
     'faultModel=raft': /faultModel/,
     'faultModel=hybrid,counter=null': /--reset-then-reuse-values/,
     'replica=4': /replica/,
