@@ -8,13 +8,20 @@ import { Scenario } from './scenario.ts';
 const copies = [0, 1, 2];
 const intact = 3;
 
-/** Restores the disks of three of four orderers to a state from before the last 30 envelopes. */
-async function restoreSnapshots(injectedBug: InjectedBug = {}): Promise<Scenario> {
+/**
+ * Restores the disks of three of four orderers to a state from before the last 30 envelopes. The messages
+ * of `lateCopy` about these reach the intact orderer too late for its certificates.
+ */
+async function restoreSnapshots(
+  injectedBug: InjectedBug = {},
+  lateCopy?: number,
+): Promise<Scenario> {
   const scenario = await Scenario.start({ injectedBug });
   scenario.submit(0, 10);
   await scenario.waitUntilCertified();
   await scenario.advance(500);
   const restores = copies.map((id) => scenario.orderers[id]!.storage.snapshot());
+  if (lateCopy !== undefined) scenario.cluster.stallLink(lateCopy, intact, 1_000);
   for (let i = 0; i < 30; i++) {
     scenario.submit(i % 4);
     await scenario.advance(20);
@@ -42,12 +49,14 @@ t.test('restored snapshots: do not vote if one orderer has later blocks', async 
 
 t.test('two certified chains: the orderers report both, and the intact one runs on', async (t) => {
   // The copies cannot read the chain of the intact orderer, so they vote again.
-  const scenario = await restoreSnapshots({
+  const unreadableChains: InjectedBug = {
     environment: (environment) => ({
       ...environment,
       remoteChains: { ...environment.remoteChains, addressesOf: () => [], addresses: () => [] },
     }),
-  });
+  };
+  // A state transfer asks the signers of a checkpoint, so the intact orderer must be one of them.
+  const scenario = await restoreSnapshots(unreadableChains, 2);
   const { height } = scenario;
   await scenario.waitUntil('the orderers are up', () =>
     scenario.orderers.every(
