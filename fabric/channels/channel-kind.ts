@@ -25,6 +25,7 @@ import { type Credentials, OwnCredentials } from './own-credentials.ts';
 import { copyForPeers } from './peer-signature.ts';
 import { raftIds } from './raft-ids.ts';
 import { createRestartSteps } from './restart-steps.ts';
+import { orderUnlessCarried } from './spare-copies.ts';
 import { findStandbyCause } from './takeover.ts';
 
 export type FabricSetup = {
@@ -169,8 +170,12 @@ function reportHeights({ epochs, store }: ApiDependencies, emit: Context['emit']
 function createCalls(opened: ApiDependencies, credentials: OwnCredentials) {
   // Without the rules for REST clients: Broadcast has applied its own.
   const queue = new OrderQueue(new ChannelApi(opened));
+  const order = (list: Uint8Array) => queue.order(list);
+  const carriers = () => opened.epochs.channel.carriers;
   return {
-    order: (list: Uint8Array) => queue.order(list),
+    order,
+    orderSpare: (list: Uint8Array) => orderUnlessCarried(list, carriers(), order),
+    probe: async (list: Uint8Array) => (await carriers().watch(list, 'earlier')).includes(true),
     async blocksForPeers(from: number, countMax: number, bytesMax: number): Promise<Uint8Array[]> {
       const blocks = await opened.store.blocks(from, countMax, bytesMax);
       return blocks.map((block) => copyForPeers(block, credentials.newest.identity));

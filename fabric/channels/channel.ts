@@ -63,9 +63,10 @@ export interface Channel {
   readonly counters: readonly CounterEntry[];
   /**
    * Takes over an envelope, which must be canonical. Calls within one turn of the event loop travel
-   * to the channel together.
+   * to the channel together. `connection` stands for a client that may send its envelopes to other
+   * orderers, too (`spare-copies.ts`).
    */
-  order(envelope: Uint8Array, isConfig?: boolean): Promise<OrderResult>;
+  order(envelope: Uint8Array, isConfig?: boolean, connection?: object): Promise<OrderResult>;
   /**
    * Consecutive encoded common.Blocks: at most `countMax`, ending with the one that reaches
    * `bytesMax`, or before one that is missing.

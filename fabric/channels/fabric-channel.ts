@@ -5,6 +5,7 @@
 import { strict as assert } from 'node:assert';
 import { ChannelStoppedError } from '../../api/port.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
+import { encodeList } from '../../ledger/envelope.ts';
 import {
   countersOfBlock,
   type FabricConfig,
@@ -22,6 +23,7 @@ import { ClusterLog } from './cluster-log.ts';
 import { ClusterWatch } from './cluster-watch.ts';
 import { type Credentials, isListed } from './own-credentials.ts';
 import { PendingOrders } from './pending-orders.ts';
+import { SpareCopies } from './spare-copies.ts';
 
 /** The options that all channels of an orderer have in common. */
 export type CommonOptions = {
@@ -54,6 +56,15 @@ export class FabricChannel implements Channel {
   readonly #clusterLog: ClusterLog;
   readonly #listeners = new Set<(height: number) => void>();
   readonly #orders = new PendingOrders(async (list) => this.calls.order(list));
+  /** Apart from the others, whose results must not wait for a carrier. */
+  readonly #spareOrders = new PendingOrders(async (list) => this.calls.orderSpare(list));
+  readonly #spareCopies = new SpareCopies({
+    order: (envelope) => this.#orders.add(envelope),
+    orderSpare: (envelope) => this.#spareOrders.add(envelope),
+    probe: async (envelope) => this.calls.probe(encodeList([envelope])),
+    nowMs: () => performance.now(),
+  });
+  readonly #counts = { transactions: 0, configs: 0 };
 
   constructor(options: FabricChannelOptions) {
     const { name, log, logs = () => log, run, config, credentials, onChange } = options;
@@ -94,7 +105,7 @@ export class FabricChannel implements Channel {
   }
 
   get submitted(): Channel['submitted'] {
-    return this.#orders.counts;
+    return { ...this.#counts, failures: this.#orders.failures + this.#spareOrders.failures };
   }
 
   get calls(): FabricCalls {
@@ -108,13 +119,13 @@ export class FabricChannel implements Channel {
     return this.hosted.metrics();
   }
 
-  order(envelope: Uint8Array, isConfig = false): Promise<OrderResult> {
+  order(envelope: Uint8Array, isConfig = false, connection?: object): Promise<OrderResult> {
     const orders = this.#orders;
-    if (isConfig) orders.counts.configs++;
-    else orders.counts.transactions++;
+    if (isConfig) this.#counts.configs++;
+    else this.#counts.transactions++;
     if (this.status !== 'active') return orders.refuse(`channel ${this.name} is not running`);
     if (this.hosted.health.blockedMs < (this.#options.standstillMs ?? Infinity))
-      return orders.add(envelope);
+      return connection ? this.#spareCopies.order(envelope, connection) : orders.add(envelope);
     return orders.refuse(
       `channel ${this.name} cannot order: /readyz at the operations port names the cause`,
     );

@@ -13,19 +13,19 @@ type Submission = {
 };
 
 /** Resolves to one result for each envelope of the list; undefined if it was accepted. */
-type Send = (list: Uint8Array) => Promise<readonly (OrderResult | undefined)[]>;
+export type OrderList = (list: Uint8Array) => Promise<readonly (OrderResult | undefined)[]>;
 
 export class PendingOrders {
-  /** Since the start: envelopes that were submitted, and those that could not be taken. */
-  readonly counts = { transactions: 0, configs: 0, failures: 0 };
-  readonly #send: Send;
+  /** Since the start: envelopes that could not be taken. */
+  failures = 0;
+  readonly #send: OrderList;
   /** Submitted in this turn. */
   #waiting: Submission[] = [];
   /** The envelopes of `#waiting`. */
   readonly #envelopes = new EnvelopeList();
   #pendingBytes = 0;
 
-  constructor(send: Send) {
+  constructor(send: OrderList) {
     this.#send = send;
   }
 
@@ -44,7 +44,7 @@ export class PendingOrders {
 
   /** The result of an envelope that the channel cannot take now. */
   refuse(why: string): Promise<OrderResult> {
-    this.counts.failures++;
+    this.failures++;
     return Promise.resolve({ kind: 'unavailable', why });
   }
 
@@ -64,11 +64,11 @@ export class PendingOrders {
     );
   }
 
-  #settle(submissions: readonly Submission[], results: Awaited<ReturnType<Send>>): void {
+  #settle(submissions: readonly Submission[], results: Awaited<ReturnType<OrderList>>): void {
     submissions.forEach(({ bytes, resolve }, index) => {
       const result = results[index] ?? { kind: 'accepted' };
       this.#pendingBytes -= bytes;
-      if (result.kind === 'unavailable') this.counts.failures++;
+      if (result.kind === 'unavailable') this.failures++;
       resolve(result);
     });
   }

@@ -145,7 +145,9 @@ function order(
   // In Raft channels, a Gateway takes no other status than 200 for success.
   const acceptsDuplicates = isRaft(channel);
   const isNew = !acceptsDuplicates && recent.add(headers.nonce, channel.consenters.leaderChanges);
-  return channel.order(canonicalBytes(envelope, bytes)).then((result) => {
+  // In Raft channels, a Gateway sends to one orderer only.
+  const connection = isRaft(channel) ? undefined : client;
+  return channel.order(canonicalBytes(envelope, bytes), false, connection).then((result) => {
     const isDuplicate = result.kind === 'pending' || result.kind === 'ordered';
     // If it is new here, another orderer was faster: for the client, this one has accepted it, too.
     if (isDuplicate && (isNew || acceptsDuplicates)) return accepted;

@@ -70,6 +70,11 @@ function consensusMetrics({
       pool.bytes,
     ),
     counter('verbatim_batches_total', 'Batches sealed by this orderer.', metrics.get('batches')),
+    counter(
+      'verbatim_carried_by_others_total',
+      'Envelopes of Broadcast that this orderer found in the decided batches of other orderers.',
+      metrics.get('carriedByOthers'),
+    ),
     counter('verbatim_sequences_total', 'Decided sequences.', metrics.get('sequences')),
     counter(
       'verbatim_fast_decisions_total',

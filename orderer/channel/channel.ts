@@ -9,6 +9,7 @@ import type { Signer } from '../../ledger/crypto-interface.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { Admission } from '../admission/admission.ts';
+import type { CarrierWatch } from '../admission/carrier-watch.ts';
 import type { EnvelopePool } from '../admission/envelope-pool.ts';
 import type { ChannelState } from '../blocks/channel-state.ts';
 import { readSignatures } from '../blocks/signature-frames.ts';
@@ -32,6 +33,7 @@ export class Channel implements Receiver {
   readonly transport: Transport;
   readonly consensus: ConsensusStatus;
   readonly admission: Admission;
+  readonly carriers: CarrierWatch;
   readonly pool: EnvelopePool;
   readonly deliver: DeliverService;
   readonly #stages: Stages;
@@ -68,6 +70,7 @@ export class Channel implements Receiver {
     this.transport = dependencies.transport;
     this.consensus = this.#stages.consensus;
     this.admission = this.#stages.admission;
+    this.carriers = this.#stages.carriers;
     this.pool = this.#stages.pool;
     this.deliver = this.#stages.deliver;
   }
@@ -169,6 +172,7 @@ export class Channel implements Receiver {
       pool.openBatch.count > 0 ||
       catchUp.isBusy ||
       epochHandover.isBusy ||
+      this.carriers.isBusy ||
       this.admission.isBusy
     );
   }
@@ -311,6 +315,7 @@ export class Channel implements Receiver {
     peers.equivocationDetector.tick(blocks.certification.signer.isBusy);
     pool.openBatch.ageTicks++;
     this.admission.tick();
+    this.carriers.tick();
     this.#stages.advanceStatistics();
     this.#isReportDue = true;
     this.turn();
@@ -355,6 +360,7 @@ export class Channel implements Receiver {
     const { gathering, blocks, catchUp, replica } = this.#stages;
     this.#isClosed = true;
     gathering.close();
+    this.carriers.close();
     blocks.certification.close();
     catchUp.close();
     replica.close();

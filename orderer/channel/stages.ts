@@ -31,6 +31,7 @@ import { validateUpdate } from '../../ledger/config/update.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';
 import { Admission } from '../admission/admission.ts';
+import { CarrierWatch } from '../admission/carrier-watch.ts';
 import type { AdmissionDependencies } from '../admission/dependencies.ts';
 import { EnvelopePool } from '../admission/envelope-pool.ts';
 import { Gathering } from '../admission/gathering.ts';
@@ -72,6 +73,7 @@ export class Stages {
   readonly deliver: DeliverService;
   // These are not on the way of a transaction.
   readonly consensus: ConsensusStatus;
+  readonly carriers: CarrierWatch;
   readonly journalCompactor: JournalCompactor;
   readonly catchUp: CatchUp;
   readonly peers: Peers;
@@ -144,6 +146,12 @@ export class Stages {
     this.deliver = previous?.deliver ?? new DeliverService(store);
     this.deliver.onReader = () => this.blocks.certification.demand.onReader();
     if (this.deliver.hasReaders) this.blocks.certification.demand.onReader();
+    this.carriers = new CarrierWatch({
+      ...dependencies,
+      consensus: this.consensus,
+      recentEnvelopeIds: this.blocks.duplicates.table,
+      onBusy: port.scheduleTurn,
+    });
     this.conflict = new ChainConflict(this, dependencies, port);
     this.catchUp = createCatchUp(this, this.#dependencies, port);
     this.admission = previous?.admission ?? new Admission(this.admissionDependencies());
@@ -332,6 +340,8 @@ export class Stages {
     const { sequence, height, tip, state, effective, rejection, isEpochEnd } = assembled;
     const awaited = this.ownBatches.onDecided(effective, assembled.hasDuplicates, assembled.block);
     if (rejection !== undefined) this.ownBatches.onRejected(assembled.obsolete, rejection);
+    if (this.carriers.isBusy)
+      for (const { digest } of effective) this.carriers.onDecided(this.payload.get(digest)!);
     // A batch that is stored here and was proposed without effect is in both lists.
     const dropped = assembled.obsolete.concat(this.payload.onOrdered(effective));
     if (dropped.length > 0) {

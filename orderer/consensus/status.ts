@@ -38,6 +38,8 @@ export type ConsensusStatus = PeerStatus & {
   readonly suspicionCause: string | undefined;
   /** True if the primary delays batches, but not for long enough to be suspected. */
   readonly isPrimarySlow: boolean;
+  /** The view timeout, which follows the duration of recent decisions. */
+  readonly timeoutTicks: number;
   readonly isQuorumConnected: boolean;
   /** True while the replica waits for the input `chains-checked`. */
   readonly isCheckingChains: boolean;

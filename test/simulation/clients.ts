@@ -83,6 +83,11 @@ export class SimulatedClients {
     );
   }
 
+  /** A new envelope, which the caller submits. */
+  createEnvelope(): Uint8Array {
+    return this.#createEnvelope(this.#cluster.random.clients.bytes(24));
+  }
+
   /** Submits this many envelopes. Resolves with true if all were accepted. */
   submit(orderer: SimulatedOrderer, count: number): Promise<boolean> {
     return this.#submitList(
@@ -93,7 +98,7 @@ export class SimulatedClients {
 
   /** Submits one new envelope to each of these orderers. */
   async submitToAll(orderers: readonly SimulatedOrderer[]): Promise<void> {
-    const envelope = this.#createEnvelope(this.#cluster.random.clients.bytes(24));
+    const envelope = this.createEnvelope();
     await Promise.all(orderers.map((orderer) => this.#submitList(orderer, [envelope])));
   }
 
@@ -159,7 +164,7 @@ export class SimulatedClients {
 
   /** Submits one new envelope as a client that waits for this stage. Resolves with the answer. */
   async submitOne(orderer: SimulatedOrderer, wait: 'decided' | 'certified'): Promise<void> {
-    const list = encodeList([this.#createEnvelope(this.#cluster.random.clients.bytes(24))]);
+    const list = encodeList([this.createEnvelope()]);
     const options = { wait, timeoutMs: realWaitMsMax };
     const response = await orderer.channel?.admission.submit(list, options);
     if (response?.isComplete !== true || response.rejectedCount > 0)

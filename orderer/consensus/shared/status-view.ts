@@ -4,7 +4,7 @@ import type { ConsensusStatus } from '../status.ts';
 import type { Digest, ReplicaId, Sequence, View } from '../types.ts';
 import { isIdle } from './progress.ts';
 import { primaryOf, type SharedState } from './state.ts';
-import { slowTicksMax } from './suspicion.ts';
+import { slowTicksMax, timeoutTicks } from './suspicion.ts';
 
 /** The parts of `ConsensusStatus` that each protocol derives from its own state. */
 export type ProtocolStatus = {
@@ -109,6 +109,10 @@ export class StatusView implements ConsensusStatus {
 
   get isPrimarySlow() {
     return this.#state.timers.slowPrimary >= slowTicksMax;
+  }
+
+  get timeoutTicks() {
+    return timeoutTicks(this.#state);
   }
 
   get isQuorumConnected() {

@@ -1,0 +1,96 @@
+/**
+ * Lets a transaction travel once although Fabric's Gateway sends it to all orderers of a BFT channel.
+ * One orderer carries it. At the others it is a *spare copy*: it is neither verified nor admitted, and is
+ * answered when the carrier's batch is decided. If that takes too long, it is ordered like any envelope
+ * (`orderer/admission/carrier-watch.ts`). So no acknowledged transaction depends on a carrier.
+ *
+ * A request does not say where else it was sent, and a client of one orderer must not wait. So the
+ * envelopes of a connection count as spare copies only after a *probe*: one of them, which was ordered
+ * as usual, was carried by another orderer as well. That ends with the first one that no other carries.
+ */
+import { encodeList, splitList } from '../../ledger/envelope.ts';
+import type { CarrierWatch } from '../../orderer/admission/carrier-watch.ts';
+import type { OrderResult } from './channel.ts';
+import type { OrderList } from './pending-orders.ts';
+
+/** The pause before the next probe doubles, so that a faulty carrier can cause few delays. */
+const probePauseMs = { first: 50, max: 10_000 };
+/** A probe keeps a copy of its envelope. */
+const probedBytesMax = 16 << 20;
+
+type Sender = { sendsToOthers: boolean; probeAtMs: number; pauseMs: number };
+
+/** Each function copies the envelope before it returns. */
+export type SpareCopiesPort = {
+  order(envelope: Uint8Array): Promise<OrderResult>;
+  /** As `orderUnlessCarried`. */
+  orderSpare(envelope: Uint8Array): Promise<OrderResult>;
+  /** True if an orderer that is ranked before this one carries the envelope. */
+  probe(envelope: Uint8Array): Promise<boolean>;
+  nowMs(): number;
+};
+
+export class SpareCopies {
+  readonly #port: SpareCopiesPort;
+  readonly #senders = new WeakMap<object, Sender>();
+  #probedBytes = 0;
+
+  constructor(port: SpareCopiesPort) {
+    this.#port = port;
+  }
+
+  order(envelope: Uint8Array, connection: object): Promise<OrderResult> {
+    const sender = this.#senders.get(connection);
+    if (sender?.sendsToOthers) return this.#orderSpare(envelope, sender);
+    // Commands open a connection for a single transaction, which needs no probe.
+    if (sender === undefined)
+      this.#senders.set(connection, {
+        sendsToOthers: false,
+        probeAtMs: 0,
+        pauseMs: probePauseMs.first,
+      });
+    else if (this.#port.nowMs() >= sender.probeAtMs && this.#probedBytes < probedBytesMax)
+      void this.#probe(envelope, sender);
+    return this.#port.order(envelope);
+  }
+
+  #orderSpare(envelope: Uint8Array, sender: Sender): Promise<OrderResult> {
+    return this.#port.orderSpare(envelope).then((result) => {
+      if (result.kind === 'accepted' && sender.sendsToOthers) this.#pause(sender);
+      return result;
+    });
+  }
+
+  async #probe(envelope: Uint8Array, sender: Sender): Promise<void> {
+    const bytes = envelope.length;
+    sender.probeAtMs = Infinity;
+    this.#probedBytes += bytes;
+    // If the channel has stopped, the result of the envelope itself reports that.
+    sender.sendsToOthers = await this.#port.probe(envelope).catch(() => false);
+    this.#probedBytes -= bytes;
+    if (!sender.sendsToOthers) this.#pause(sender);
+  }
+
+  #pause(sender: Sender): void {
+    sender.sendsToOthers = false;
+    sender.probeAtMs = this.#port.nowMs() + sender.pauseMs;
+    sender.pauseMs = Math.min(2 * sender.pauseMs, probePauseMs.max);
+  }
+}
+
+const ordered: OrderResult = { kind: 'ordered' };
+
+/** In the thread of the channel: passes those envelopes of a list to `order` that no other orderer carries. */
+export async function orderUnlessCarried(
+  list: Uint8Array,
+  carriers: CarrierWatch,
+  order: OrderList,
+): ReturnType<OrderList> {
+  const isCarried = await carriers.watch(list, 'all');
+  if (!isCarried.includes(true)) return order(list);
+  if (!isCarried.includes(false)) return isCarried.map(() => ordered);
+  const others = (splitList(list) ?? []).filter((_, row) => !isCarried[row]);
+  const results = await order(encodeList(others));
+  let next = 0;
+  return isCarried.map((isDone) => (isDone ? ordered : results[next++]));
+}

@@ -1,0 +1,151 @@
+/** A client sends each envelope to several orderers: one carries it, and no faulty one can suppress it. */
+import t from 'tap';
+import type { ItemResult } from '../../api/port.ts';
+import { orderResult } from '../../fabric/channels/order-result.ts';
+import type { OrderList } from '../../fabric/channels/pending-orders.ts';
+import { orderUnlessCarried, SpareCopies } from '../../fabric/channels/spare-copies.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { computeEnvelopeId, encodeList } from '../../ledger/envelope.ts';
+import { toHex } from '../../ledger/text.ts';
+import { singleAttackPlacements } from './byzantine/placement.ts';
+import { Scenario } from './scenario.ts';
+
+const all = [0, 1, 2, 3];
+
+/** Broadcast at each orderer of a scenario, with one connection to each. */
+class Gateway {
+  /** By orderer: the envelopes that it has passed to its admission, and those that it has held back. */
+  counts = { admitted: [0, 0, 0, 0], spare: [0, 0, 0, 0] };
+  readonly #scenario: Scenario;
+  readonly #orderers = all.map((id) => this.#connect(id));
+
+  constructor(scenario: Scenario) {
+    this.#scenario = scenario;
+  }
+
+  orderListAt(id: number): OrderList {
+    return async (list) => {
+      const { admission } = this.#scenario.channelOf(id);
+      const result = (await admission.submit(list, { wait: 'admitted', timeoutMs: 0 }))!;
+      this.counts.admitted[id]! += result.count;
+      return Array.from({ length: result.count }, (_, row) =>
+        orderResult(result.item(row) as ItemResult),
+      );
+    };
+  }
+
+  #connect(id: number): SpareCopies {
+    const carriers = () => this.#scenario.channelOf(id).carriers;
+    const order = this.orderListAt(id);
+    const first = async (results: ReturnType<OrderList>) =>
+      (await results)[0] ?? { kind: 'accepted' as const };
+    return new SpareCopies({
+      order: (envelope) => first(order(encodeList([envelope]))),
+      orderSpare: (envelope) => {
+        this.counts.spare[id]!++;
+        return first(orderUnlessCarried(encodeList([envelope]), carriers(), order));
+      },
+      probe: async (envelope) => (await carriers().watch(encodeList([envelope]), 'earlier'))[0]!,
+      nowMs: () => this.#scenario.now,
+    });
+  }
+
+  /** Sends envelopes to these orderers, each when the last is certified and answered. Returns their counts. */
+  async send(count: number, ids: readonly number[]): Promise<Gateway['counts']> {
+    const { clients, cluster, orderers } = this.#scenario;
+    this.counts = { admitted: [0, 0, 0, 0], spare: [0, 0, 0, 0] };
+    for (let sent = 0; sent < count; sent++) {
+      const envelope = clients.createEnvelope();
+      const envelopeId = toHex(computeEnvelopeId(nodeCrypto.sha256, envelope));
+      const unanswered = new Set(ids.filter((id) => orderers[id]!.isCorrect));
+      for (const id of ids.filter((id) => orderers[id]!.channel !== undefined))
+        void this.#orderers[id]!.order(envelope, this).then(() => unanswered.delete(id));
+      const isDone = () => unanswered.size === 0 && cluster.checker.isCertified(envelopeId);
+      await this.#scenario.waitUntil('the envelope is certified and answered', isDone, 1);
+    }
+    return this.counts;
+  }
+}
+
+async function start(options?: Parameters<typeof Scenario.start>[0]) {
+  const scenario = await Scenario.start(options);
+  return { scenario, gateway: new Gateway(scenario) };
+}
+
+t.test(
+  'spare copies: the primary carries them; if it drops them, the next orderer does',
+  async (t) => {
+    const { gateway, scenario } = await start();
+    await gateway.send(2, all);
+    t.strictSame((await gateway.send(10, all)).admitted, [10, 0, 0, 0]);
+    const startMs = scenario.now;
+    await gateway.send(1, [1, 2, 3]);
+    t.ok(
+      scenario.now - startMs < 10 * scenario.replicaOf(1).timeoutTicks + 100,
+      'one view timeout',
+    );
+    await gateway.send(10, [1, 2, 3]);
+    t.strictSame(await gateway.send(10, [1, 2, 3]), {
+      admitted: [0, 10, 0, 0],
+      spare: [0, 0, 10, 10],
+    });
+    t.equal(scenario.view, 0);
+  },
+);
+
+t.test('spare copies: the client of one orderer never waits for another', async (t) => {
+  const { gateway } = await start();
+  t.strictSame(await gateway.send(30, [2]), { admitted: [0, 0, 30, 0], spare: [0, 0, 0, 0] });
+});
+
+t.test('spare copies: after a crash of the primary, its successor carries them', async (t) => {
+  const { gateway, scenario } = await start();
+  await gateway.send(3, all);
+  scenario.orderers[0]!.kill();
+  await gateway.send(20, [1, 2, 3]);
+  t.equal(scenario.view, 1);
+  t.strictSame((await gateway.send(10, [1, 2, 3])).admitted, [0, 10, 0, 0]);
+});
+
+t.test(
+  'spare copies: each envelope of a list has its own result, and only equal bytes count',
+  async (t) => {
+    const { gateway, scenario } = await start();
+    const create = () => scenario.clients.createEnvelope();
+    const [carried, dropped, original] = [create(), create(), create()];
+    const forged = original.with(-1, original.at(-1)! ^ 1);
+    const list = encodeList([dropped, carried, Uint8Array.of(1), forged]);
+    const results = orderUnlessCarried(
+      list,
+      scenario.channelOf(2).carriers,
+      gateway.orderListAt(2),
+    );
+    void gateway.orderListAt(0)(encodeList([carried, original]));
+    await scenario.advance(2_000);
+    t.strictSame(
+      (await results).map((result) => result?.kind),
+      [undefined, 'ordered', 'invalid', 'ordered'],
+    );
+    t.equal(gateway.counts.admitted[2], 3);
+  },
+);
+
+t.test('spare copies: the end of an epoch ends their wait', async (t) => {
+  const { scenario } = await start();
+  const channel = scenario.channelOf(2);
+  const watch = () =>
+    channel.carriers.watch(encodeList([scenario.clients.createEnvelope()]), 'all');
+  const before = watch();
+  channel.retire();
+  t.strictSame(await Promise.all([before, watch()]), [[false], [false]]);
+});
+
+t.test('spare copies: no strategy of a Byzantine primary suppresses an envelope', async (t) => {
+  for (const placement of singleAttackPlacements('byzantine')) {
+    const [attack = '', role] = placement.split('@');
+    if (role !== 'primary') continue;
+    const { gateway } = await start({ profile: { byzantine: new Map([[0, attack]]) } });
+    await t.resolves(gateway.send(6, all), attack);
+    await t.resolves(gateway.send(2, [1, 2, 3]), `${attack}, which also drops envelopes`);
+  }
+});
