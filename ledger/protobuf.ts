@@ -365,8 +365,16 @@ export function fromUtf8(bytes: Uint8Array): string {
   return utf8Decoder.decode(bytes);
 }
 
+type Compare = (a: Uint8Array, b: Uint8Array) => number;
+/** Undefined in a browser. It compares a certificate in a twentieth of the time of a loop. */
+const compareNatively = (globalThis as { Buffer?: { compare: Compare } }).Buffer?.compare;
+const nativeCompareBytesMin = 128;
+
 export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && hasBytesAt(a, 0, b);
+  if (a.length !== b.length) return false;
+  return a.length >= nativeCompareBytesMin && compareNatively
+    ? compareNatively(a, b) === 0
+    : hasBytesAt(a, 0, b);
 }
 
 /** True if `bytes` has `part` at this offset. */

@@ -44,11 +44,13 @@ export const notAnEnvelope = badRequest(malformedMessage.details);
 /** Returns a result at once if the envelope does not reach the channel. */
 export function submit(
   dependencies: SubmissionDependencies,
-  bytes: Buffer,
+  message: Buffer,
   client: CallPort,
 ): Result {
   const { registrar, metrics } = dependencies;
   const startedAt = performance.now();
+  // Reading the headers makes ten views, and those of a Buffer take several times as long.
+  const bytes = new Uint8Array(message.buffer, message.byteOffset, message.length);
   const envelope = readEnvelope(bytes);
   if (envelope === undefined) return notAnEnvelope;
   const headers = readHeaders(envelope.payload);

@@ -9,6 +9,7 @@
  */
 import type { EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import { validationCodes } from '../../ledger/envelope-rule.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
 import type { ConsensusStatus } from '../consensus/status.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { readU32 } from '../encoding/bytes.ts';
@@ -93,7 +94,7 @@ export class CarrierWatch {
       const watched = this.#watched.get(key);
       if (watched === undefined || (watched.wait.carriers === 'earlier' && !isEarlier)) continue;
       // The signature of the watched envelope is not verified, so an equal ID would prove nothing.
-      if (Buffer.compare(watched.envelope, envelopes.subarray(start, end)) !== 0) continue;
+      if (!equalBytes(watched.envelope, envelopes.subarray(start, end))) continue;
       const { wait } = watched;
       this.#watched.delete(key);
       wait.isCarried[watched.row] = true;
