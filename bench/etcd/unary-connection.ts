@@ -12,6 +12,7 @@ import {
   frameFlags,
   frameHeaderBytes,
   frameTypes,
+  preface,
 } from '../../fabric/grpc/http2/frames.ts';
 import { HeaderReader } from '../../fabric/grpc/http2/header-reader.ts';
 import { encodeSettings } from '../../fabric/grpc/http2/settings.ts';
@@ -24,7 +25,7 @@ const windowBytes = 2 ** 31 - 1 - 65_535;
 const unavailable = 14;
 
 const connectionStart = Buffer.concat([
-  Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n'),
+  preface,
   encodeSettings([]),
   encodeNumber(frameTypes.windowUpdate, 0, windowBytes),
 ]);

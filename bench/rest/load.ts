@@ -21,8 +21,11 @@ type Plan = Schedule & {
   readonly signaturesPerSecond: number;
 };
 
-/** Orderers may verify faster than `node:crypto`, by which the number of envelopes is estimated. */
-const presignedReserve = 1.5;
+/**
+ * Orderers verify several times as fast as `node:crypto`, by which the number of envelopes is estimated. A
+ * load that runs out of them signs during the measurement, and is then the limit.
+ */
+const presignedReserve = 4;
 /** No client gets more answers, which limits the envelopes that are signed for few clients. */
 const answersPerSecondMax = 5_000;
 

@@ -48,7 +48,7 @@ export type Frame = {
 export const frameBytesMax = 16_384;
 export const frameHeaderBytes = 9;
 
-const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
+export const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 
 export function encodeFrameHeader(
   type: number,
