@@ -8,7 +8,8 @@ import { TLSSocket } from 'node:tls';
 import { isProblem, type Problem, problem } from '../http/errors.ts';
 import { keepConnection } from '../limits/connection-limit.ts';
 import type { ClientList } from './client-list.ts';
-import { findClientAddress, RequestCounter, rateLimitHeaders } from './rate-limits.ts';
+import { findClientAddress, rateLimitHeaders } from './rate-limits.ts';
+import { RequestCounter } from './request-counter.ts';
 import { type Client, unrestrictedClient } from './roles.ts';
 
 /** The setting `api.access`. */
@@ -47,27 +48,34 @@ type PeerCertificate = {
   readonly expiresAtMs: number;
 };
 
+/** The counts of all threads, in shared memory. `denied` has one for each of `deniedCodes`. */
+export type AccessCounts = { readonly requests: SharedArrayBuffer; readonly denied: BigInt64Array };
+
 export class AccessControl {
+  readonly counts: AccessCounts;
   readonly #getPolicy: () => AccessPolicy | undefined;
-  readonly #counter = new RequestCounter();
+  readonly #counter: RequestCounter;
   readonly #isOwner = new WeakMap<Socket, boolean>();
   readonly #certificates = new WeakMap<Socket, PeerCertificate | undefined>();
-  readonly #deniedCounts = new Map<string, number>(deniedCodes.map((code) => [code, 0]));
 
-  /** Without a policy, every client has all roles and no limit. */
-  constructor(getPolicy: () => AccessPolicy | undefined = () => undefined) {
+  /** Without a policy, every client has all roles and no limit. `counts`: those of another thread. */
+  constructor(getPolicy: () => AccessPolicy | undefined = () => undefined, counts?: AccessCounts) {
+    this.#counter = new RequestCounter(counts?.requests);
+    const denied =
+      counts?.denied ?? new BigInt64Array(new SharedArrayBuffer(8 * deniedCodes.length));
+    this.counts = { requests: this.#counter.memory, denied };
     this.#getPolicy = getPolicy;
   }
 
   /** Requests that were rejected for their client, by problem code. */
   get deniedCounts(): ReadonlyMap<string, number> {
-    return this.#deniedCounts;
+    return new Map(deniedCodes.map((code, index) => [code, Number(this.counts.denied[index])]));
   }
 
   /** Counts the problem if it is one of `deniedCounts`. */
   onProblem({ code }: Problem): void {
-    const count = this.#deniedCounts.get(code);
-    if (count !== undefined) this.#deniedCounts.set(code, count + 1);
+    const index = (deniedCodes as readonly string[]).indexOf(code);
+    if (index >= 0) Atomics.add(this.counts.denied, index, 1n);
   }
 
   /** A problem if the request has invalid credentials, or comes from another user. */
@@ -114,7 +122,7 @@ export class AccessControl {
       known?.name === undefined
         ? `Address ${findClientAddress(request.socket.remoteAddress ?? '', request.headers, policy.trustedProxies)}`
         : `Client "${known.name}"`;
-    const count = this.#counter.add(key, performance.now());
+    const count = this.#counter.add(key);
     Object.assign(responseHeaders, rateLimitHeaders(limit, count));
     if (count <= limit) return client;
     return problem('rate-limited', `${key} is above its limit of requests per second, ${limit}.`, {

@@ -1,27 +1,8 @@
-/** Counts the requests of each client in windows of a second, and finds the address of a client. */
+/** The headers of a rate limit, and the address of the client to which it applies. */
 import type { IncomingHttpHeaders } from 'node:http';
 import { BlockList, isIP } from 'node:net';
 import { networkOf, withoutMapping } from '../limits/network-of.ts';
-
-const windowMs = 1_000;
-
-/** Keeps only the clients of the last second, so its size is bounded by the requests in a second. */
-export class RequestCounter {
-  /** Oldest first. */
-  readonly #windows = new Map<string, { readonly startMs: number; count: number }>();
-
-  /** Returns the number of requests of this client in its window, including this one. */
-  add(key: string, nowMs: number): number {
-    for (const [oldest, { startMs }] of this.#windows) {
-      if (nowMs - startMs < windowMs) break;
-      this.#windows.delete(oldest);
-    }
-    const window = this.#windows.get(key);
-    if (window !== undefined) return ++window.count;
-    this.#windows.set(key, { startMs: nowMs, count: 1 });
-    return 1;
-  }
-}
+import { windowMs } from './request-counter.ts';
 
 export function rateLimitHeaders(limit: number, count: number): Record<string, string> {
   return {

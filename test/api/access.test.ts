@@ -5,11 +5,8 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import t from 'tap';
 import { ClientList, formatClients, parseClients } from '../../api/access/client-list.ts';
-import {
-  createAddressList,
-  findClientAddress,
-  RequestCounter,
-} from '../../api/access/rate-limits.ts';
+import { createAddressList, findClientAddress } from '../../api/access/rate-limits.ts';
+import { RequestCounter } from '../../api/access/request-counter.ts';
 import { Client } from '../../api/client/client.ts';
 import { NodeConnection } from '../../api/client/node-connection.ts';
 import type { OpenApiDocument } from '../../api/dashboard/reference/document.ts';
