@@ -36,9 +36,19 @@ export function openSocketPair(take: (descriptor: number) => void): Socket {
  * `received`: the bytes that were read from the connection. Throws like `openSocketPair`.
  */
 export function duplicateSocket(descriptor: number, received: Uint8Array): Socket {
-  const socket = openPaused(loadSocketAddon().duplicateSocket(descriptor));
+  const socket = openPaused(duplicateDescriptor(descriptor));
   socket.unshift(received);
   return socket;
+}
+
+/** The caller closes the result. Throws like `openSocketPair`. */
+export function duplicateDescriptor(descriptor: number): number {
+  return loadSocketAddon().duplicateSocket(descriptor);
+}
+
+/** Node has no public way to the descriptor of a socket. */
+export function descriptorOf(socket: Socket): number {
+  return (socket as unknown as { readonly _handle: { readonly fd: number } })._handle.fd;
 }
 
 function openPaused(fd: number): Socket {

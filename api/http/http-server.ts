@@ -22,6 +22,8 @@ export type HttpServerOptions = {
   readonly getTls?: (() => TlsCredentials) | undefined;
   /** Gets each connection of HTTP/1.1 before Node's server does. */
   readonly accept?: AcceptConnection;
+  /** Gets each connection when it is counted, before anything is read. Another thread may serve it. */
+  readonly distribute?: AcceptConnection | undefined;
 };
 
 const nodeOptionsOf = (limits: Limits) => ({
@@ -42,7 +44,7 @@ const nodeOptionsOf = (limits: Limits) => ({
 export function createHttpServer(
   limits: Limits,
   serve: RequestListener,
-  { getTls, accept }: HttpServerOptions = {},
+  { getTls, accept, distribute }: HttpServerOptions = {},
 ): Server {
   const server = createServer(nodeOptionsOf(limits));
   onRequest(server, guard(onePerConnection(serve)));
@@ -52,7 +54,7 @@ export function createHttpServer(
     accept && !isExcessConnection(socket) ? accept(socket, serveByNode) : serveByNode(socket);
   server.removeAllListeners('connection');
   limitConnections(server, limits);
-  if (getTls === undefined) return server.on('connection', serveHttp1);
+  if (getTls === undefined) return onConnection(server, serveHttp1, distribute);
 
   const sessions = new Http2Sessions(limits, guard(serve));
   const acceptTls = createTlsAcceptor({
@@ -68,7 +70,19 @@ export function createHttpServer(
     sessions.close();
     return close.call(server, callback);
   };
-  return server.on('connection', acceptTls);
+  return onConnection(server, acceptTls, distribute);
+}
+
+function onConnection(
+  server: Server,
+  serve: (socket: Socket) => void,
+  distribute: AcceptConnection | undefined,
+): Server {
+  if (distribute === undefined) return server.on('connection', serve);
+  // Node's HTTP server does not pass this option on to its base class.
+  return Object.assign(server, { pauseOnConnect: true }).on('connection', (socket) =>
+    distribute(socket, () => serve(socket.resume())),
+  );
 }
 
 function onRequest(server: Server, serve: RequestListener): void {

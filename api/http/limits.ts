@@ -8,6 +8,8 @@ export const defaultLimits = {
   bodyBytesMax: 32 << 20,
   /** Total size of all incomplete request bodies. */
   unfinishedBodyBytesMax: 256 << 20,
+  /** Total size of the JSON bodies that are decoded, or wait for a turn. Each takes about three times its size. */
+  decodingBytesMax: 128 << 20,
   /**
    * Total size of all responses that clients have not read. Above it, the oldest connections are
    * closed.
@@ -47,3 +49,21 @@ export const defaultLimits = {
   /** Time between the start of the shutdown and the closing of connections that are still busy. */
   shutdownTimeoutMs: 1_000,
 };
+
+/** The limits on what all requests hold together, as the share of one of this many workers. */
+export function shareOfLimits(workers: number): Partial<Limits> {
+  const share = (name: keyof Limits, least = 1) => [
+    name,
+    Math.max(least, Math.ceil(defaultLimits[name] / workers)),
+  ];
+  const { bodyBytesMax } = defaultLimits;
+  return Object.fromEntries([
+    share('unfinishedBodyBytesMax', bodyBytesMax),
+    share('decodingBytesMax', bodyBytesMax),
+    // The JSON of a block is larger than its envelopes.
+    share('unreadResponseBytesMax', 2 * bodyBytesMax),
+    share('largeResponsesMax'),
+    share('waitersMax'),
+    share('streamsMax'),
+  ]);
+}

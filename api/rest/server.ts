@@ -38,6 +38,7 @@ export type ServerOptions = {
   readonly isDraining?: () => boolean;
   /** Default: plain HTTP. */
   readonly getTls?: HttpServerOptions['getTls'];
+  readonly distribute?: HttpServerOptions['distribute'];
 };
 
 /**
@@ -52,6 +53,7 @@ export function buildServer(port: Port, options: ServerOptions): FastifyInstance
     serverFactory: (serve) =>
       createHttpServer(limits, serve, {
         getTls: options.getTls,
+        distribute: options.distribute,
         accept: (socket, serveByNode) => submissions.accept(socket, serveByNode),
       }),
     clientErrorHandler: (error, socket) => rejectOnSocket(error, socket, nextId()),

@@ -32,6 +32,7 @@ export type SubmissionOptions = {
    */
   readonly hasKey: boolean;
   readonly itemsMax: number;
+  readonly decodingBytesMax: number;
 };
 
 /** Returns a promise only for JSON, which may take several turns. */
@@ -75,8 +76,7 @@ const waitForTurn = createTurnQueue();
 /** Signing one envelope costs as much as decoding this number of bytes. */
 const signingCost = 1 << 16;
 
-/** Total size of the bodies that are decoded, or wait for a turn. Each takes about three times its size. */
-const decodingBytesMax = 128 << 20;
+/** Total size of the bodies that are decoded in this thread, or wait for a turn. */
 let decodingBytes = 0;
 
 async function readJsonInTurns(
@@ -84,7 +84,7 @@ async function readJsonInTurns(
   body: Uint8Array,
   options: SubmissionOptions,
 ): Promise<Submission | Problem> {
-  if (body.length > costPerTurnMax && decodingBytes + body.length > decodingBytesMax)
+  if (body.length > costPerTurnMax && decodingBytes + body.length > options.decodingBytesMax)
     return problem(
       'pool-full',
       'The bodies that wait to be decoded have reached the memory limit.',

@@ -28,6 +28,8 @@ import { createRejectionDescriber } from './rejection-details.ts';
 /** What the API reads without waiting, as plain data for another thread. */
 export type ChannelState = Pick<ChannelPort, 'isCatchingUp' | 'isPoolFull' | 'envelopeBytesMax'> & {
   readonly chain: ChainStatus;
+  readonly certifiedHeight: number;
+  readonly heldBackHeight: number | undefined;
   /** Each change of the rule for writers, with the first block that is made under it. */
   readonly writers: readonly { readonly from: number; readonly writers: 'listed' | 'anyone' }[];
   /** Undefined if this orderer is not a consenter. */
@@ -35,7 +37,16 @@ export type ChannelState = Pick<ChannelPort, 'isCatchingUp' | 'isPoolFull' | 'en
   readonly isAdministered: boolean;
 };
 
-export class ChannelApi implements ChannelPort {
+/** A channel that can be served to another thread. */
+export interface MirroredPort extends ChannelPort {
+  /** Returns `last` if that is still true. */
+  readState(last?: ChannelState): ChannelState;
+  /** Calls back whenever the state may have changed. Returns the unsubscribe function. */
+  onChange(listener: () => void): () => void;
+}
+
+export class ChannelApi implements MirroredPort {
+  readonly #changeListeners = new Set<() => void>();
   readonly #dependencies: ApiDependencies;
   readonly channel: string;
   readonly stopped: CancelSignal;
@@ -92,15 +103,28 @@ export class ChannelApi implements ChannelPort {
     return isFull;
   }
 
-  /** Returns `last` if that is still true. */
+  onChange(listener: () => void): () => void {
+    this.#changeListeners.add(listener);
+    return () => this.#changeListeners.delete(listener);
+  }
+
+  /** Call it at the end of each turn of the channel. */
+  reportChange(): void {
+    for (const listener of this.#changeListeners) listener();
+  }
+
   readState(last?: ChannelState): ChannelState {
     const { store, epochs } = this.#dependencies;
     const { config } = this.#activeChannel;
-    const { isCatchingUp, envelopeBytesMax } = this;
+    const { isCatchingUp, envelopeBytesMax, certifiedHeight, heldBackHeight } = this;
     const isPoolFull = this.#isPoolFull;
     const isSameConfig = last?.chain.lastConfigBlock === config.block;
     const isSameChain =
-      isSameConfig && last.chain.height === store.height && last.chain.oldest === store.oldest;
+      isSameConfig &&
+      last.chain.height === store.height &&
+      last.chain.oldest === store.oldest &&
+      last.certifiedHeight === certifiedHeight &&
+      last.heldBackHeight === heldBackHeight;
     if (isSameChain && last.isCatchingUp === isCatchingUp && last.isPoolFull === isPoolFull)
       return last;
     const own = config.consenters[epochs.self];
@@ -109,6 +133,8 @@ export class ChannelApi implements ChannelPort {
       isPoolFull,
       envelopeBytesMax,
       chain: this.chain(),
+      certifiedHeight,
+      heldBackHeight,
       writers: writerChanges(epochs.configs.upTo(store.height)),
       signsAs: own && { id: own.id, mspId: own.mspId, identity: own.identity },
       isAdministered: this.administration !== undefined,

@@ -1,6 +1,7 @@
 /** Loads the private key of an orderer, or of a client of the command line. */
 import { existsSync, statSync } from 'node:fs';
 import { attempt } from '../../ledger/attempt.ts';
+import type { Consenter } from '../../ledger/config/membership.ts';
 import { fastestSigner } from '../../ledger/crypto/sodium.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { FileError } from './stored-file.ts';
@@ -31,4 +32,21 @@ export function loadOrdererKeys(keyFile: string, id: number): (Signer | Error)[]
       return error as Error;
     }
   });
+}
+
+/**
+ * The private key of this consenter: the current one, or its successor in `KEY.next`. Undefined if it
+ * has another one. Throws if it may be in a file that cannot be read.
+ */
+export function findSigner(
+  keyFile: string,
+  { id, identity }: Pick<Consenter, 'id' | 'identity'>,
+): Signer | undefined {
+  const keys = loadOrdererKeys(keyFile, id);
+  for (const key of keys) {
+    if (!(key instanceof Error) && key.publicKeyPem.trim() === identity.trim()) return key;
+  }
+  const error = keys.find((key) => key instanceof Error);
+  if (error !== undefined) throw error;
+  return undefined;
 }

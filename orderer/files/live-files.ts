@@ -6,8 +6,9 @@
 import { statSync } from 'node:fs';
 import { attempt } from '../../ledger/attempt.ts';
 
-/** The command line waits this long after it has changed a file. */
-export const liveFilesAgeMaxMs = 100;
+export const checkIntervalMs = 100;
+/** The command line waits this long after it has changed a file. A worker asks for the value in the same interval. */
+export const liveFilesAgeMaxMs = 2 * checkIntervalMs;
 /** Rejected files are read again without a change: a certificate may have become valid meanwhile. */
 const retryIntervalMs = 2_000;
 
@@ -43,7 +44,7 @@ export class LiveFiles<T> {
 
   get(): T {
     const nowMs = performance.now();
-    if (nowMs - this.#checkedAtMs < liveFilesAgeMaxMs) return this.#value;
+    if (nowMs - this.#checkedAtMs < checkIntervalMs) return this.#value;
     this.#checkedAtMs = nowMs;
     const stamp = stampOf(this.#options.files);
     const rejected = this.#rejected;

@@ -6,24 +6,32 @@ import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import type { Log } from '../observability/log.ts';
 import type { Host } from './host.ts';
 
-export type ApiServerOptions = Pick<ServerOptions, 'getTls'> & {
+export type ApiServerOptions = Pick<ServerOptions, 'getTls' | 'distribute'> & {
   readonly host: Host;
   readonly log: Log;
 };
+
+/** The port with the checks and the status that concern no channel. */
+export function withHostStatus<OwnPort extends Port>(port: OwnPort, host: Host): OwnPort {
+  const checks: Port['checks'] = (channel) => [...host.checks(), ...port.checks(channel)];
+  return Object.create(port, {
+    checks: { value: checks },
+    localStatus: { value: () => host.status() },
+  });
+}
 
 /** `names`: those under which the orderers are known. The caller calls `listen`. */
 export function buildApiServer(
   port: Port,
   names: readonly string[],
-  { host, getTls, log }: ApiServerOptions,
+  { host, getTls, distribute, log }: ApiServerOptions,
 ): ReturnType<typeof buildServer> {
-  const checks: Port['checks'] = (channel) => [...host.checks(), ...port.checks(channel)];
-  const ofHost = { checks: { value: checks }, localStatus: { value: () => host.status() } };
-  return buildServer(Object.create(port, ofHost), {
+  return buildServer(withHostStatus(port, host), {
     crypto: fastestCrypto,
     browsers: { names: [hostname(), ...names], hosts: host.settings.get().api.hosts },
     access: host.access,
     getTls,
+    distribute,
     isDraining: () => host.isDraining,
     logger: { error: (details, message) => log({ level: 'error', message, ...details }) },
   });

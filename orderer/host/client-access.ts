@@ -42,17 +42,21 @@ export function accessPolicyOf(
     if (last?.api === api && last.list === list) return last.policy;
     if (last !== undefined && last.api.access !== api.access)
       log({ level: 'info', message: `${spell('api.access')} changed`, access: api.access });
-    const rule: AccessRule =
-      list !== undefined
-        ? { kind: 'clients', clients: list }
-        : api.access === 'anyone'
-          ? { kind: 'anyone' }
-          : { kind: 'owner', isOwner };
-    const { requestsPerSecond, trustedProxies } = api;
-    const policy = { rule, requestsPerSecond, trustedProxies: createAddressList(trustedProxies) };
+    const policy = createAccessPolicy(api, list);
     last = { api, list, policy };
     return policy;
   };
+}
+
+/** `clients`: undefined unless `api.access` is `clients`. */
+export function createAccessPolicy(
+  { access, requestsPerSecond, trustedProxies }: HostSettings['api'],
+  clients: ClientList | undefined,
+): AccessPolicy {
+  const withoutClients: AccessRule =
+    access === 'anyone' ? { kind: 'anyone' } : { kind: 'owner', isOwner };
+  const rule: AccessRule = clients === undefined ? withoutClients : { kind: 'clients', clients };
+  return { rule, requestsPerSecond, trustedProxies: createAddressList(trustedProxies) };
 }
 
 /** Root can read the keys of the owner anyway. */

@@ -11,7 +11,7 @@ import { MessageChannel, type MessagePort } from 'node:worker_threads';
 import { createConnectionLimit } from '../../api/limits/connection-limit.ts';
 import { takeSpareDescriptors } from '../../api/limits/descriptors.ts';
 import { toHex } from '../../ledger/text.ts';
-import { duplicateSocket } from '../../rdma-binding/sockets.ts';
+import { descriptorOf, duplicateSocket } from '../../rdma-binding/sockets.ts';
 import { listenAddresses, splitAddress } from './listen-addresses.ts';
 import type { PortEvent, Subscription } from './port-subscription.ts';
 import { clusterOfTunnel, isTls } from './tls-tunnels.ts';
@@ -202,9 +202,4 @@ function handOver(socket: Socket, first: Buffer, subscriber: Subscriber | undefi
     }
   }
   socket.destroy();
-}
-
-/** Node has no public way to the descriptor of a socket. */
-function descriptorOf(socket: Socket): number {
-  return (socket as unknown as { readonly _handle: { readonly fd: number } })._handle.fd;
 }

@@ -115,6 +115,7 @@ t.test('submission: JSON bodies that wait for their turn are limited together', 
     isData: false,
     hasKey: false,
     itemsMax: 1,
+    decodingBytesMax: 128 << 20,
   };
   const submit = (count: number) =>
     Promise.all(Array.from({ length: count }, () => readSubmission({} as never, body, options)));

@@ -116,6 +116,7 @@ t.test('submission: data needs the role writer, and an envelope needs none', asy
       isData: contentType === 'text/plain',
       hasKey: false,
       itemsMax: 9,
+      decodingBytesMax: 1 << 20,
     });
   const refusal = { code: 'not-a-writer', extensions: { role: 'writer' } };
   t.match(await read('text/plain', 'a'), refusal);

@@ -12,7 +12,6 @@ import { readGenesis } from '../../ledger/verify/audit.ts';
 import { createChannelFolder } from '../../orderer/host/channels/channel-folders.ts';
 import { ChannelThreads } from '../../orderer/host/channels/channel-threads.ts';
 import { HostedChannel } from '../../orderer/host/channels/hosted-channel.ts';
-import { findSigner } from '../../orderer/host/rest/channel-kind.ts';
 import { loadConfig } from '../../orderer/settings/config.ts';
 import { SharedPorts } from '../../orderer/transport/shared-port.ts';
 import { makeFurtherGenesis } from '../support/further-channels.ts';
@@ -49,7 +48,7 @@ async function createChannels(t: Test, names: readonly string[]) {
       folder: await createChannelFolder(folder, name, { 'genesis.block': block }, owner),
       setup: () => setup,
       log: () => {},
-      findSigner: findSigner.bind(undefined, config.key),
+      clientKeyFile: config.key,
     };
     channels.push(
       new HostedChannel({

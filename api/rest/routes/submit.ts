@@ -92,7 +92,7 @@ export function createSubmitHandler(
   const isData = sign !== undefined || contentType === textType;
   const hasKey = key !== undefined;
   const timeoutMs = query.timeout * 1000;
-  const { itemsMax } = api.limits;
+  const { itemsMax, decodingBytesMax } = api.limits;
 
   const submitKeyed = async (request: SubmitRequest, key: string, submission: Submission) => {
     const { channel, client, getSignal } = request;
@@ -134,7 +134,7 @@ export function createSubmitHandler(
 
   const handle = (request: SubmitRequest): SubmitResult => {
     const { channel, client, body } = request;
-    const options = { client, contentType, isData, hasKey, itemsMax };
+    const options = { client, contentType, isData, hasKey, itemsMax, decodingBytesMax };
     const submission = readSubmission(channel.port, body, options);
     return submission instanceof Promise
       ? submission.then((submission) => submit(request, submission))

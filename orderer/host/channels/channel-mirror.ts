@@ -1,8 +1,9 @@
 /**
- * Serves the `ChannelPort` of a channel to its proxy in the main thread (`channel-proxy.ts`). The
+ * Serves the `ChannelPort` of a channel to its proxy in another thread (`channel-proxy.ts`). The
  * members that the API reads at once are sent when they change; the others are calls.
  */
 import { deserialize, serialize } from 'node:v8';
+import type { MessagePort } from 'node:worker_threads';
 import { ClientSignal } from '../../../api/http/client-signal.ts';
 import type {
   Administration,
@@ -12,7 +13,9 @@ import type {
   SubmitOptions,
 } from '../../../api/port.ts';
 import { pollUntil } from '../../../api/waits.ts';
-import type { ChannelApi, ChannelState } from '../../api-adapter/api-adapter.ts';
+import type { ChannelState, MirroredPort } from '../../api-adapter/api-adapter.ts';
+import { describeError } from '../../observability/log-output.ts';
+import { Answerer, type Answers, type Call, type ThreadCalls } from './thread-calls.ts';
 
 /** The methods whose arguments and results are plain data. */
 export type PlainMethods = Administration &
@@ -27,35 +30,102 @@ export type PlainMethods = Administration &
   >;
 
 /** `items` is empty if the client has asked for the refused ones only, and there are none. */
-type SentListResult = Omit<ListResult, 'item'> & { readonly items: readonly ItemResult[] };
+export type SentListResult = readonly [
+  count: number,
+  rejectedCount: number,
+  isComplete: boolean,
+  items: readonly ItemResult[],
+];
+
+/** A tuple, like the result, because a message repeats the names of each object's members. */
+export type SubmissionHead = readonly [
+  id: number,
+  bytes: number,
+  wait: SubmitOptions['wait'],
+  timeoutMs: number,
+  needsItems: boolean,
+];
+
+export type ToMirror =
+  | Call
+  /** `lists` has the list of each head, back to back. */
+  | {
+      readonly kind: 'submit';
+      readonly heads: readonly SubmissionHead[];
+      readonly lists: Uint8Array;
+    }
+  | { readonly kind: 'cancel'; readonly id: number }
+  | { readonly kind: 'readers'; readonly hasReaders: boolean };
+
+export type ToProxy = Answers | { readonly kind: 'state'; readonly state: ChannelState };
 
 /** Longer than a reader waits for the newest blocks. */
 const newestBlocksWaitMs = 2_000;
 
 export class ChannelMirror {
   state: ChannelState;
-  readonly #api: ChannelApi;
-  readonly #send: (state: ChannelState) => void;
-  /** Of the submissions that wait for a stage, by their numbers. */
+  readonly #api: MirroredPort;
+  readonly #port: MessagePort;
+  readonly #answerer: Answerer;
+  /** Of the submissions without an answer, by their numbers. */
   readonly #signals = new Map<number, ClientSignal>();
+  readonly #endUpdates: () => void;
+  #endReading: (() => void) | undefined;
 
-  constructor(api: ChannelApi, send: (state: ChannelState) => void) {
+  /** The owner of `port` calls `onMessage`. `moreCalls`: further functions that the proxy can call. */
+  constructor(api: MirroredPort, port: MessagePort, moreCalls: ThreadCalls = {}) {
     this.#api = api;
-    this.#send = send;
+    this.#port = port;
+    this.#answerer = new Answerer(port, { ...moreCalls, ...this.#calls }, this.#update);
     this.state = api.readState();
-    // The readers of the main thread are not known here, so every block is certified at once.
-    api.onHeight(() => {});
+    this.#endUpdates = api.onChange(this.#update);
+  }
+
+  onMessage(message: ToMirror): void {
+    if (message.kind === 'submit') {
+      const { lists, heads } = message;
+      let end = 0;
+      for (const [id, bytes, wait, timeoutMs, needsItems] of heads) {
+        end += bytes;
+        const options = { wait, timeoutMs, needsItems, signal: new ClientSignal() };
+        void this.#submit(id, lists.subarray(end - bytes, end), options);
+      }
+    } else if (message.kind === 'cancel') this.#signals.get(message.id)?.abort();
+    else if (message.kind === 'call') void this.#answerer.onCall(message);
+    else {
+      // Blocks are certified at once only while a reader waits.
+      this.#endReading?.();
+      this.#endReading = message.hasReaders ? this.#api.onHeight(this.#update) : undefined;
+    }
+  }
+
+  /** Ends the waits of the proxy's clients. What they have submitted is ordered nevertheless. */
+  close(): void {
+    this.#endUpdates();
+    this.#endReading?.();
+    for (const signal of this.#signals.values()) signal.abort();
   }
 
   /** Sends the state if it has changed. */
-  update(): void {
+  readonly #update = (): void => {
     const state = this.#api.readState(this.state);
     if (state === this.state) return;
     this.state = state;
-    this.#send(state);
+    this.#port.postMessage({ kind: 'state', state } satisfies ToProxy);
+  };
+
+  async #submit(id: number, list: Uint8Array, options: SubmitOptions & { signal: ClientSignal }) {
+    this.#signals.set(id, options.signal);
+    try {
+      const result = await this.#api.submit(list, options);
+      this.#answerer.add({ id, value: result && toSentResult(result, options) });
+    } catch (error) {
+      this.#answerer.add({ id, why: describeError(error) });
+    }
+    this.#signals.delete(id);
   }
 
-  readonly calls = {
+  readonly #calls = {
     /**
      * Arguments and result are serialised, because a message would copy the whole buffer of each
      * byte array, and blocks are small parts of large buffers.
@@ -66,27 +136,16 @@ export class ChannelMirror {
       return serialize(await Reflect.apply(Reflect.get(target, name), target, deserialize(args)));
     },
 
-    submit: async (
-      number: number,
-      list: Uint8Array,
-      { wait, timeoutMs, needsItems = true }: Omit<SubmitOptions, 'signal'>,
-    ): Promise<SentListResult | undefined> => {
-      const signal = new ClientSignal();
-      this.#signals.set(number, signal);
-      const result = await this.#api
-        .submit(list, { wait, timeoutMs, signal })
-        .finally(() => this.#signals.delete(number));
-      if (result === undefined) return undefined;
-      const { count, admittedCount, rejectedCount, isComplete } = result;
-      const length = needsItems || rejectedCount > 0 ? count : 0;
-      const items = Array.from({ length }, (_, index) => result.item(index));
-      return { count, admittedCount, rejectedCount, isComplete, items };
-    },
-
-    cancelSubmission: async (number: number): Promise<void> => this.#signals.get(number)?.abort(),
-
     /** True as soon as the test of `watchNewestBlocks` is; false if that takes too long. */
     waitForNewestBlocks: (): Promise<boolean> =>
       pollUntil(this.#api.watchNewestBlocks(), newestBlocksWaitMs),
   };
+}
+
+function toSentResult(result: ListResult, { needsItems }: SubmitOptions): SentListResult {
+  const { count, rejectedCount, isComplete } = result;
+  const items: ItemResult[] = [];
+  if (needsItems || rejectedCount > 0)
+    for (let row = 0; row < count; row++) items.push(result.item(row));
+  return [count, rejectedCount, isComplete, items];
 }

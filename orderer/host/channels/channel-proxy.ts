@@ -1,45 +1,61 @@
 /**
  * The `ChannelPort` of a channel that runs in another thread (`channel-mirror.ts` is its other end).
- * So one HTTP server in the main thread serves all channels, with one set of limits. The cost is a
- * copy of each list and block, and two messages for each request.
+ * So one HTTP server serves all channels, in the main thread or in a worker. The cost is a copy of each
+ * list and block, and two messages for each request. The small lists of one turn share their messages.
  */
 import { deserialize, serialize } from 'node:v8';
+import type { MessagePort } from 'node:worker_threads';
 import type { ChannelPort, ListResult, SubmitOptions } from '../../../api/port.ts';
 import type { Signer } from '../../../ledger/crypto-interface.ts';
-import type { ChannelState } from '../../api-adapter/api-adapter.ts';
-import { type SigningConsenter, signAs } from '../../api-adapter/client-signer.ts';
-import type { ChannelMirror, PlainMethods } from './channel-mirror.ts';
+import { concat } from '../../../ledger/protobuf.ts';
+import type { ChannelState, MirroredPort } from '../../api-adapter/api-adapter.ts';
+import { signAs } from '../../api-adapter/client-signer.ts';
+import { findSigner } from '../../files/identity.ts';
+import type { Log } from '../../observability/log.ts';
+import { describeError } from '../../observability/log-output.ts';
+import type {
+  PlainMethods,
+  SentListResult,
+  SubmissionHead,
+  ToMirror,
+  ToProxy,
+} from './channel-mirror.ts';
+import { Caller } from './thread-calls.ts';
 
-/** What the main thread adds to a channel. */
+/** What the thread of the proxy adds to a channel. */
 export type ProxyOptions = {
   /** The key of this orderer, if it signs for clients. A list may need thousands of signatures. */
-  readonly findSigner?: ((consenter: SigningConsenter) => Signer | undefined) | undefined;
+  readonly clientKeyFile?: string | undefined;
+  readonly log: Log;
+  readonly beforeCall?: () => void;
 };
 
 /** Of lists without a result. Without it, a thread that hangs would let them pile up. */
 const pendingBytesMax = 256 << 20;
+/** Of lists that share a message. One whose client waits keeps the memory of all. */
+const joinedBytesMax = 16 << 10;
 
-export class ChannelProxy implements ChannelPort {
+export class ChannelProxy implements MirroredPort {
   readonly channel: string;
   readonly stopped: AbortSignal;
   readonly administration: ChannelPort['administration'];
-  readonly #calls: ChannelMirror['calls'];
+  readonly #port: MessagePort;
+  readonly #caller: Caller;
   readonly #options: ProxyOptions;
   readonly #heightListeners = new Set<(height: number) => void>();
+  readonly #changeListeners = new Set<() => void>();
   #state: ChannelState;
   #signer: Signer | undefined;
-  #submissionCount = 0;
+  /** The submissions of this turn. */
+  #unsent = { heads: [] as SubmissionHead[], lists: [] as Uint8Array[], bytes: 0 };
   #pendingBytes = 0;
 
-  constructor(
-    state: ChannelState,
-    calls: ChannelMirror['calls'],
-    stopped: AbortSignal,
-    options: ProxyOptions,
-  ) {
+  /** The owner of `port` calls `onMessage`. */
+  constructor(state: ChannelState, port: MessagePort, stopped: AbortSignal, options: ProxyOptions) {
     this.channel = state.chain.channel;
     this.stopped = stopped;
-    this.#calls = calls;
+    this.#port = port;
+    this.#caller = new Caller(port, stopped);
     this.#options = options;
     this.#state = state;
     this.#findSigner();
@@ -48,22 +64,57 @@ export class ChannelProxy implements ChannelPort {
     this.administration = { installation, restart };
   }
 
-  onState(state: ChannelState): void {
+  onMessage(message: ToProxy): void {
+    if (message.kind === 'answers') this.#caller.onAnswers(message);
+    else this.#onState(message.state);
+  }
+
+  /** Calls one of the mirror's functions. */
+  call(name: string, ...args: readonly unknown[]): Promise<unknown> {
+    this.#options.beforeCall?.();
+    return this.#caller.call(name, args);
+  }
+
+  #send(message: ToMirror, buffers?: ArrayBuffer[]): void {
+    this.#port.postMessage(message, buffers);
+  }
+
+  readState(): ChannelState {
+    return this.#state;
+  }
+
+  onChange(listener: () => void): () => void {
+    this.#changeListeners.add(listener);
+    return () => this.#changeListeners.delete(listener);
+  }
+
+  #onState(state: ChannelState): void {
     const before = this.#state;
     this.#state = state;
     if (state.chain.lastConfigBlock !== before.chain.lastConfigBlock) this.#findSigner();
+    for (const listener of this.#changeListeners) listener();
     if (state.chain.height === before.chain.height) return;
     for (const listener of [...this.#heightListeners]) listener(state.chain.height);
   }
 
   #findSigner(): void {
     const { signsAs } = this.#state;
-    this.#signer = signsAs && this.#options.findSigner?.(signsAs);
+    const { clientKeyFile, log } = this.#options;
+    this.#signer = undefined;
+    try {
+      if (signsAs && clientKeyFile) this.#signer = findSigner(clientKeyFile, signsAs);
+    } catch (error) {
+      log({
+        level: 'error',
+        message: 'key to sign for clients not read',
+        why: describeError(error),
+      });
+    }
   }
 
   #forward<Name extends keyof PlainMethods>(name: Name): PlainMethods[Name] {
     return async (...args: unknown[]) =>
-      deserialize(await this.#calls.invoke(name, serialize(args)));
+      deserialize((await this.call('invoke', name, serialize(args))) as Uint8Array);
   }
 
   readonly findSignedForClient = this.#forward('findSignedForClient');
@@ -82,6 +133,14 @@ export class ChannelProxy implements ChannelPort {
 
   get height(): number {
     return this.#state.chain.height;
+  }
+
+  get certifiedHeight(): number {
+    return this.#state.certifiedHeight;
+  }
+
+  get heldBackHeight(): number | undefined {
+    return this.#state.heldBackHeight;
   }
 
   get isCatchingUp(): boolean {
@@ -105,14 +164,18 @@ export class ChannelProxy implements ChannelPort {
   }
 
   onHeight(listener: (height: number) => void): () => void {
-    this.#heightListeners.add(listener);
-    return () => this.#heightListeners.delete(listener);
+    const listeners = this.#heightListeners;
+    if (listeners.add(listener).size === 1) this.#send({ kind: 'readers', hasReaders: true });
+    return () => {
+      if (listeners.delete(listener) && listeners.size === 0)
+        this.#send({ kind: 'readers', hasReaders: false });
+    };
   }
 
   watchNewestBlocks(): () => boolean {
     let hasNewestBlocks = false;
-    this.#calls.waitForNewestBlocks().then(
-      (result) => (hasNewestBlocks = result),
+    this.call('waitForNewestBlocks').then(
+      (result) => (hasNewestBlocks = result === true),
       () => {}, // A channel that has stopped cannot rule out newer blocks.
     );
     return () => hasNewestBlocks;
@@ -123,20 +186,59 @@ export class ChannelProxy implements ChannelPort {
     return consenter && signer && signAs(consenter, signer, this.channel, data, nonce);
   }
 
-  async submit(list: Uint8Array, options: SubmitOptions): Promise<ListResult | undefined> {
-    const { signal, ...plainOptions } = options;
-    const [number, bytes] = [this.#submissionCount++, list.length];
-    const submitted = this.#calls.submit(number, new Uint8Array(list), plainOptions);
-    const cancel = (): void => void this.#calls.cancelSubmission(number).catch(() => {});
-    if (signal?.aborted) cancel();
-    signal?.addEventListener('abort', cancel);
-    this.#pendingBytes += bytes;
-    try {
-      const result = await submitted;
-      return result && Object.assign(result, { item: (index: number) => result.items[index]! });
-    } finally {
+  submit(list: Uint8Array, options: SubmitOptions): Promise<ListResult | undefined> {
+    if (this.stopped.aborted) return Promise.reject(this.stopped.reason);
+    const { wait, timeoutMs, signal, needsItems = true } = options;
+    const { id, result } = this.#expectResult(list.length, signal);
+    if (this.#unsent.bytes + list.length > joinedBytesMax) this.#sendLists();
+    const unsent = this.#unsent;
+    unsent.heads.push([id, list.length, wait, signal?.aborted ? 0 : timeoutMs, needsItems]);
+    unsent.lists.push(list);
+    unsent.bytes += list.length;
+    if (unsent.bytes > joinedBytesMax) this.#sendLists();
+    else if (unsent.lists.length === 1) setImmediate(this.#sendLists);
+    return result;
+  }
+
+  /** It does not get the list, which can so be freed while the client waits. */
+  #expectResult(bytes: number, signal: SubmitOptions['signal']) {
+    let id = 0;
+    const cancel = (): void => {
+      this.#sendLists();
+      this.#send({ kind: 'cancel', id });
+    };
+    const end = (): void => {
       this.#pendingBytes -= bytes;
       signal?.removeEventListener('abort', cancel);
-    }
+    };
+    this.#pendingBytes += bytes;
+    signal?.addEventListener('abort', cancel);
+    const result = new Promise<ListResult | undefined>((resolve, reject) => {
+      id = this.#caller.expect({
+        resolve(sent: SentListResult | undefined) {
+          end();
+          resolve(sent && toListResult(sent));
+        },
+        reject(error) {
+          end();
+          reject(error);
+        },
+      });
+    });
+    return { id, result };
   }
+
+  readonly #sendLists = (): void => {
+    const { heads, lists: parts } = this.#unsent;
+    if (heads.length === 0) return;
+    this.#unsent = { heads: [], lists: [], bytes: 0 };
+    const lists = concat(parts, Buffer.allocUnsafeSlow);
+    this.#options.beforeCall?.();
+    this.#send({ kind: 'submit', heads, lists }, [lists.buffer as ArrayBuffer]);
+  };
+}
+
+function toListResult([count, rejectedCount, isComplete, items]: SentListResult): ListResult {
+  const admittedCount = count - rejectedCount;
+  return { count, admittedCount, rejectedCount, isComplete, item: (index) => items[index]! };
 }

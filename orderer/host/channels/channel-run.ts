@@ -5,9 +5,9 @@
  */
 import type { MessagePort } from 'node:worker_threads';
 import type { Metric } from '../../../api/metrics/metric.ts';
-import type { ChannelPort, Check } from '../../../api/port.ts';
+import type { Check } from '../../../api/port.ts';
 import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
-import { ChannelApi } from '../../api-adapter/api-adapter.ts';
+import { ChannelApi, type MirroredPort } from '../../api-adapter/api-adapter.ts';
 import type { ApiDependencies } from '../../api-adapter/dependencies.ts';
 import { collectMetrics } from '../../api-adapter/prometheus-metrics.ts';
 import { readinessChecks } from '../../api-adapter/readiness-checks.ts';
@@ -20,6 +20,7 @@ import {
   type OpenChannel,
   openChannel,
 } from './open-channel.ts';
+import type { ThreadCalls } from './thread-calls.ts';
 
 /** What a kind of channel is given for one run. `Setup` and `Event` can be sent to a thread. */
 export type RunContext<Setup, Event> = {
@@ -45,11 +46,8 @@ export type RunContext<Setup, Event> = {
   ) => Promise<ApiDependencies & OpenChannel>;
 };
 
-/**
- * Functions that the main thread can call in the thread of a channel. Byte arrays are moved instead
- * of copied if they are an argument, a result, or an item of a result: each needs a buffer of its own.
- */
-export type ChannelCalls = Readonly<Record<string, (...args: never[]) => Promise<unknown>>>;
+/** Functions that the main thread can call in the thread of a channel. */
+export type ChannelCalls = ThreadCalls;
 
 type OpenedKind<Calls> = {
   readonly dependencies: ApiDependencies;
@@ -63,8 +61,8 @@ export type ChannelKind<Setup, Event, Calls extends ChannelCalls> = (
   context: RunContext<Setup, Event>,
 ) => Promise<OpenedKind<Calls> | undefined>;
 
-export type RunningChannel<Calls, Port extends ChannelPort = ChannelPort> = {
-  readonly port: Port;
+export type RunningChannel<Calls> = {
+  readonly port: MirroredPort;
   readonly calls: Calls;
   metrics(): Promise<readonly Metric[]>;
   /** The checks at this moment. Undefined in other threads, which have only the last report. */
@@ -93,12 +91,10 @@ export type ChannelRun = {
   refresh?(): void;
 };
 
-/** `onTurnEnd` is called whenever the state of the channel may have changed. */
 export function runChannel<Setup, Event, Calls extends ChannelCalls>(
   kind: ChannelKind<Setup, Event, Calls>,
   start: RunStart<Setup>,
-  onEvent: (event: RunEvent<Event, RunningChannel<Calls, ChannelApi>>) => void,
-  onTurnEnd?: () => void,
+  onEvent: (event: RunEvent<Event, RunningChannel<Calls>>) => void,
 ): ChannelRun {
   const { name, folder, log } = start;
   const ending = new AbortController();
@@ -107,6 +103,8 @@ export function runChannel<Setup, Event, Calls extends ChannelCalls>(
   /** Each closes a part of the channel. They are called in reverse order. */
   const closers: (() => unknown)[] = [];
   let hasFailed = false;
+  let port: ChannelApi | undefined;
+  const onTurnEnd = (): void => port?.reportChange();
 
   function onFatal(error: Error): void {
     if (hasFailed) return;
@@ -152,7 +150,7 @@ export function runChannel<Setup, Event, Calls extends ChannelCalls>(
         onEvent({ kind: 'checks', checks, isRebuilding: epochs.backlog.isStarting }),
     });
     const metrics = async () => [...collectMetrics(dependencies), ...(result.metrics?.() ?? [])];
-    const port = new ChannelApi(dependencies);
+    port = new ChannelApi(dependencies);
     onEvent({ kind: 'open', channel: { port, calls, metrics, checks } });
   }
 

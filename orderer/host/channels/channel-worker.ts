@@ -6,13 +6,7 @@ import type { Log, LogEntry } from '../../observability/log.ts';
 import { describeError } from '../../observability/log-output.ts';
 import { ChannelMirror } from './channel-mirror.ts';
 import { type ChannelCalls, type ChannelKind, runChannel } from './channel-run.ts';
-import {
-  movableBuffers,
-  type RunRequest,
-  type ThreadCall,
-  type ToMain,
-  type ToThread,
-} from './thread-messages.ts';
+import type { RunRequest, ToMain, ToThread } from './thread-messages.ts';
 
 /**
  * Only a few channels open at a time. Otherwise the handshakes of all would wait for each other until
@@ -34,7 +28,7 @@ function openInTurn<Result>(open: () => Promise<Result>): Promise<Result> {
 }
 
 function serve({ kindUrl, name, folder, setup, hasDebugLog, port, sharedPorts }: RunRequest): void {
-  const send = (message: ToMain, buffers?: ArrayBuffer[]) => port.postMessage(message, buffers);
+  const send = (message: ToMain) => port.postMessage(message);
   const write = (entry: LogEntry): void => send({ kind: 'log', entry });
   const debug: Log['debug'] = (message, details) => write({ level: 'debug', message, ...details });
   const log = Object.assign(write, { debug: hasDebugLog ? debug : undefined });
@@ -44,7 +38,6 @@ function serve({ kindUrl, name, folder, setup, hasDebugLog, port, sharedPorts }:
     );
   let newestSetup = setup;
   let mirror: ChannelMirror | undefined;
-  let calls: ChannelCalls = {};
 
   const run = runChannel(
     kind,
@@ -52,30 +45,21 @@ function serve({ kindUrl, name, folder, setup, hasDebugLog, port, sharedPorts }:
     (event) => {
       if (event.kind === 'open') {
         const { port: api, calls: own, metrics } = event.channel;
-        mirror = new ChannelMirror(api, (state) => send({ kind: 'state', state }));
-        calls = { ...own, ...mirror.calls, metrics };
+        const calls = { ...own, metrics };
+        // Every block is certified at once, so that a read needs no further message to ask for that.
+        api.onHeight(() => {});
+        mirror = new ChannelMirror(api, port, calls);
         send({ kind: 'open', channel: { state: mirror.state, callNames: Object.keys(calls) } });
       } else if (event.kind === 'failed') {
         // The cause of an error may hold values that cannot be sent.
         send({ kind: 'failed', error: new Error(describeError(event.error)) });
       } else send(event);
     },
-    () => mirror?.update(),
   );
 
-  async function answer({ id, name, args }: ThreadCall): Promise<void> {
-    try {
-      const value = await calls[name]?.(...(args as never[]));
-      mirror?.update();
-      send({ kind: 'result', id, value }, movableBuffers(Array.isArray(value) ? value : [value]));
-    } catch (error) {
-      send({ kind: 'rejection', id, why: describeError(error) });
-    }
-  }
-
   port.on('message', (message: ToThread) => {
-    if (message.kind === 'call') void answer(message);
-    else if (message.kind === 'setup') newestSetup = message.setup;
-    else run.close();
+    if (message.kind === 'setup') newestSetup = message.setup;
+    else if (message.kind === 'close') run.close();
+    else mirror?.onMessage(message);
   });
 }

@@ -2,7 +2,6 @@
 import { MessageChannel, type Worker } from 'node:worker_threads';
 import { ChannelStoppedError } from '../../../api/port.ts';
 import type { ChannelState } from '../../api-adapter/api-adapter.ts';
-import type { ChannelMirror } from './channel-mirror.ts';
 import { ChannelProxy, type ProxyOptions } from './channel-proxy.ts';
 import type {
   ChannelCalls,
@@ -11,7 +10,7 @@ import type {
   RunningChannel,
   RunStart,
 } from './channel-run.ts';
-import { movableBuffers, type RunRequest, type ToMain, type ToThread } from './thread-messages.ts';
+import type { RunRequest, ToMain, ToThread } from './thread-messages.ts';
 
 export type ThreadStart = RunStart<unknown> & ProxyOptions;
 
@@ -19,8 +18,6 @@ export type ThreadRun = ChannelRun & {
   /** Ends the run with this error, after its thread has ended. */
   onThreadEnd(error: Error): void;
 };
-
-type PendingCall = { resolve(value: unknown): void; reject(error: Error): void };
 
 /** As `runChannel`. `kindUrl`: a module that exports the `ChannelKind` as `openKind`. */
 export function runInThread<Event, Calls extends ChannelCalls>(
@@ -30,10 +27,8 @@ export function runInThread<Event, Calls extends ChannelCalls>(
 ): ThreadRun {
   const { kindUrl, name, folder, log, sharedPorts } = start;
   const { port1: port, port2 } = new MessageChannel();
-  const send = (message: ToThread, buffers?: ArrayBuffer[]) => port.postMessage(message, buffers);
+  const send = (message: ToThread) => port.postMessage(message);
   const stopping = new AbortController();
-  const pendingCalls = new Map<number, PendingCall>();
-  let callCount = 0;
   let proxy: ChannelProxy | undefined;
   let setup = start.setup();
 
@@ -43,19 +38,8 @@ export function runInThread<Event, Calls extends ChannelCalls>(
     setup = newest;
   }
 
-  const call = (name: string, args: readonly unknown[]): Promise<unknown> =>
-    new Promise((resolve, reject) => {
-      stopping.signal.throwIfAborted();
-      refresh();
-      const id = callCount++;
-      pendingCalls.set(id, { resolve, reject });
-      send({ kind: 'call', id, name, args }, movableBuffers(args));
-    });
-
   function stop(): void {
     stopping.abort(new ChannelStoppedError(`channel ${name} has stopped`));
-    for (const { reject } of pendingCalls.values()) reject(stopping.signal.reason);
-    pendingCalls.clear();
   }
 
   function onThreadEnd(error: Error): void {
@@ -64,25 +48,22 @@ export function runInThread<Event, Calls extends ChannelCalls>(
   }
 
   function onOpen(state: ChannelState, callNames: readonly string[]): void {
+    const opened = new ChannelProxy(state, port, stopping.signal, {
+      ...start,
+      beforeCall: refresh,
+    });
     const calls = Object.fromEntries(
-      callNames.map((name) => [name, (...args: unknown[]) => call(name, args)]),
-    ) as unknown as Calls & ChannelMirror['calls'] & Pick<RunningChannel<Calls>, 'metrics'>;
-    proxy = new ChannelProxy(state, calls, stopping.signal, start);
+      callNames.map((name) => [name, (...args: unknown[]) => opened.call(name, ...args)]),
+    ) as unknown as Calls & Pick<RunningChannel<Calls>, 'metrics'>;
+    proxy = opened;
     onEvent({ kind: 'open', channel: { port: proxy, calls, metrics: calls.metrics } });
   }
 
   function onMessage(message: ToMain): void {
     switch (message.kind) {
-      case 'result':
-        pendingCalls.get(message.id)?.resolve(message.value);
-        pendingCalls.delete(message.id);
-        break;
-      case 'rejection':
-        pendingCalls.get(message.id)?.reject(new Error(message.why));
-        pendingCalls.delete(message.id);
-        break;
+      case 'answers':
       case 'state':
-        proxy?.onState(message.state);
+        proxy?.onMessage(message);
         break;
       case 'log':
         log({ ...message.entry, channel: name });

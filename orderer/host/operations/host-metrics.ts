@@ -133,3 +133,22 @@ export function processMetrics(): Metric[] {
     gauge('process_start_time_seconds', 'Start of the process in Unix time.', startSeconds),
   ];
 }
+
+export function workerMetrics({
+  connectionCounts,
+  failures,
+}: {
+  connectionCounts: readonly number[];
+  failures: number;
+}): Metric[] {
+  const connections = connectionCounts.reduce((sum, count) => sum + count, 0);
+  return [
+    gauge('verbatim_workers', 'Running workers of the REST interface.', connectionCounts.length),
+    gauge('verbatim_worker_connections', 'Connections that workers serve.', connections),
+    counter(
+      'verbatim_worker_failures_total',
+      'Workers that crashed, hung or did not start.',
+      failures,
+    ),
+  ];
+}

@@ -8,13 +8,11 @@ import { RemoteChain } from '../../../api/client/remote-chain.ts';
 import type { Fetch } from '../../../api/client/request.ts';
 import type { Consenter } from '../../../ledger/config/membership.ts';
 import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
-import type { Signer } from '../../../ledger/crypto-interface.ts';
 import { diskFolder } from '../../../ledger/io/disk.ts';
 import { makeDurable } from '../../../ledger/io/durable-folder.ts';
 import { readGenesis } from '../../../ledger/verify/audit.ts';
 import { createAdministration } from '../../api-adapter/administration.ts';
-import type { SigningConsenter } from '../../api-adapter/client-signer.ts';
-import { loadOrdererKeys } from '../../files/identity.ts';
+import { findSigner, loadOrdererKeys } from '../../files/identity.ts';
 import { checkFoldersWritable, explainStartError } from '../../files/start-error.ts';
 import { FileError, readStoredFile } from '../../files/stored-file.ts';
 import { hasForeignFiles } from '../../recovery/incarnation.ts';
@@ -120,21 +118,4 @@ function remoteAddresses(config: OrdererConfig, consenters: readonly Consenter[]
     url: apiAddress(config, member),
   }));
   return [...configured, ...fromChannel].filter(({ id }) => id !== config.id).map(({ url }) => url);
-}
-
-/**
- * The private key of this consenter: the current one, or its successor in `KEY.next`. Undefined if it
- * has another one. Throws if it may be in a file that cannot be read.
- */
-export function findSigner(
-  keyFile: string,
-  { id, identity }: SigningConsenter,
-): Signer | undefined {
-  const keys = loadOrdererKeys(keyFile, id);
-  for (const key of keys) {
-    if (!(key instanceof Error) && key.publicKeyPem.trim() === identity.trim()) return key;
-  }
-  const error = keys.find((key) => key instanceof Error);
-  if (error !== undefined) throw error;
-  return undefined;
 }

@@ -4,11 +4,9 @@
  */
 import { join } from 'node:path';
 import type { Fetch } from '../../../api/client/request.ts';
-import { type ChannelSummary, type Check, type Port, passesAll } from '../../../api/port.ts';
-import type { SigningConsenter } from '../../api-adapter/client-signer.ts';
+import { type ChannelSummary, type Check, passesAll } from '../../../api/port.ts';
 import type { ApiDependencies } from '../../api-adapter/dependencies.ts';
 import type { Log } from '../../observability/log.ts';
-import { describeError } from '../../observability/log-output.ts';
 import { version } from '../../runtime/version.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
 import { SharedPorts } from '../../transport/shared-port.ts';
@@ -18,7 +16,8 @@ import { type RunContext, runChannel } from '../channels/channel-run.ts';
 import { ChannelThreads } from '../channels/channel-threads.ts';
 import { HostedChannel } from '../channels/hosted-channel.ts';
 import type { Host } from '../host.ts';
-import { findSigner, openRestChannel, type RestSetup } from './channel-kind.ts';
+import type { HostPort } from '../workers/host-calls.ts';
+import { openRestChannel, type RestSetup } from './channel-kind.ts';
 import { channelsFolderOf, createParticipation } from './participation.ts';
 
 export type RestChannelsOptions = {
@@ -55,20 +54,9 @@ export async function openRestChannels(options: RestChannelsOptions) {
   };
   let firstRun: (ApiDependencies & { readonly incarnation: number }) | undefined;
 
-  const findClientSigner = (consenter: SigningConsenter) => {
-    try {
-      return config.api.signForClients ? findSigner(config.key, consenter) : undefined;
-    } catch (error) {
-      log({
-        level: 'error',
-        message: 'key to sign for clients not read',
-        why: describeError(error),
-      });
-      return undefined;
-    }
-  };
+  const clientKeyFile = config.api.signForClients ? config.key : undefined;
   const createChannel = (name: string) => {
-    const start = { name, folder: join(parent, name), setup, log, findSigner: findClientSigner };
+    const start = { name, folder: join(parent, name), setup, log, clientKeyFile };
     const hosted: HostedChannel = new HostedChannel({
       name,
       log,
@@ -110,7 +98,7 @@ export async function openRestChannels(options: RestChannelsOptions) {
   }
 
   const isStarting = watchStart(resumed.map(({ hosted }) => hosted));
-  const port: Port = {
+  const port: HostPort = {
     version,
     defaultChannel: firstChannel,
     ...registry.port,

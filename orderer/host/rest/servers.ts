@@ -1,25 +1,42 @@
 /** Opens the two ports of a REST orderer: its API, and its operations port. */
 import { hostname } from 'node:os';
-import { type Port, passesAll } from '../../../api/port.ts';
+import { shareOfLimits } from '../../../api/http/limits.ts';
+import { passesAll } from '../../../api/port.ts';
 import type { Log } from '../../observability/log.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
 import { isLoopback } from '../../settings/host-settings.ts';
-import { type ApiServerOptions, buildApiServer } from '../api-server.ts';
+import { type ApiServerOptions, buildApiServer, withHostStatus } from '../api-server.ts';
 import { listen } from '../listen.ts';
+import { workerMetrics } from '../operations/host-metrics.ts';
 import { closeHttpServer } from '../operations/management-server.ts';
 import { metricsRoute } from '../operations/operations-server.ts';
+import { ApiWorkers } from '../workers/api-workers.ts';
+import type { HostPort } from '../workers/host-calls.ts';
 
 /** `url` is the base URL of the REST API. */
-export async function openApiServers(config: OrdererConfig, port: Port, options: ApiServerOptions) {
+export async function openApiServers(
+  config: OrdererConfig,
+  port: HostPort,
+  options: ApiServerOptions,
+) {
   const { host, getTls, log } = options;
   const names = ownHostNames(config);
-  const server = buildApiServer(port, names, options);
+  const browsers = { names: [hostname(), ...names], hosts: config.api.hosts };
+  const clientKeyFile = config.api.signForClients ? config.key : undefined;
+  const workers = new ApiWorkers(config.workers, {
+    ...options,
+    port: withHostStatus(port, host),
+    setup: { browsers, clientKeyFile, limits: shareOfLimits(config.workers) },
+  });
+  host.metrics.add(() => workerMetrics(workers));
+  const distribute = config.workers > 0 ? workers.distribute : undefined;
+  const server = buildApiServer(port, names, { ...options, distribute });
   const plainUrl = await server.listen({ ...config.api.listen });
   logReach(config, plainUrl, log);
   const operations = host.createOperationsServer(
     {
       routes: { 'GET /metrics': metricsRoute(host.metrics) },
-      browsers: { names: [hostname(), ...names], hosts: config.api.hosts },
+      browsers,
       getTls,
       log,
     },
@@ -33,7 +50,7 @@ export async function openApiServers(config: OrdererConfig, port: Port, options:
   return {
     url: getTls === undefined ? plainUrl : plainUrl.replace(/^http:/, 'https:'),
     async close() {
-      await server.close();
+      await workers.close(() => server.close());
       await closeHttpServer(operations, 0);
     },
   };

@@ -1,0 +1,150 @@
+/** An orderer in this process whose REST connections are served by two workers. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Worker } from 'node:worker_threads';
+import t, { type Test } from 'tap';
+import { Client } from 'undici';
+import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { initNetwork } from '../../cli/network/create-network.ts';
+import { ordererHome } from '../../cli/network/home.ts';
+import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
+import { openOrderer } from '../../orderer/host/rest/orderer.ts';
+import { ownConnectionsMax } from '../../orderer/host/workers/api-workers.ts';
+import type { Log } from '../../orderer/observability/log.ts';
+import { defaultWorkers, loadConfig } from '../../orderer/settings/config.ts';
+import { until } from '../deployment/tools.ts';
+import { makeFurtherGenesis } from '../support/further-channels.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
+
+async function send(client: Client, path: string, body?: string | Uint8Array) {
+  const type = typeof body === 'string' ? 'text/plain' : 'application/octet-stream';
+  const post = body !== undefined && { method: 'POST', body, headers: { 'content-type': type } };
+  const response = await client.request({ method: 'GET', path, ...post });
+  const json = (await response.body.json()) as { id: string; status: string; code: string };
+  return { ...json, statusCode: response.statusCode, headers: response.headers };
+}
+
+const certify = (client: Client, base = '') =>
+  send(client, `${base}/v1/transactions?wait=certified`, 'data');
+
+/** `clients` has one connection to the main thread, and one to each worker. */
+async function start(t: Test) {
+  const basePort = await findFreeBasePort(1);
+  const options = {
+    channel: 'main',
+    orderers: 1,
+    basePort,
+    writers: 'anyone',
+    durability: 'sync',
+  } as const;
+  const network = await initNetwork(join(await makeTempFolder(t), 'network'), options);
+  const home = ordererHome(network.home, 1);
+  const file = readFileSync(join(home, 'orderer.json'), 'utf8');
+  const flags: Record<string, string> = { workers: '2' };
+  const read = () => loadConfig({ home, file, environment: {}, flags });
+  const errors: unknown[] = [];
+  const log: Log = ({ level, why }) => void (level === 'error' && errors.push(why));
+  const orderer = await openOrderer(read(), log, (error) => t.error(error), read);
+  const threads: Worker[] = [];
+  const onWorker = (thread: Worker) => threads.push(thread);
+  process.on('worker', onWorker);
+  const all: Client[] = [];
+  t.teardown(async () => {
+    process.off('worker', onWorker);
+    await orderer.close();
+    await Promise.all(all.map((client) => client.destroy()));
+  });
+  const connect = async (): Promise<Client> => {
+    const client = new Client(orderer.url);
+    all.push(client);
+    await send(client, '/livez');
+    return client;
+  };
+  while (all.length < ownConnectionsMax) await connect();
+  t.equal(threads.length, 0, 'a few clients start no worker');
+  const clients = [all[0]!, await connect(), await connect()] as const;
+  t.equal(threads.length, 2);
+  await until(async () => (await send(clients[1], '/readyz')).statusCode === 200);
+  return { network, orderer, flags, clients, connect, threads, errors };
+}
+
+t.test('workers: the default follows the cores', async (t) => {
+  t.strictSame([2, 7, 8, 12, 64].map(defaultWorkers), [0, 0, 2, 3, 4]);
+});
+
+t.test(
+  'workers: serve all channels, and all threads have one chain and one rate limit',
+  async (t) => {
+    const { network, orderer, flags, clients, errors } = await start(t);
+    for (const writer of clients) {
+      for (const reader of clients) {
+        const { id } = await certify(writer);
+        t.match(await send(reader, `/v1/transactions/${id}`), { status: 'certified' });
+      }
+    }
+    const [, one, other] = clients;
+    const waiting = send(one, '/v1/chain?minHeight=11');
+    await send(other, '/v1/transactions', 'data');
+    t.match(await waiting, { height: '11' });
+    t.match(await send(one, '/v1/transactions', Uint8Array.of(1)), { code: 'bad-envelope' });
+    t.match(await send(one, '/v1/cluster'), { disk: { freeBytes: /\d/ } });
+
+    t.match(await certify(one, '/channels/second'), { code: 'no-such-channel' });
+    t.match(await send(one, '/v1/channels', Uint8Array.of(1)), { code: 'config-invalid' });
+    t.match(await send(one, '/v1/channels', makeFurtherGenesis(network.home, 'second')), {
+      statusCode: 201,
+    });
+    t.match(await certify(other, '/channels/second'), { status: 'certified' });
+    await (await one.request({ method: 'DELETE', path: '/v1/channels/second' })).body.dump();
+    t.match(await certify(other, '/channels/second'), { code: 'no-such-channel' });
+
+    flags['api.requestsPerSecond'] = '2';
+    orderer.reload();
+    await sleep(liveFilesAgeMaxMs);
+    await until(async () => {
+      await sleep(1_000);
+      const statuses: number[] = [];
+      for (const client of clients) statuses.push((await send(client, '/v1/chain')).statusCode);
+      return `${statuses}` === '200,200,429';
+    });
+    t.strictSame(errors, []);
+  },
+);
+
+t.test(
+  'workers: one that crashes or falls silent loses nothing acknowledged, and is replaced',
+  { timeout: 120_000 },
+  async (t) => {
+    const { clients, connect, threads, errors } = await start(t);
+    const ids: string[] = [];
+    const loads = clients.slice(1).map(async (client) => {
+      // Until the connection ends with its worker. A connection that ends between two requests is renewed.
+      let isConnected = true;
+      client.once('disconnect', () => (isConnected = false));
+      while (isConnected) {
+        const answer = await send(client, '/v1/transactions', 'data').catch(() => undefined);
+        if (answer?.statusCode === 202) ids.push(answer.id);
+        await sleep(ids.length < 50 ? 0 : 200);
+      }
+    });
+    await until(() => ids.length >= 20);
+    threads[1]!.postMessage = () => {};
+    const untaken = [connect(), connect()].map((connecting) => connecting.catch(() => undefined));
+    await Promise.race(untaken);
+    await threads[0]!.terminate();
+    await Promise.all(loads);
+    await until(() => errors.length === 2);
+    t.strictSame(errors, ['its thread has ended', 'it has not answered 15 checks']);
+    t.notOk(
+      (await Promise.all(untaken)).includes(undefined),
+      'the main thread serves what a worker has not taken',
+    );
+    await until(
+      async () => (await certify(await connect())).status === 'certified' && threads.length > 2,
+    );
+    const statuses = new Set<string>();
+    for (const id of ids) statuses.add((await send(clients[0], `/v1/transactions/${id}`)).status);
+    t.strictSame([...statuses], ['certified']);
+  },
+);
