@@ -24,6 +24,7 @@ const rows: readonly Row<Report['results'][number]>[] = [
   ['transactions/s', (figures) => figures.transactionsPerSecond],
   ['CPU, µs per transaction', (figures) => figures.cpuMicrosPerTransaction],
   ['the same, load generator', (figures) => figures.loadCpuMicrosPerTransaction],
+  ['the same, busiest thread', (figures) => figures.busiestThreadMicrosPerTransaction],
   ['confirmed, p50, ms', (figures) => figures.p50Ms],
   ['confirmed, p99, ms', (figures) => figures.p99Ms],
   ['the others at rest, % of a core', (figures) => figures.restingPercentOfCore],

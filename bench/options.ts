@@ -28,6 +28,7 @@ export type NetworkOptions = {
   readonly provider?: Provider;
   readonly fastPath: boolean;
   readonly pollUs: number;
+  readonly workers?: number;
 };
 
 /** What `--beside` can change. */
@@ -118,6 +119,10 @@ export const networkOptions: readonly Option[] = [
   )
     .argParser(integerParser(0, 10_000))
     .default(0),
+  new Option(
+    '--workers <number>',
+    'threads of each orderer for connections (its setting workers; default: by the cores)',
+  ).argParser(integerParser(0, 16)),
 ];
 
 export const waitOption = new Option(
@@ -180,10 +185,20 @@ export const contenderOptions: readonly Option[] = [
 
 /** Also warns if durable writes would take no time. */
 export function conditionsOf(options: NetworkOptions) {
-  const { faultModel, writers, durability, provider = 'shm', fastPath, pollUs } = options;
+  const { faultModel, writers, durability, provider = 'shm', fastPath, pollUs, workers } = options;
   if (durability === 'sync') warnIfInMemory();
   const [cores, orderers] = [availableParallelism(), ordererCountOf(options)];
-  return { cores, faultModel, orderers, writers, durability, provider, fastPath, pollUs };
+  return {
+    cores,
+    faultModel,
+    orderers,
+    writers,
+    durability,
+    provider,
+    fastPath,
+    pollUs,
+    ...(workers !== undefined && { workers }),
+  };
 }
 
 export const benchOptions: readonly Option[] = [

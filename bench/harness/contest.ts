@@ -120,12 +120,15 @@ async function measureTurn(
   const name = `${contender.name}, ${clients} clients`;
   const options = { ...timing, name, pids: service.pids, variant };
   const readResting = startClock(services.flatMap((each) => (each === service ? [] : each.pids)));
-  const figures = figuresOf(await inTurn(contender, () => measureLoad(load, options)));
+  const measurement = await inTurn(contender, () => measureLoad(load, options));
+  const { busiestThreadMicros = 0, transactions } = measurement;
+  const figures = figuresOf(measurement);
   const resting = readResting();
   return {
     transactionsPerSecond: figures.perSecond,
     cpuMicrosPerTransaction: figures.cpuMicros,
     loadCpuMicrosPerTransaction: figures.loadCpuMicros,
+    busiestThreadMicrosPerTransaction: busiestThreadMicros / transactions,
     p50Ms: figures.p50Ms,
     p99Ms: figures.p99Ms,
     /** What the services without load took from this one meanwhile. */

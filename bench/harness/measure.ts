@@ -4,7 +4,7 @@ import { Failure } from '../../cli/terminal/failure.ts';
 import { type Counts, Results } from './load.ts';
 import { type LoadPlans, type LoadProcesses, withLoad } from './load-processes.ts';
 import { formatCount, showProgress } from './report.ts';
-import { residentBytes, startClock } from './usage.ts';
+import { residentBytes, startClock, startThreadClock } from './usage.ts';
 
 export type Timing = {
   /** Load before the measurement, while memory is allocated and code is compiled. */
@@ -28,6 +28,8 @@ export type Measurement = Counts & {
   /** CPU µs of all processes of the service together. */
   readonly cpuMicros: number;
   readonly loadCpuMicros: number;
+  /** The part of `cpuMicros` that bounds the rate on any number of cores. */
+  readonly busiestThreadMicros?: number;
   /** Maximum over all processes and the whole measurement. */
   readonly residentBytes: number;
   /** Growth of the process that grew most. */
@@ -49,6 +51,7 @@ export async function measureLoad(
   await load.take();
   await options.onBoundary?.();
   const [readClock, readLoadClock] = [startClock(pids), startClock(load.pids)];
+  const readThreadClock = startThreadClock(pids);
   const bytesBefore = pids.map(residentBytes);
   const { results, bytesMax } = await watch(load, seconds, `${name}: measuring`, pids);
   while (results.transactions === 0) {
@@ -61,6 +64,7 @@ export async function measureLoad(
     ...results,
     ...readClock(),
     loadCpuMicros: readLoadClock().cpuMicros,
+    busiestThreadMicros: readThreadClock(),
     residentBytes: bytesMax,
     growthBytes: Math.max(...pids.map((pid, index) => residentBytes(pid) - bytesBefore[index]!)),
   };

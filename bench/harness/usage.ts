@@ -1,6 +1,7 @@
 /** CPU time and memory of processes, from proc(5). */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { readProcessStat } from '../../cli/machine/processes.ts';
+import { attempt } from '../../ledger/attempt.ts';
 
 /** Linux reports CPU times in hundredths of a second on every platform of Node. */
 const microsPerTick = 10_000;
@@ -21,6 +22,20 @@ export function startClock(pids: readonly number[]): () => { seconds: number; cp
     seconds: (performance.now() - startMs) / 1000,
     cpuMicros: readMicros() - startMicros,
   });
+}
+
+/** Returns a function that reads the CPU µs of the busiest thread of these processes since this call. */
+export function startThreadClock(pids: readonly number[]): () => number {
+  const read = (): [string, number][] =>
+    pids
+      .flatMap((pid) =>
+        (attempt(() => readdirSync(`/proc/${pid}/task`)) ?? []).map((id) => `${pid}/task/${id}`),
+      )
+      // A thread may end at any time.
+      .map((thread) => [thread, attempt(() => readCpuTime(thread).cpuMicros) ?? 0]);
+  const atStart = new Map(read());
+  return () =>
+    Math.max(0, ...read().map(([thread, micros]) => micros - (atStart.get(thread) ?? 0)));
 }
 
 /** Resident memory in bytes, including shared segments. */

@@ -13,6 +13,7 @@ export type Conditions = {
   readonly provider: string;
   readonly fastPath: boolean;
   readonly pollUs: number;
+  readonly workers?: number;
 };
 
 export type Submissions = LoadOptions & { readonly wait: Wait };
@@ -26,6 +27,7 @@ export function describeNetwork(conditions: Conditions & { readonly fault?: stri
   if (faultModel === 'byzantine') parts.push(`fast path ${fastPath ? 'on' : 'off'}`);
   else parts.push(`fault model ${faultModel}`);
   if (pollUs > 0) parts.push(`polling for ${pollUs} µs`);
+  if (conditions.workers) parts.push(`${conditions.workers} workers`);
   if (fault !== 'none') parts.push(`one orderer ${fault}`);
   return parts.join(', ');
 }

@@ -28,6 +28,8 @@ export type BenchNetworkOptions = Pick<
   readonly fastPath?: boolean;
   /** The setting `transport.pollUs`. A build that does not know it ignores it. */
   readonly pollUs?: number;
+  /** The same for the setting `workers`. */
+  readonly workers?: number;
   /** Keep the folder afterwards. */
   readonly keep?: boolean;
   /** Default: this build. */
@@ -63,6 +65,7 @@ export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchN
     provider,
     fastPath,
     pollUs,
+    workers,
   } = options;
   const orderers = ordererCountOf(options);
   return startInHome(async (home) => {
@@ -88,6 +91,7 @@ export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchN
       ...process.env,
       ...instrumented?.environment,
       ...(pollUs !== undefined && { VERBATIM_TRANSPORT_POLL_US: String(pollUs) }),
+      ...(workers !== undefined && { VERBATIM_WORKERS: String(workers) }),
     };
     const program = build && { program: build.orderer };
     const launch = { detached: false, ...instrumented, environment, ...program };

@@ -260,7 +260,11 @@ t.test(
 t.test('sweep: has a row for each number of clients and service, with ratios', async (t) => {
   const figures = (transactionsPerSecond: number, p50Ms: number) => ({
     ...{ transactionsPerSecond, p50Ms, p99Ms: 10, restingPercentOfCore: p50Ms },
-    ...{ cpuMicrosPerTransaction: 100, loadCpuMicrosPerTransaction: 1 },
+    ...{
+      cpuMicrosPerTransaction: 100,
+      busiestThreadMicrosPerTransaction: 1,
+      loadCpuMicrosPerTransaction: 1,
+    },
   });
   const point = (clients: number, rate: number) => ({
     clients,
