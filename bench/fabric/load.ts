@@ -29,7 +29,7 @@ type Plan = {
 };
 
 /** Transactions to sign in advance, for each second of all loads together. */
-const presignedPerSecond = 20_000;
+const presignedPerSecond = 14_000;
 /** Applications that submit through one gateway at the same time. */
 const gatewayClients = 64;
 /** Maximum time until a transaction is delivered. */
