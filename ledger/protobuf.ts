@@ -366,7 +366,7 @@ export function fromUtf8(bytes: Uint8Array): string {
 }
 
 type Compare = (a: Uint8Array, b: Uint8Array) => number;
-/** Undefined in a browser. It compares a certificate in a twentieth of the time of a loop. */
+/** Undefined in a browser. It compares a certificate in a fraction of the time of a loop. */
 const compareNatively = (globalThis as { Buffer?: { compare: Compare } }).Buffer?.compare;
 const nativeCompareBytesMin = 128;
 
