@@ -78,6 +78,7 @@ const longTests = [
   'fabric/channels/operation',
   'fabric/channels/providers',
   'fabric/channels/registrar',
+  'fabric/channels/spare-copies',
   'fabric/host',
   'fabric/ingress',
   'ledger/store/crash',
@@ -85,11 +86,13 @@ const longTests = [
   'ledger/store/migration',
   'orderer/channel-threads',
   'orderer/start-errors',
+  'orderer/workers',
   'reconfiguration/updates/fabric-updates',
   'reconfiguration/updates/hazards-in-order',
   'reconfiguration/updates/own-updates',
   'simulation/byzantine/impact',
   'simulation/reconfigure',
+  'simulation/spare-copies',
 ].map((name) => `${name}.test.js`);
 
 const here = import.meta.dirname;

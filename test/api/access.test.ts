@@ -222,7 +222,7 @@ t.test('CORS: a preflight needs no token, and our headers are listed by name', a
 t.test('rate limit: each client has its own, with the usual headers', async (t) => {
   const { url, state } = await startGuardedApi(t);
   let nowMs = 0;
-  t.capture(performance, 'now', () => nowMs);
+  t.capture(process, 'uptime', () => nowMs / 1000);
   const unlimited = { ...testClients['operator']!, requestsPerSecond: 0 };
   state.policy = policyOf({ ...testClients, operator: unlimited }, { requestsPerSecond: 2 });
   const send = () => post(url, 'text/plain', 'a', bearer('writer'));
