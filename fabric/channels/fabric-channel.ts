@@ -56,7 +56,7 @@ export class FabricChannel implements Channel {
   readonly #clusterLog: ClusterLog;
   readonly #listeners = new Set<(height: number) => void>();
   readonly #orders = new PendingOrders(async (list) => this.calls.order(list));
-  /** Apart from the others, whose results must not wait for a carrier. */
+  /** A list is answered as a whole, so spare copies get separate lists and delay no other result. */
   readonly #spareOrders = new PendingOrders(async (list) => this.calls.orderSpare(list));
   readonly #spareCopies = new SpareCopies({
     order: (envelope) => this.#orders.add(envelope),

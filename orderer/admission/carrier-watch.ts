@@ -16,7 +16,7 @@ import { readU32 } from '../encoding/bytes.ts';
 import type { Batch } from '../payload/batch.ts';
 import type { Services } from '../services/services.ts';
 
-/** The orderers whose batches count: those ranked before this one, or all others. */
+/** Which orderers count as carriers: those ranked before this one, or all others. */
 export type Carriers = 'earlier' | 'all';
 
 type Dependencies = Pick<Services, 'scanner' | 'rows' | 'transport' | 'metrics'> & {
@@ -58,7 +58,8 @@ export class CarrierWatch {
 
   /**
    * Resolves to true for each envelope of the list that is carried. It does not wait for those that are
-   * invalid or in the chain already. The caller bounds the lists, whose bytes must not change meanwhile.
+   * invalid or in the chain already. The caller must limit the total size of the watched lists, and must
+   * not change a list until its promise resolves.
    */
   watch(list: Uint8Array, carriers: Carriers): Promise<readonly boolean[]> {
     const { scanner, rows, recentEnvelopeIds, onBusy } = this.#dependencies;

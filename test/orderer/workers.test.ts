@@ -1,4 +1,4 @@
-/** An orderer in this process whose REST connections are served by two workers. */
+/** Runs an orderer in this process, with two workers for its REST connections. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

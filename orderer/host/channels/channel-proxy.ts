@@ -32,7 +32,7 @@ export type ProxyOptions = {
 
 /** Of lists without a result. Without it, a thread that hangs would let them pile up. */
 const pendingBytesMax = 256 << 20;
-/** Of lists that share a message. One whose client waits keeps the memory of all. */
+/** Limit for the lists in one message. Their common buffer is freed only when all are answered. */
 const joinedBytesMax = 16 << 10;
 
 export class ChannelProxy implements MirroredPort {

@@ -14,7 +14,7 @@ export type WorkerSetup = {
   readonly limits: Partial<Limits>;
   readonly accessCounts: AccessCounts;
   readonly blockingLine: BlockingLine;
-  /** In shared memory: the number of connections whose descriptors the worker owns, or has closed. */
+  /** In shared memory: how many descriptors the worker has taken. The main thread closes the rest. */
   readonly taken: Float64Array;
 };
 
