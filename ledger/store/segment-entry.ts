@@ -112,8 +112,12 @@ export function encodeSummary(
   const summary = allocateBytes(shortIdsOffset + envelopeIds.length / 4 + checksumBytes);
   summary.set(headerHash);
   setWord(summary, blockChecksumOffset, crc32(block));
-  for (let from = 0, to = shortIdsOffset; from < envelopeIds.length; from += 32)
-    for (let i = 0; i < shortIdBytes; i++) summary[to++] = envelopeIds[from + i]!;
+  const ids = new DataView(envelopeIds.buffer, envelopeIds.byteOffset, envelopeIds.length);
+  const shortIds = new DataView(summary.buffer, summary.byteOffset + shortIdsOffset);
+  for (let from = 0, to = 0; from < envelopeIds.length; from += 32, to += shortIdBytes) {
+    shortIds.setInt32(to, ids.getInt32(from, true), true);
+    shortIds.setInt32(to + 4, ids.getInt32(from + 4, true), true);
+  }
   setWord(summary, summary.length - checksumBytes, summaryChecksum(summary, number));
   return summary;
 }

@@ -9,19 +9,20 @@ namespace bulk {
 namespace {
 
 constexpr int offsetBits = 23;
-constexpr uint32_t factors[filterBlockWords] = {0x9e3779b1, 0x7feb352d, 0x846ca68b, 0xc2b2ae35,
-                                                0x27d4eb2f, 0x165667b1, 0xd3a2646d, 0xfd7046c5};
 /// Prefetch distance, in keys. Filters are larger than the processor's caches.
 constexpr size_t keysAhead = 16;
+/// The same for a search, in which each key reads several filters.
+constexpr size_t searchesAhead = 4;
 
 /// The entry of a transaction in the first block of a run.
 uint64_t entryOf(const uint8_t* envelopeId) {
   return uint64_t{__builtin_bswap32(wordAt(envelopeId))} << 32 | uint64_t{envelopeId[4]} << 24;
 }
 
-/// The first word of the entry's block. In floating point, which rounds as JavaScript does.
-size_t blockOf(uint64_t entry, size_t words) {
+/// The first word of the entry's block. A product above 2^53 must be rounded as JavaScript does.
+inline size_t blockOf(uint64_t entry, size_t words) {
   const size_t blocks = words / filterBlockWords;
+  if (blocks <= 1 << 21) return filterBlockWords * ((entry >> 32) * blocks >> 32);
   const double block = static_cast<double>(entry >> 32) * static_cast<double>(blocks) / 0x1p32;
   return filterBlockWords * std::min(static_cast<size_t>(block), blocks - 1);
 }
@@ -32,7 +33,43 @@ uint32_t mix(uint64_t entry) {
   return key ^ key >> 15;
 }
 
-uint32_t bitOf(uint32_t key, size_t word) { return 1u << (key * factors[word] >> 27); }
+/// The words of a block, on which the compiler uses vector instructions.
+using Block [[gnu::vector_size(4 * filterBlockWords)]] = uint32_t;
+
+/// Sets the bit of the key in each word. Passing a vector by value would depend on the instruction set.
+[[gnu::always_inline]] inline void writeBits(uint32_t key, Block& bits) {
+  constexpr Block factors = {0x9e3779b1, 0x7feb352d, 0x846ca68b, 0xc2b2ae35,
+                             0x27d4eb2f, 0x165667b1, 0xd3a2646d, 0xfd7046c5};
+  bits = (Block{} + 1) << (key * factors >> 27);
+}
+
+[[gnu::always_inline]] inline void search(std::span<const Filter> filters, Bytes envelopeIds,
+                                          uint8_t* maybe) {
+  const size_t count = envelopeIds.size() / envelopeIdBytes;
+  const auto entryAt = [&](size_t i) { return entryOf(&envelopeIds[i * envelopeIdBytes]); };
+  for (size_t i = 0; i < count; i++) {
+    const uint64_t entry = entryAt(i), later = entryAt(std::min(i + searchesAhead, count - 1));
+    Block bits;
+    writeBits(mix(entry), bits);
+    bool isFound = false;
+    for (const Filter& filter : filters) {
+      __builtin_prefetch(&filter[blockOf(later, filter.size())]);
+      Block block;
+      std::memcpy(&block, &filter[blockOf(entry, filter.size())], sizeof block);
+      using Pairs [[gnu::vector_size(sizeof block)]] = uint64_t;
+      const auto missing = reinterpret_cast<Pairs>(~block & bits);
+      isFound |= missing[0] == 0 && (missing[1] | missing[2] | missing[3]) == 0;
+    }
+    maybe[i] |= isFound;
+  }
+}
+
+#ifdef __x86_64__
+[[gnu::target("avx2")]] void searchWithAvx2(std::span<const Filter> filters, Bytes envelopeIds,
+                                            uint8_t* maybe) {
+  search(filters, envelopeIds, maybe);
+}
+#endif
 
 }  // namespace
 
@@ -72,25 +109,17 @@ void addToFilter(std::span<uint32_t> filter, std::span<const uint64_t> entries) 
     const bool isHeaderHash = entries[i] >> offsetBits & 1;
     if (isHeaderHash) continue;
     uint32_t* const block = &filter[blockOf(entries[i], filter.size())];
-    const uint32_t key = mix(entries[i]);
-    for (size_t word = 0; word < filterBlockWords; word++) block[word] |= bitOf(key, word);
+    Block bits;
+    writeBits(mix(entries[i]), bits);
+    for (size_t word = 0; word < filterBlockWords; word++) block[word] |= bits[word];
   }
 }
 
-void searchFilter(std::span<const uint32_t> filter, Bytes envelopeIds, uint8_t* maybe) {
-  const size_t count = envelopeIds.size() / envelopeIdBytes;
-  const auto entryAt = [&](size_t i) { return entryOf(&envelopeIds[i * envelopeIdBytes]); };
-  for (size_t i = 0; i < count; i++) {
-    if (i + keysAhead < count) {
-      __builtin_prefetch(&filter[blockOf(entryAt(i + keysAhead), filter.size())]);
-    }
-    const uint64_t entry = entryAt(i);
-    const uint32_t* const block = &filter[blockOf(entry, filter.size())];
-    const uint32_t key = mix(entry);
-    uint32_t missing = 0;
-    for (size_t word = 0; word < filterBlockWords; word++) missing |= ~block[word] & bitOf(key, word);
-    maybe[i] |= missing == 0;
-  }
+void searchFilters(std::span<const Filter> filters, Bytes envelopeIds, uint8_t* maybe) {
+#ifdef __x86_64__
+  if (__builtin_cpu_supports("avx2")) return searchWithAvx2(filters, envelopeIds, maybe);
+#endif
+  search(filters, envelopeIds, maybe);
 }
 
 }  // namespace bulk

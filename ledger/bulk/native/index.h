@@ -15,7 +15,9 @@ void sortEntries(std::span<uint64_t> entries);
 /// `filter` has a multiple of `filterBlockWords` words, and at least one block.
 void addToFilter(std::span<uint32_t> filter, std::span<const uint64_t> entries);
 
-/// Sets `maybe[i]` to 1 if the filter may contain envelope ID i, and leaves the others as they are.
-void searchFilter(std::span<const uint32_t> filter, Bytes envelopeIds, uint8_t* maybe);
+using Filter = std::span<const uint32_t>;
+
+/// Sets `maybe[i]` to 1 if a filter may contain envelope ID i, and leaves the others as they are.
+void searchFilters(std::span<const Filter> filters, Bytes envelopeIds, uint8_t* maybe);
 
 }  // namespace bulk

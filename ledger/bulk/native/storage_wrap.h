@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <vector>
 
 #include "../../../rdma-binding/native/addon/binding.h"
 #include "block_data.h"
@@ -46,11 +47,13 @@ inline void addToFilter(Call& call, std::span<uint32_t> filter, Entries entries)
 /// Further arguments: the filters.
 inline void searchFilters(Call& call, Bytes envelopeIds, std::span<uint8_t> maybe) {
   call.require(envelopeIds.size() / envelopeIdBytes >= maybe.size(), "too few envelope IDs");
+  std::vector<Filter> filters;
   while (call.hasMore()) {
     const auto filter = call.next<std::span<uint32_t>>();
-    if (!requireFilter(call, filter)) return;
-    searchFilter(filter, envelopeIds.first(maybe.size() * envelopeIdBytes), maybe.data());
+    if (requireFilter(call, filter)) filters.push_back(filter);
   }
+  if (!call.good()) return;
+  bulk::searchFilters(filters, envelopeIds.first(maybe.size() * envelopeIdBytes), maybe.data());
 }
 
 /// False if an envelope cannot be read.
