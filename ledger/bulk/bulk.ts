@@ -34,19 +34,22 @@ export type Columns = {
   readonly signatureLength: Uint32Array;
 };
 
-/** Allocates columns for at most `rowsMax` envelopes. */
+/** Allocates columns for at most `rowsMax` envelopes. They share a buffer, since each job needs new ones. */
 export function allocateColumns(rowsMax: number): Columns {
+  const wordsBytes = 7 * 4 * rowsMax;
+  const buffer = new ArrayBuffer(wordsBytes + 32 * rowsMax + rowsMax);
+  const words = (column: number) => new Uint32Array(buffer, 4 * rowsMax * column, rowsMax);
   return {
     rowsMax,
-    code: new Uint8Array(rowsMax),
-    offset: new Uint32Array(rowsMax),
-    length: new Uint32Array(rowsMax),
-    envelopeId: new Uint8Array(32 * rowsMax),
-    writer: new Int32Array(rowsMax),
-    payloadOffset: new Uint32Array(rowsMax),
-    payloadLength: new Uint32Array(rowsMax),
-    signatureOffset: new Uint32Array(rowsMax),
-    signatureLength: new Uint32Array(rowsMax),
+    writer: new Int32Array(buffer, 0, rowsMax),
+    offset: words(1),
+    length: words(2),
+    payloadOffset: words(3),
+    payloadLength: words(4),
+    signatureOffset: words(5),
+    signatureLength: words(6),
+    envelopeId: new Uint8Array(buffer, wordsBytes, 32 * rowsMax),
+    code: new Uint8Array(buffer, wordsBytes + 32 * rowsMax),
   };
 }
 

@@ -20,6 +20,17 @@ type NativeScanner = {
   addWriter(writer: Uint8Array): void;
   scanList(list: Uint8Array, ...columns: ColumnArguments): number;
   scanBatch(lengths: Uint8Array, envelopes: Uint8Array, ...columns: ColumnArguments): number;
+  /** The same as jobs; see `NativeJobs`. */
+  readonly addListJob: NativeScanner['scanList'];
+  readonly addBatchJob: NativeScanner['scanBatch'];
+};
+
+/** For `native-jobs.ts`. A function that adds a job returns its number. */
+type NativeJobs = {
+  start(threadCount: number, onResult: (job: number, result: number) => void): void;
+  sha256(bytes: Uint8Array, digest: Uint8Array): number;
+  /** `parts`: lengths and envelopes of each batch. The result is the length of the data, or −1. */
+  join(data: Uint8Array, dataHash: Uint8Array, ...parts: readonly Uint8Array[]): number;
 };
 
 type NativeTable = EnvelopeIdTable & {
@@ -81,6 +92,7 @@ export type WriteThread = {
 
 type Addon = {
   readonly storage: NativeStorage;
+  readonly jobs: NativeJobs;
   readonly Scanner: new (
     channel: Uint8Array,
     envelopeBytesMax: number,
@@ -177,7 +189,7 @@ export function nativeWriteThread(): WriteThread | undefined {
  * Returns the addon that was compiled on this machine, or else the one that the package has for its
  * processor. Throws if there is neither.
  */
-function loadAddon(): Addon {
+export function loadAddon(): Addon {
   const load = createRequire(import.meta.url);
   try {
     return load('#bulk');
@@ -190,7 +202,13 @@ function loadAddon(): Addon {
   }
 }
 
-function scanner(addon: Addon, rule: EnvelopeRule): Scanner {
+type WrappedScanner = Scanner & { readonly nativeScanner: NativeScanner };
+
+/** Only for a scanner of this implementation. */
+export const nativeScannerOf = (scanner: Scanner): NativeScanner =>
+  (scanner as WrappedScanner).nativeScanner;
+
+function scanner(addon: Addon, rule: EnvelopeRule): WrappedScanner {
   const nativeScanner = new addon.Scanner(
     new TextEncoder().encode(rule.channel),
     Math.min(rule.envelopeBytesMax, 0xffffffff),
@@ -198,6 +216,7 @@ function scanner(addon: Addon, rule: EnvelopeRule): Scanner {
   );
   if (rule.writers !== 'anyone') for (const writer of rule.writers) nativeScanner.addWriter(writer);
   return {
+    nativeScanner,
     scanList: (bytes, into) => nativeScanner.scanList(bytes, ...columnArguments(into)),
     scanBatch: (lengths, envelopes, into) =>
       nativeScanner.scanBatch(lengths, envelopes, ...columnArguments(into)),
@@ -210,7 +229,7 @@ type ColumnArguments = ReturnType<typeof columnArguments>;
  * The columns as a list of arguments. Reading ten named properties from C++ would take a
  * microsecond.
  */
-function columnArguments(columns: Columns) {
+export function columnArguments(columns: Columns) {
   return [
     columns.rowsMax,
     columns.code,

@@ -1,6 +1,5 @@
-// The Node addon: classes and functions that only native.ts calls. All calls are
-// synchronous. Each worker thread can load the addon: the only global state is that of the allocator
-// and a signal handler.
+// The Node addon: classes and functions that only native.ts and native-jobs.ts call. Each worker thread
+// can load the addon: the only global state is that of the allocator and a signal handler.
 #include <vector>
 #ifdef __GLIBC__
 #include <malloc.h>
@@ -10,6 +9,7 @@
 #include "../../../rdma-binding/native/addon/sha256.h"
 #include "assemble.h"
 #include "block_data.h"
+#include "jobs_wrap.h"
 #include "p256_tables_wrap.h"
 #include "scanner.h"
 #include "storage_wrap.h"
@@ -48,17 +48,31 @@ namespace {
 
 using Digest = std::span<uint8_t, 32>;
 
-std::unique_ptr<Scanner> createScanner(Bytes channel, uint32_t envelopeBytesMax, uint32_t anyone) {
-  return std::make_unique<Scanner>(std::string(text(channel)), envelopeBytesMax, anyone != 0);
-}
+struct ScannerWrap : Scanner {
+  using Scanner::Scanner;
 
-Napi::Function defineScanner(Napi::Env env) {
-  using Class = addon::Class<Scanner, createScanner>;
-  return Class::DefineClass(env, "Scanner",
-                            {Class::method<&Scanner::addWriter>("addWriter"),
-                             Class::method<&Scanner::scanList>("scanList"),
-                             Class::method<&Scanner::scanBatch>("scanBatch")});
-}
+  static Napi::Function define(Napi::Env env) {
+    using Class = addon::Class<ScannerWrap>;
+    return Class::DefineClass(env, "Scanner",
+                              {Class::method<&Scanner::addWriter>("addWriter"),
+                               Class::method<&Scanner::scanList>("scanList"),
+                               Class::method<&Scanner::scanBatch>("scanBatch"),
+                               Class::method<&ScannerWrap::addListJob>("addListJob"),
+                               Class::method<&ScannerWrap::addBatchJob>("addBatchJob")});
+  }
+
+  static std::unique_ptr<ScannerWrap> create(Bytes channel, uint32_t bytesMax, uint32_t anyone) {
+    return std::make_unique<ScannerWrap>(std::string(text(channel)), bytesMax, anyone != 0);
+  }
+
+  uint32_t addListJob(Call& call, Bytes list, const Columns& into) const {
+    return Jobs::add(call, [=, this] { return scanList(list, into); });
+  }
+
+  uint32_t addBatchJob(Call& call, Bytes lengths, Bytes envelopes, const Columns& into) const {
+    return Jobs::add(call, [=, this] { return scanBatch(lengths, envelopes, into); });
+  }
+};
 
 /// Three arguments (envelope IDs, first row, number of rows) as one view.
 struct Rows {
@@ -205,7 +219,8 @@ Napi::Object start(Napi::Env env, Napi::Object exports) {
     Napi::Error::New(env, "this Node does not export SHA-256").ThrowAsJavaScriptException();
     return exports;
   }
-  exports.Set("Scanner", defineScanner(env));
+  exports.Set("Scanner", ScannerWrap::define(env));
+  exports.Set("jobs", Jobs::define(env));
   exports.Set("EnvelopeIdTable", TableWrap::define(env));
   if (openssl::available()) exports.Set("P256Tables", P256TablesWrap::define(env));
 #ifdef __SIZEOF_INT128__

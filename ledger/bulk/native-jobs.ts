@@ -1,0 +1,56 @@
+/** Implements `Jobs` with threads of the addon (`native/jobs_wrap.h`), for the scanners of `native.ts`. */
+import { allocateBytes } from '../allocate-bytes.ts';
+import type { Jobs } from './jobs.ts';
+import { columnArguments, loadAddon, nativeScannerOf } from './native.ts';
+
+type PendingJob = {
+  readonly resolve: (result: number) => void;
+  /** Keeps the memory that the job uses from the garbage collector. */
+  readonly used: readonly unknown[];
+};
+
+const pending = new Map<number, PendingJob>();
+let areThreadsStarted = false;
+
+function onResult(number: number, result: number): void {
+  pending.get(number)!.resolve(result);
+  pending.delete(number);
+}
+
+/** All callers in a thread share the threads that the first job starts. Throws without the addon. */
+export function nativeJobs(threadCount: number): Jobs {
+  const { jobs } = loadAddon();
+  const run = (addJob: () => number, ...used: readonly unknown[]) =>
+    new Promise<number>((resolve) => {
+      if (!areThreadsStarted) jobs.start(threadCount, onResult);
+      areThreadsStarted = true;
+      pending.set(addJob(), { resolve, used });
+    });
+  return {
+    bytesMin: 32 << 10,
+
+    scanList(scanner, list, into) {
+      const native = nativeScannerOf(scanner);
+      return run(() => native.addListJob(list, ...columnArguments(into)), native, list, into);
+    },
+
+    scanBatch(scanner, { lengths, envelopes }, into) {
+      const native = nativeScannerOf(scanner);
+      const addJob = () => native.addBatchJob(lengths, envelopes, ...columnArguments(into));
+      return run(addJob, native, lengths, envelopes, into);
+    },
+
+    async sha256(bytes) {
+      const digest = allocateBytes(32);
+      await run(() => jobs.sha256(bytes, digest), bytes, digest);
+      return digest;
+    },
+
+    async join(batches, into) {
+      const dataHash = allocateBytes(32);
+      const parts = batches.flatMap(({ lengths, envelopes }) => [lengths, envelopes]);
+      const length = await run(() => jobs.join(into, dataHash, ...parts), into, dataHash, parts);
+      return length < 0 ? undefined : { data: into.subarray(0, length), dataHash };
+    },
+  };
+}

@@ -1,0 +1,99 @@
+/** The threads of the addon give the results of the reference, and `JobLine` keeps their order. */
+import { once } from 'node:events';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { Worker } from 'node:worker_threads';
+import t from 'tap';
+import { allocateColumns, blockDataBytesMax } from '../../../ledger/bulk/bulk.ts';
+import { JobLine } from '../../../ledger/bulk/jobs.ts';
+import { nativeJobs } from '../../../ledger/bulk/native-jobs.ts';
+import { encodeList } from '../../../ledger/envelope.ts';
+import { bytes, encodeBatch, envelope, native, reference, rule } from './fixtures.ts';
+
+const jobs = nativeJobs(2);
+const envelopesOf = (seed: number, count: number) =>
+  Array.from({ length: count }, (_, row) =>
+    envelope({ nonce: Buffer.from(`${seed} ${row}`.repeat(1 + row)) }),
+  );
+
+function batchOf(seed: number, count: number) {
+  const [batch, rows] = [encodeBatch(envelopesOf(seed, count)), allocateColumns(count)];
+  reference.scanner(rule).scanBatch(batch.lengths, batch.envelopes, rows);
+  return {
+    ...batch,
+    envelopeIds: rows.envelopeId,
+    envelopesHash: reference.sha256(batch.envelopes),
+  };
+}
+
+t.test('jobs: concurrent scans and hashes have the results of the reference', async (t) => {
+  const [scanner, expectedScanner] = [native.scanner(rule), reference.scanner(rule)];
+  const check = async (_: unknown, seed: number): Promise<void> => {
+    const items = [...envelopesOf(seed, 5 * seed), bytes(1), envelope({ channel: 'other' })];
+    const [list, batch] = [encodeList(items), encodeBatch(items)];
+    const [rows, expected] = [allocateColumns(items.length), allocateColumns(items.length)];
+    const areSame = () => Buffer.from(rows.code.buffer).equals(Buffer.from(expected.code.buffer));
+    t.equal(await jobs.scanList(scanner, list, rows), expectedScanner.scanList(list, expected));
+    t.ok(areSame());
+    expectedScanner.scanBatch(batch.lengths, batch.envelopes, expected);
+    t.equal(await jobs.scanBatch(scanner, batch, rows), items.length);
+    t.ok(areSame());
+    t.same(await jobs.sha256(list), reference.sha256(list));
+    t.equal(await jobs.scanList(scanner, list, allocateColumns(1)), -1, 'with too few rows');
+  };
+  await Promise.all(Array.from({ length: 10 }, check));
+});
+
+t.test(
+  'jobs: a join has the bytes of `assemble`, and stays within overwritten batches',
+  async (t) => {
+    const batches = [batchOf(1, 40), batchOf(2, 1), batchOf(3, 7)];
+    const room = () => new Uint8Array(blockDataBytesMax(batches));
+    const expected = reference.assemble(batches, reference.envelopeIdTable(100), 1, room);
+    const joined = (await jobs.join(batches, room()))!;
+    t.equal(Buffer.compare(joined.data, expected.data), 0);
+    t.same(joined.dataHash, expected.dataHash);
+    t.equal(await jobs.join(batches, new Uint8Array(100)), undefined);
+    for (const byte of [0, 0xff]) {
+      batches[2]!.lengths.fill(byte);
+      t.equal(await jobs.join(batches, room()), undefined);
+    }
+    await t.rejects(jobs.sha256('text' as never), TypeError);
+  },
+);
+
+t.test('jobs: a thread can be terminated while its jobs run', async (t) => {
+  const module = new URL('../../../ledger/bulk/native-jobs.js', import.meta.url);
+  const program = `import(${JSON.stringify(module)}).then(({ nativeJobs }) => {
+    const hash = () => nativeJobs(2).sha256(new Uint8Array(1 << 20)).then(hash);
+    for (let count = 0; count < 50; count++) hash();
+    require('node:worker_threads').parentPort.postMessage('running');
+  })`;
+  for (let round = 0; round < 5; round++) {
+    const worker = new Worker(program, { eval: true });
+    await once(worker, 'message');
+    t.equal(await worker.terminate(), 1);
+  }
+});
+
+t.test('job line: runs few jobs at a time, and passes results on in their order', async (t) => {
+  const [results, errors, ends]: [number[], Error[], (() => void)[]] = [[], [], []];
+  const line = new JobLine(2, (error) => errors.push(error));
+  for (const item of [0, 1, 2, 3, 4]) {
+    const job = () => new Promise<number>((resolve) => ends.push(() => resolve(item)));
+    line.add(job, (result) => results.push(result));
+  }
+  const end = (item: number) => nextTurn(ends[item]!());
+  await end(1);
+  t.strictSame([results, ends.length], [[], 2]);
+  await end(0);
+  t.strictSame([results, ends.length], [[0, 1], 4]);
+  line.clear();
+  await end(2);
+  t.strictSame([results, ends.length, line.isEmpty], [[0, 1], 4, true]);
+  line.add(
+    () => Promise.reject(new Error('failed')),
+    () => t.fail(),
+  );
+  await nextTurn();
+  t.match(errors, [{ message: 'failed' }]);
+});
