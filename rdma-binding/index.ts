@@ -15,6 +15,9 @@ import {
   rings,
 } from './interface.ts';
 
+type NativeDevice = Device &
+  OneSided & { checkRecord(connection: number, head: Uint8Array, hash2: Uint8Array): boolean };
+
 type Addon = {
   Device: new (
     provider: string,
@@ -24,7 +27,8 @@ type Addon = {
     trafficClass: number,
     ackTimeoutMs: number,
     pollUs: number,
-  ) => Device & OneSided;
+    defersChecks: 0 | 1,
+  ) => NativeDevice;
 };
 
 /** Room for the largest record (2 MiB) and others beside it. */
@@ -42,8 +46,11 @@ const eventKinds = {
   registerUpdate: 3,
   drain: 4,
   readComplete: 5,
-  record: 6,
+  uncheckedRecord: 6,
+  record: 7,
 } as const;
+/** As `UncheckedHead` in native/memory/ring.h. */
+const uncheckedHeadBytes = 96;
 
 /** Not cleared, so that only the pages in use take memory. The addon writes what is read later. */
 function allocateBuffers(): { readonly events: Int32Array; readonly inbox: Uint8Array } {
@@ -65,14 +72,15 @@ export function openDevice(
   const buffers = spareBuffers ?? allocateBuffers();
   const { events, inbox } = buffers;
   spareBuffers = undefined;
+  let device: NativeDevice;
   const onBurst = (count: number): void => {
-    for (let i = 0; i < count; i += 1) dispatch(callbacks, events, i * eventWords, inbox);
+    for (let i = 0; i < count; i += 1) dispatch(device, callbacks, events, i * eventWords, inbox);
     callbacks.turn();
   };
   try {
     const addon = loadAddon() as Addon;
     const eventBytes = new Uint8Array(events.buffer);
-    return new addon.Device(
+    device = new addon.Device(
       provider,
       eventBytes,
       inbox,
@@ -80,7 +88,9 @@ export function openDevice(
       trafficClass,
       ackTimeoutMs,
       pollUs,
+      callbacks.onUncheckedRecord ? 1 : 0,
     );
+    return device;
   } catch (error) {
     spareBuffers = buffers;
     throw new Error(`provider ${provider} is not available: ${(error as Error).message}`);
@@ -92,6 +102,7 @@ const register = new Uint8Array(registerBytes);
 const noHash = new Uint8Array(0);
 
 function dispatch(
+  device: NativeDevice,
   callbacks: DeviceCallbacks,
   events: Int32Array,
   at: number,
@@ -123,6 +134,12 @@ function dispatch(
     case eventKinds.readComplete:
       callbacks.onReadComplete(connection, bytes);
       break;
+    case eventKinds.uncheckedRecord: {
+      const head = inbox.slice(offset - uncheckedHeadBytes, offset);
+      const isAuthentic = device.checkRecord.bind(device, connection, head);
+      callbacks.onUncheckedRecord!(connection, { bytes, split: detail, isAuthentic });
+      break;
+    }
     default: {
       const ring = (kind - eventKinds.record) as RingId;
       const isPayload = ring === rings.payload;

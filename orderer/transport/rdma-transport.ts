@@ -69,7 +69,7 @@ class RdmaTransport implements Transport {
   async start(receiver: Receiver): Promise<void> {
     assert(this.#device === undefined, 'already started');
     const { provider, nic, pollUs, log } = this.#options;
-    const device = openDevice(provider, this.#createDeviceCallbacks(), { ...nic, pollUs });
+    const device = openDevice(provider, this.#createDeviceCallbacks(receiver), { ...nic, pollUs });
     this.#receiver = receiver;
     this.#device = device;
     this.#connections = new Connections(device, this.#options, {
@@ -273,7 +273,7 @@ class RdmaTransport implements Transport {
     if (hasDisconnects) this.#receiver?.turn();
   }
 
-  #createDeviceCallbacks(): DeviceCallbacks {
+  #createDeviceCallbacks({ onUncheckedPayload }: Receiver): DeviceCallbacks {
     /** -1 if the connection ended earlier in this burst: what it sent is dropped. */
     const peerOf = (connectionId: ConnectionId): PeerId =>
       this.#connections?.peerOf(connectionId) ?? -1;
@@ -293,6 +293,12 @@ class RdmaTransport implements Transport {
         else if (ring === rings.proposal) this.#receiver!.onProposal(peer, record.bytes);
         else this.#onFramePart(peer, record.word1, record.word2, record.bytes);
       },
+      onUncheckedRecord:
+        onUncheckedPayload &&
+        ((connectionId, record) => {
+          const peer = peerOf(connectionId);
+          if (peer >= 0) onUncheckedPayload(peer, record);
+        }),
       onDrain: (connectionId) => this.#peerStates[peerOf(connectionId)]?.frameWriter?.resume(),
       onReadComplete: (connectionId, bytes) => {
         const peer = peerOf(connectionId);

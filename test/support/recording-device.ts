@@ -11,6 +11,7 @@ import type {
   OneSided,
   RegionToken,
   RingId,
+  UncheckedRecord,
 } from '../../rdma-binding/interface.ts';
 
 export class RecordingDevice implements DeviceCallbacks {
@@ -21,12 +22,17 @@ export class RecordingDevice implements DeviceCallbacks {
   readonly registers: { peer: ConnectionId; register: number; bytes: Buffer }[] = [];
   readonly records: { peer: ConnectionId; ring: RingId; bytes: Buffer }[] = [];
   readonly completedReads: { peer: ConnectionId; bytes: Buffer }[] = [];
+  readonly unchecked: UncheckedRecord[] = [];
+  readonly onUncheckedRecord: DeviceCallbacks['onUncheckedRecord'];
   onTurn = (): void => {};
   /** Called while the regions granted to that peer can still be read. */
   beforeDisconnect = (_peer: ConnectionId): void => {};
   #waiters: { until: () => boolean; done: () => void }[] = [];
 
-  constructor(provider: string, settings?: Partial<DeviceSettings>) {
+  constructor(provider: string, settings?: Partial<DeviceSettings>, defersChecks = false) {
+    if (defersChecks)
+      this.onUncheckedRecord = (_peer, record) =>
+        this.unchecked.push({ ...record, bytes: Buffer.from(record.bytes) });
     this.device = openDevice(provider, this, settings);
   }
 

@@ -16,12 +16,13 @@ struct Event {
     registerUpdate,
     drain,
     readComplete,
+    uncheckedRecord,
     record  // record + ring
   };
 
   int32_t connectionId;
   int32_t kind;
-  int32_t offset;  // of the bytes in the inbox; the two hashes of a record precede them
+  int32_t offset;  // of the bytes in the inbox; the hashes or the head of a record precede them
   int32_t length;
   int32_t detail;  // register: its index; record: its split; disconnected: the reason
   int32_t words[2];
