@@ -9,7 +9,6 @@ import { creatorOf, parseSerializedIdentity } from '../../ledger/envelope.ts';
 import { type EnvelopeRule, validationCodes } from '../../ledger/envelope-rule.ts';
 import { type FabricConfig, readFabricConfig } from '../../ledger/fabric/config.ts';
 import type { Identity } from '../../ledger/msp/msp.ts';
-import { VerifiedEnvelopes } from './verified-envelopes.ts';
 
 export type VerifierSetup = {
   readonly rule: EnvelopeRule;
@@ -29,8 +28,6 @@ export class SignatureCheck {
   readonly #rows: Columns;
   readonly #scanner: Scanner;
   readonly #findKey: FindKey;
-  /** Undefined where clients send each envelope to one orderer. */
-  readonly #verified: VerifiedEnvelopes | undefined;
 
   constructor({ rule, rowsMax, isPortable }: VerifierSetup) {
     const native = isPortable ? 'not used' : nativeBulk();
@@ -40,7 +37,6 @@ export class SignatureCheck {
       rule.fabricConfig === undefined
         ? findWriterKey(rule.writers)
         : findKeyByPolicy(readFabricConfig(fastestCrypto, rule.channel, rule.fabricConfig));
-    this.#verified = rule.fabricConfig && new VerifiedEnvelopes();
   }
 
   /**
@@ -63,18 +59,11 @@ export class SignatureCheck {
       bytes.subarray(offset[row], (offset[row] as number) + (length[row] as number));
     const validity = new Uint8Array(count);
     const rows: number[] = [];
-    const digests: (Uint8Array | undefined)[] = [];
     const keys: VerificationKey[] = [];
     const payloads: Uint8Array[] = [];
     const signatures: Uint8Array[] = [];
     for (let row = 0; row < count; row++) {
       if (columns.code[row] !== validationCodes.valid) continue;
-      const digest =
-        this.#verified && fastestCrypto.sha256(view(columns.offset, columns.length, row));
-      if (digest !== undefined && this.#verified?.has(digest)) {
-        validity[row] = 1;
-        continue;
-      }
       const payload = view(columns.payloadOffset, columns.payloadLength, row);
       const key = this.#findKey(payload, columns.writer[row] as number);
       if (typeof key === 'boolean') {
@@ -82,18 +71,12 @@ export class SignatureCheck {
         continue;
       }
       rows.push(row);
-      digests.push(digest);
       keys.push(key);
       payloads.push(payload);
       signatures.push(view(columns.signatureOffset, columns.signatureLength, row));
     }
     const verdicts = verifySignatures(keys, payloads, signatures);
-    for (const [index, row] of rows.entries()) {
-      if (verdicts[index] !== 1) continue;
-      validity[row] = 1;
-      const digest = digests[index];
-      if (digest !== undefined) this.#verified?.add(digest);
-    }
+    for (const [index, row] of rows.entries()) validity[row] = verdicts[index] as number;
     return validity;
   }
 }
