@@ -1,14 +1,15 @@
 /**
- * Verifies the client signatures of a channel on a worker thread (`signature-verifier-worker.ts`).
+ * Verifies the client signatures of a channel on worker threads (`signature-verifier-worker.ts`).
  * Requests are queued by source and served by start-time fair queueing (Goyal et al., SIGCOMM 1996),
- * weighted by bytes, so that a source with many requests delays only its own.
+ * weighted by bytes, so that a source with many requests delays only its own. Results have the order in
+ * which the requests were sent to the threads, so the lists of a client keep their order.
  *
  * Under light load, small requests are verified in the calling thread: the way to a worker and back
  * takes longer than a signature. A quiet channel starts no worker.
  */
 import type { EnvelopeRule } from '../../ledger/envelope-rule.ts';
 import { SignatureCheck, type VerifierSetup } from './signature-check.ts';
-import { VerifierThread, type Waiter } from './verifier-thread.ts';
+import { VerifierThread } from './verifier-thread.ts';
 
 /** Interface for the stages. Simulations have another implementation. */
 export type SignatureVerifier = Pick<SignatureVerifierPool, 'verify'>;
@@ -38,9 +39,15 @@ type PendingRequest = {
   readonly queue: SourceQueue;
   readonly bytes: number;
   readonly resolve: (validity: Uint8Array) => void;
+  validity: Uint8Array | undefined;
 };
 
-/** Bytes sent to the worker in advance, so that it does not wait for the thread of the channel. */
+type PoolSetup = VerifierSetup & {
+  /** Default: 1. */
+  readonly threadsMax?: number;
+};
+
+/** Bytes sent to each worker in advance, so that it does not wait for the thread of the channel. */
 const dispatchedBytesMax = 2 ** 18;
 /**
  * Limits of verification on the calling thread: the size of a request, and the time in each second.
@@ -54,16 +61,29 @@ const local = { bytesMax: 32_768, rowsMax: 32, msPerSecondMax: 250 } as const;
 const localMsPerBurstMax = 5;
 const idleTimeoutMs = 30_000;
 
-/** Serves all channels of the calling thread. Each sends only a little in advance, so they take turns. */
-let thread: VerifierThread<WorkerMessage, Uint8Array> | undefined;
+type Thread = VerifierThread<WorkerMessage, Uint8Array>;
+
+/** They serve all channels of the calling thread. Each channel sends only a little in advance, so they take turns. */
+let threads: Thread[] = [];
 let slotCount = 0;
+
+/** The one with the fewest requests, or a new one if all have some. */
+function selectThread(countMax: number): Thread {
+  threads = threads.filter(({ isStopped }) => !isStopped);
+  const [least] = threads.toSorted((a, b) => a.load - b.load);
+  if (least !== undefined && (least.load === 0 || threads.length >= countMax)) return least;
+  const module = new URL('./signature-verifier-worker.js', import.meta.url);
+  threads.push(new VerifierThread(module, idleTimeoutMs));
+  return threads.at(-1)!;
+}
 
 export class SignatureVerifierPool {
   #setup: VerifierSetup;
   readonly #slot = slotCount++;
-  /** The thread that has `#setup`. */
-  #informedThread: typeof thread;
-  readonly #waiter: Waiter<Uint8Array>;
+  readonly #threadsMax: number;
+  /** The threads that have `#setup`. */
+  #informedThreads = new WeakSet<Thread>();
+  readonly #onFatal: (error: Error) => void;
   readonly #clock: () => number;
   #localCheck: SignatureCheck | undefined;
   /** Time that the calling thread has spent in this second of the clock. */
@@ -72,21 +92,22 @@ export class SignatureVerifierPool {
   #localBurstMs = 0;
   readonly #queueBytesMax: number;
   readonly #queues = new Map<RequestSource, SourceQueue>();
-  /** Sent to the worker, oldest first. Requests wait only while there are some. */
+  /** Sent to a worker, oldest first. Requests wait only while there are some. */
   readonly #dispatched: PendingRequest[] = [];
   #dispatchedBytes = 0;
   /** The start tag of the last dispatched request. */
   #virtualTime = 0;
 
   constructor(
-    setup: VerifierSetup,
+    { threadsMax = 1, ...setup }: PoolSetup,
     queueBytesMax: number,
     onFatal: (error: Error) => void,
     clock = () => performance.now(),
   ) {
     this.#setup = setup;
     this.#queueBytesMax = queueBytesMax;
-    this.#waiter = { resolve: (validity) => this.#onResult(validity), reject: onFatal };
+    this.#threadsMax = threadsMax;
+    this.#onFatal = onFatal;
     this.#clock = clock;
   }
 
@@ -94,7 +115,7 @@ export class SignatureVerifierPool {
   setRule(rule: EnvelopeRule): void {
     this.#setup = { ...this.#setup, rule };
     this.#localCheck = undefined;
-    this.#informedThread = undefined;
+    this.#informedThreads = new WeakSet();
   }
 
   /** The result, if the load is light and the request small. */
@@ -140,13 +161,13 @@ export class SignatureVerifierPool {
     const request = { bytes: Uint8Array.from(bytes), lengths: lengths && Uint8Array.from(lengths) };
     const byteCount = bytes.length;
     return new Promise((resolve) => {
-      queue.waiting.push({ request, queue, bytes: byteCount, resolve });
+      queue.waiting.push({ request, queue, bytes: byteCount, resolve, validity: undefined });
       this.#dispatch();
     });
   }
 
   #dispatch(): void {
-    while (this.#dispatchedBytes < dispatchedBytesMax) {
+    while (this.#dispatchedBytes < this.#threadsMax * dispatchedBytesMax) {
       const [firstQueue, ...others] = [...this.#queues.values()].filter(
         ({ waiting }) => waiting.length > 0,
       );
@@ -157,35 +178,39 @@ export class SignatureVerifierPool {
       queue.servedBytes += pending.bytes;
       this.#dispatchedBytes += pending.bytes;
       this.#dispatched.push(pending);
-      this.#send(pending.request);
+      this.#send(pending);
     }
   }
 
-  #send(request: VerificationRequest): void {
-    if (thread === undefined || thread.isStopped) {
-      const module = new URL('./signature-verifier-worker.js', import.meta.url);
-      thread = new VerifierThread(module, idleTimeoutMs);
-    }
-    const slot = this.#slot;
-    if (this.#informedThread !== thread) thread.post({ slot, setup: this.#setup });
-    this.#informedThread = thread;
-    thread.request({ slot, request }, [request.bytes.buffer as ArrayBuffer], this.#waiter);
+  #send(pending: PendingRequest): void {
+    const [slot, { request }] = [this.#slot, pending];
+    const thread = selectThread(this.#threadsMax);
+    if (!this.#informedThreads.has(thread)) thread.post({ slot, setup: this.#setup });
+    this.#informedThreads.add(thread);
+    thread.request({ slot, request }, [request.bytes.buffer as ArrayBuffer], {
+      resolve: (validity) => {
+        pending.validity = validity;
+        this.#resolveInOrder();
+      },
+      reject: this.#onFatal,
+    });
   }
 
-  #onResult(validity: Uint8Array): void {
-    const pending = this.#dispatched.shift();
-    if (pending === undefined) return; // closed
-    pending.queue.bytes -= pending.bytes;
-    this.#dispatchedBytes -= pending.bytes;
+  #resolveInOrder(): void {
+    for (let first = this.#dispatched[0]; first?.validity; first = this.#dispatched[0]) {
+      this.#dispatched.shift();
+      first.queue.bytes -= first.bytes;
+      this.#dispatchedBytes -= first.bytes;
+      first.resolve(first.validity);
+    }
     this.#dispatch();
-    pending.resolve(validity);
   }
 
   /** Requests that are under way get no result. */
   close(): void {
     this.#queues.clear();
     this.#dispatched.length = 0;
-    this.#informedThread = undefined;
-    thread?.post({ slot: this.#slot, setup: undefined });
+    this.#informedThreads = new WeakSet();
+    for (const thread of threads) thread.post({ slot: this.#slot, setup: undefined });
   }
 }

@@ -4,8 +4,8 @@
  */
 import { Worker } from 'node:worker_threads';
 
-/** Gets the result of a request, or the error of the thread. It may wait for several requests. */
-export type Waiter<Result> = { resolve(result: Result): void; reject(error: Error): void };
+/** Gets the result of a request, or the error of the thread. */
+type Waiter<Result> = { resolve(result: Result): void; reject(error: Error): void };
 
 export class VerifierThread<Message, Result> {
   /** True once it was idle, has failed or was stopped. It then takes no more messages. */
@@ -24,9 +24,14 @@ export class VerifierThread<Message, Result> {
     });
     this.#worker.on('error', (error) => {
       void this.stop();
-      for (const waiter of new Set(this.#waiters.splice(0))) waiter.reject(error);
+      for (const waiter of this.#waiters.splice(0)) waiter.reject(error);
     });
     this.#worker.unref();
+  }
+
+  /** Requests without a result. */
+  get load(): number {
+    return this.#waiters.length;
   }
 
   /** Sends a message that has no result. */

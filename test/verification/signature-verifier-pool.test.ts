@@ -29,9 +29,10 @@ function createVerifiers(
   t: { teardown(callback: () => unknown): void },
   bytesMax: number,
   clock?: () => number,
+  threadsMax = 1,
 ): SignatureVerifierPool {
   const verifiers = new SignatureVerifierPool(
-    { rule, rowsMax: 10, isPortable: true },
+    { rule, rowsMax: 10, isPortable: true, threadsMax },
     bytesMax,
     (error) => {
       throw error;
@@ -106,3 +107,33 @@ t.test('signature verifiers: a burst of small requests does not hold the thread'
   await verifiers.verify(3, request);
   t.equal(nowMs, 4 * 2 * 2, 'the next burst begins in this thread again');
 });
+
+t.test(
+  'signature verifiers: several threads keep the order of the results, and follow a new rule',
+  async (t) => {
+    const verifiers = createVerifiers(t, 2 ** 24, undefined, 3);
+    // Too large for the calling thread.
+    const list = encodeList([writeEnvelope(), new Uint8Array(40_000)]);
+    await verifiers.verify('clients', list);
+    let started = 0;
+    const onWorker = () => started++;
+    process.on('worker', onWorker);
+    t.teardown(() => process.off('worker', onWorker));
+    const numbers = [...Array(12).keys()];
+    // The thread that runs already has its results long before the new ones.
+    for (const verdicts of ['1,0', '0,0']) {
+      const results: string[] = [];
+      await Promise.all(
+        numbers.map(async (number) =>
+          results.push(`${number}: ${await verifiers.verify('clients', list)}`),
+        ),
+      );
+      t.strictSame(
+        results,
+        numbers.map((number) => `${number}: ${verdicts}`),
+      );
+      verifiers.setRule({ ...rule, writers: [] });
+    }
+    t.equal(started, 2);
+  },
+);
