@@ -13,7 +13,14 @@ import type { RejectionCode } from '../../api/json-types.ts';
 import type { SubmitOptions } from '../../api/port.ts';
 import { countExactItems, countItems } from '../../ledger/envelope.ts';
 import { validationCodes } from '../../ledger/envelope-rule.ts';
-import { admitConfig, admitRows, admitRun, hasValidRow, scanList } from './admit-rows.ts';
+import {
+  admitConfig,
+  admitRows,
+  admitRun,
+  createScanJob,
+  hasValidRow,
+  scanList,
+} from './admit-rows.ts';
 import { type ChainLookup, type ChainView, findConflicts, findPlaces } from './chain-lookup.ts';
 import type { AdmissionDependencies } from './dependencies.ts';
 import type { PendingBatch } from './pending-batch.ts';
@@ -106,6 +113,14 @@ export class Admission {
     );
   }
 
+  createScanJob({ list, count }: Submission): ReturnType<typeof createScanJob> {
+    return createScanJob(this.#dependencies, list, count);
+  }
+
+  onFatal(error: Error): void {
+    this.#dependencies.onFatal(error);
+  }
+
   /** Admits the lists in one pass, and settles each submission when its result is known. */
   admit(submissions: readonly Submission[]): void {
     try {
@@ -131,7 +146,8 @@ export class Admission {
     }
     const dependencies = this.#dependencies;
     const { rows, signatureVerifiers } = dependencies;
-    const count = scanList(dependencies, list);
+    const scanned = submissions.length === 1 ? submissions[0]!.scanned : undefined;
+    const count = scanList(dependencies, list, scanned);
     if (count < 0) {
       for (const { resolve } of submissions) resolve(undefined);
       return;
@@ -219,7 +235,7 @@ export class Admission {
 
   /** Looks up the unresolved rows in the ledger, and admits those that are not in the chain. */
   async #admitPossibleDuplicates(
-    { list, options }: Submission,
+    { list, options, scanned }: Submission,
     possibleDuplicates: readonly number[],
     result: SubmissionResult,
   ): Promise<void> {
@@ -231,7 +247,7 @@ export class Admission {
     for (const { row, place, code } of conflicts) result.reject(row, code, place);
     if (newRows.length === 0) return;
     // Other lists have overwritten `rows` meanwhile.
-    scanList(this.#dependencies, list);
+    scanList(this.#dependencies, list, scanned);
     const isOutdated = dependencies !== this.#dependencies || this.#pause !== undefined;
     for (const row of newRows) {
       // Its verdicts belong to another config: the client has to submit it again.

@@ -3,7 +3,12 @@
  * the valid rows to the open batch. Consecutive valid rows, a *run*, are added by one copy.
  */
 import type { RejectionCode } from '../../api/json-types.ts';
-import { areAllValid, type Columns } from '../../ledger/bulk/bulk.ts';
+import {
+  allocateColumns,
+  areAllValid,
+  type Columns,
+  type Scanner,
+} from '../../ledger/bulk/bulk.ts';
 import { computeEnvelopeId, isConfigEnvelope } from '../../ledger/envelope.ts';
 import { type ValidationCode, validationCodes } from '../../ledger/envelope-rule.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
@@ -29,13 +34,44 @@ const configsPerListMax = 4;
 let mayBeInLedger = new Uint8Array(1);
 let inWindow = new Uint8Array(1);
 
+/** The rows that a job has made of a list. They hold only for this scanner, which has the rule of one epoch. */
+export type ScannedList = { readonly scanner: Scanner; readonly rows: Columns };
+
+/** Returns the job that scans a list of `count` envelopes. Undefined if it needs none, or will be rejected. */
+export function createScanJob(
+  { jobs, scanner, rows: { rowsMax } }: AdmissionDependencies,
+  list: Uint8Array,
+  count: number,
+): (() => Promise<ScannedList | undefined>) | undefined {
+  if (jobs === undefined || list.length < jobs.bytesMin) return undefined;
+  if (count < 1 || count > rowsMax) return undefined;
+  return async () => {
+    const rows = allocateColumns(count);
+    return (await jobs.scanList(scanner, list, rows)) === count ? { scanner, rows } : undefined;
+  };
+}
+
+/** Copies the columns that admission reads, and returns the number of rows. */
+function copyRows(from: Columns, to: Columns): number {
+  to.code.set(from.code);
+  to.offset.set(from.offset);
+  to.length.set(from.length);
+  to.envelopeId.set(from.envelopeId);
+  return from.rowsMax;
+}
+
 /**
  * Fills `rows` and returns their number, negative if the list cannot be split. The scanner leaves
  * out IDs of envelopes that are not transactions; they may be configs, so they are added here.
  */
-export function scanList(dependencies: AdmissionDependencies, list: Uint8Array): number {
+export function scanList(
+  dependencies: AdmissionDependencies,
+  list: Uint8Array,
+  scanned: ScannedList | undefined,
+): number {
   const { scanner, rows, sha256, trace } = dependencies;
-  const count = scanner.scanList(list, rows);
+  const count =
+    scanned?.scanner === scanner ? copyRows(scanned.rows, rows) : scanner.scanList(list, rows);
   if (count < 0) trace?.('list rejected', { reason: 'malformed', bytes: list.length });
   if (areAllValid(rows, count)) return count;
   for (let row = 0; row < count; row++) {

@@ -9,7 +9,7 @@
  */
 import type { BulkOperations, Columns, EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import { encodeList } from '../../ledger/envelope.ts';
-import type { Batch, UnsealedBatch } from '../payload/batch.ts';
+import type { UnsealedBatch, UnsignedBatch } from '../payload/batch.ts';
 import { PendingBatch } from './pending-batch.ts';
 
 /** From this size on, a batch is *large*: its envelopes cost about as much as the batch itself. */
@@ -221,7 +221,7 @@ export class EnvelopePool {
   }
 
   /** Records that the open batch was sealed as `batch`, and opens a new one. */
-  markSealed(batch: Batch): PendingBatch {
+  markSealed(batch: UnsignedBatch): PendingBatch {
     const pending = this.openBatch;
     pending.batch = batch;
     pending.sealedAtMs = this.#clock();

@@ -5,9 +5,9 @@
  */
 import type { RejectionCode } from '../../api/json-types.ts';
 import type { BlockSummary } from '../../api/port.ts';
-import type { Reference, ReplicaId } from '../consensus/types.ts';
+import type { BatchNumber, Reference, ReplicaId } from '../consensus/types.ts';
 import { toHex } from '../encoding/bytes.ts';
-import type { Batch, UnsealedBatch } from '../payload/batch.ts';
+import type { UnsealedBatch, UnsignedBatch } from '../payload/batch.ts';
 import { type EnvelopePool, largeBatchEnvelopes } from './envelope-pool.ts';
 import type { Gathering } from './gathering.ts';
 import type { AwaitedStages, PendingBatch } from './pending-batch.ts';
@@ -50,20 +50,20 @@ export class OwnBatches {
   readonly #options: OwnBatchesOptions;
   readonly #pool: EnvelopePool;
   readonly #gathering: GatheringView;
-  readonly #createBatch: (number: number, unsealed: UnsealedBatch) => Batch;
-  readonly #broadcast: (batch: Batch, pending: PendingBatch) => void;
+  readonly #createBatch: (number: number, unsealed: UnsealedBatch) => UnsignedBatch;
+  readonly #broadcast: (batch: UnsignedBatch, pending: PendingBatch) => void;
   #nextNumber = 1;
 
   /**
-   * `createBatch` signs envelopes as the batch with this number; `broadcast` sends it to all
-   * orderers.
+   * `createBatch` copies envelopes into the batch with this number; `broadcast` signs it and sends it
+   * to all orderers.
    */
   constructor(
     options: OwnBatchesOptions,
     pool: EnvelopePool,
     gathering: GatheringView,
-    createBatch: (number: number, unsealed: UnsealedBatch) => Batch,
-    broadcast: (batch: Batch, pending: PendingBatch) => void,
+    createBatch: (number: number, unsealed: UnsealedBatch) => UnsignedBatch,
+    broadcast: (batch: UnsignedBatch, pending: PendingBatch) => void,
   ) {
     this.#options = options;
     this.#pool = pool;
@@ -131,7 +131,7 @@ export class OwnBatches {
   /** An own config was decided, and is invalid at its place in the order. */
   onRejected(references: readonly Reference[], code: RejectionCode): void {
     for (const pending of this.#pendingBatches(references)) {
-      pending.rejections.set(toHex((pending.batch as Batch).envelopeIds), code);
+      pending.rejections.set(toHex((pending.batch as UnsignedBatch).envelopeIds), code);
       this.#complete(pending);
     }
   }
@@ -143,9 +143,9 @@ export class OwnBatches {
   /**
    * State transfer moved the chain forward: completes the batches that can no longer take effect.
    */
-  onStateTransfer(canTakeEffect: (reference: Reference) => boolean): void {
+  onStateTransfer(canTakeEffect: (batch: BatchNumber) => boolean): void {
     for (const pending of this.#pool.sealedBatches) {
-      if (canTakeEffect((pending.batch as Batch).reference)) continue;
+      if (canTakeEffect((pending.batch as UnsignedBatch).reference)) continue;
       // It took effect in blocks that were fetched, perhaps only in part: look its envelopes up
       // there.
       pending.hasDuplicates = true;

@@ -9,11 +9,12 @@ import { headerDer } from '../../ledger/block.ts';
 import { consenterMetadata, metadataValue } from '../../ledger/certificate.ts';
 import type { ConfigRejection } from '../../ledger/config/config.ts';
 import type { BlockHeader } from '../../ledger/types.ts';
-import type { Decision, Digest, Reference } from '../consensus/types.ts';
+import type { Decision, Reference } from '../consensus/types.ts';
 import { fromHex } from '../encoding/bytes.ts';
 import { readDigest } from '../encoding/hex.ts';
 import type { Batch } from '../payload/batch.ts';
 import type { Services } from '../services/services.ts';
+import { type BlockContent, BlockJobs, type BlockJobsDependencies } from './block-jobs.ts';
 import type { ChannelState } from './channel-state.ts';
 import type { DuplicateWindow } from './duplicate-window.ts';
 
@@ -47,17 +48,18 @@ export type AssemblyResult = {
   readonly rejection?: ConfigRejection['code'] | undefined;
 };
 
-export type AssemblerDependencies = Pick<Services, 'bulk' | 'bufferPool'> & {
-  /** Undefined if a block of this agreed time may contain the config envelope. */
-  validateConfig(envelope: Uint8Array, timeMs: number): ConfigRejection['code'] | undefined;
-  readonly port: { getBatch(digest: Digest): Batch | undefined };
-};
+export type AssemblerDependencies = BlockJobsDependencies &
+  Pick<Services, 'bulk' | 'jobs'> & {
+    /** Undefined if a block of this agreed time may contain the config envelope. */
+    validateConfig(envelope: Uint8Array, timeMs: number): ConfigRejection['code'] | undefined;
+  };
 
 export class Assembler {
   readonly #dependencies: AssemblerDependencies;
   readonly #duplicates: DuplicateWindow;
   readonly #state: () => ChannelState;
   readonly #waiting: Decision[] = [];
+  readonly #jobs: BlockJobs | undefined;
 
   constructor(
     dependencies: AssemblerDependencies,
@@ -67,6 +69,7 @@ export class Assembler {
     this.#dependencies = dependencies;
     this.#duplicates = duplicates;
     this.#state = state;
+    this.#jobs = dependencies.jobs && new BlockJobs(dependencies.jobs, dependencies);
   }
 
   /** Number of decisions that are not assembled yet. */
@@ -101,10 +104,11 @@ export class Assembler {
     );
   }
 
-  /** Assembles the next decision. Undefined if there is none, or payload is missing. */
+  /** Assembles the next decision. Undefined if there is none, or it waits for payload or a job. */
   assembleNext(): AssemblyResult | undefined {
     const decision = this.#waiting[0];
     if (decision === undefined || this.missingBatches().length > 0) return undefined;
+    if (this.#jobs?.prepare(this.#waiting)) return undefined;
     this.#waiting.shift();
     const { bulk, bufferPool, validateConfig, port } = this.#dependencies;
     const state = this.#state();
@@ -119,11 +123,10 @@ export class Assembler {
       return { decision, effective: [], block: undefined, hasDuplicates: false, rejection };
     }
     const number = state.chain.height;
-    let buffer: Uint8Array | undefined;
-    const assembled = bulk.assemble(batches, this.#duplicates.table, number, (bytes) => {
-      buffer = bufferPool.acquire(bytes);
-      return buffer;
-    });
+    const assembled =
+      this.#jobs?.take(decision, batches, this.#duplicates.table, number) ??
+      this.#join(batches, number);
+    const { buffer } = assembled;
     const envelopeCount = batches.reduce((sum, { reference }) => sum + reference.count, 0);
     const hasDuplicates = assembled.count < envelopeCount;
     if (assembled.count === 0) {
@@ -153,5 +156,20 @@ export class Assembler {
       buffer,
     };
     return { decision, effective, block, hasDuplicates };
+  }
+
+  #join(batches: readonly Batch[], number: number): BlockContent {
+    const { bulk, bufferPool } = this.#dependencies;
+    let buffer: Uint8Array | undefined;
+    const { count, data, dataHash, envelopeIds } = bulk.assemble(
+      batches,
+      this.#duplicates.table,
+      number,
+      (bytes) => {
+        buffer = bufferPool.acquire(bytes);
+        return buffer;
+      },
+    );
+    return { count, data, dataHash, envelopeIds, buffer };
   }
 }

@@ -218,6 +218,7 @@ export class BlocksStage {
     }
     if (this.#assembler.waitingCount === 0) return;
     const missing = this.#assembler.missingBatches();
+    if (missing.length === 0) return; // The end of its job starts the next turn.
     const reason = 'batches are missing';
     const sequence = this.#state.sequence + 1;
     trace?.('decision not assembled', { reason, sequence, batches: missing.length });

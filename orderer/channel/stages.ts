@@ -26,9 +26,10 @@
  *  15. `OwnBatches.onCertified`           admission/own-batches.ts       answers `wait=certified`
  *  16. `ChainStore.append`                ledger/store/chain-store.ts    stores the certified block
  *  17. `DeliverService.notifySubscribers` deliver/deliver.ts             notifies readers
+ *
+ * With workers, steps 2, 5, 6 and 11 of a large list each wait for a job (`ledger/bulk/jobs.ts`).
  */
 import { validateUpdate } from '../../ledger/config/update.ts';
-import { empty } from '../../ledger/protobuf.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';
 import { Admission } from '../admission/admission.ts';
 import { CarrierWatch } from '../admission/carrier-watch.ts';
@@ -48,10 +49,9 @@ import { codecContext } from '../epoch/epoch.ts';
 import { EpochHandover } from '../epoch/epoch-handover.ts';
 import { BatchTimer } from '../observability/batch-timer.ts';
 import { createTrace } from '../observability/epoch-trace.ts';
-import { type Batch, sealBatch, type UnsealedBatch } from '../payload/batch.ts';
+import { BatchSealer } from '../payload/batch-sealer.ts';
 import { verifiersOf } from '../payload/batch-validator.ts';
 import { PayloadStage } from '../payload/payload.ts';
-import { isOriginSigned } from '../payload/provenance.ts';
 import type { RecoveredState } from '../recovery/journal-replay.ts';
 import { JournalCompactor } from '../replica/journal-compactor.ts';
 import { ReplicaRunner } from '../replica/replica-runner.ts';
@@ -67,6 +67,7 @@ export class Stages {
   readonly pool: EnvelopePool;
   readonly gathering: Gathering;
   readonly ownBatches: OwnBatches;
+  readonly sealer: BatchSealer;
   readonly payload: PayloadStage;
   readonly replica: ReplicaRunner;
   readonly blocks: BlocksStage;
@@ -131,15 +132,24 @@ export class Stages {
       { ...options, ...settings, undecidedBatchesMax: settings.window / 2 },
       this.pool,
       this.gathering,
-      (number, unsealed) => this.#sealBatch(number, unsealed),
+      (number, unsealed) => this.sealer.encode(number, unsealed),
       (batch, pending) => {
         if (pending.isAwaited('certified')) this.blocks.certification.demand.onClient();
+        this.#batchTimer.onFilled();
+        this.sealer.seal(batch);
+      },
+    );
+    this.sealer = new BatchSealer({
+      ...options,
+      ...this.#dependencies,
+      scheduleTurn: port.scheduleTurn,
+      onSealed: (batch) => {
         this.#batchTimer.onSealed(batch.reference);
         this.payload.publish(batch);
         // A primary may have proposed the batch.
         this.noteSequenceInFlight();
       },
-    );
+    });
     this.payload = this.#makePayload();
     this.replica = this.#makeReplica(restored);
     this.blocks = this.#makeBlocks(restored.channelState);
@@ -160,9 +170,11 @@ export class Stages {
   // What each stage gets, and which calls its results lead to.
 
   admissionDependencies(): AdmissionDependencies {
-    const { bulk, scanner, rows, signatureVerifiers, store, trace, onFatal } = this.#dependencies;
+    const { bulk, jobs, scanner, rows, signatureVerifiers, store, trace, onFatal } =
+      this.#dependencies;
     return {
       sha256: (...parts) => bulk.sha256(...parts),
+      jobs,
       scanner,
       rows,
       pool: this.pool,
@@ -189,20 +201,6 @@ export class Stages {
         envelopes: (block, timeoutMs) => this.deliver.envelopes(block, timeoutMs),
       },
     };
-  }
-
-  #sealBatch(number: number, unsealed: UnsealedBatch): Batch {
-    const { epoch, bulk, bufferPool, signer, metrics } = this.#dependencies;
-    const { self: origin, incarnation } = this.#options;
-    metrics.count('batches');
-    return sealBatch(
-      bulk,
-      epoch.id,
-      { origin, incarnation, number, configSequence: epoch.config.sequence },
-      unsealed,
-      (bytes) => bufferPool.acquire(bytes),
-      (batchId) => (isOriginSigned(epoch.config.faultModel) ? signer.sign(batchId) : empty),
-    );
   }
 
   #makePayload(): PayloadStage {

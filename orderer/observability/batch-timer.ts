@@ -15,6 +15,8 @@ export class BatchTimer {
   readonly #startsMs = new Map<Digest, number>();
   /** Undefined while the open batch is empty. */
   #openedAtMs: number | undefined;
+  /** The same of the own batches that have no digest yet, oldest first. */
+  readonly #unsignedStartsMs: number[] = [];
 
   constructor(self: ReplicaId, metrics: Metrics) {
     this.#self = self;
@@ -26,11 +28,16 @@ export class BatchTimer {
     this.#openedAtMs ??= this.#metrics.clockMs();
   }
 
-  onSealed({ digest }: Reference): void {
+  /** The open batch takes no more envelopes. */
+  onFilled(): void {
     const openedAtMs = this.#openedAtMs ?? this.#metrics.clockMs();
     this.#metrics.onDuration?.('batchFill', this.#metrics.clockMs() - openedAtMs);
-    this.#start(digest, openedAtMs);
+    this.#unsignedStartsMs.push(openedAtMs);
     this.#openedAtMs = undefined;
+  }
+
+  onSealed({ digest }: Reference): void {
+    this.#start(digest, this.#unsignedStartsMs.shift() as number);
   }
 
   onReady({ origin, digest }: Reference): void {

@@ -9,6 +9,8 @@ import type { BatchId, Digest, ReplicaId } from '../consensus/types.ts';
 export type FetcherPort = {
   /** False if the holder is not connected. */
   sendRequest(holder: ReplicaId, digest: Digest): boolean;
+  /** True if the batch may be among those that wait for a job (`push-queue.ts`). */
+  mayHaveArrived?(id: BatchId): boolean;
   /** False if the batch is of no use any more. */
   canTakeEffect(id: BatchId): boolean;
   /** True if a batch of this size could be stored now. An attested one without room is requested later. */
@@ -42,6 +44,8 @@ type FetchRequest = {
 const responseTimeoutTicks = 5;
 /** Ticks to wait after an attestation: the origin's push is usually on its way. */
 const pushGraceTicks = 2;
+/** Further ticks to wait for jobs. Bounded, because a Byzantine origin can always keep some waiting. */
+const jobGraceTicks = 4;
 /** A batch counts as needed for this long. The core repeats its request at least every 10 ticks. */
 const neededTicksMax = 50;
 /**
@@ -171,6 +175,8 @@ export class BatchFetcher {
       request.neededTicks = Math.max(0, request.neededTicks - 1);
       request.waitTicks--;
       if (request.waitTicks > 0) continue;
+      const isFirstWait = request.attempts === 0 && -request.waitTicks < jobGraceTicks;
+      if (isFirstWait && this.#port.mayHaveArrived?.(request.id)) continue;
       const isWorthFetching =
         request.attestedBy !== undefined &&
         request.attempts < requestsPerBatchMax &&

@@ -3,14 +3,14 @@
  * origin, room and envelopes, then journals the batch and passes it to `batch-validator.ts`.
  */
 import { allocateBytes, copyBytes } from '../../ledger/allocate-bytes.ts';
-import { areAllValid } from '../../ledger/bulk/bulk.ts';
+import { areAllValid, type Columns } from '../../ledger/bulk/bulk.ts';
 import { computeEnvelopeId, isConfigEnvelope } from '../../ledger/envelope.ts';
 import type { Reference } from '../consensus/types.ts';
 import { recordKinds } from '../encoding/record-kinds.ts';
 import type { PayloadRecord, PeerId } from '../transport/transport.ts';
 import {
   type Batch,
-  copyBatch,
+  batchIn,
   encodeBatchId,
   type ReceivedBatch,
   readBatch,
@@ -21,6 +21,20 @@ import type { BatchStore, StoredBatch } from './batch-store.ts';
 import type { BatchValidator } from './batch-validator.ts';
 import type { PayloadDependencies, PayloadOptions } from './port.ts';
 import { isOriginSigned, type Provenance } from './provenance.ts';
+
+/** What a job has found in a copy of a batch (`push-queue.ts`). */
+type ScannedBatch = {
+  readonly buffer: Uint8Array;
+  readonly rows: Columns;
+  /** The result of `Scanner.scanBatch`. */
+  readonly count: number;
+  /** Set by the receiver if it has stored the buffer, or released it. */
+  isBufferTaken: boolean;
+};
+
+export type PushedBatch = Pick<PayloadRecord, 'bytes' | 'split' | 'hash2'> & {
+  readonly scanned?: ScannedBatch;
+};
 
 type ReceiverParts = {
   readonly store: BatchStore;
@@ -47,7 +61,7 @@ export class BatchReceiver {
   }
 
   /** Receives a batch that its origin pushed. False if no correct origin would send it. */
-  onPush(peer: PeerId, record: PayloadRecord): boolean {
+  onPush(peer: PeerId, record: PushedBatch): boolean {
     const received = this.#parse(record.bytes, record.hash2, record.split);
     if (received === undefined || received.reference.origin !== peer) return false;
     if (!this.#isNew(received)) return true;
@@ -58,7 +72,7 @@ export class BatchReceiver {
       return true;
     }
     if (!this.#isAuthentic(received, record.bytes, peer)) return false;
-    this.#accept(received, record.bytes);
+    this.#accept(received, record.bytes, record.scanned);
     return true;
   }
 
@@ -151,13 +165,13 @@ export class BatchReceiver {
     return false;
   }
 
-  #accept(received: ReceivedBatch, bytes: Uint8Array): void {
+  #accept(received: ReceivedBatch, bytes: Uint8Array, scanned?: ScannedBatch): void {
     const { reference } = received;
     const wasRequested = this.#fetcher.isFetching(reference.digest);
     const isKnownValid = this.#fetcher.isKnownValid(reference.digest);
     const isProposed = this.#fetcher.isNeeded(reference.digest);
     this.#fetcher.cancel(reference.digest);
-    const batch = this.#scan(received, bytes);
+    const batch = this.#scan(received, bytes, scanned);
     if (batch === undefined) {
       this.#explain(
         'batch rejected',
@@ -176,17 +190,19 @@ export class BatchReceiver {
   }
 
   /**
-   * Copies a batch and scans its envelopes. Undefined if one is not in canonical form or not
-   * admissible. Signatures are not checked here.
+   * Copies a batch and scans its envelopes, unless a job has. Undefined if one is not in canonical form or
+   * not admissible. Signatures are not checked here.
    */
-  #scan(received: ReceivedBatch, bytes: Uint8Array): Batch | undefined {
-    const { scanner, rows, bufferPool, bulk } = this.#dependencies;
+  #scan(received: ReceivedBatch, bytes: Uint8Array, scanned?: ScannedBatch): Batch | undefined {
+    const { scanner, bufferPool, bulk } = this.#dependencies;
+    const { rows } = scanned ?? this.#dependencies;
     const { count } = received.reference;
-    const buffer = bufferPool.acquire(bytes.length);
-    const batch = copyBatch(received, bytes, buffer, allocateBytes(32 * count));
-    const isAdmissible =
-      scanner.scanBatch(batch.lengths, batch.envelopes, rows) === count && areAllValid(rows, count);
-    if (isAdmissible) {
+    const buffer = scanned?.buffer ?? bufferPool.acquire(bytes.length);
+    if (scanned === undefined) buffer.set(bytes);
+    else scanned.isBufferTaken = true;
+    const batch = batchIn(buffer, received, allocateBytes(32 * count));
+    const rowCount = scanned?.count ?? scanner.scanBatch(batch.lengths, batch.envelopes, rows);
+    if (rowCount === count && areAllValid(rows, count)) {
       batch.envelopeIds.set(rows.envelopeId.subarray(0, 32 * count));
       return batch;
     }

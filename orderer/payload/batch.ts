@@ -89,18 +89,20 @@ function batchDigest(bulk: BulkOperations, envelopesHash: Uint8Array, head: Uint
 
 export type BatchHeader = BatchNumber & { readonly configSequence: number };
 
-/** Encodes envelopes as a batch in a new buffer, and signs its ID. */
-export function sealBatch(
-  bulk: BulkOperations,
+/** An own batch that has its number and its buffer, and no digest and signature yet. */
+export type UnsignedBatch = Omit<Batch, 'reference' | 'envelopesHash'> & {
+  readonly reference: BatchNumber;
+};
+
+/** Copies envelopes into a new buffer, as a batch. `signBatch` completes it. */
+export function encodeBatch(
   epoch: Uint8Array,
   header: BatchHeader,
   unsealed: UnsealedBatch,
   acquire: (bytes: number) => Uint8Array,
-  sign: (batchId: Uint8Array) => Uint8Array,
-): Batch {
+): UnsignedBatch {
   const { count, envelopes } = unsealed;
   const split = envelopesOffset(count);
-  const trailerOffset = split - trailerBytes;
   const buffer = acquire(split + envelopes.length);
   const bytes = buffer.subarray(0, split + envelopes.length);
   bytes.set(epoch);
@@ -112,9 +114,31 @@ export function sealBatch(
   for (let i = 0; i < count; i++)
     writeU32(bytes, headerBytes + 4 * i, unsealed.lengths[i] as number);
   bytes.set(envelopes, split);
-  const envelopesHash = copyBytes(bulk.sha256(envelopes));
+  return {
+    reference: header,
+    bytes,
+    split,
+    lengths: bytes.subarray(headerBytes, split - trailerBytes),
+    envelopes: bytes.subarray(split),
+    envelopeIds: copyBytes(unsealed.envelopeIds.subarray(0, 32 * count)),
+    isConfig: unsealed.isConfig === true,
+    buffer,
+  };
+}
+
+/** Computes the digest of a batch, and writes the signature of its ID into its buffer. */
+export function signBatch(
+  bulk: BulkOperations,
+  epoch: Uint8Array,
+  unsigned: UnsignedBatch,
+  sign: (batchId: Uint8Array) => Uint8Array,
+  envelopesHash = copyBytes(bulk.sha256(unsigned.envelopes)),
+): Batch {
+  const { bytes, split, lengths, envelopes, envelopeIds, isConfig, buffer } = unsigned;
+  const count = lengths.length / 4;
+  const trailerOffset = split - trailerBytes;
   const digest = batchDigest(bulk, envelopesHash, bytes.subarray(0, trailerOffset));
-  const { origin, incarnation, number } = header;
+  const { origin, incarnation, number } = unsigned.reference;
   const reference: Reference = {
     origin,
     incarnation,
@@ -127,13 +151,17 @@ export function sealBatch(
   bytes.fill(0, trailerOffset, split);
   bytes[trailerOffset] = signature.length;
   bytes.set(signature, trailerOffset + 2);
-  const envelopeIds = copyBytes(unsealed.envelopeIds.subarray(0, 32 * count));
-  return batchIn(
-    buffer,
-    { reference, split, envelopesHash },
+  return {
+    reference,
+    bytes,
+    split,
+    lengths,
+    envelopes,
+    envelopesHash,
     envelopeIds,
-    unsealed.isConfig === true,
-  );
+    isConfig,
+    buffer,
+  };
 }
 
 /** The origin's signature over the batch ID, not copied. */
@@ -196,25 +224,13 @@ export function readBatch(
 }
 
 /**
- * Copies a received batch into `buffer`. The caller scans its envelopes: that fills `envelopeIds`, and
- * shows whether it is a config after all.
+ * The views of the received batch with which `buffer` begins. The caller scans its envelopes: that fills
+ * `envelopeIds`, and shows whether it is a config after all.
  */
-export function copyBatch(
-  received: ReceivedBatch,
-  bytes: Uint8Array,
+export function batchIn(
   buffer: Uint8Array,
+  { reference, split, envelopesHash }: ReceivedBatch,
   envelopeIds: Uint8Array,
-): Batch {
-  buffer.set(bytes);
-  return batchIn(buffer, received, envelopeIds, false);
-}
-
-/** The views of the batch with which `buffer` begins. */
-function batchIn(
-  buffer: Uint8Array,
-  { reference, split, envelopesHash }: Omit<ReceivedBatch, 'configSequence'>,
-  envelopeIds: Uint8Array,
-  isConfig: boolean,
 ): Batch {
   const bytes = buffer.subarray(0, split + reference.bytes);
   const lengths = bytes.subarray(headerBytes, split - trailerBytes);
@@ -227,7 +243,7 @@ function batchIn(
     envelopes,
     envelopesHash,
     envelopeIds,
-    isConfig,
+    isConfig: false,
     buffer,
   };
 }

@@ -22,6 +22,7 @@ import { BatchStore, type StoredBatch } from './batch-store.ts';
 import { BatchValidator } from './batch-validator.ts';
 import type { PayloadDependencies, PayloadOptions } from './port.ts';
 import { Provenance } from './provenance.ts';
+import { PushQueue } from './push-queue.ts';
 
 /**
  * Payload that one peer gets on request in a tick. Bounded, because requests cost the peer nothing.
@@ -37,6 +38,7 @@ export class PayloadStage {
   readonly #store: BatchStore;
   readonly #validator: BatchValidator;
   readonly #fetcher: BatchFetcher;
+  readonly pushes: PushQueue;
   readonly receiver: BatchReceiver;
   readonly #servedBytes: number[];
   /**
@@ -73,6 +75,7 @@ export class PayloadStage {
         const request = new ByteWriter(32).digest(digest).finish();
         return transport.send(holder, frameKinds.payloadRequest, request);
       },
+      mayHaveArrived: ({ origin }) => this.pushes.has(origin),
       canTakeEffect: (id) => port.canTakeEffect(id),
       hasRoom: (id, bytes) => this.#store.hasRoom(id.origin, bytes) && port.canTakeEffectNext(id),
       trace,
@@ -84,6 +87,7 @@ export class PayloadStage {
       fetcher: this.#fetcher,
     };
     this.receiver = new BatchReceiver(options, dependencies, parts);
+    this.pushes = new PushQueue(options, dependencies, this.receiver);
   }
 
   /** The batch with this digest, if it is stored here. */

@@ -29,6 +29,7 @@ export type PayloadOptions = {
 export type PayloadDependencies = Pick<
   Services,
   | 'bulk'
+  | 'jobs'
   | 'scanner'
   | 'rows'
   | 'bufferPool'

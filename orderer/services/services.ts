@@ -3,6 +3,7 @@
  * that it uses. The host and the simulation each provide their own.
  */
 import type { BulkOperations, Columns, Scanner } from '../../ledger/bulk/bulk.ts';
+import type { Jobs } from '../../ledger/bulk/jobs.ts';
 import type { ConfigWriter } from '../../ledger/config/fabric-update.ts';
 import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
 import type { Store } from '../../ledger/store/store.ts';
@@ -32,6 +33,8 @@ export type Services = {
   readonly signatureVerifiers: SignatureVerifier | undefined;
   readonly blockVerifier: BlockVerifier;
   readonly bulk: BulkOperations;
+  /** Undefined without workers: the thread of the channel then runs all loops over envelopes. */
+  readonly jobs?: Jobs | undefined;
   readonly scanner: Scanner;
   /** Scan results of the current list or batch. Others overwrite them during every `await`. */
   readonly rows: Columns;

@@ -6,7 +6,6 @@
  * A setting is read from the flags, the environment, `orderer.json` or its default; the first of
  * these that has it wins. Example: `--api.listen`, `VERBATIM_API_LISTEN`, `{"api": {"listen": …}}`.
  */
-import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
 import { isLoopback, readHostSettings } from './host-settings.ts';
 import {
@@ -113,8 +112,6 @@ export function loadConfig(sources: ConfigSources) {
       keepGigabytes: settings.read('ledger.keepGigabytes', decimal(1e6), 0),
     }),
     logLevel: settings.read('logLevel', oneOf('error', 'warn', 'info', 'debug'), 'info'),
-    /** Threads that serve the connections of the REST interface (`host/workers/api-workers.ts`). */
-    workers: settings.read('workers', integer(0, 16), defaultWorkers(availableParallelism())),
   });
   settings.rejectUnknown();
   checkAddresses(config);
@@ -161,9 +158,4 @@ function checkAccess({ api, operations, tls }: OrdererConfig): void {
     throw new SettingsError('tls.clientCaFile needs tls.certificateFile and tls.keyFile');
   if (api.access !== 'clients')
     throw new SettingsError('tls.clientCaFile has no effect unless api.access is "clients"');
-}
-
-/** Channel, signatures, disk and V8 have threads anyway, so workers need further cores. */
-export function defaultWorkers(cores: number): number {
-  return cores < 8 ? 0 : Math.min(4, Math.floor(cores / 4));
 }

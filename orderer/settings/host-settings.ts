@@ -3,6 +3,7 @@
  * `orderer.yaml` (`fabric/settings/`) both end in this type. `docs/settings.md` lists both spellings.
  */
 import { isIP } from 'node:net';
+import { availableParallelism } from 'node:os';
 import { addressRanges, hostNames, integer, oneOf, type Parser } from './parsers.ts';
 import { SettingsError } from './settings-reader.ts';
 
@@ -138,9 +139,19 @@ export function readHostSettings(
     poolBytes: source.read('poolBytes', integer(4 << 20, 2 ** 32), 64 << 20),
     /** Threads that the channels share. 0: by the number of cores. */
     channelThreads: source.read('channelThreads', integer(0, 64), 0),
+    /**
+     * Threads for each kind of work on envelopes: connections (`host/workers/`), the signatures of clients
+     * (`verification/`), and scanning, copying and hashing (`ledger/bulk/jobs.ts`). They start on demand.
+     */
+    workers: source.read('workers', integer(0, 16), defaultWorkers(availableParallelism())),
   });
   checkTimeouts(settings, source);
   return settings;
+}
+
+/** Channel, signatures, disk and V8 have threads anyway, so workers need further cores. */
+export function defaultWorkers(cores: number): number {
+  return cores < 8 ? 0 : Math.min(4, Math.floor(cores / 4));
 }
 
 type Timeouts = Readonly<Record<'tickMs' | 'viewTimeoutMs' | 'paceMs' | 'sealMs', number>>;

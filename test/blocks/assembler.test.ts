@@ -15,7 +15,8 @@ function createAssembler(state: ChannelState): Assembler {
     bulk: referenceBulk,
     bufferPool: new BufferPool(0),
     validateConfig: () => undefined,
-    port: { getBatch: () => undefined },
+    onFatal: t.threw,
+    port: { getBatch: () => undefined, scheduleTurn() {} },
   };
   return new Assembler(dependencies, new DuplicateWindow(referenceBulk, 10, 10), () => state);
 }

@@ -6,9 +6,9 @@ import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import type { BlockReadResult, Store } from '../../ledger/store/store.ts';
 import { type BlocksPort, BlocksStage } from '../../orderer/blocks/blocks.ts';
 import { ChannelState } from '../../orderer/blocks/channel-state.ts';
-import { sealBatch } from '../../orderer/payload/batch.ts';
 import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
 import { noopEquivocationDetector } from '../support/noop-equivocation.ts';
+import { sealBatch } from '../support/seal-batch.ts';
 
 const n = 4;
 const window = 8;
@@ -72,6 +72,7 @@ function createBlocks(store: Store, port: Partial<BlocksPort> = {}): BlocksStage
       // The only envelope of a block is its number.
       bulk: { ...referenceBulk, envelopeIds: (data) => envelopeId(data.at(-1)!) },
       bufferPool: new BufferPool(0),
+      onFatal: t.threw,
       store,
       signer: generateSigner('ed25519').signer,
       signatories: [],

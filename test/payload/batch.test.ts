@@ -1,6 +1,7 @@
 import t from 'tap';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
-import { copyBatch, readBatch, sealBatch, signatureOf } from '../../orderer/payload/batch.ts';
+import { batchIn, readBatch, signatureOf } from '../../orderer/payload/batch.ts';
+import { sealBatch } from '../support/seal-batch.ts';
 
 const epoch = new Uint8Array(32).fill(9);
 const limits = { n: 4, batchEnvelopesMax: 10, batchBytesMax: 1000 };
@@ -27,7 +28,7 @@ t.test('batch: a sealed batch is parsed with the same contents', async (t) => {
   t.strictSame(signatureOf(batch), new Uint8Array(64).fill(7));
   t.equal(received?.split, batch.split);
   if (received === undefined) return;
-  const copy = copyBatch(received, batch.bytes, new Uint8Array(4096), batch.envelopeIds);
+  const copy = batchIn(Uint8Array.from(batch.bytes), received, batch.envelopeIds);
   t.strictSame(Buffer.from(copy.envelopes).toString(), 'abcdefgh');
   t.strictSame(copy.lengths, batch.lengths);
 });

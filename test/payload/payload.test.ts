@@ -8,11 +8,12 @@ import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import type { EquivocationDetector } from '../../orderer/evidence/equivocation.ts';
 import type { Journal } from '../../orderer/journal/journal.ts';
-import { sealBatch } from '../../orderer/payload/batch.ts';
 import { PayloadStage } from '../../orderer/payload/payload.ts';
 import type { PayloadDependencies, PayloadPort } from '../../orderer/payload/port.ts';
 import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
 import type { Transport } from '../../orderer/transport/transport.ts';
+import { delayedJobs } from '../support/delayed-jobs.ts';
+import { sealBatch } from '../support/seal-batch.ts';
 
 const epoch = new Uint8Array(32).fill(9);
 
@@ -25,6 +26,14 @@ function createReplica({
   isOriginSigned = false,
   model = 'byzantine' as FaultModelName,
 } = {}) {
+  /** Only unchecked pushes have jobs. */
+  const waitingJobs: (() => void)[] = [];
+  const runJobs = async (): Promise<number> => {
+    let count = 0;
+    for (; waitingJobs.length > 0; count++) await nextTurn(waitingJobs.pop()!());
+    return count;
+  };
+  const bufferPool = new BufferPool(2 ** 16);
   const ready: string[] = [];
   const attested: string[] = [];
   const withdrawn: string[] = [];
@@ -83,7 +92,8 @@ function createReplica({
     },
     {
       bulk: referenceBulk,
-      bufferPool: new BufferPool(2 ** 16),
+      bufferPool,
+      jobs: delayedJobs(referenceBulk, 0, (_kind, run) => waitingJobs.push(run)),
       rows: allocateColumns(10),
       signatureVerifiers,
       keys: Array(4).fill({ verify: () => isOriginSigned }),
@@ -95,7 +105,18 @@ function createReplica({
       trace,
     } as unknown as PayloadDependencies,
   );
-  return { payload, ready, attested, withdrawn, banned, requests, effective, log };
+  return {
+    payload,
+    ready,
+    attested,
+    withdrawn,
+    banned,
+    requests,
+    effective,
+    log,
+    runJobs,
+    bufferPool,
+  };
 }
 
 /** The default origin is 3: replica 0 verifies its batches, and replica 1 only if 0 is silent. */
@@ -358,5 +379,57 @@ t.test(
       for (let tick = 0; tick < 20; tick++) payload.tick();
       t.strictSame(ready, verdict === 'hazard' ? [] : [digest], verdict);
     }
+  },
+);
+
+const unchecked = ({ record }: ReturnType<typeof createBatch>, isAuthentic = true) => ({
+  ...record,
+  isAuthentic: (hash2: Uint8Array) => isAuthentic && Buffer.compare(hash2, record.hash2) === 0,
+});
+
+t.test(
+  'push queue: the batches of an origin keep their order, and a wrong MAC stops the scan',
+  async (t) => {
+    const { payload, ready, banned, runJobs, bufferPool } = createReplica();
+    const batches = [1, 2, 3].map((number) => createBatch({ number }));
+    for (const { attestation } of batches) payload.onAttestation(0, attestation);
+    payload.pushes.addUnchecked(3, unchecked(batches[0]!, false));
+    t.equal(await runJobs(), 1);
+    t.strictSame([ready, banned], [[], []]);
+    payload.pushes.addUnchecked(3, unchecked(batches[0]!));
+    payload.pushes.add(3, batches[1]!.record);
+    payload.pushes.addUnchecked(3, unchecked(batches[2]!));
+    payload.pushes.addUnchecked(3, unchecked(batches[2]!));
+    payload.pushes.addUnchecked(2, unchecked(batches[2]!));
+    for (const { record } of batches) record.bytes.fill(0);
+    await runJobs();
+    t.strictSame(
+      ready,
+      batches.map(({ digest }) => digest),
+    );
+    t.strictSame(banned, [2], 'it has pushed the batch of another origin');
+    t.equal(bufferPool.usedBytes, 3 * 4096, 'each stored batch has one buffer');
+  },
+);
+
+t.test(
+  'push queue: an origin that floods it gets bounded memory, and cannot prevent a request',
+  async (t) => {
+    const { payload, requests, ready, runJobs, bufferPool } = createReplica();
+    const withheld = createBatch({ number: 100 });
+    for (let number = 1; number < 50; number++) {
+      const batch = createBatch({ number });
+      payload.pushes.addUnchecked(3, unchecked(batch));
+    }
+    t.equal(bufferPool.usedBytes, 2 ** 16);
+    payload.fetch([withheld.batch.reference], [0], false);
+    const counts = [1, 2, 3, 4, 5].map(() => {
+      payload.tick();
+      return requests.length;
+    });
+    t.strictSame(counts, [0, 0, 0, 0, 1]);
+    payload.pushes.close();
+    await runJobs();
+    t.notOk(payload.hasUnorderedBatches || ready.length > 0, 'nothing is stored after the close');
   },
 );

@@ -4,12 +4,15 @@
  * what they are told to the invariant checker.
  */
 import { hash } from 'node:crypto';
+import type { SubmitOptions } from '../../api/port.ts';
 import {
+  countExactItems,
   encodeEnvelope,
   encodeList,
   encodePayload,
   serializedIdentity,
 } from '../../ledger/envelope.ts';
+import type { Admission } from '../../orderer/admission/admission.ts';
 import type { SubmissionResult } from '../../orderer/admission/submission-result.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedOrderer } from './simulated-orderer.ts';
@@ -107,7 +110,8 @@ export class SimulatedClients {
     if (channel === undefined) return false;
     const { checker } = this.#cluster;
     const list = encodeList(envelopes);
-    const response = await channel.admission.submit(
+    const response = await submitAfterJob(
+      channel.admission,
       list,
       announce(stages[this.#listCount++ % stages.length]!),
     );
@@ -206,4 +210,14 @@ export class SimulatedClients {
     );
     return this.#accepted.length;
   }
+}
+
+/** As `SubmissionQueue.submit`, which cannot run here: it waits for turns of the real event loop. */
+function submitAfterJob(admission: Admission, list: Uint8Array, options: SubmitOptions) {
+  return new Promise<SubmissionResult | undefined>((resolve, reject) => {
+    const submission = { list, count: countExactItems(list), options, resolve, reject };
+    const job = admission.createScanJob(submission);
+    if (job === undefined) admission.admit([submission]);
+    else job().then((scanned) => admission.admit([{ ...submission, scanned }]), reject);
+  });
 }

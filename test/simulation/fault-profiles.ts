@@ -204,6 +204,24 @@ export const faultProfiles = {
     },
     expectedEvents: ['config in force', 'receipt verified'],
   },
+  workers: {
+    description: 'jobs scan, hash and join in any order, among liars, crashes and new configs',
+    drawOverrides: (random) => ({
+      jobMs: random.pick([0.5, 5, 30]),
+      rate: 100,
+      safetyMs: random.between(500, 2000),
+      ...(random.chance(0.5) && { faultRates: { reconfigure: 0.1, crash: 0.05, cut: 0.1 } }),
+    }),
+    expectedEvents: [
+      ...viewChangeEvents,
+      ...fetchEvents,
+      'config in force',
+      'job: list',
+      'job: hash',
+      'job: batch',
+      'job: block',
+    ],
+  },
   large: {
     description: '10 to 16 orderers, with Byzantine ones and all faults',
     drawOverrides: (random) => ({ n: random.pick([10, 13, 16]), rate: 5, safetyMs: 2000 }),

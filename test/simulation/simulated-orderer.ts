@@ -16,7 +16,11 @@ import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
 import type { Transport } from '../../orderer/transport/transport.ts';
 import { type AttackSetup, createInterceptor, type Interceptor } from './byzantine/interceptor.ts';
 import { InterceptedTransport } from './intercepted-transport.ts';
-import { createBlockVerifier, createSignatureVerifiers } from './signature-verification.ts';
+import {
+  createBlockVerifier,
+  createJobs,
+  createSignatureVerifiers,
+} from './signature-verification.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedCounter } from './simulated-counter.ts';
 import type { AttackPlan, SimulatedProtocol } from './simulated-protocol.ts';
@@ -221,6 +225,7 @@ export class SimulatedOrderer {
       ),
       crypto: keys,
       bulk,
+      jobs: createJobs(cluster, this),
       rows: allocateColumns(1000),
       bufferPool: new OverwritingBufferPool(2 ** 24),
       store,

@@ -7,8 +7,8 @@ import type { Place } from '../../ledger/types.ts';
 import { Admission } from '../../orderer/admission/admission.ts';
 import type { AdmissionDependencies } from '../../orderer/admission/dependencies.ts';
 import { EnvelopePool } from '../../orderer/admission/envelope-pool.ts';
-import { sealBatch } from '../../orderer/payload/batch.ts';
 import type { SignatureVerifier } from '../../orderer/verification/signature-verifier-pool.ts';
+import { sealBatch } from './seal-batch.ts';
 
 const encoder = new TextEncoder();
 const { sha256 } = referenceBulk;
@@ -31,6 +31,7 @@ export function createAdmission(
     pool?: number;
     batch?: number;
     config?: string;
+    jobs?: AdmissionDependencies['jobs'];
     signatureVerifiers?: SignatureVerifier;
     closedReason?: AdmissionDependencies['closedReason'];
   } = {},
@@ -70,7 +71,8 @@ export function createAdmission(
     return true;
   };
   const recentEnvelopeIds = referenceBulk.envelopeIdTable(100);
-  const admission = new Admission({
+  const dependencies: AdmissionDependencies = {
+    jobs: options.jobs,
     onFatal: (error) => {
       throw error;
     },
@@ -98,6 +100,14 @@ export function createAdmission(
       height: () => chain.length + 1,
       envelopes: async (block) => chain.slice(block - 1, block),
     },
-  });
-  return { admission, pool, seal: sealOpenBatch, time: clock, window: recentEnvelopeIds };
+  };
+  const admission = new Admission(dependencies);
+  return {
+    admission,
+    dependencies,
+    pool,
+    seal: sealOpenBatch,
+    time: clock,
+    window: recentEnvelopeIds,
+  };
 }

@@ -9,9 +9,10 @@ import type { CodecContext } from '../../orderer/consensus/interface.ts';
 import { toHex } from '../../orderer/encoding/bytes.ts';
 import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import { codecContext } from '../../orderer/epoch/epoch.ts';
-import { type Batch, type BatchHeader, sealBatch } from '../../orderer/payload/batch.ts';
+import type { Batch, BatchHeader } from '../../orderer/payload/batch.ts';
 import type { PeerId, Receiver, Transport } from '../../orderer/transport/transport.ts';
 import { encodeRegister, type Register, registerIndex } from './pbft.ts';
+import { sealBatch } from './seal-batch.ts';
 import { until } from './test-api.ts';
 import { TestCluster, type TestOrderer } from './test-cluster.ts';
 

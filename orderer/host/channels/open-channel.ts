@@ -9,6 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { CounterClient } from '../../../counter/client.ts';
 import { allocateColumns, type BulkOperations } from '../../../ledger/bulk/bulk.ts';
 import { nativeBulk } from '../../../ledger/bulk/native.ts';
+import { nativeJobs } from '../../../ledger/bulk/native-jobs.ts';
 import { referenceBulk } from '../../../ledger/bulk/reference.ts';
 import type { Consenter } from '../../../ledger/config/membership.ts';
 import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
@@ -32,7 +33,7 @@ import { openStorage, type StorageHost, type StorageSettings } from './open-stor
 export type ChannelSettings = StorageSettings &
   Pick<
     OrdererConfig,
-    'tickMs' | 'viewTimeoutMs' | 'paceMs' | 'sealMs' | 'poolBytes' | 'counter'
+    'tickMs' | 'viewTimeoutMs' | 'paceMs' | 'sealMs' | 'poolBytes' | 'counter' | 'workers'
   > & {
     readonly name: string;
     /** After this time a disconnected primary is replaced, even if no transaction waits. */
@@ -126,6 +127,8 @@ export async function openChannel(
       },
       crypto: fastestCrypto,
       bulk,
+      jobs:
+        settings.workers > 0 && bulk.name === 'native' ? nativeJobs(settings.workers) : undefined,
       ...shared,
       store,
       journal,
@@ -136,7 +139,7 @@ export async function openChannel(
         const isPortable = bulk.name === 'reference';
         verifierPool?.setRule(rule);
         verifierPool ??= new SignatureVerifierPool(
-          { rule, rowsMax: envelopesMax, isPortable },
+          { rule, rowsMax: envelopesMax, isPortable, threadsMax: Math.max(1, settings.workers) },
           16 * mebibyte,
           onFatal,
         );

@@ -6,7 +6,8 @@ import { identifierHeader } from '../../../ledger/certificate.ts';
 import { signatureFrame } from '../../../orderer/blocks/signature-frames.ts';
 import { ByteReader } from '../../../orderer/encoding/bytes.ts';
 import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
-import { type Batch, type BatchHeader, sealBatch } from '../../../orderer/payload/batch.ts';
+import type { Batch, BatchHeader } from '../../../orderer/payload/batch.ts';
+import { sealBatch } from '../../support/seal-batch.ts';
 import { type AttackHooks, otherPeers, type WireMessage } from './interceptor.ts';
 import { type AttackSetup, decodeShared, encodeShared } from './messages.ts';
 

@@ -1,0 +1,75 @@
+/**
+ * Makes a batch of the envelopes that this orderer has admitted: copies, hashes and signs them. With
+ * workers, a job hashes a large batch while the next one fills. Batches leave in the order of their numbers.
+ */
+import { JobLine } from '../../ledger/bulk/jobs.ts';
+import { empty } from '../../ledger/protobuf.ts';
+import type { Epoch } from '../epoch/epoch.ts';
+import type { Services } from '../services/services.ts';
+import {
+  type Batch,
+  encodeBatch,
+  signBatch,
+  type UnsealedBatch,
+  type UnsignedBatch,
+} from './batch.ts';
+import { isOriginSigned } from './provenance.ts';
+
+export type SealerDependencies = Pick<
+  Services,
+  'bulk' | 'jobs' | 'bufferPool' | 'signer' | 'metrics' | 'onFatal'
+> & {
+  readonly epoch: Epoch;
+  readonly self: number;
+  readonly incarnation: number;
+  readonly onSealed: (batch: Batch) => void;
+  readonly scheduleTurn: () => void;
+};
+
+/** Batches that are hashed at a time. */
+const jobsMax = 4;
+
+export class BatchSealer {
+  readonly #dependencies: SealerDependencies;
+  readonly #hashing: JobLine;
+
+  constructor(dependencies: SealerDependencies) {
+    this.#dependencies = dependencies;
+    this.#hashing = new JobLine(jobsMax, dependencies.onFatal);
+  }
+
+  /** Copies the envelopes, so that their memory is free for the next batch. */
+  encode(number: number, unsealed: UnsealedBatch): UnsignedBatch {
+    const { epoch, self: origin, incarnation, bufferPool, metrics } = this.#dependencies;
+    const header = { origin, incarnation, number, configSequence: epoch.config.sequence };
+    metrics.count('batches');
+    return encodeBatch(epoch.id, header, unsealed, (bytes) => bufferPool.acquire(bytes));
+  }
+
+  /** Calls `onSealed`: at once, unless this batch or an earlier one needs a job. */
+  seal(unsigned: UnsignedBatch): void {
+    const { bulk, jobs, epoch, onSealed, scheduleTurn } = this.#dependencies;
+    const { envelopes } = unsigned;
+    if (jobs === undefined || (envelopes.length < jobs.bytesMin && this.#hashing.isEmpty)) {
+      onSealed(signBatch(bulk, epoch.id, unsigned, this.#sign));
+      return;
+    }
+    this.#hashing.add(
+      () => jobs.sha256(envelopes),
+      (envelopesHash) => {
+        onSealed(signBatch(bulk, epoch.id, unsigned, this.#sign, envelopesHash));
+        scheduleTurn();
+      },
+    );
+  }
+
+  readonly #sign = (batchId: Uint8Array): Uint8Array => {
+    const { epoch, signer } = this.#dependencies;
+    return isOriginSigned(epoch.config.faultModel) ? signer.sign(batchId) : empty;
+  };
+
+  /** The pool keeps the envelopes of the batches that were not sent, and the next epoch resubmits them. */
+  close(): void {
+    this.#hashing.clear();
+  }
+}
