@@ -4,6 +4,9 @@
  * registry (`orderer/host/operations/`) without loading the library.
  */
 
+/** Values in the sample of a histogram. */
+export const sampleSizeMax = 100;
+
 export type Labels = Readonly<Record<string, string | number>>;
 
 export type MetricValue = {
@@ -50,3 +53,34 @@ export const withLabels = (metrics: readonly Metric[], added: Labels): Metric[] 
     ...metric,
     values: values.map((value) => ({ ...value, labels: { ...added, ...value.labels } })),
   }));
+
+/** Joins the metrics that have the same name, and adds up their values that have the same labels. */
+export function sumMetrics(metrics: readonly Metric[]): Metric[] {
+  const byName = new Map<string, { metric: Metric; series: Map<string, MetricValue> }>();
+  for (const metric of metrics) {
+    const entry = byName.get(metric.name) ?? { metric, series: new Map() };
+    byName.set(metric.name, entry);
+    for (const value of metric.values) {
+      const key = JSON.stringify([value.metricName, value.labels]);
+      const known = entry.series.get(key);
+      // Two sources of one gauge report the same thing, such as the expiry of one file.
+      entry.series.set(
+        key,
+        known && metric.type !== 'gauge' ? addValues(known, value) : { ...value },
+      );
+    }
+  }
+  return [...byName.values()].map(({ metric, series }) => ({
+    ...metric,
+    values: [...series.values()],
+  }));
+}
+
+function addValues(a: MetricValue, b: MetricValue): MetricValue {
+  const sum = { ...a, ...b, value: a.value + b.value };
+  if (a.sample === undefined || b.sample === undefined) return sum;
+  const count = a.sample.values.length / a.sample.rate + b.sample.values.length / b.sample.rate;
+  let values = [...a.sample.values, ...b.sample.values];
+  if (values.length > sampleSizeMax) values = values.filter((_, index) => index % 2 === 0);
+  return { ...sum, sample: { values, rate: values.length / count || 1 } };
+}

@@ -143,7 +143,7 @@ export function workerMetrics({
 }): Metric[] {
   const connections = connectionCounts.reduce((sum, count) => sum + count, 0);
   return [
-    gauge('verbatim_workers', 'Running workers of the REST interface.', connectionCounts.length),
+    gauge('verbatim_workers', 'Running workers that serve connections.', connectionCounts.length),
     gauge('verbatim_worker_connections', 'Connections that workers serve.', connections),
     counter(
       'verbatim_worker_failures_total',

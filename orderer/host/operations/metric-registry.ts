@@ -8,7 +8,7 @@ import {
   histogram,
   type Labels,
   type Metric,
-  type MetricValue,
+  sumMetrics,
 } from '../../../api/metrics/metric.ts';
 import { CounterSeries, HistogramSeries, SeriesTable } from '../../../api/metrics/series.ts';
 
@@ -20,7 +20,7 @@ export class MetricRegistry {
   readonly #sources: MetricSource[] = [];
   readonly #sampling = { isOn: false };
 
-  /** Several sources may have a metric of the same name, with other labels. */
+  /** Several sources may have a metric of the same name. Counts with the same labels are added up. */
   add(source: MetricSource): void {
     this.#sources.push(source);
   }
@@ -45,13 +45,8 @@ export class MetricRegistry {
 
   /** The present values of all sources, with one entry for each name, sorted by name. */
   async read(): Promise<readonly Metric[]> {
-    const merged = new Map<string, Metric & { readonly values: MetricValue[] }>();
-    for (const metric of (await Promise.all(this.#sources.map((source) => source()))).flat()) {
-      const known = merged.get(metric.name);
-      if (known === undefined) merged.set(metric.name, { ...metric, values: [...metric.values] });
-      else known.values.push(...metric.values);
-    }
-    return [...merged.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+    const metrics = await Promise.all(this.#sources.map((source) => source()));
+    return sumMetrics(metrics.flat()).sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
   /** In the text format of Prometheus. */

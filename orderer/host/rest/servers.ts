@@ -11,7 +11,12 @@ import { workerMetrics } from '../operations/host-metrics.ts';
 import { closeHttpServer } from '../operations/management-server.ts';
 import { metricsRoute } from '../operations/operations-server.ts';
 import { ApiWorkers } from '../workers/api-workers.ts';
-import type { HostPort } from '../workers/host-calls.ts';
+import {
+  createBlockingHostCalls,
+  createParticipationCalls,
+  type HostPort,
+  type WorkerSetup,
+} from '../workers/host-calls.ts';
 
 /** `url` is the base URL of the REST API. */
 export async function openApiServers(
@@ -22,11 +27,20 @@ export async function openApiServers(
   const { host, getTls, log } = options;
   const names = ownHostNames(config);
   const browsers = { names: [hostname(), ...names], hosts: config.api.hosts };
-  const clientKeyFile = config.api.signForClients ? config.key : undefined;
   const workers = new ApiWorkers(config.workers, {
-    ...options,
-    port: withHostStatus(port, host),
-    setup: { browsers, clientKeyFile, limits: shareOfLimits(config.workers) },
+    name: 'REST',
+    program: new URL('../workers/worker-main.js', import.meta.url),
+    setup: {
+      defaultChannel: port.defaultChannel,
+      clientKeyFile: config.api.signForClients ? config.key : undefined,
+      browsers,
+      limits: shareOfLimits(config.workers),
+      accessCounts: host.access.counts,
+    } satisfies WorkerSetup,
+    createBlockingCalls: () =>
+      createBlockingHostCalls({ host, getTls, port: withHostStatus(port, host) }),
+    calls: createParticipationCalls(port),
+    log,
   });
   host.metrics.add(() => workerMetrics(workers));
   const distribute = config.workers > 0 ? workers.distribute : undefined;

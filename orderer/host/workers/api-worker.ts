@@ -10,13 +10,19 @@ import { keepConnection } from '../../../api/limits/connection-limit.ts';
 import { descriptorOf, duplicateDescriptor } from '../../../rdma-binding/sockets.ts';
 import type { Log } from '../../observability/log.ts';
 import { describeError } from '../../observability/log-output.ts';
-import { Answerer } from '../channels/thread-calls.ts';
-import { serveBlockingCalls } from './blocking-calls.ts';
-import { createBlockingHostCalls, createParticipationCalls, type HostParts } from './host-calls.ts';
-import type { FromWorker, ToWorker, WorkerSetup } from './worker-messages.ts';
+import { Answerer, type ThreadCalls } from '../channels/thread-calls.ts';
+import { type Functions, serveBlockingCalls } from './blocking-calls.ts';
+import type { FromWorker, ToWorker, WorkerData } from './worker-messages.ts';
 
-export type ApiWorkerOptions = HostParts & {
-  readonly setup: Pick<WorkerSetup, 'browsers' | 'clientKeyFile' | 'limits'>;
+export type ApiWorkerOptions = {
+  /** Of the interface, for the log. */
+  readonly name: 'REST' | 'gRPC';
+  /** A module that uses `worker-thread.ts`, and the plain data that it gets. */
+  readonly program: URL;
+  readonly setup: object;
+  /** What a worker can ask of the main thread. This function is called for each worker. */
+  readonly createBlockingCalls: () => Functions;
+  readonly calls?: ThreadCalls;
   readonly log: Log;
 };
 
@@ -48,19 +54,12 @@ export class ApiWorker {
   #failure: string | undefined;
 
   constructor(options: ApiWorkerOptions) {
-    const { port, host } = options;
-    const program = new URL('./worker-main.js', import.meta.url);
-    const blockingLine = serveBlockingCalls(createBlockingHostCalls(options));
-    const workerData: WorkerSetup = {
-      ...options.setup,
-      defaultChannel: port.defaultChannel,
-      accessCounts: host.access.counts,
-      blockingLine,
-      taken: this.#taken,
-    };
+    const { program, setup, calls = {} } = options;
+    const blockingLine = serveBlockingCalls(options.createBlockingCalls());
+    const workerData: WorkerData<object> = { setup, blockingLine, taken: this.#taken };
     this.#log = options.log;
     this.#thread = new Worker(program, { workerData, transferList: [blockingLine.port] });
-    this.#answerer = new Answerer(this.#thread, createParticipationCalls(port));
+    this.#answerer = new Answerer(this.#thread, calls);
     this.#thread.on('message', (message) => this.#onMessage(message));
     this.#thread.on('error', (error) => this.end(describeError(error)));
     const timer = setInterval(() => this.#check(), 1_000);
@@ -82,12 +81,12 @@ export class ApiWorker {
   }
 
   /** `serveHere` is called if the worker ends before it takes the socket. Throws without a descriptor. */
-  add(socket: Socket, serveHere: () => void): void {
+  add(socket: Socket, serveHere: () => void, received?: Uint8Array): void {
     const descriptor = duplicateDescriptor(descriptorOf(socket));
     const number = this.#nextNumber++;
     this.#connections.set(number, { socket, descriptor, serveHere });
     this.#idleChecks = 0;
-    this.#send({ kind: 'connection', number, descriptor });
+    this.#send({ kind: 'connection', number, descriptor, received });
     socket.once('close', () => {
       if (this.#connections.has(number)) this.#send({ kind: 'closed', number });
     });

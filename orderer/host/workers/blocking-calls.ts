@@ -7,7 +7,7 @@
 import { MessageChannel, MessagePort, receiveMessageOnPort } from 'node:worker_threads';
 import { describeError } from '../../observability/log-output.ts';
 
-type Functions = Readonly<Record<string, (...args: never[]) => unknown>>;
+export type Functions = Readonly<Record<string, (...args: never[]) => unknown>>;
 
 /** `answered` counts the answers, in shared memory. */
 export type BlockingLine = { readonly port: MessagePort; readonly answered: Int32Array };

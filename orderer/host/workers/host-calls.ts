@@ -1,18 +1,30 @@
-/** What a worker can ask of the main thread. `host-proxy.ts` is the other end. */
+/** What a worker of the REST interface can ask of the main thread. `host-proxy.ts` is the other end. */
 import type { MessagePort } from 'node:worker_threads';
+import type { AccessCounts } from '../../../api/access/access-control.ts';
+import type { BrowserAccessOptions } from '../../../api/http/browser-access.ts';
+import type { Limits } from '../../../api/http/limits.ts';
 import type { TlsCredentials } from '../../../api/http/tls-handshakes.ts';
 import { ParticipationError, type Port } from '../../../api/port.ts';
 import type { MirroredPort } from '../../api-adapter/api-adapter.ts';
 import { ChannelMirror } from '../channels/channel-mirror.ts';
 import type { Host } from '../host.ts';
 
+export type WorkerSetup = {
+  readonly defaultChannel: string | undefined;
+  /** The key of this orderer, if it signs for clients. */
+  readonly clientKeyFile: string | undefined;
+  readonly browsers: BrowserAccessOptions;
+  readonly limits: Partial<Limits>;
+  readonly accessCounts: AccessCounts;
+};
+
 export interface HostPort extends Port {
   channel(name: string): MirroredPort | undefined;
 }
 
-export type HostParts = {
+type HostParts = {
   readonly port: HostPort;
-  readonly host: Pick<Host, 'clients' | 'isDraining' | 'access'> & {
+  readonly host: Pick<Host, 'clients' | 'isDraining'> & {
     readonly settings: Pick<Host['settings'], 'get'>;
   };
   readonly getTls?: (() => TlsCredentials) | undefined;

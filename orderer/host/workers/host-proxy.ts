@@ -10,14 +10,13 @@ import {
   type Port,
 } from '../../../api/port.ts';
 import { checkIntervalMs } from '../../files/live-files.ts';
-import type { Log } from '../../observability/log.ts';
 import { version } from '../../runtime/version.ts';
 import { ChannelProxy, type ProxyOptions } from '../channels/channel-proxy.ts';
-import type { Caller } from '../channels/thread-calls.ts';
 import { createAccessPolicy } from '../client-access.ts';
-import { createBlockingCaller } from './blocking-calls.ts';
-import type { BlockingHostCalls, Participated } from './host-calls.ts';
-import type { WorkerSetup } from './worker-messages.ts';
+import type { BlockingHostCalls, Participated, WorkerSetup } from './host-calls.ts';
+import type { MainThread } from './worker-thread.ts';
+
+type Main = MainThread<WorkerSetup, BlockingHostCalls>;
 
 type Rules = {
   readonly policy: AccessPolicy;
@@ -31,19 +30,15 @@ export class HostProxy implements Port {
   readonly version = version;
   readonly defaultChannel: Port['defaultChannel'];
   readonly participation: Participation;
-  readonly #ask: ReturnType<typeof createBlockingCaller<BlockingHostCalls>>;
+  readonly #ask: Main['ask'];
   readonly #proxyOptions: ProxyOptions;
   readonly #channels = new Map<string, ProxiedChannel>();
   #rules: Rules | undefined;
   #rulesAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(
-    { blockingLine, defaultChannel, clientKeyFile }: WorkerSetup,
-    caller: Caller,
-    log: Log,
-  ) {
+  constructor({ setup: { defaultChannel, clientKeyFile }, ask, caller, log }: Main) {
     this.defaultChannel = defaultChannel;
-    this.#ask = createBlockingCaller(blockingLine);
+    this.#ask = ask;
     this.#proxyOptions = { clientKeyFile, log };
     const participate = async <Value>(
       name: keyof Participation,

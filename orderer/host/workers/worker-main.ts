@@ -1,23 +1,14 @@
 /** A worker: the REST server of the main thread once more, for the connections that it is given. */
-import { strict as assert } from 'node:assert';
-import { Socket } from 'node:net';
-import { parentPort, workerData } from 'node:worker_threads';
 import { AccessControl } from '../../../api/access/access-control.ts';
 import { buildServer } from '../../../api/rest/server.ts';
 import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
-import type { Log } from '../../observability/log.ts';
-import { Caller } from '../channels/thread-calls.ts';
+import type { BlockingHostCalls, WorkerSetup } from './host-calls.ts';
 import { HostProxy } from './host-proxy.ts';
-import type { FromWorker, ToWorker, WorkerSetup } from './worker-messages.ts';
+import { connectToMainThread } from './worker-thread.ts';
 
-assert(parentPort !== null, 'started as a worker thread');
-const port = parentPort;
-const setup: WorkerSetup = workerData;
-const send = (message: FromWorker): void => port.postMessage(message);
-const log: Log = (entry) => send({ kind: 'log', entry });
-const caller = new Caller(port);
-const host = new HostProxy(setup, caller, log);
-const sockets = new Map<number, Socket>();
+const main = connectToMainThread<WorkerSetup, BlockingHostCalls>();
+const { setup, log } = main;
+const host = new HostProxy(main);
 
 const app = buildServer(host, {
   crypto: fastestCrypto,
@@ -32,23 +23,8 @@ await app.ready();
 // Node checks the timeouts of requests from this event on.
 app.server.emit('listening');
 
-function serve(number: number, descriptor: number): void {
-  setup.taken[0] = number + 1;
-  const socket = new Socket({ fd: descriptor, allowHalfOpen: true });
-  sockets.set(number, socket);
-  socket.once('kept', () => send({ kind: 'kept', number }));
-  socket.once('close', () => {
-    sockets.delete(number);
-    send({ kind: 'closed', number });
-  });
-  app.server.emit('connection', socket);
-}
-
-port.on('message', (message: ToWorker) => {
-  if (message.kind === 'connection') serve(message.number, message.descriptor);
-  else if (message.kind === 'closed') sockets.get(message.number)?.destroy();
-  else if (message.kind === 'answers') caller.onAnswers(message);
-  else if (message.kind === 'ping') send({ kind: 'pong' });
+main.serve({
+  accept: (socket) => app.server.emit('connection', socket),
   // fastify closes only a server that it has made listen.
-  else void app.close().then(() => app.server.close());
+  close: () => app.close().then(() => app.server.close()),
 });

@@ -1,18 +1,10 @@
 /** What the main thread and a worker tell each other. Connections are numbered from 0 for each worker. */
-import type { AccessCounts } from '../../../api/access/access-control.ts';
-import type { BrowserAccessOptions } from '../../../api/http/browser-access.ts';
-import type { Limits } from '../../../api/http/limits.ts';
 import type { LogEntry } from '../../observability/log.ts';
 import type { Answers, Call } from '../channels/thread-calls.ts';
 import type { BlockingLine } from './blocking-calls.ts';
 
-export type WorkerSetup = {
-  readonly defaultChannel: string | undefined;
-  /** The key of this orderer, if it signs for clients. */
-  readonly clientKeyFile: string | undefined;
-  readonly browsers: BrowserAccessOptions;
-  readonly limits: Partial<Limits>;
-  readonly accessCounts: AccessCounts;
+export type WorkerData<Setup> = {
+  readonly setup: Setup;
   readonly blockingLine: BlockingLine;
   /** In shared memory: how many descriptors the worker has taken. The main thread closes the rest. */
   readonly taken: Float64Array;
@@ -20,7 +12,13 @@ export type WorkerSetup = {
 
 export type ToWorker =
   | Answers
-  | { readonly kind: 'connection'; readonly number: number; readonly descriptor: number }
+  | {
+      readonly kind: 'connection';
+      readonly number: number;
+      readonly descriptor: number;
+      /** What the main thread has read from the connection. */
+      readonly received: Uint8Array | undefined;
+    }
   /** The main thread has closed this connection, for example to make room. */
   | { readonly kind: 'closed'; readonly number: number }
   | { readonly kind: 'ping' }
