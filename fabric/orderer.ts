@@ -14,7 +14,6 @@ import { type HostSettings, isLoopback } from '../orderer/settings/host-settings
 import type { Channel, Registrar } from './channels/channel.ts';
 import { submitConfigUpdate } from './channels/config-update.ts';
 import type { FabricRegistrar, RegistrarOptions } from './channels/registrar.ts';
-import { GrpcServer } from './grpc/server.ts';
 import { fabricMetrics } from './operations/channel-metrics.ts';
 import type { LogLevels } from './operations/log-levels.ts';
 import { addCollectionCount, addVersionMetric } from './operations/process-metrics.ts';
@@ -26,6 +25,7 @@ import type { OrdererSettings } from './settings/orderer-settings.ts';
 import type { Address } from './settings/settings-file.ts';
 import { spellKey } from './settings/verbatim-settings.ts';
 import { openCredentials } from './tls/credentials.ts';
+import { type GrpcService, openGrpcService } from './workers/grpc-service.ts';
 
 /** The channels of this orderer, and the port that they share with the clients. */
 export type OrdererChannels = Registrar &
@@ -143,8 +143,9 @@ async function open(
     closers.push(startStatsd(metrics, settings.statsd, logs('orderer.operations')));
   }
 
-  const openGrpc = (name: 'general' | 'cluster', serverMetrics: MetricRegistry): GrpcServer => {
-    const server = new GrpcServer({
+  const openGrpc = (name: 'general' | 'cluster', serverMetrics: MetricRegistry): GrpcService => {
+    const server = openGrpcService({
+      workers: name === 'general' ? settings.host.workers : 0,
       registrar,
       identity,
       crypto,
@@ -200,7 +201,7 @@ async function open(
     }
   }
 
-  const openPort = (address: Address, key: string, server: GrpcServer): Promise<AddressInfo> => {
+  const openPort = (address: Address, key: string, server: GrpcService): Promise<AddressInfo> => {
     const port = registrar.createPort(
       (socket) => server.accept(socket),
       general.connectionTimeoutMs,

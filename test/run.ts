@@ -81,6 +81,7 @@ const longTests = [
   'fabric/channels/spare-copies',
   'fabric/host',
   'fabric/ingress',
+  'fabric/workers',
   'ledger/store/crash',
   'ledger/store/database',
   'ledger/store/migration',
@@ -93,6 +94,7 @@ const longTests = [
   'simulation/byzantine/impact',
   'simulation/reconfigure',
   'simulation/spare-copies',
+  'simulation/workers',
 ].map((name) => `${name}.test.js`);
 
 const here = import.meta.dirname;

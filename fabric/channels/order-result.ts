@@ -60,3 +60,5 @@ export function toSubmissionResult(result: OrderResult): SubmissionResult {
       return result satisfies never;
   }
 }
+
+export const noSuchChannel = badRequest('channel does not exist');

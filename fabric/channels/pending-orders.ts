@@ -5,7 +5,8 @@ import { EnvelopeList } from './envelope-list.ts';
 /** Envelopes that travel to the thread in one message. */
 const listEnvelopesMax = 10_000;
 /** Bytes of envelopes without a result. Above it, clients are turned away. */
-const pendingBytesMax = 64 << 20;
+export const pendingBytesMax = 64 << 20;
+export const tooManyPending = 'too many transactions are under way';
 
 type Submission = {
   readonly bytes: number;
@@ -31,8 +32,7 @@ export class PendingOrders {
 
   add(envelope: Uint8Array): Promise<OrderResult> {
     const bytes = envelope.length;
-    if (this.#pendingBytes + bytes > pendingBytesMax)
-      return this.refuse('too many transactions are under way');
+    if (this.#pendingBytes + bytes > pendingBytesMax) return this.refuse(tooManyPending);
     this.#pendingBytes += bytes;
     this.#envelopes.add(envelope);
     return new Promise((resolve) => {

@@ -9,28 +9,19 @@ import { type DeliverDependencies, serveDeliver } from './deliver.ts';
 import { createDeliverMetrics } from './deliver-metrics.ts';
 import type { Call, CallHandler } from './http2/call.ts';
 import type { GrpcLimits, GrpcServerOptions } from './options.ts';
-import { RateLimiter } from './rate-limiter.ts';
-import { RecentEnvelopes } from './recent-envelopes.ts';
 import type { SubmissionDependencies } from './submission.ts';
 import { UnreadBlocks } from './unread-blocks.ts';
 
 export class AtomicBroadcast {
-  /** Limit the envelopes per second of each TLS client certificate, and of each authority's clients. */
-  readonly #clients: RateLimiter;
-  readonly #organisations: RateLimiter;
   readonly #submission: SubmissionDependencies;
   readonly #delivery: DeliverDependencies;
   readonly #isTlsMutual: boolean;
 
   constructor(options: GrpcServerOptions & { readonly limits: GrpcLimits }) {
     const { registrar, settings, metrics, getTls, log, limits, now = Date.now } = options;
-    const { rate, inactivityTimeoutMs } = settings.throttling;
-    this.#clients = new RateLimiter(rate, inactivityTimeoutMs, now);
-    this.#organisations = new RateLimiter(rate, inactivityTimeoutMs, now);
     this.#isTlsMutual = getTls?.().clientAuthRequired === true;
     const common = { ...options, ...settings, now };
-    const recent = new RecentEnvelopes();
-    this.#submission = { ...common, recent, metrics: createBroadcastMetrics(metrics) };
+    this.#submission = { ...common, metrics: createBroadcastMetrics(metrics) };
     this.#delivery = {
       ...common,
       feeds: new BlockFeeds(registrar),
@@ -56,10 +47,9 @@ export class AtomicBroadcast {
     const certificate = this.#submission.throttling.rate > 0 && clientCertificate(call.port.socket);
     if (!certificate) return undefined;
     const organisation = JSON.stringify(certificate.issuer);
-    return async (isCancelled) => {
-      await this.#clients.wait(certificate.fingerprint256, isCancelled);
-      await this.#organisations.wait(organisation, isCancelled);
-    };
+    const { ordering } = this.#submission;
+    return (isCancelled) =>
+      ordering.waitForRate(certificate.fingerprint256, organisation, isCancelled);
   }
 
   serveDeliver(call: Call): CallHandler {
@@ -73,8 +63,6 @@ export class AtomicBroadcast {
   /** Ends all Deliver calls. */
   close(): void {
     this.#delivery.feeds.close();
-    this.#clients.close();
-    this.#organisations.close();
   }
 }
 

@@ -1,14 +1,14 @@
 /** The feeds of all channels that are served. */
-import type { Channel, Registrar } from '../channels/channel.ts';
+import type { ChannelView, RegistrarView } from '../channels/channel.ts';
 import { isServed } from '../channels/channel.ts';
 import { BlockFeed } from './block-feed.ts';
 
 export class BlockFeeds {
-  readonly #registrar: Registrar;
-  readonly #feeds = new Map<Channel, BlockFeed>();
+  readonly #registrar: RegistrarView;
+  readonly #feeds = new Map<ChannelView, BlockFeed>();
   readonly #unsubscribe: () => void;
 
-  constructor(registrar: Registrar) {
+  constructor(registrar: RegistrarView) {
     this.#registrar = registrar;
     this.#unsubscribe = registrar.onChange(() => this.#update());
   }

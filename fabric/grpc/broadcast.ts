@@ -23,7 +23,7 @@ const loggedCharactersMax = 1_000;
 
 type Pending = { readonly bytes: number; result: BroadcastResult | undefined };
 
-/** Resolves when the client may have its next envelope processed; never if it is cancelled before. */
+/** Resolves when the client may have its next envelope processed; perhaps never if it is cancelled before. */
 export type LimitRate = (isCancelled: () => boolean) => Promise<void>;
 
 export class BroadcastCall implements CallHandler {

@@ -13,11 +13,10 @@ export class RecentEnvelopes {
   #older = new Map<string, number>();
 
   /**
-   * Adds an envelope by the nonce of its client. True if it is new, or if the leader has changed
+   * Adds an envelope by the `keyOf` its nonce. True if it is new, or if the leader has changed
    * since: the Gateway may have reported a failure then, although the envelope was ordered later.
    */
-  add(nonce: Uint8Array, leaderChanges: number): boolean {
-    const key = keyOf(nonce);
+  add(key: string, leaderChanges: number): boolean {
     if ((this.#newer.get(key) ?? this.#older.get(key)) === leaderChanges) return false;
     this.#newer.set(key, leaderChanges);
     if (this.#newer.size >= envelopesMax) {
@@ -27,14 +26,13 @@ export class RecentEnvelopes {
     return true;
   }
 
-  remove(nonce: Uint8Array): void {
-    const key = keyOf(nonce);
+  remove(key: string): void {
     this.#newer.delete(key);
     this.#older.delete(key);
   }
 }
 
-function keyOf(nonce: Uint8Array): string {
+export function keyOf(nonce: Uint8Array): string {
   return Buffer.from(
     nonce.buffer,
     nonce.byteOffset,

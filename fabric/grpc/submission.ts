@@ -4,8 +4,7 @@
  */
 
 import { headerTypes } from '../../ledger/envelope.ts';
-import { type Channel, isLeaderless, isRaft, isServed } from '../channels/channel.ts';
-import { submitConfigUpdate } from '../channels/config-update.ts';
+import { type ChannelView, isLeaderless, isServed } from '../channels/channel.ts';
 import {
   checkEnvelope,
   checkWriter,
@@ -21,16 +20,20 @@ import {
   readEnvelope,
   readHeaders,
 } from '../channels/envelope-headers.ts';
-import { accepted, badRequest, noLeader, toSubmissionResult } from '../channels/order-result.ts';
+import {
+  badRequest,
+  noLeader,
+  noSuchChannel,
+  toSubmissionResult,
+} from '../channels/order-result.ts';
 import type { BroadcastMetrics } from './broadcast-metrics.ts';
 import type { CallPort } from './http2/call.ts';
 import type { ServiceOptions } from './options.ts';
-import type { RecentEnvelopes } from './recent-envelopes.ts';
+import { keyOf } from './recent-envelopes.ts';
 import { malformedMessage } from './responses.ts';
 import { type SignerDetails, signerDetails } from './signer-details.ts';
 
 export type SubmissionDependencies = ServiceOptions & {
-  readonly recent: RecentEnvelopes;
   readonly metrics: BroadcastMetrics;
 };
 
@@ -64,7 +67,7 @@ export function submit(
   if (channel === undefined || !isServed(channel)) {
     // The name is not a label: clients could make any number of them.
     metrics.record('unknown', type, 400, startedAt);
-    return badRequest('channel does not exist');
+    return noSuchChannel;
   }
   const result = trySubmit(dependencies, channel, { bytes, envelope, headers, client });
   if (!(result instanceof Promise)) {
@@ -107,7 +110,7 @@ function trySubmit(...parameters: Parameters<typeof submitToChannel>): Result {
 
 function submitToChannel(
   dependencies: SubmissionDependencies,
-  channel: Channel,
+  channel: ChannelView,
   submission: Submission,
 ): Result {
   const { type } = submission.headers;
@@ -116,14 +119,12 @@ function submitToChannel(
   if (type === headerTypes.ordererTransaction)
     return badRequest('message is of type that is no longer supported');
   if (type !== headerTypes.configUpdate) return order(dependencies, channel, submission);
-  const { identity, crypto, hasExpirationChecks, log, now } = dependencies;
-  const options = { crypto, hasExpirationChecks, log, nowMs: now() };
-  return submitConfigUpdate(channel, submission.bytes, identity, options);
+  return dependencies.ordering.updateConfig(channel.name, submission.bytes);
 }
 
 function order(
-  { hasExpirationChecks, recent, now }: SubmissionDependencies,
-  channel: Channel,
+  { hasExpirationChecks, ordering, now }: SubmissionDependencies,
+  channel: ChannelView,
   { bytes, envelope, headers, client }: Submission,
 ): Result {
   const { config } = channel;
@@ -144,16 +145,8 @@ function order(
     client.onAuthenticated();
   }
   if (isLeaderless(channel)) return checkWriter(config, envelope, creator) ?? noLeader;
-  // In Raft channels, a Gateway takes no other status than 200 for success.
-  const acceptsDuplicates = isRaft(channel);
-  const isNew = !acceptsDuplicates && recent.add(headers.nonce, channel.consenters.leaderChanges);
-  // In Raft channels, a Gateway sends to one orderer only.
-  const connection = isRaft(channel) ? undefined : client;
-  return channel.order(canonicalBytes(envelope, bytes), false, connection).then((result) => {
-    const isDuplicate = result.kind === 'pending' || result.kind === 'ordered';
-    // If it is new here, another orderer was faster: for the client, this one has accepted it, too.
-    if (isDuplicate && (isNew || acceptsDuplicates)) return accepted;
-    if (isNew && result.kind !== 'accepted') recent.remove(headers.nonce);
+  const canonical = canonicalBytes(envelope, bytes);
+  return ordering.order(channel.name, canonical, keyOf(headers.nonce), client).then((result) => {
     if (result.kind !== 'unauthorised') return toSubmissionResult(result);
     // The policy is evaluated again for the reason. A new config may have another result.
     return checkWriter(channel.config, envelope, creator) ?? toSubmissionResult(result);

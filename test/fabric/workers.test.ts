@@ -1,0 +1,187 @@
+/** The gRPC service with two workers behind a shared port, with mutual TLS and a channel in memory. */
+import { createHash, X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Worker } from 'node:worker_threads';
+import { ChannelCredentials } from '@grpc/grpc-js';
+import { common, type orderer } from '@hyperledger/fabric-protos';
+import t, { type Test } from 'tap';
+import { createFabricNetwork } from '../../cli/fabric/create-network.ts';
+import { blockFile, ordererFolder, ordererMsp, ordererTlsRoot } from '../../cli/fabric/home.ts';
+import { parseOrganisations } from '../../cli/fabric/options.ts';
+import { signEnvelope } from '../../fabric/channels/own-envelope.ts';
+import { encodeSeekRange } from '../../fabric/channels/seek-info.ts';
+import { RateLimiter } from '../../fabric/grpc/rate-limiter.ts';
+import { loadLocalMsp } from '../../fabric/settings/local-msp.ts';
+import { openGrpcService } from '../../fabric/workers/grpc-service.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { headerTypes } from '../../ledger/envelope.ts';
+import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
+import { listen } from '../../orderer/host/listen.ts';
+import { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
+import { ownConnectionsMax } from '../../orderer/host/workers/api-workers.ts';
+import { SharedPorts } from '../../orderer/transport/shared-port.ts';
+import { until } from '../deployment/tools.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
+import { connect, Responses, settings, signedEnvelope } from './support/grpc-fixture.ts';
+import { MemoryRegistrar } from './support/memory-channels.ts';
+
+const network = await createFabricNetwork(join(await makeTempFolder(t), 'network'), {
+  channel: 'mychannel',
+  peers: '3',
+  basePort: 7050,
+  orderers: [1, 2, 3, 4],
+  organisations: parseOrganisations(['Org1']),
+});
+const firstBlock = readFileSync(blockFile(network));
+const folder = ordererFolder(network.home, 1);
+const { identity } = loadLocalMsp({ id: ordererMsp, folder: join(folder, 'msp') });
+const certificate = readFileSync(join(folder, 'tls/server.crt'));
+const key = readFileSync(join(folder, 'tls/server.key'));
+const tls = {
+  certificate: `${certificate}`,
+  privateKey: `${key}`,
+  clientAuthRequired: true,
+  clientRoots: [],
+};
+const tlsCertificateHash = createHash('sha256')
+  .update(new X509Certificate(certificate).raw)
+  .digest();
+
+function envelope(
+  type: number = headerTypes.endorserTransaction,
+  data: Uint8Array = Buffer.from('data'),
+) {
+  const bytes = signEnvelope(identity, { type, channel: 'mychannel', data, tlsCertificateHash });
+  return common.Envelope.deserializeBinary(bytes);
+}
+
+async function broadcast(
+  client: orderer.AtomicBroadcastClient,
+  request = envelope(),
+): Promise<string> {
+  const call = client.broadcast();
+  const responses = new Responses(call);
+  call.end(request);
+  const { code } = await responses.ended;
+  const [response] = responses.messages;
+  return response ? `${response.getStatus()} ${response.getInfo()}`.trim() : `gRPC ${code}`;
+}
+
+/** `clients` has one connection to the main thread, and one to each worker. */
+async function start(t: Test, rate = 0) {
+  const registrar = new MemoryRegistrar([], (block) => fabricConfigOfBlock(nodeCrypto, block));
+  const channel = await registrar.join(firstBlock);
+  const [metrics, errors, threads] = [new MetricRegistry(), [] as string[], [] as Worker[]];
+  const onWorker = (thread: Worker) => threads.push(thread);
+  process.on('worker', onWorker);
+  const service = openGrpcService({
+    workers: 2,
+    registrar,
+    identity,
+    crypto: nodeCrypto,
+    getTls: () => tls,
+    settings: { ...settings, throttling: { rate, inactivityTimeoutMs: 60_000 } },
+    metrics,
+    log: ({ level, message }) => void (level === 'error' && errors.push(message)),
+  });
+  const listener = new SharedPorts().createServer(service.accept, 5_000);
+  const { port } = await listen(listener, { host: '127.0.0.1', port: 0 }, 'test', () => {});
+  t.teardown(async () => {
+    process.off('worker', onWorker);
+    listener.close();
+    await service.close();
+  });
+  const open = async () => {
+    const credentials = ChannelCredentials.createSsl(
+      readFileSync(ordererTlsRoot(network.home)),
+      key,
+      certificate,
+    );
+    const client = connect(t, `localhost:${port}`, credentials, {
+      'grpc.use_local_subchannel_pool': 1,
+    });
+    t.equal(await broadcast(client), '200');
+    return client;
+  };
+  for (let count = 1; count < ownConnectionsMax; count++) await open();
+  const clients = [await open(), await open(), await open()] as const;
+  t.equal(threads.length, 2);
+  return { registrar, channel, metrics, errors, threads, clients, open };
+}
+
+t.test('gRPC workers: answer as the main thread does, and follow its channels', async (t) => {
+  const { registrar, channel, errors, clients } = await start(t);
+  const [, one, other] = clients;
+  const repeated = envelope();
+  t.equal(await broadcast(one, repeated), '200');
+  const refused = {
+    duplicate: repeated,
+    stranger: signedEnvelope(),
+    update: envelope(headerTypes.configUpdate),
+  };
+  for (const [name, request] of Object.entries(refused)) {
+    const expected = await broadcast(clients[0], request);
+    t.match(expected, /^[45]0\d /, name);
+    t.equal(await broadcast(other, request), expected, name);
+  }
+
+  const call = other.deliver();
+  const blocks = new Responses(call);
+  call.write(envelope(headerTypes.deliverSeekInfo, encodeSeekRange(0, 1_000)));
+  const { height } = channel;
+  await blocks.atLeast(height);
+  await broadcast(one);
+  const numbers = (await blocks.atLeast(height + 1)).map((each) =>
+    each.getBlock()?.getHeader()?.getNumber(),
+  );
+  t.strictSame(numbers, [...Array(height + 1).keys()]);
+
+  await registrar.remove('mychannel');
+  t.equal(await broadcast(one), '400 channel does not exist');
+  await blocks.ended;
+  t.equal(blocks.messages.at(-1)?.getStatus(), 503);
+  await registrar.join(firstBlock);
+  t.equal(await broadcast(one), '200');
+  t.strictSame(errors, []);
+});
+
+t.test('gRPC workers: share one rate limit, from which a cancelled call is removed', async (t) => {
+  const { clients } = await start(t, 1_000);
+  const waits: { limiter: RateLimiter; name: string; isCancelled: () => boolean }[] = [];
+  t.capture(
+    RateLimiter.prototype,
+    'wait',
+    function (this: RateLimiter, name: string, isCancelled: () => boolean) {
+      return new Promise(() => waits.push({ limiter: this, name, isCancelled }));
+    },
+  );
+  const calls = clients.map((client) => client.broadcast().on('error', () => {}));
+  for (const call of calls) call.write(envelope());
+  await until(() => waits.length === 3);
+  t.ok(
+    waits.every(({ limiter, name }) => limiter === waits[0]!.limiter && name === waits[0]!.name),
+  );
+  t.notOk(waits.some(({ isCancelled }) => isCancelled()));
+  for (const call of calls) call.cancel();
+  await until(() => waits.every(({ isCancelled }) => isCancelled()));
+});
+
+t.test(
+  'gRPC workers: one that crashes loses nothing acknowledged and no reported count, and is replaced',
+  async (t) => {
+    const { channel, metrics, errors, threads, clients, open } = await start(t);
+    const counts = async () =>
+      (await metrics.text()).match(/(?<=^broadcast_processed_count\{.*\} )\d+/gm);
+    await until(async () => `${await counts()}` === '4');
+    const last = envelope();
+    t.equal(await broadcast(clients[1], last), '200');
+    await threads[0]!.terminate();
+    await until(() => errors.length > 0);
+    t.strictSame(errors, ['worker of the gRPC interface failed']);
+    t.match(await channel.order(last.serializeBinary()), { kind: 'ordered' });
+    t.match(`${await counts()}`, /^[45]$/);
+    t.match(await metrics.text(), /^verbatim_worker_failures_total 1$/m);
+    await until(async () => (await open()) && threads.length === 3);
+  },
+);
