@@ -10,6 +10,7 @@ import {
   fastPathOption,
   faultModelOption,
   integerParser,
+  parseBoolean,
   providerOption,
 } from '../cli/terminal/output.ts';
 import type { FaultModelName } from '../ledger/fault-model.ts';
@@ -29,6 +30,8 @@ export type NetworkOptions = {
   readonly fastPath: boolean;
   readonly pollUs: number;
   readonly workers?: number;
+  readonly keys?: number;
+  readonly oneCore?: boolean;
 };
 
 /** What `--beside` can change. */
@@ -97,16 +100,20 @@ export const timingOptions = (defaults: TimingOptions): Option[] => [
 ];
 
 /** These also apply to `--fabric`. */
-const membershipOptions: readonly Option[] = [
+const commonOptions: readonly Option[] = [
   new Option(
     '--orderers <number>',
     'number of orderers (default: 4 in the fault model byzantine, otherwise 3)',
   ).argParser(integerParser(1, orderersMax)),
   faultModelOption().default('byzantine'),
+  new Option(
+    '--workers <number>',
+    'the setting workers of each orderer (default: by the cores)',
+  ).argParser(integerParser(0, 16)),
 ];
 
 export const networkOptions: readonly Option[] = [
-  ...membershipOptions,
+  ...commonOptions,
   new Option('--writers <policy>', 'anyone: signatures are not verified; listed: they are')
     .choices(['anyone', 'listed'])
     .default('anyone'),
@@ -119,10 +126,13 @@ export const networkOptions: readonly Option[] = [
   )
     .argParser(integerParser(0, 10_000))
     .default(0),
+  new Option('--keys <number>', 'writers that sign in turns (default: 1)')
+    .argParser(integerParser(1, 20_000))
+    .conflicts('compare'),
   new Option(
-    '--workers <number>',
-    'threads of each orderer for connections (its setting workers; default: by the cores)',
-  ).argParser(integerParser(0, 16)),
+    '--one-core <true|false>',
+    'confine all orderers to one core, with `taskset`',
+  ).argParser(parseBoolean),
 ];
 
 export const waitOption = new Option(
@@ -198,6 +208,8 @@ export function conditionsOf(options: NetworkOptions) {
     fastPath,
     pollUs,
     ...(workers !== undefined && { workers }),
+    ...(options.keys && { keys: options.keys }),
+    ...(options.oneCore && { oneCore: true }),
   };
 }
 
@@ -247,8 +259,8 @@ export const benchOptions: readonly Option[] = [
   ]),
   new Option(
     '--channels <number>',
-    'with --idle or --fabric: add this many channels, and measure the cost of each and a restart (default: 4 with --fabric)',
-  ).argParser(integerParser(1, 1000)),
+    'with --idle or --fabric: add this many channels, and measure the cost of each and a restart (default: 4 with --fabric, which takes two minutes for each executable)',
+  ).argParser(integerParser(0, 1000)),
   ...contenderOptions,
   roundsOption('measure this often, and report medians (default: 3; 1 with --fabric)').conflicts(
     faultOptions,
@@ -267,7 +279,7 @@ export const benchOptions: readonly Option[] = [
   ).conflicts([
     ...faultOptions,
     ...loadOptions,
-    ...namesOf(variantOptions.filter((option) => !membershipOptions.includes(option))),
+    ...namesOf(variantOptions.filter((option) => !commonOptions.includes(option))),
     ...otherServices,
     'beside',
     'profile',

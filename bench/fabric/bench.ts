@@ -9,13 +9,19 @@ import { join } from 'node:path';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { type ChannelHost, measureIdleChannels } from '../harness/idle.ts';
 import { type LoadProcesses, withLoad } from '../harness/load-processes.ts';
-import { figuresOf, type LoadFigures, measureLoad, type Timing } from '../harness/measure.ts';
+import {
+  figuresOf,
+  type LoadFigures,
+  measureLoad,
+  runLoad,
+  type Timing,
+} from '../harness/measure.ts';
 import { compareServices, type Row, type Text } from '../harness/report.ts';
 import { measureInTurns } from '../harness/rounds.ts';
 import { findExecutable } from '../harness/servers.ts';
 import { withHome } from '../harness/temporary-home.ts';
 import { ordererCountOf } from '../rest/network.ts';
-import { type LoadKind, loadKindsOf, planBroadcasts } from './load.ts';
+import { type LoadKind, loadKindsOf, planBroadcasts, type Turn } from './load.ts';
 import { createNetwork, hostOrderers } from './network.ts';
 
 export type FabricOptions = {
@@ -23,11 +29,15 @@ export type FabricOptions = {
   readonly size?: number;
   readonly orderers?: number;
   readonly faultModel: FaultModelName;
+  readonly workers?: number;
   readonly compare?: string;
   readonly rounds?: number;
   readonly channels?: number;
   readonly keep?: true;
 };
+
+/** Load before each measurement: connections open, and queues fill. */
+const leadInSeconds = 1;
 
 export async function measureFabric(options: FabricOptions, timing: Timing) {
   // Several channels, because garbage collection changes the memory of a process by as much as one.
@@ -45,7 +55,7 @@ export async function measureFabric(options: FabricOptions, timing: Timing) {
       use: (host: ChannelHost) => Promise<T>,
     ) => {
       const folder = join(home.path, 'rounds', String(++starts));
-      const host = await hostOrderers(home, network, folder, executable);
+      const host = await hostOrderers(home, network, folder, executable, options.workers);
       const result = await host
         .start()
         .then(() => use(host))
@@ -63,8 +73,9 @@ export async function measureFabric(options: FabricOptions, timing: Timing) {
     // Idle channels are measured once: their cost changes little, and the measurement takes minutes.
     for (const [index, figures] of turns.entries()) {
       const measure = (host: ChannelHost) => measureIdleChannels(host, channels, timing);
-      const { idleChannel } = await withOrderers(programs[index]!.executable, measure);
-      results.push({ orderer: figures.service, ...figures, idleChannel });
+      const idle =
+        channels > 0 ? await withOrderers(programs[index]!.executable, measure) : undefined;
+      results.push({ orderer: figures.service, ...figures, idleChannel: idle?.idleChannel });
     }
     if (keep) console.error(`\nThe certificates, ledgers and logs are in ${home.path}.`);
     return { envelopeBytes: size, orderers, faultModel, rounds, channels, results };
@@ -81,9 +92,16 @@ async function measureLoads(
   const figures = {} as Record<Exclude<LoadKind, 'gateway'>, LoadFigures> & {
     gateway?: LoadFigures;
   };
-  for (const variant of kinds) {
-    const options = { ...timing, name: `${name}, ${variant}`, pids, variant };
-    figures[variant] = figuresOf(await measureLoad(load, options));
+  // All loads warm up first. Otherwise the earlier ones would pay for compiling the code that all use.
+  for (const [index, kind] of kinds.entries()) {
+    const turn: Turn = { kind, isNewChain: index === 0 };
+    await runLoad(load, turn, timing.warmupSeconds, `${name}, ${kind}: warming up`);
+  }
+  const warmupSeconds = Math.min(leadInSeconds, timing.warmupSeconds);
+  for (const kind of kinds) {
+    const variant: Turn = { kind };
+    const options = { ...timing, warmupSeconds, name: `${name}, ${kind}`, pids, variant };
+    figures[kind] = figuresOf(await measureLoad(load, options));
   }
   return figures;
 }
@@ -102,12 +120,15 @@ export function describeFabric({ channels, results }: Report): Text {
     ...(results.every(({ gateway }) => gateway) ? toAll : []),
     ['a stream for each, to one orderer, tx/s', (report) => report['gateway-one'].perSecond],
     ['  CPU, µs per tx', (report) => report['gateway-one'].cpuMicros],
+    ['  of the busiest thread', (report) => report['gateway-one'].busiestThreadMicros],
     ['one at a time, p50 until delivery, ms', ({ single }) => single.p50Ms],
     ['  CPU, µs per tx', ({ single }) => single.cpuMicros],
-    ['an idle channel more, % of a core', ({ idleChannel }) => idleChannel.cpuPercent],
-    ['  memory, MiB', ({ idleChannel }) => idleChannel.mebibytes],
-    [`  restart of one with ${channels} more, s`, ({ idleChannel }) => idleChannel.restartSeconds],
-    ['  of all at once, s', ({ idleChannel }) => idleChannel.restartAllSeconds],
   ];
-  return { table: compareServices(rows, results) };
+  const idle: Rows = [
+    ['an idle channel more, % of a core', ({ idleChannel }) => idleChannel!.cpuPercent],
+    ['  memory, MiB', ({ idleChannel }) => idleChannel!.mebibytes],
+    [`  restart of one with ${channels} more, s`, ({ idleChannel }) => idleChannel!.restartSeconds],
+    ['  of all at once, s', ({ idleChannel }) => idleChannel!.restartAllSeconds],
+  ];
+  return { table: compareServices(channels > 0 ? [...rows, ...idle] : rows, results) };
 }

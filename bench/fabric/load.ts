@@ -14,13 +14,15 @@ import { Envelopes } from './envelopes.ts';
 import { GrpcConnection } from './grpc-connection.ts';
 import { clientIdentity, isRaftNetwork } from './network.ts';
 
-/** In the order in which they run on a new chain. */
 const loadKinds = ['stream', 'gateway', 'gateway-one', 'single'] as const;
 export type LoadKind = (typeof loadKinds)[number];
 
 /** In a channel of type etcdraft the Gateway sends to one orderer, and Raft would order every copy. */
 export const loadKindsOf = (network: FabricNetwork): readonly LoadKind[] =>
   isRaftNetwork(network) ? loadKinds.filter((kind) => kind !== 'gateway') : loadKinds;
+
+/** `isNewChain`: the orderers have just started, with empty ledgers. */
+export type Turn = { readonly kind: LoadKind; readonly isNewChain?: boolean };
 
 type Plan = {
   readonly network: FabricNetwork;
@@ -79,7 +81,7 @@ export function openLoad({ network, size, presignedCount }: Plan, results: Resul
   };
 
   return {
-    async start(kind: LoadKind) {
+    async start({ kind, isNewChain }: Turn) {
       const all = network.orderers.map(connect);
       connections = [...all, connect(1)];
       const onDelivery = (count: number): void => {
@@ -89,7 +91,7 @@ export function openLoad({ network, size, presignedCount }: Plan, results: Resul
       };
       const isOpen = () => deliver(connections.at(-1)!, envelopes, onDelivery);
       await waitUntil('Deliver is unavailable', isOpen, orderTimeoutMs);
-      if (kind === loadKinds[0]) {
+      if (isNewChain) {
         envelopes.restart();
         delivered = 0;
         // New orderers of Fabric reject transactions until they are connected to each other.

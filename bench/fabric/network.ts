@@ -75,6 +75,7 @@ export async function hostOrderers(
   network: FabricNetwork,
   parent: string,
   executable?: string,
+  workers?: number,
 ): Promise<ChannelHost> {
   const { orderers } = network;
   const folder = (id: number): string => join(parent, `orderer${id}`);
@@ -101,6 +102,7 @@ export async function hostOrderers(
       ...environmentWithout(/^ORDERER_/),
       FABRIC_CFG_PATH: ordererFolder(network.home, id),
       ORDERER_FILELEDGER_LOCATION: join(folder(id), 'ledger'),
+      ...(workers !== undefined && { ORDERER_VERBATIM_WORKERS: String(workers) }),
       ORDERER_VERBATIM_COUNTER_SOCKET: defaultSocketOf(counterFolder(id)),
     },
   });

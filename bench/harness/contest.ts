@@ -121,14 +121,13 @@ async function measureTurn(
   const options = { ...timing, name, pids: service.pids, variant };
   const readResting = startClock(services.flatMap((each) => (each === service ? [] : each.pids)));
   const measurement = await inTurn(contender, () => measureLoad(load, options));
-  const { busiestThreadMicros = 0, transactions } = measurement;
   const figures = figuresOf(measurement);
   const resting = readResting();
   return {
     transactionsPerSecond: figures.perSecond,
     cpuMicrosPerTransaction: figures.cpuMicros,
     loadCpuMicrosPerTransaction: figures.loadCpuMicros,
-    busiestThreadMicrosPerTransaction: busiestThreadMicros / transactions,
+    busiestThreadMicrosPerTransaction: figures.busiestThreadMicros,
     p50Ms: figures.p50Ms,
     p99Ms: figures.p99Ms,
     /** What the services without load took from this one meanwhile. */

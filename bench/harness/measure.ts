@@ -119,6 +119,7 @@ export function figuresOf({ transactions, latencies, ...usage }: Measurement) {
     perSecond: transactions / usage.seconds,
     cpuMicros: usage.cpuMicros / transactions,
     loadCpuMicros: usage.loadCpuMicros / transactions,
+    busiestThreadMicros: (usage.busiestThreadMicros ?? 0) / transactions,
     p50Ms: latencies.percentile(0.5),
     p99Ms: latencies.percentile(0.99),
   };

@@ -14,6 +14,8 @@ export type Conditions = {
   readonly fastPath: boolean;
   readonly pollUs: number;
   readonly workers?: number;
+  readonly keys?: number;
+  readonly oneCore?: boolean;
 };
 
 export type Submissions = LoadOptions & { readonly wait: Wait };
@@ -28,6 +30,8 @@ export function describeNetwork(conditions: Conditions & { readonly fault?: stri
   else parts.push(`fault model ${faultModel}`);
   if (pollUs > 0) parts.push(`polling for ${pollUs} µs`);
   if (conditions.workers) parts.push(`${conditions.workers} workers`);
+  if (conditions.keys) parts.push(`${formatCount(conditions.keys)} keys`);
+  if (conditions.oneCore) parts.push('on one core');
   if (fault !== 'none') parts.push(`one orderer ${fault}`);
   return parts.join(', ');
 }

@@ -1,5 +1,5 @@
 /**
- * Generates the lists that the load generator submits. Envelopes differ only in nonce and
+ * Generates the lists that the load generator submits. Envelopes differ only in creator, nonce and
  * signature, which are patched into prebuilt bytes, so that the load costs little compared with
  * what it measures.
  */
@@ -31,6 +31,8 @@ export type EnvelopeOptions = {
   readonly perList: number;
   /** Signs with Ed25519. If absent, envelopes have random bytes as signature. */
   readonly signer?: Signer | undefined;
+  /** They take turns with the sender. Their creators have the same length. */
+  readonly others?: readonly Pick<EnvelopeOptions, 'creator' | 'signer'>[];
 };
 
 /** The transaction IDs of a list, in hex. */
@@ -43,6 +45,7 @@ export class EnvelopeGenerator {
   readonly #template: Buffer;
   readonly #payloadStart: number;
   readonly #payloadEnd: number;
+  readonly #creatorStart: number;
   readonly #numberStart: number;
   readonly #signatureStart: number;
   /** Signatures that were made in advance, for the numbers from `#firstPresigned`. */
@@ -59,6 +62,7 @@ export class EnvelopeGenerator {
     this.#template = Buffer.from(encodeList([envelope]));
     this.#payloadStart = this.#template.indexOf(payload);
     this.#payloadEnd = this.#payloadStart + payload.length;
+    this.#creatorStart = this.#template.indexOf(options.creator);
     this.#numberStart = this.#template.indexOf(nonce) + nonceBytes - numberBytes;
     this.#signatureStart = this.#template.length - signatureBytes;
   }
@@ -71,23 +75,32 @@ export class EnvelopeGenerator {
   /** Gives all envelopes of a list new nonces and signatures. */
   renewList(list: Buffer): void {
     for (let offset = 0; offset < list.length; offset += this.#template.length) {
-      list.writeUIntBE(this.#nextNumber, offset + this.#numberStart, numberBytes);
-      if (this.#options.signer) this.#signEnvelope(list, offset, this.#options.signer);
+      const signer = this.#patch(list, offset, this.#nextNumber);
+      if (this.#options.signer) this.#signEnvelope(list, offset, signer!);
       this.#nextNumber++;
     }
   }
 
+  /** Makes the envelope at this offset the one with this number. Returns the signer of its creator. */
+  #patch(list: Buffer, offset: number, number: number): Signer | undefined {
+    const { others, signer } = this.#options;
+    list.writeUIntBE(number, offset + this.#numberStart, numberBytes);
+    if (!others?.length) return signer;
+    const writer = others[number % (others.length + 1)] ?? this.#options;
+    list.set(writer.creator, offset + this.#creatorStart);
+    return writer.signer;
+  }
+
   /** Signs the next `count` envelopes, unless they are signed. Later ones are signed when due. */
   presign(count: number): void {
-    const { signer } = this.#options;
     const unused = this.#presigned.subarray(
       (this.#nextNumber - this.#firstPresigned) * signatureBytes,
     );
-    if (!signer || unused.length >= count * signatureBytes) return;
+    if (!this.#options.signer || unused.length >= count * signatureBytes) return;
     const signatures = Buffer.concat([unused], count * signatureBytes);
     const envelope = Buffer.from(this.#template);
     for (let index = unused.length / signatureBytes; index < count; index++) {
-      envelope.writeUIntBE(this.#nextNumber + index, this.#numberStart, numberBytes);
+      const signer = this.#patch(envelope, 0, this.#nextNumber + index)!;
       const payload = envelope.subarray(this.#payloadStart, this.#payloadEnd);
       signatures.set(signer.sign(payload), index * signatureBytes);
     }

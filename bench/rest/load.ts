@@ -1,5 +1,5 @@
 /** The load of REST orderers: lists of transactions, each of which is submitted until it is confirmed. */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { apiPort, clientMsp, keyFile, type Network } from '../../cli/network/home.ts';
 import { signerFromPem } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
@@ -10,6 +10,7 @@ import { createRequestLoad, planRequests, type Schedule } from '../harness/reque
 import { measureVerification } from './baseline.ts';
 import type { Conditions, Run } from './conditions.ts';
 import { EnvelopeGenerator, transactionIdsOf } from './envelope-generator.ts';
+import { writerKeysFile } from './network.ts';
 import { createSubmissionSender, prepareSubmission, type Wait } from './submissions.ts';
 
 type Plan = Schedule & {
@@ -73,20 +74,22 @@ export function openLoad(plan: Plan, results: Results): Load {
   });
 }
 
-/** Generates envelopes of the network's client. */
-export function clientEnvelopes(
-  { home, channel }: Network,
-  size: number,
-  perList = 1,
-  isSigned = true,
-) {
-  const key = signerFromPem(readFileSync(keyFile(home, 'client'), 'utf8'));
-  const creator = serializedIdentity(clientMsp, key.publicKeyPem);
+/** Generates envelopes of the network's client, and in turns of its further writers. */
+export function clientEnvelopes(network: Network, size: number, perList = 1, isSigned = true) {
+  const { home, channel } = network;
+  const toWriter = (pem: string) => {
+    const signer = signerFromPem(pem);
+    return { signer, creator: serializedIdentity(clientMsp, signer.publicKeyPem) };
+  };
+  const { signer: key, creator } = toWriter(readFileSync(keyFile(home, 'client'), 'utf8'));
+  const file = writerKeysFile(network);
+  const pems: string[] = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : [];
   return new EnvelopeGenerator({
     channel,
     creator,
     size,
     perList,
     signer: isSigned ? key : undefined,
+    others: pems.map(toWriter),
   });
 }

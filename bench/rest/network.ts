@@ -1,10 +1,14 @@
 /** The REST network that a benchmark or a test uses: a new one in a temporary folder, on free ports. */
+import { execFileSync } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { Client } from '../../api/client/client.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { initNetwork, type NetworkOptions } from '../../cli/network/create-network.ts';
 import { apiUrl, counterHome, type Network, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import type { LaunchOptions } from '../../cli/supervisor/supervisor.ts';
+import { generateSigner } from '../../ledger/crypto/node.ts';
 import { requirePid } from '../harness/servers.ts';
 import { startInHome, type TemporaryHome } from '../harness/temporary-home.ts';
 import { type Build, initOtherNetwork } from './build.ts';
@@ -30,6 +34,10 @@ export type BenchNetworkOptions = Pick<
   readonly pollUs?: number;
   /** The same for the setting `workers`. */
   readonly workers?: number;
+  /** Listed clients that sign in turns. Default: 1. */
+  readonly keys?: number;
+  /** True if all orderers are confined to one core. */
+  readonly oneCore?: boolean;
   /** Keep the folder afterwards. */
   readonly keep?: boolean;
   /** Default: this build. */
@@ -66,6 +74,8 @@ export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchN
     fastPath,
     pollUs,
     workers,
+    keys = 1,
+    oneCore = false,
   } = options;
   const orderers = ordererCountOf(options);
   return startInHome(async (home) => {
@@ -77,14 +87,20 @@ export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchN
       durability,
       ...(provider && { provider }),
     };
+    const writerKeys = Array.from({ length: keys - 1 }, () => generateSigner('ed25519'));
     const network = await (build === undefined
       ? initNetwork(home.path, {
           ...settings,
           basePort,
           faultModel,
+          writerKeys: writerKeys.map(({ signer }) => signer.publicKeyPem),
           ...(fastPath !== undefined && { fastPath }),
         })
       : initOtherNetwork(build, home.path, basePort, settings));
+    if (keys > 1) {
+      const pems = writerKeys.map(({ privateKeyPem }) => privateKeyPem);
+      writeFileSync(writerKeysFile(network), JSON.stringify(pems), { mode: 0o600 });
+    }
     const supervisor = supervise(network);
     const instrumented = options.instrument?.(home.path);
     const environment = {
@@ -101,6 +117,7 @@ export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchN
       async start(ids) {
         await supervisor.launch(ids, launch);
         await supervisor.waitUntilReady(ids);
+        if (oneCore) confineToOneCore(serverPids(network));
       },
       async close() {
         if (keep) await supervisor.stop();
@@ -108,6 +125,16 @@ export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchN
       },
     };
   }, keep);
+}
+
+/** The private keys of the writers besides the network's client, as a list of PEM texts. */
+export const writerKeysFile = ({ home }: Network): string => join(home, 'writer-keys.json');
+
+/** To the first core that this process may use. Later threads inherit that. */
+function confineToOneCore(pids: readonly number[]): void {
+  const core = /^Cpus_allowed_list:\s*(\d+)/m.exec(readFileSync('/proc/self/status', 'utf8'))![1]!;
+  for (const pid of pids)
+    execFileSync('taskset', ['--all-tasks', '--cpu-list', '--pid', core, `${pid}`]);
 }
 
 /** Process IDs of all orderers. Throws a Failure if one has exited. */

@@ -138,8 +138,11 @@ export function describeThroughput(report: ReturnType<typeof createThroughputRep
   const counters = report.counterCpuMicrosPerTransaction;
   if (counters) lines.push(['counters', `${counters} µs per transaction of that CPU time`]);
   if (share !== null) {
-    const reached = `the throughput is ${formatCount(100 * share)} % of what the cores could verify`;
-    lines.push(['signatures', `${report.verifyMicros} µs to verify one; ${reached}`]);
+    const reached = `the throughput is ${formatCount(100 * share)} % of what the cores could verify that way`;
+    lines.push([
+      'signatures',
+      `${report.verifyMicros} µs to verify one with node:crypto; ${reached}`,
+    ]);
   }
   if (profile === undefined) return { lines };
   lines.push(

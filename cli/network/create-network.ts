@@ -59,6 +59,8 @@ export type NetworkOptions = Pick<Network, 'channel' | 'basePort' | 'hosts' | 'f
   readonly access?: OrdererConfig['api']['access'];
   /** Default: `isFastPathDefault`. */
   readonly fastPath?: boolean;
+  /** Public keys of further listed clients, in PEM. */
+  readonly writerKeys?: readonly string[];
 };
 
 /**
@@ -111,6 +113,7 @@ async function createFiles(folder: string, home: string, options: NetworkOptions
     consenters,
     administrators,
     clientKey: client,
+    writerKeys: options.writerKeys ?? [],
     fastPath,
     faultModel,
   });
@@ -134,14 +137,17 @@ export function createGenesisBlock(options: {
   readonly consenters: readonly ConsenterEntry[];
   readonly administrators: readonly Uint8Array[];
   readonly clientKey: string | undefined;
+  readonly writerKeys?: readonly string[];
   readonly fastPath: boolean;
   readonly faultModel: FaultModelName;
 }): Uint8Array {
   const { channel, writers, consenters, administrators, clientKey, fastPath, faultModel } = options;
+  const further = (options.writerKeys ?? []).map((key) => serializedIdentity(clientMsp, key));
   return makeGenesis({
     channel,
     consenters,
-    writers: writers === 'anyone' ? 'anyone' : listedWriters(clientKey, consenters),
+    writers:
+      writers === 'anyone' ? 'anyone' : [...listedWriters(clientKey, consenters), ...further],
     administrators,
     settings: { fastPath, faultModel, ...(writers === 'anyone' && unverifiedSettings) },
     timestampMs: Date.now(),
