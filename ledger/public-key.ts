@@ -31,6 +31,7 @@ const keyFormats = [
   },
 ] as const;
 
+const decoder = new TextDecoder();
 const pemPattern = /^\s*-----BEGIN (PUBLIC KEY|CERTIFICATE)-----([\w+/=\s]*)-----END \1-----\s*$/;
 
 /**
@@ -38,7 +39,7 @@ const pemPattern = /^\s*-----BEGIN (PUBLIC KEY|CERTIFICATE)-----([\w+/=\s]*)----
  * on the curve; the callers do.
  */
 export function parsePublicKey(pem: Uint8Array | string): RawPublicKey | undefined {
-  const match = pemPattern.exec(typeof pem === 'string' ? pem : new TextDecoder().decode(pem));
+  const match = pemPattern.exec(typeof pem === 'string' ? pem : decoder.decode(pem));
   const der = fromBase64(match?.[2] ?? '');
   const spki = match?.[1] === 'CERTIFICATE' ? certificateKey(der) : der;
   const format = keyFormats.find(
@@ -83,5 +84,8 @@ function certificateKey(der: Uint8Array): Uint8Array | undefined {
 
 /** Empty if the text is not valid base64. */
 function fromBase64(text: string): Uint8Array {
-  return Uint8Array.from(attempt(() => atob(text)) ?? '', (character) => character.charCodeAt(0));
+  const characters = attempt(() => atob(text)) ?? '';
+  const bytes = new Uint8Array(characters.length);
+  for (let at = 0; at < bytes.length; at++) bytes[at] = characters.charCodeAt(at);
+  return bytes;
 }

@@ -19,6 +19,7 @@ import { createCrypto, ed25519Key } from './certificate-key.ts';
 import { Ed25519TableKeys } from './ed25519-table-keys.ts';
 import { ed25519Seed, nodeCertificates, nodeCrypto, signerFromPem } from './node.ts';
 import { P256Verifier } from './p256-verifier.ts';
+import { isStrictPoint } from './strict-ed25519.ts';
 import { isStrictVerifier } from './strict-verifier.ts';
 
 type Sodium = {
@@ -59,9 +60,12 @@ const ed25519TableKeys = ed25519Tables && new Ed25519TableKeys(ed25519Tables);
 const certificates: CertificateCrypto = {
   ...nodeCertificates,
   key(algorithm, bytes) {
-    const key = nodeCertificates.key(algorithm, bytes);
-    if (key?.algorithm === 'p256') return p256Verifier?.key(bytes, key) ?? key;
-    if (sodium === undefined || key?.algorithm !== 'ed25519') return key;
+    if (sodium === undefined || algorithm !== 'ed25519') {
+      const key = nodeCertificates.key(algorithm, bytes);
+      return key?.algorithm === 'p256' ? (p256Verifier?.key(bytes, key) ?? key) : key;
+    }
+    // `node:crypto` checks no more than this, and takes as long for a key as libsodium for two signatures.
+    if (!isStrictPoint(bytes)) return undefined;
     const plainKey = sodiumPublicKey(sodium, Uint8Array.from(bytes));
     return ed25519TableKeys?.key(bytes, plainKey) ?? ed25519Key(plainKey);
   },

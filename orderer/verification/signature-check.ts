@@ -83,11 +83,16 @@ export class SignatureCheck {
 
 function findWriterKey(writers: EnvelopeRule['writers']): FindKey {
   assert(writers !== 'anyone', 'signatures are checked for listed writers');
-  const keys = writers.map((identity) => {
-    const creator = parseSerializedIdentity(identity);
-    return creator && fastestCrypto.publicKey(creator.idBytes);
-  });
-  return (_payload, writer) => keys[writer] ?? false;
+  // Each key is read at its first use. Reading thousands at once would stop the channel for seconds.
+  const keys = new Map<number, VerificationKey | false>();
+  return (_payload, writer) => {
+    const known = keys.get(writer);
+    if (known !== undefined) return known;
+    const creator = parseSerializedIdentity(writers[writer]!);
+    const key = (creator && fastestCrypto.publicKey(creator.idBytes)) ?? false;
+    keys.set(writer, key);
+    return key;
+  };
 }
 
 /** As `FabricConfig.evaluate` with one signature, which is verified later and with others. */

@@ -1,5 +1,6 @@
 import t from 'tap';
 import { generateSigner } from '../../ledger/crypto/node.ts';
+import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import {
   encodeEnvelope,
   encodeList,
@@ -137,3 +138,14 @@ t.test(
     t.equal(started, 2);
   },
 );
+
+t.test('signature verifiers: of many writers, only the keys in use are read', async (t) => {
+  const verifiers = createVerifiers(t, 2 ** 24, () => 0);
+  const others = Array.from({ length: 1_000 }, (_, index) =>
+    serializedIdentity(`Org${index}`, signer.publicKeyPem),
+  );
+  verifiers.setRule({ ...rule, writers: [...others, writer] });
+  const reads = t.capture(fastestCrypto, 'publicKey', fastestCrypto.publicKey);
+  t.equal(`${verifiers.verify('clients', encodeList([writeEnvelope(), writeEnvelope()]))}`, '1,1');
+  t.equal(reads().length, 1);
+});
