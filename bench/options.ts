@@ -77,7 +77,7 @@ function durationSeconds(text: string): number {
 }
 
 const faultOptions = ['killPrimary', 'stopPrimary', 'overload', 'idle'];
-const loadOptions = ['perRequest', 'connections', 'rate', 'oneInFlight'];
+const loadOptions = ['perRequest', 'rate', 'oneInFlight'];
 const otherServices = ['compareEtcd', 'compareZookeeper'];
 const namesOf = (options: readonly Option[]) => options.map((option) => option.attributeName());
 
@@ -221,7 +221,7 @@ export const benchOptions: readonly Option[] = [
   ).argParser(positiveInteger),
   new Option(
     '--connections <number>',
-    'concurrent requests (default: 32; 512 with --compare-etcd or --compare-zookeeper)',
+    'concurrent requests (default: 32; 512 with --compare-etcd or --compare-zookeeper); with --fabric, connections to each orderer (default: 1)',
   ).argParser(positiveInteger),
   new Option(
     '--rate <number>',

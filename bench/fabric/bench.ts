@@ -30,6 +30,7 @@ export type FabricOptions = {
   readonly orderers?: number;
   readonly faultModel: FaultModelName;
   readonly workers?: number;
+  readonly connections?: number;
   readonly compare?: string;
   readonly rounds?: number;
   readonly channels?: number;
@@ -64,10 +65,12 @@ export async function measureFabric(options: FabricOptions, timing: Timing) {
       return result;
     };
     // One load process for all rounds, because signing its transactions takes long.
-    const turns = await withLoad(planBroadcasts(network, size, timing), (load) =>
-      measureInTurns(programs, rounds, ({ name, executable }) =>
-        withOrderers(executable, (host) => measureLoads(load, kinds, name, host.pids(), timing)),
-      ),
+    const turns = await withLoad(
+      planBroadcasts(network, size, timing, options.connections),
+      (load) =>
+        measureInTurns(programs, rounds, ({ name, executable }) =>
+          withOrderers(executable, (host) => measureLoads(load, kinds, name, host.pids(), timing)),
+        ),
     );
     const results = [];
     // Idle channels are measured once: their cost changes little, and the measurement takes minutes.

@@ -27,6 +27,8 @@ export type Turn = { readonly kind: LoadKind; readonly isNewChain?: boolean };
 type Plan = {
   readonly network: FabricNetwork;
   readonly size: number;
+  /** To each orderer, as from that many peers. Their clients are divided among them. */
+  readonly connectionCount: number;
   readonly presignedCount: number;
 };
 
@@ -37,18 +39,29 @@ const gatewayClients = 64;
 /** Maximum time until a transaction is delivered. */
 const orderTimeoutMs = 60_000;
 
-export function planBroadcasts(network: FabricNetwork, size: number, timing: Timing): LoadPlans {
+export function planBroadcasts(
+  network: FabricNetwork,
+  size: number,
+  timing: Timing,
+  connectionCount = 1,
+): LoadPlans {
   const presignedCount = presignedPerSecond * (timing.warmupSeconds + timing.seconds);
   showProgress(`Signing ${formatCount(presignedCount)} envelopes …`);
-  return { module: import.meta.url, plans: [{ network, size, presignedCount } satisfies Plan] };
+  return {
+    module: import.meta.url,
+    plans: [{ network, size, connectionCount, presignedCount } satisfies Plan],
+  };
 }
 
-export function openLoad({ network, size, presignedCount }: Plan, results: Results): Load {
+export function openLoad(
+  { network, size, connectionCount, presignedCount }: Plan,
+  results: Results,
+): Load {
   const envelopes = new Envelopes({ ...clientIdentity(network), channel: network.channel, size });
   envelopes.presign(presignedCount);
   const tlsRoot = readFileSync(ordererTlsRoot(network.home));
   const connect = (id: number) => new GrpcConnection(ordererPort(network, id), tlsRoot);
-  /** One to each orderer, and the last one for Deliver. */
+  /** Those of Broadcast, and the last one for Deliver. */
   let connections: GrpcConnection[] = [];
   let clients: Promise<void>[] = [];
   let isStopping = false;
@@ -73,17 +86,20 @@ export function openLoad({ network, size, presignedCount }: Plan, results: Resul
     }
   };
 
-  const startClients = (kind: LoadKind, all: readonly GrpcConnection[]): Promise<void>[] => {
+  const startClients = (kind: LoadKind, peers: readonly GrpcConnection[][]): Promise<void>[] => {
+    const all = peers[0]!;
     if (kind === 'stream') return [broadcastStream(all[0]!, envelopes, () => isStopping)];
     if (kind === 'single') return [runClient(all.slice(0, 1), true)];
-    const targets = kind === 'gateway' ? all : all.slice(0, 1);
-    return Array.from({ length: gatewayClients }, () => runClient(targets));
+    const targets = kind === 'gateway' ? peers : peers.map((each) => each.slice(0, 1));
+    return Array.from({ length: gatewayClients }, (_, client) =>
+      runClient(targets[client % targets.length]!),
+    );
   };
 
   return {
     async start({ kind, isNewChain }: Turn) {
-      const all = network.orderers.map(connect);
-      connections = [...all, connect(1)];
+      const peers = Array.from({ length: connectionCount }, () => network.orderers.map(connect));
+      connections = [...peers.flat(), connect(1)];
       const onDelivery = (count: number): void => {
         results.transactions += count;
         delivered += count;
@@ -96,7 +112,7 @@ export function openLoad({ network, size, presignedCount }: Plan, results: Resul
         delivered = 0;
         // New orderers of Fabric reject transactions until they are connected to each other.
         const common = isRaftNetwork(network) ? undefined : envelopes.take(1);
-        for (const connection of all) {
+        for (const connection of peers[0]!) {
           const message = common ?? envelopes.take(1);
           const isAccepted = async () =>
             (await broadcast(connection, message)) === undefined || delivered >= envelopes.taken;
@@ -105,7 +121,7 @@ export function openLoad({ network, size, presignedCount }: Plan, results: Resul
         await waitForDelivery(envelopes.taken);
       }
       isStopping = false;
-      clients = startClients(kind, all);
+      clients = startClients(kind, peers);
     },
     // Blocks can be rare, so results are taken just after one.
     settle: () => waitForDelivery(delivered + 1),
