@@ -125,4 +125,28 @@ export const omittedGuards: readonly Mutant[] = [
     was: 'performance.now() >= this.#peers[id].blockedUntil',
     becomes: 'true',
   },
+  {
+    id: 'M280',
+    bug: 'stores a large batch with a wrong MAC',
+    file: 'orderer/payload/push-queue',
+    was: '!isAuthentic(hash2)',
+    becomes: 'false',
+    tests: ['payload/payload'],
+  },
+  {
+    id: 'M281',
+    bug: 'admits a list by the rule of the epoch in which its job began',
+    file: 'orderer/admission/admit-rows',
+    was: 'scanned?.scanner === scanner',
+    becomes: 'scanned',
+    tests: ['admission/submission-queue'],
+  },
+  {
+    id: 'M282',
+    bug: 'makes a block of batches that a job has joined, although some have no effect',
+    file: 'orderer/blocks/block-jobs',
+    was: '&& areSame',
+    becomes: '',
+    tests: ['blocks/block-jobs'],
+  },
 ];
