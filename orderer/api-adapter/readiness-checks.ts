@@ -104,7 +104,7 @@ export function readinessChecks({ epochs, readinessMonitor, journal }: ApiDepend
       observed: channel.isCatchingUp ? 'catching up' : lag > 0 ? `up to ${lag} blocks` : 'none',
       hint:
         lag > 0 && !channel.isCatchingUp
-          ? `the others have up to ${lag} blocks more, and they do not arrive here: check the network, above all that all hosts and switches have the same MTU`
+          ? `the others have up to ${lag} blocks more, and they do not arrive here: check the load of this machine and the network, above all that all hosts and switches have the same MTU`
           : '',
     },
     {

@@ -60,7 +60,7 @@ const rejectionReasons = {
   region: 'the peer opened no matching memory regions',
 } as const;
 const lostPackets =
-  'small packets arrive, and large ones are lost: set the same MTU on all hosts and switches';
+  'small packets arrive, and large ones are lost: set the same MTU on all hosts and switches, unless the peer is only overloaded';
 const otherLinkSize =
   'the version of the peer needs rings of another size: the next attempt has them';
 
