@@ -37,6 +37,7 @@ export class JobLine {
   readonly #onError: (error: Error) => void;
   /** The first `#jobsMax` are started. */
   readonly #items: Item[] = [];
+  #isClosed = false;
 
   /** `onError` gets the errors of jobs and callbacks. */
   constructor(jobsMax: number, onError: (error: Error) => void) {
@@ -51,6 +52,7 @@ export class JobLine {
 
   /** `onResult` is never called during this call. */
   add<Result>(job: () => Promise<Result>, onResult: (result: Result) => void): void {
+    if (this.#isClosed) return;
     const run = async (): Promise<void> => {
       const result = await job();
       item.finish = () => onResult(result);
@@ -60,8 +62,9 @@ export class JobLine {
     if (this.#items.push(item) <= this.#jobsMax) item.start();
   }
 
-  /** Drops all items without a callback. Their jobs may still be running. */
-  clear(): void {
+  /** Drops all items, and those that are added later, without a callback. Jobs may still be running. */
+  close(): void {
+    this.#isClosed = true;
     this.#items.length = 0;
   }
 

@@ -70,6 +70,6 @@ export class BatchSealer {
 
   /** The pool keeps the envelopes of the batches that were not sent, and the next epoch resubmits them. */
   close(): void {
-    this.#hashing.clear();
+    this.#hashing.close();
   }
 }

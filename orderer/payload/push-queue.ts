@@ -94,6 +94,6 @@ export class PushQueue {
 
   /** The buffers are left to the garbage collector, because jobs may still read them. */
   close(): void {
-    for (const { line } of this.#origins) line.clear();
+    for (const { line } of this.#origins) line.close();
   }
 }

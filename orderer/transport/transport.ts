@@ -38,6 +38,7 @@ export const unknownPeer: PeerInfo = { protocol: oldestProtocol, release: '', pr
 /** A record of the payload lane. Its two hashes were computed while the MAC was checked. */
 export type PayloadRecord = Pick<RingRecord, 'bytes' | 'split' | 'hash1' | 'hash2'>;
 
+/** A large record of that lane. Its receiver must hash it and check its MAC before it reads it. */
 export type UncheckedPayload = UncheckedRecord;
 
 /**

@@ -87,10 +87,14 @@ t.test('job line: runs few jobs at a time, and passes results on in their order'
   t.strictSame([results, ends.length], [[], 2]);
   await end(0);
   t.strictSame([results, ends.length], [[0, 1], 4]);
-  line.clear();
+  line.close();
+  line.add(
+    async () => 5,
+    (result) => results.push(result),
+  );
   await end(2);
   t.strictSame([results, ends.length, line.isEmpty], [[0, 1], 4, true]);
-  line.add(
+  new JobLine(1, (error) => errors.push(error)).add(
     () => Promise.reject(new Error('failed')),
     () => t.fail(),
   );
