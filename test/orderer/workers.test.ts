@@ -16,6 +16,7 @@ import { loadConfig } from '../../orderer/settings/config.ts';
 import { defaultWorkers } from '../../orderer/settings/host-settings.ts';
 import { until } from '../deployment/tools.ts';
 import { makeFurtherGenesis } from '../support/further-channels.ts';
+import { hangThread } from '../support/hang-thread.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 async function send(client: Client, path: string, body?: string | Uint8Array) {
@@ -114,7 +115,7 @@ t.test(
 );
 
 t.test(
-  'workers: one that crashes or falls silent loses nothing acknowledged, and is replaced',
+  'workers: one that crashes or hangs loses nothing acknowledged, and is replaced',
   { timeout: 120_000 },
   async (t) => {
     const { clients, connect, threads, errors } = await start(t);
@@ -130,7 +131,7 @@ t.test(
       }
     });
     await until(() => ids.length >= 20);
-    threads[1]!.postMessage = () => {};
+    await hangThread(threads[1]!);
     const untaken = [connect(), connect()].map((connecting) => connecting.catch(() => undefined));
     await Promise.race(untaken);
     await threads[0]!.terminate();
