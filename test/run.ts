@@ -111,8 +111,10 @@ const fileSecondsMax = isInVm ? 800 : 400;
 /**
  * Variables of a user's shell that would send requests of a test to other hosts: the orderers that
  * `verbatim` uses, settings of Fabric's programs, and proxies, which gRPC uses for loopback, too.
+ * No test needs the user's certificate authorities, and each process would take 0.1 s to read them.
  */
-const foreignVariables = /^(VERBATIM_(API|BASE_PORT|HOME)|(FABRIC|ORDERER)_\w+|\w+_proxy)$/i;
+const foreignVariables =
+  /^(VERBATIM_(API|BASE_PORT|HOME)|(FABRIC|ORDERER)_\w+|\w+_proxy|NODE_EXTRA_CA_CERTS)$/i;
 const environment = Object.fromEntries(
   Object.entries(process.env).filter(([name]) => !foreignVariables.test(name)),
 );
