@@ -32,6 +32,7 @@ const services = [
   'ledger/store/',
   'orderer/epoch/',
   'orderer/evidence/',
+  'orderer/jobs/',
   'orderer/journal/',
   'orderer/observability/',
   'orderer/runtime/',
@@ -61,7 +62,10 @@ const protocol: Rule = {
 };
 
 /** A stage does no I/O, and calls no other stage. Batches have the types of `payload/`. */
-const stage: Rule = { imports: base, types: [...services, 'orderer/payload/'] };
+const stage: Rule = {
+  imports: [...base, 'orderer/jobs/jobs.ts'],
+  types: [...services, 'orderer/payload/'],
+};
 
 const belowCli = [
   'fabric/',
@@ -155,6 +159,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/transport/': { imports: ofHost },
   'orderer/verification/': { imports: [...base, 'ledger/', 'node:'], types: services },
   'orderer/recovery/': { imports: [...base, 'ledger/io/', 'node:'], types: services },
+  'orderer/jobs/': { imports: ['ledger', 'ledger/bulk/'] },
   'orderer/journal/': { imports: ['ledger/bulk/', 'ledger/io/'] },
   'orderer/evidence/': { imports: [...base, 'ledger/io/'] },
   // It chooses the protocol of an epoch.

@@ -25,7 +25,7 @@ type NativeScanner = {
   readonly addBatchJob: NativeScanner['scanBatch'];
 };
 
-/** For `native-jobs.ts`. A function that adds a job returns its number. */
+/** For `orderer/jobs/native-jobs.ts`. A function that adds a job returns its number. */
 type NativeJobs = {
   start(threadCount: number, onResult: (job: number, result: number) => void): void;
   sha256(bytes: Uint8Array, digest: Uint8Array): number;

@@ -8,8 +8,8 @@
  * two full queues.
  */
 import type { SubmitOptions } from '../../api/port.ts';
-import { JobLine } from '../../ledger/bulk/jobs.ts';
 import { countExactItems } from '../../ledger/envelope.ts';
+import { JobLine } from '../jobs/jobs.ts';
 import type { ScannedList } from './admit-rows.ts';
 import type { SubmissionResult } from './submission-result.ts';
 

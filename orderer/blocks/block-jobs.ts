@@ -9,8 +9,8 @@ import {
   blockDataBytesMax,
   type EnvelopeIdTable,
 } from '../../ledger/bulk/bulk.ts';
-import type { Jobs, JoinedBatches } from '../../ledger/bulk/jobs.ts';
 import type { Decision, Digest } from '../consensus/types.ts';
+import type { Jobs, JoinedBatches } from '../jobs/jobs.ts';
 import type { Batch } from '../payload/batch.ts';
 import type { Services } from '../services/services.ts';
 

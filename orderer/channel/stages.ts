@@ -27,7 +27,7 @@
  *  16. `ChainStore.append`                ledger/store/chain-store.ts    stores the certified block
  *  17. `DeliverService.notifySubscribers` deliver/deliver.ts             notifies readers
  *
- * With workers, steps 2, 5, 6 and 11 of a large list each wait for a job (`ledger/bulk/jobs.ts`).
+ * With workers, steps 2, 5, 6 and 11 of a large list each wait for a job (`orderer/jobs/jobs.ts`).
  */
 import { validateUpdate } from '../../ledger/config/update.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';

@@ -2,9 +2,10 @@
  * Makes a batch of the envelopes that this orderer has admitted: copies, hashes and signs them. With
  * workers, a job hashes a large batch while the next one fills. Batches leave in the order of their numbers.
  */
-import { JobLine } from '../../ledger/bulk/jobs.ts';
+
 import { empty } from '../../ledger/protobuf.ts';
 import type { Epoch } from '../epoch/epoch.ts';
+import { JobLine } from '../jobs/jobs.ts';
 import type { Services } from '../services/services.ts';
 import {
   type Batch,

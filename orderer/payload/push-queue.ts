@@ -5,7 +5,7 @@
  * delays no other origin.
  */
 import { allocateColumns } from '../../ledger/bulk/bulk.ts';
-import { JobLine, type Jobs } from '../../ledger/bulk/jobs.ts';
+import { JobLine, type Jobs } from '../jobs/jobs.ts';
 import type { PayloadRecord, PeerId, UncheckedPayload } from '../transport/transport.ts';
 import { batchIn, readBatch } from './batch.ts';
 import type { BatchReceiver, PushedBatch } from './batch-receiver.ts';

@@ -3,12 +3,12 @@
  * that it uses. The host and the simulation each provide their own.
  */
 import type { BulkOperations, Columns, Scanner } from '../../ledger/bulk/bulk.ts';
-import type { Jobs } from '../../ledger/bulk/jobs.ts';
 import type { ConfigWriter } from '../../ledger/config/fabric-update.ts';
 import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import type { Trace } from '../consensus/trace.ts';
 import type { ConfigHistory } from '../epoch/config-history.ts';
+import type { Jobs } from '../jobs/jobs.ts';
 import type { Journal } from '../journal/journal.ts';
 import type { Log } from '../observability/log.ts';
 import type { Metrics } from '../observability/metrics.ts';

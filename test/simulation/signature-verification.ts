@@ -1,6 +1,5 @@
 /** Replaces the worker threads that verify signatures and run jobs: results arrive after a simulated delay. */
 
-import type { Jobs } from '../../ledger/bulk/jobs.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import {
   parseEnvelope,
@@ -8,6 +7,7 @@ import {
   parseSerializedIdentity,
   splitList,
 } from '../../ledger/envelope.ts';
+import type { Jobs } from '../../orderer/jobs/jobs.ts';
 import type { BlockVerifier } from '../../orderer/verification/block-verifier-pool.ts';
 import type { SignatureVerifier } from '../../orderer/verification/signature-verifier-pool.ts';
 import { delayedJobs } from '../support/delayed-jobs.ts';

@@ -2,7 +2,7 @@
 
 import { attempt } from '../../ledger/attempt.ts';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
-import type { Jobs } from '../../ledger/bulk/jobs.ts';
+import type { Jobs } from '../../orderer/jobs/jobs.ts';
 
 export type ScheduleJob = (kind: 'list' | 'batch' | 'hash' | 'block', run: () => void) => void;
 

@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import t from 'tap';
-import { allocateColumns, blockDataBytesMax } from '../../../ledger/bulk/bulk.ts';
-import { JobLine } from '../../../ledger/bulk/jobs.ts';
-import { nativeJobs } from '../../../ledger/bulk/native-jobs.ts';
-import { encodeList } from '../../../ledger/envelope.ts';
-import { bytes, encodeBatch, envelope, native, reference, rule } from './fixtures.ts';
+import { allocateColumns, blockDataBytesMax } from '../../ledger/bulk/bulk.ts';
+import { encodeList } from '../../ledger/envelope.ts';
+import { JobLine } from '../../orderer/jobs/jobs.ts';
+import { nativeJobs } from '../../orderer/jobs/native-jobs.ts';
+import { bytes, encodeBatch, envelope, native, reference, rule } from '../ledger/bulk/fixtures.ts';
 
 const jobs = nativeJobs(2);
 const envelopesOf = (seed: number, count: number) =>
@@ -62,7 +62,7 @@ t.test(
 );
 
 t.test('jobs: a thread can be terminated while its jobs run', async (t) => {
-  const module = new URL('../../../ledger/bulk/native-jobs.js', import.meta.url);
+  const module = new URL('../../orderer/jobs/native-jobs.js', import.meta.url);
   const program = `import(${JSON.stringify(module)}).then(({ nativeJobs }) => {
     const hash = () => nativeJobs(2).sha256(new Uint8Array(1 << 20)).then(hash);
     for (let count = 0; count < 50; count++) hash();

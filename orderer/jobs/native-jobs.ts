@@ -1,7 +1,7 @@
-/** Implements `Jobs` with threads of the addon (`native/jobs_wrap.h`), for the scanners of `native.ts`. */
-import { allocateBytes } from '../allocate-bytes.ts';
+/** Implements `Jobs` with threads of the addon (`ledger/bulk/native/jobs_wrap.h`), for its scanners. */
+import { allocateBytes } from '../../ledger/allocate-bytes.ts';
+import { columnArguments, loadAddon, nativeScannerOf } from '../../ledger/bulk/native.ts';
 import type { Jobs } from './jobs.ts';
-import { columnArguments, loadAddon, nativeScannerOf } from './native.ts';
 
 type PendingJob = {
   readonly resolve: (result: number) => void;

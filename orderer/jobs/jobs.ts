@@ -1,9 +1,9 @@
 /**
- * *Jobs* are the loops of `bulk.ts` over a large list, batch or block, on other threads. A job computes a
+ * *Jobs* are the loops of `ledger/bulk/bulk.ts` over a large list, batch or block, on other threads. A job computes a
  * result from its arguments and changes no state. So a stage that has jobs makes the same checks in the same
  * order as one without them, and only finds a part of its work done.
  */
-import type { AssembledBlock, Columns, EncodedBatch, Scanner } from './bulk.ts';
+import type { AssembledBlock, Columns, EncodedBatch, Scanner } from '../../ledger/bulk/bulk.ts';
 
 export type JoinedBatches = Pick<AssembledBlock, 'data' | 'dataHash'>;
 
