@@ -123,8 +123,8 @@ export function openLoad(
       isStopping = false;
       clients = startClients(kind, peers);
     },
-    // Blocks can be rare, so results are taken just after one.
-    settle: () => waitForDelivery(delivered + 1),
+    // Blocks can be rare, so results are taken just after one. None follows the end of the load.
+    settle: () => waitForDelivery(isStopping ? delivered : delivered + 1),
     async stop() {
       isStopping = true;
       await Promise.all(clients);

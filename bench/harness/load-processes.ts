@@ -29,7 +29,7 @@ function startProcess() {
   let failure = 'it has exited';
   child.on('error', () => {}); // `send` fails after an exit, which `call` reports
   child.on('message', (reply: Reply) => {
-    failure = reply.failure ?? failure;
+    failure = reply.failure?.replace(/\.$/, '') ?? failure;
   });
   return {
     pid: child.pid ?? 0,
