@@ -2,6 +2,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { apiPort, clientMsp, keyFile, type Network } from '../../cli/network/home.ts';
 import { signerFromPem } from '../../ledger/crypto/node.ts';
+import { fastestSigner } from '../../ledger/crypto/sodium.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
 import type { Load, Results } from '../harness/load.ts';
@@ -26,7 +28,7 @@ type Plan = Schedule & {
  * Orderers verify several times as fast as `node:crypto`, by which the number of envelopes is estimated. A
  * load that runs out of them signs during the measurement, and is then the limit.
  */
-const presignedReserve = 4;
+const presignedReserve = 6;
 /** No client gets more answers, which limits the envelopes that are signed for few clients. */
 const answersPerSecondMax = 5_000;
 
@@ -77,19 +79,20 @@ export function openLoad(plan: Plan, results: Results): Load {
 /** Generates envelopes of the network's client, and in turns of its further writers. */
 export function clientEnvelopes(network: Network, size: number, perList = 1, isSigned = true) {
   const { home, channel } = network;
-  const toWriter = (pem: string) => {
-    const signer = signerFromPem(pem);
-    return { signer, creator: serializedIdentity(clientMsp, signer.publicKeyPem) };
-  };
-  const { signer: key, creator } = toWriter(readFileSync(keyFile(home, 'client'), 'utf8'));
+  const toWriter = (signer: Signer) => ({
+    signer,
+    creator: serializedIdentity(clientMsp, signer.publicKeyPem),
+  });
+  const client = toWriter(fastestSigner(readFileSync(keyFile(home, 'client'), 'utf8')));
   const file = writerKeysFile(network);
   const pems: string[] = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : [];
   return new EnvelopeGenerator({
     channel,
-    creator,
+    creator: client.creator,
     size,
     perList,
-    signer: isSigned ? key : undefined,
-    others: pems.map(toWriter),
+    signer: isSigned ? client.signer : undefined,
+    // The fastest signer locks pages of its own, and there may be thousands of these.
+    others: pems.map((pem) => toWriter(signerFromPem(pem))),
   });
 }
