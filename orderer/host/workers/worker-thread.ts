@@ -1,6 +1,7 @@
 /** What each worker does, whichever interface it serves. `api-worker.ts` is the other end. */
 import { strict as assert } from 'node:assert';
 import { Socket } from 'node:net';
+import { setFlagsFromString } from 'node:v8';
 import { parentPort, workerData } from 'node:worker_threads';
 import type { Log } from '../../observability/log.ts';
 import { Caller } from '../channels/thread-calls.ts';
@@ -23,6 +24,9 @@ export function connectToMainThread<Setup, BlockingCalls extends Functions>(): M
   BlockingCalls
 > {
   assert(parentPort !== null, 'started as a worker thread');
+  // Raises the value of `process.ts`, for all threads. A worker's heap is so small that the bodies of
+  // requests would otherwise trigger a full garbage collection each second under load.
+  setFlagsFromString('--heap-growing-percent=400');
   const port = parentPort;
   const { setup, blockingLine, taken }: WorkerData<Setup> = workerData;
   const send = (message: FromWorker): void => port.postMessage(message);
