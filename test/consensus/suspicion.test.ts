@@ -38,6 +38,18 @@ t.test(
   },
 );
 
+t.test('view timeout: a view that lacked its primary does not double it', async (t) => {
+  const state = backup();
+  tick(state, 1);
+  const [down, silent] = [config.self + 1, config.self + 2];
+  state.peers[down % config.n]!.connected = false;
+  const timeouts = [down, silent, silent + 1].map((view) => {
+    startViewChange(state, view, []);
+    return timeoutTicks(state);
+  });
+  t.strictSame(timeouts, [20, 20, 40]);
+});
+
 t.test('view timeout: halves with every eighth sequence that takes effect (R27 M43)', async (t) => {
   for (const [takesEffect, ticks] of [
     [true, 40],

@@ -242,7 +242,7 @@ export const omittedRules: readonly Mutant[] = [
   {
     id: 'M84',
     bug: 'waits for a primary that was never connected',
-    file: `${shared}/suspicion`,
+    file: `${shared}/views`,
     was: 'return wasConnected || timers.quorumConnected >= 2 * config.viewTimeoutTicks;',
     becomes: 'return wasConnected;',
   },

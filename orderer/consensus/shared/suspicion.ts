@@ -5,7 +5,7 @@
  * no primary. Missed ticks do count for the withdrawal of a suspicion.
  */
 
-import type { ReplicaId, View } from '../types.ts';
+import type { View } from '../types.ts';
 import { hasWaitingBatches } from './batch-pool.ts';
 import { countWaitingTicks, unfairnessCause } from './fairness.ts';
 import { areNullRequestsOverdue } from './null-requests.ts';
@@ -19,7 +19,7 @@ import {
   type SuspicionCause,
 } from './state.ts';
 import { shouldJoinHigherView } from './view-sync.ts';
-import { countViewRequests, findViewToJoin, timeoutDoublingsMax } from './views.ts';
+import { countViewRequests, findViewToJoin, isUnreachable, timeoutDoublingsMax } from './views.ts';
 
 /** What holds up the order at this replica, as its protocol sees it. */
 export type Obstacles = {
@@ -65,16 +65,6 @@ export function hasPendingWork(state: SharedState): boolean {
     hasWaitingBatches(state) ||
     areNullRequestsOverdue(state)
   );
-}
-
-/**
- * True if the connection to this replica is lost. A replica that was never connected since our own
- * start may still be starting: it counts as lost 2T₀ after a quorum is connected.
- */
-function isUnreachable({ config, peers, timers }: SharedState, replica: ReplicaId): boolean {
-  const { connected, wasConnected } = peers[replica] as Peer;
-  if (connected || replica === config.self) return false;
-  return wasConnected || timers.quorumConnected >= 2 * config.viewTimeoutTicks;
 }
 
 /** True while `timers.primaryLost` runs. Without a quorum, no other primary could take over. */

@@ -1,15 +1,25 @@
 /** Requesting and entering a view (pbft/protocol.md §8). Each protocol sends its own messages for both. */
 
-import type { Sequence, View } from '../types.ts';
+import type { ReplicaId, Sequence, View } from '../types.ts';
 import { freeUndecided } from './batch-pool.ts';
 import { resetFairness } from './fairness.ts';
 import { assert } from './invariants.ts';
 import { nthHighest } from './quorum.ts';
 import { nonVotingReason } from './rollback-check.ts';
-import type { Peer, SharedState } from './state.ts';
+import { isViewActive, type Peer, primaryOf, type SharedState } from './state.ts';
 
 /** Maximum number of times that the view timeout is doubled. */
 export const timeoutDoublingsMax = 6;
+
+/**
+ * True if the connection to this replica is lost. A replica that was never connected since our own
+ * start may still be starting: it counts as lost 2T₀ after a quorum is connected.
+ */
+export function isUnreachable({ config, peers, timers }: SharedState, replica: ReplicaId): boolean {
+  const { connected, wasConnected } = peers[replica] as Peer;
+  if (connected || replica === config.self) return false;
+  return wasConnected || timers.quorumConnected >= 2 * config.viewTimeoutTicks;
+}
 
 /** Stops voting in the views below this one. False if this replica does not vote at all. */
 export function requestView(state: SharedState, view: View): boolean {
@@ -21,8 +31,11 @@ export function requestView(state: SharedState, view: View): boolean {
     return false;
   }
   assert(view > state.requestedView, 'the requested view only rises');
+  // If a view did not begin because its primary is down, a longer timeout would not have helped.
+  const lackedPrimary =
+    !isViewActive(state) && isUnreachable(state, primaryOf(state, state.requestedView));
+  if (!lackedPrimary) timers.doublings = Math.min(timers.doublings + 1, timeoutDoublingsMax);
   state.requestedView = view;
-  timers.doublings = Math.min(timers.doublings + 1, timeoutDoublingsMax);
   timers.viewChange = 0;
   (state.peers[config.self] as Peer).requestedView = view;
   return true;
