@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterJson } from '../../api/json-types.ts';
 import { apiPort, type Network } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
+import { readyTimeoutMs } from '../../cli/supervisor/orderer-state.ts';
 import { Failure } from '../../cli/terminal/failure.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
 import { describeSummary, Histogram } from '../harness/histogram.ts';
@@ -20,8 +21,6 @@ import { clientEnvelopes, planSubmissions } from './load.ts';
 import { fetchClusters } from './network.ts';
 import { createSubmissionSender, prepareSubmission } from './submissions.ts';
 
-/** Maximum time until all orderers vote again. */
-const readyTimeoutMs = 60_000;
 /** Under load, heights differ by some blocks. An orderer that is further behind cannot vote yet. */
 const heightDifferenceMax = 16;
 /** Maximum random delay before a fault, so that faults occur at any moment of periodic work. */
@@ -81,7 +80,7 @@ async function failPrimaries(
 
 /** Waits until all orderers are ready, connected, at similar heights and in one view. Returns the primary. */
 export async function waitUntilAllVote(network: Network): Promise<number> {
-  await supervise(network).waitUntilReady(network.orderers, readyTimeoutMs);
+  await supervise(network).waitUntilReady();
   let clusters: ClusterJson[] = [];
   const doAllVote = async (): Promise<boolean> => {
     clusters = await fetchClusters(network);
@@ -91,7 +90,7 @@ export async function waitUntilAllVote(network: Network): Promise<number> {
   };
   const roles = () => clusters.map(({ self, role, view }) => `${self} ${role} in view ${view}`);
   const problem = () => `The orderers do not all vote (${roles().join(', ')})`;
-  await waitUntil(problem, doAllVote, readyTimeoutMs);
+  await waitUntil(problem, doAllVote, readyTimeoutMs(network.orderers.length));
   return clusters[0]!.primary;
 }
 

@@ -1,4 +1,5 @@
 /** The state of an orderer of either kind, and the wait for another state. */
+import { availableParallelism } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
@@ -42,6 +43,10 @@ export function describeProviders(providers: Providers = {}): string {
 /** Time without a new block until an orderer that needs a later config counts as stuck. */
 const configTimeoutMs = 5_000;
 
+/** The default of `Goal.timeoutMs`. Many orderers that share a core each take longer. */
+export const readyTimeoutMs = (orderers: number, cores = availableParallelism()): number =>
+  Math.max(60_000, 15_000 * Math.ceil(orderers / cores));
+
 /** The state that a command waits for. By default, the orderer is to be ready. */
 export type Goal = {
   /** Completes the sentence "The orderer is …". */
@@ -59,7 +64,7 @@ export type Goal = {
  */
 export function watchState(
   id: number,
-  { name = 'ready', isReached = isReady, timeoutMs = 60_000, advice }: Goal,
+  { name = 'ready', isReached = isReady, timeoutMs = readyTimeoutMs(1), advice }: Goal,
 ): (state: OrdererState) => boolean {
   const progress = new Progress(timeoutMs);
   let awaitedConfig: Progress | undefined;

@@ -26,7 +26,13 @@ import {
   type SupervisedCounters,
   stopCounter,
 } from './counters.ts';
-import { describeState, type Goal, type OrdererState, watchState } from './orderer-state.ts';
+import {
+  describeState,
+  type Goal,
+  type OrdererState,
+  readyTimeoutMs,
+  watchState,
+} from './orderer-state.ts';
 
 /** Orderers on other machines, with `hosts`, are watched and not launched. */
 export type SupervisedNetwork = Omit<NetworkBase, 'channel'> & {
@@ -217,9 +223,12 @@ export class Supervisor {
   ): Promise<Set<number>> {
     const { findStandstill, allReadyTimeoutMs = Infinity } = this.network;
     const lateAt = performance.now() + allReadyTimeoutMs;
-    const watchers = new Map(ids.map((id) => [id, watchState(id, goal)]));
+    const timeoutMs = readyTimeoutMs(this.network.orderers.length);
+    const watchers = new Map(ids.map((id) => [id, watchState(id, { timeoutMs, ...goal })]));
+    // Polls take CPU time from the orderers, so their rate is limited for all together.
+    const pollIntervalMs = Math.max(50, 10 * ids.length);
     const reached = new Set<number>();
-    for (; ; await sleep(50)) {
+    for (; ; await sleep(pollIntervalMs)) {
       const waiting = new Map<number, OrdererState>();
       const poll = async (id: number): Promise<void> => {
         const state = await this.#fetchAndJoin(id);

@@ -1,7 +1,7 @@
 import { appendFileSync } from 'node:fs';
 import t from 'tap';
 import { findLedgerProgress, logFileIn } from '../../cli/machine/launch.ts';
-import { watchState } from '../../cli/supervisor/orderer-state.ts';
+import { readyTimeoutMs, watchState } from '../../cli/supervisor/orderer-state.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 t.test('supervisor: waits for a start as long as the log shows a migration going on', async (t) => {
@@ -31,4 +31,10 @@ t.test('supervisor: the message of a timeout ends with one full stop', async (t)
   t.throws(() => isReached({ state: 'unreachable', why: 'Nothing listens there.' }), {
     message: /60 s: Nothing listens there\.$/,
   });
+});
+
+t.test('start: many orderers on few cores get more time', async (t) => {
+  t.equal(readyTimeoutMs(7, 2), 60_000);
+  t.equal(readyTimeoutMs(31, 16), 60_000);
+  t.equal(readyTimeoutMs(31, 2), 240_000);
 });
