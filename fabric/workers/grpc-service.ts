@@ -16,7 +16,12 @@ import { WorkerMetrics } from './worker-metrics.ts';
 export type GrpcServiceOptions = Omit<GrpcServerOptions, 'ordering' | 'registrar'> &
   OrderingOptions & { readonly workers?: number };
 
-export type GrpcService = { accept(socket: Socket): void; close(): Promise<void> };
+export type GrpcService = {
+  /** Resolves when the workers take connections. */
+  readonly started: Promise<void>;
+  accept(socket: Socket): void;
+  close(): Promise<void>;
+};
 
 export function openGrpcService(options: GrpcServiceOptions): GrpcService {
   const { workers: workerCount = 0, registrar, settings, getTls, metrics, log } = options;
@@ -34,6 +39,7 @@ export function openGrpcService(options: GrpcServiceOptions): GrpcService {
   metrics.add(() => workerMetrics(workers));
   metrics.add(() => metricsOfWorkers.read());
   return {
+    started: workers.start(),
     accept(reading) {
       const stopped = workerCount > 0 ? stopReading(reading) : undefined;
       if (stopped === undefined) return server.accept(reading);

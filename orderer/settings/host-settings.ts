@@ -141,7 +141,7 @@ export function readHostSettings(
     channelThreads: source.read('channelThreads', integer(0, 64), 0),
     /**
      * Threads for each kind of work on envelopes: connections (`host/workers/`), the signatures of clients
-     * (`verification/`), and scanning, copying and hashing (`orderer/jobs/jobs.ts`). They start on demand.
+     * (`verification/`), and scanning, copying and hashing (`orderer/jobs/jobs.ts`).
      */
     workers: source.read('workers', integer(0, 16), defaultWorkers(availableParallelism())),
   });

@@ -85,6 +85,7 @@ async function start(t: Test, rate = 0) {
     metrics,
     log: ({ level, message }) => void (level === 'error' && errors.push(message)),
   });
+  await service.started;
   const listener = new SharedPorts().createServer(service.accept, 5_000);
   const { port } = await listen(listener, { host: '127.0.0.1', port: 0 }, 'test', () => {});
   t.teardown(async () => {

@@ -1,5 +1,8 @@
 /** Runs an orderer in this process, with two workers for its REST connections. */
+
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { type AddressInfo, createConnection, createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Worker } from 'node:worker_threads';
@@ -10,13 +13,12 @@ import { initNetwork } from '../../cli/network/create-network.ts';
 import { ordererHome } from '../../cli/network/home.ts';
 import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
 import { openOrderer } from '../../orderer/host/rest/orderer.ts';
-import { ownConnectionsMax } from '../../orderer/host/workers/api-workers.ts';
+import { ApiWorkers, ownConnectionsMax } from '../../orderer/host/workers/api-workers.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import { loadConfig } from '../../orderer/settings/config.ts';
 import { defaultWorkers } from '../../orderer/settings/host-settings.ts';
 import { until } from '../deployment/tools.ts';
 import { makeFurtherGenesis } from '../support/further-channels.ts';
-import { hangThread } from '../support/hang-thread.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 async function send(client: Client, path: string, body?: string | Uint8Array) {
@@ -47,10 +49,11 @@ async function start(t: Test) {
   const read = () => loadConfig({ home, file, environment: {}, flags });
   const errors: unknown[] = [];
   const log: Log = ({ level, why }) => void (level === 'error' && errors.push(why));
-  const orderer = await openOrderer(read(), log, (error) => t.error(error), read);
   const threads: Worker[] = [];
   const onWorker = (thread: Worker) => threads.push(thread);
   process.on('worker', onWorker);
+  const orderer = await openOrderer(read(), log, (error) => t.error(error), read);
+  t.equal(threads.length, 2, 'the workers start before the first connection');
   const all: Client[] = [];
   t.teardown(async () => {
     process.off('worker', onWorker);
@@ -64,15 +67,51 @@ async function start(t: Test) {
     return client;
   };
   while (all.length < ownConnectionsMax) await connect();
-  t.equal(threads.length, 0, 'a few clients start no worker');
   const clients = [all[0]!, await connect(), await connect()] as const;
-  t.equal(threads.length, 2);
   await until(async () => (await send(clients[1], '/readyz')).statusCode === 200);
   return { network, orderer, flags, clients, connect, threads, errors };
 }
 
+/**
+ * Returns a function that makes the worker of this client hang: the answer to its next blocking call is
+ * not signalled, so that it never returns to its event loop. Call it before other workers get requests.
+ */
+async function prepareHang(t: Test, client: Client): Promise<() => Promise<void>> {
+  const { add } = Atomics;
+  let answered: Int32Array | undefined;
+  let onHanging: (() => void) | undefined;
+  t.capture(Atomics, 'add', (counts: Int32Array, index: number, value: number) => {
+    answered ??= counts;
+    return counts === answered && onHanging ? onHanging() : add(counts, index, value);
+  });
+  await send(client, '/readyz');
+  return () => new Promise((resolve) => (onHanging = resolve));
+}
+
 t.test('workers: the default follows the cores', async (t) => {
   t.strictSame([2, 7, 8, 12, 64].map(defaultWorkers), [0, 0, 2, 3, 4]);
+});
+
+t.test('workers: no connection waits for one that is starting', async (t) => {
+  const workers = new ApiWorkers(1, {
+    name: 'REST',
+    program: new URL('data:text/javascript,setInterval(() => {}, 1000)'),
+    setup: {},
+    createBlockingCalls: () => ({}),
+    log: () => {},
+  });
+  const server = createServer({ pauseOnConnect: true }).listen(0, '127.0.0.1');
+  t.teardown(() => workers.close(async () => void server.close()));
+  await once(server, 'listening');
+  let servedHere = 0;
+  for (let count = 0; count < ownConnectionsMax + 2; count++) {
+    createConnection((server.address() as AddressInfo).port, '127.0.0.1').resume();
+    const [socket] = await once(server, 'connection');
+    t.teardown(() => socket.destroy());
+    workers.distribute(socket, () => servedHere++);
+  }
+  t.equal(servedHere, ownConnectionsMax + 2);
+  t.strictSame(workers.connectionCounts, [0]);
 });
 
 t.test(
@@ -119,6 +158,7 @@ t.test(
   { timeout: 120_000 },
   async (t) => {
     const { clients, connect, threads, errors } = await start(t);
+    const hang = await prepareHang(t, clients[2]);
     const ids: string[] = [];
     const loads = clients.slice(1).map(async (client) => {
       // Until the connection ends with its worker. A connection that ends between two requests is renewed.
@@ -131,7 +171,7 @@ t.test(
       }
     });
     await until(() => ids.length >= 20);
-    await hangThread(threads[1]!);
+    await hang();
     const untaken = [connect(), connect()].map((connecting) => connecting.catch(() => undefined));
     await Promise.race(untaken);
     await threads[0]!.terminate();

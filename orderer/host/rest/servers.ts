@@ -45,7 +45,12 @@ export async function openApiServers(
   host.metrics.add(() => workerMetrics(workers));
   const distribute = config.workers > 0 ? workers.distribute : undefined;
   const server = buildApiServer(port, names, { ...options, distribute });
-  const plainUrl = await server.listen({ ...config.api.listen });
+  const closeAndThrow = async (error: unknown): Promise<never> => {
+    await workers.close(() => server.close());
+    throw error;
+  };
+  await workers.start();
+  const plainUrl = await server.listen({ ...config.api.listen }).catch(closeAndThrow);
   logReach(config, plainUrl, log);
   const operations = host.createOperationsServer(
     {
@@ -60,7 +65,9 @@ export async function openApiServers(
     },
   );
   if (config.operations.listen)
-    await listen(operations, config.operations.listen, 'operations.listen', log);
+    await listen(operations, config.operations.listen, 'operations.listen', log).catch(
+      closeAndThrow,
+    );
   return {
     url: getTls === undefined ? plainUrl : plainUrl.replace(/^http:/, 'https:'),
     async close() {

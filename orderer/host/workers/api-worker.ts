@@ -27,10 +27,10 @@ export type ApiWorkerOptions = {
 };
 
 /**
- * Checks, a second apart, after which a silent worker gets no new connections; is ended; and after which
- * one without connections is ended. They are counted, so that a suspension of the process does not count.
+ * Checks, a second apart, after which a silent worker gets no new connections, and is ended.
+ * They are counted, so that a suspension of the process does not count.
  */
-const checksUntil = { skipped: 3, hung: 15, idle: 60 };
+const checksUntil = { skipped: 3, hung: 15 };
 
 type Connection = {
   readonly socket: Socket;
@@ -41,6 +41,8 @@ type Connection = {
 export class ApiWorker {
   /** Resolves when the thread has ended, to the cause if it has failed. */
   readonly ended: Promise<string | undefined>;
+  /** Resolves when the worker serves connections, or has ended. */
+  readonly started: Promise<void>;
   readonly #thread: Worker;
   readonly #answerer: Answerer;
   readonly #log: Log;
@@ -49,7 +51,8 @@ export class ApiWorker {
   readonly #taken = new Float64Array(new SharedArrayBuffer(8));
   #nextNumber = 0;
   #silentChecks = 0;
-  #idleChecks = 0;
+  #hasStarted = false;
+  #onStarted = (): void => {};
   #isEnding = false;
   #failure: string | undefined;
 
@@ -63,9 +66,11 @@ export class ApiWorker {
     this.#thread.on('message', (message) => this.#onMessage(message));
     this.#thread.on('error', (error) => this.end(describeError(error)));
     const timer = setInterval(() => this.#check(), 1_000);
+    this.started = new Promise((resolve) => (this.#onStarted = resolve));
     this.ended = new Promise((resolve) =>
       this.#thread.on('exit', () => {
         clearInterval(timer);
+        this.#onStarted();
         this.#releaseConnections();
         resolve(this.#isEnding ? this.#failure : 'its thread has ended');
       }),
@@ -77,7 +82,7 @@ export class ApiWorker {
   }
 
   get isAvailable(): boolean {
-    return !this.#isEnding && this.#silentChecks < checksUntil.skipped;
+    return this.#hasStarted && !this.#isEnding && this.#silentChecks < checksUntil.skipped;
   }
 
   /** `serveHere` is called if the worker ends before it takes the socket. Throws without a descriptor. */
@@ -85,7 +90,6 @@ export class ApiWorker {
     const descriptor = duplicateDescriptor(descriptorOf(socket));
     const number = this.#nextNumber++;
     this.#connections.set(number, { socket, descriptor, serveHere });
-    this.#idleChecks = 0;
     this.#send({ kind: 'connection', number, descriptor, received });
     socket.once('close', () => {
       if (this.#connections.has(number)) this.#send({ kind: 'closed', number });
@@ -115,13 +119,15 @@ export class ApiWorker {
     else if (message.kind === 'closed') {
       this.#connections.get(message.number)!.socket.destroy();
       this.#connections.delete(message.number);
+    } else if (message.kind === 'started') {
+      this.#hasStarted = true;
+      this.#onStarted();
     }
   }
 
   #check(): void {
     if (++this.#silentChecks > checksUntil.hung)
       this.end(`it has not answered ${checksUntil.hung} checks`);
-    else if (this.#connections.size === 0 && ++this.#idleChecks > checksUntil.idle) this.end();
     else this.#send({ kind: 'ping' });
   }
 

@@ -4,7 +4,10 @@
  * most of the work for a single request. `worker-main.ts` is the one of REST, and `fabric/workers/` has gRPC's.
  *
  * A worker only passes on what a channel has answered, so it holds no acknowledged transaction. If it
- * crashes or hangs, its connections are closed, and another one starts. Workers start on demand.
+ * crashes or hangs, its connections are closed, and another one starts.
+ *
+ * No connection waits for the start of a worker, which takes about a second. A health probe would fail by
+ * then, and an orderer that looks for its forgotten blocks would take this one for down (`history-check.ts`).
  */
 import type { Socket } from 'node:net';
 import { isExcessConnection } from '../../../api/limits/connection-limit.ts';
@@ -32,6 +35,16 @@ export class ApiWorkers {
   constructor(countMax: number, options: ApiWorkerOptions) {
     this.#countMax = countMax;
     this.#options = options;
+  }
+
+  /** Starts the missing workers. Await it before listening: a connection never changes its thread. */
+  async start(): Promise<void> {
+    try {
+      while (this.#workers.size < this.#countMax) this.#addWorker();
+    } catch (error) {
+      this.#onFailure(describeError(error));
+    }
+    await Promise.all([...this.#workers].map(({ started }) => started));
   }
 
   /** The connections of each running worker. */
@@ -68,20 +81,22 @@ export class ApiWorkers {
     }
   }
 
-  /** The one with the fewest connections, or a new one if all have some. */
+  /** The available one with the fewest connections. Workers that have failed are replaced for later ones. */
   #selectWorker(): ApiWorker | undefined {
-    const [least] = [...this.#workers]
+    if (this.#workers.size < this.#countMax && performance.now() >= this.#startsFromMs)
+      void this.start();
+    return [...this.#workers]
       .filter(({ isAvailable }) => isAvailable)
-      .sort((a, b) => a.connectionCount - b.connectionCount);
-    const canStart = this.#workers.size < this.#countMax && performance.now() >= this.#startsFromMs;
-    if (least?.connectionCount === 0 || !canStart) return least;
+      .sort((a, b) => a.connectionCount - b.connectionCount)[0];
+  }
+
+  #addWorker(): void {
     const worker = new ApiWorker(this.#options);
     this.#workers.add(worker);
     void worker.ended.then((failure) => {
       this.#workers.delete(worker);
       if (failure !== undefined) this.#onFailure(failure);
     });
-    return worker;
   }
 
   #onFailure(why: string): void {

@@ -29,5 +29,5 @@ export type FromWorker =
   | Call
   /** `kept`: the client has shown credentials. */
   | { readonly kind: 'kept' | 'closed'; readonly number: number }
-  | { readonly kind: 'pong' }
+  | { readonly kind: 'started' | 'pong' }
   | { readonly kind: 'log'; readonly entry: LogEntry };

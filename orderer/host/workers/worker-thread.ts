@@ -58,6 +58,7 @@ export function connectToMainThread<Setup, BlockingCalls extends Functions>(): M
         else if (message.kind === 'ping') send({ kind: 'pong' });
         else void server.close();
       });
+      send({ kind: 'started' });
     },
   };
 }
