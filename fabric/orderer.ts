@@ -158,7 +158,7 @@ async function open(
     return server;
   };
   const grpc = openGrpc('general', metrics);
-  await grpc.started;
+  host.expectWorkers(grpc.started);
   // The metrics count the calls of clients, and not those at a port for other orderers.
   const clusterGrpc = credentials.filesOf('cluster')
     ? openGrpc('cluster', new MetricRegistry())

@@ -77,6 +77,7 @@ export class Host<Settings extends HostSettings = HostSettings> {
   /** The warnings about settings that the log has. */
   #logged: readonly string[] = [];
   #isDraining = false;
+  #areWorkersStarting = false;
 
   /** Throws if the file with the clients is needed and cannot be used. */
   constructor(options: HostOptions<Settings>) {
@@ -169,9 +170,15 @@ export class Host<Settings extends HostSettings = HostSettings> {
     return this.#isDraining;
   }
 
+  /** The orderer is not ready until then, because a connection that comes earlier stays in the main thread. */
+  expectWorkers(started: Promise<void>): void {
+    this.#areWorkersStarting = true;
+    void started.then(() => (this.#areWorkersStarting = false));
+  }
+
   /** The readiness checks that concern no channel. */
   checks(): readonly Check[] {
-    if (!this.#isDraining) return [];
+    if (!this.#isDraining) return this.#areWorkersStarting ? [startingWorkers] : [];
     const hint = `the orderer got SIGTERM, and closes its port after ${this.#spell('drainSeconds')}`;
     return [{ name: 'stopping', pass: false, observed: 'draining', hint }];
   }
@@ -204,6 +211,13 @@ export class Host<Settings extends HostSettings = HostSettings> {
     };
   }
 }
+
+const startingWorkers: Check = {
+  name: 'workers',
+  pass: false,
+  observed: 'starting',
+  hint: 'the threads that serve connections are starting',
+};
 
 function fileWarnings({ file: subject, rejection, certificate }: FileStatus): WarningJson[] {
   const warnings: WarningJson[] = [];

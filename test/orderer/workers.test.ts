@@ -53,7 +53,6 @@ async function start(t: Test) {
   const onWorker = (thread: Worker) => threads.push(thread);
   process.on('worker', onWorker);
   const orderer = await openOrderer(read(), log, (error) => t.error(error), read);
-  t.equal(threads.length, 2, 'the workers start before the first connection');
   const all: Client[] = [];
   t.teardown(async () => {
     process.off('worker', onWorker);
@@ -67,8 +66,9 @@ async function start(t: Test) {
     return client;
   };
   while (all.length < ownConnectionsMax) await connect();
+  await until(async () => (await send(all[0]!, '/readyz')).statusCode === 200);
+  t.equal(threads.length, 2, 'the workers start with the orderer');
   const clients = [all[0]!, await connect(), await connect()] as const;
-  await until(async () => (await send(clients[1], '/readyz')).statusCode === 200);
   return { network, orderer, flags, clients, connect, threads, errors };
 }
 

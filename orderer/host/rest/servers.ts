@@ -45,12 +45,7 @@ export async function openApiServers(
   host.metrics.add(() => workerMetrics(workers));
   const distribute = config.workers > 0 ? workers.distribute : undefined;
   const server = buildApiServer(port, names, { ...options, distribute });
-  const closeAndThrow = async (error: unknown): Promise<never> => {
-    await workers.close(() => server.close());
-    throw error;
-  };
-  await workers.start();
-  const plainUrl = await server.listen({ ...config.api.listen }).catch(closeAndThrow);
+  const plainUrl = await server.listen({ ...config.api.listen });
   logReach(config, plainUrl, log);
   const operations = host.createOperationsServer(
     {
@@ -65,9 +60,8 @@ export async function openApiServers(
     },
   );
   if (config.operations.listen)
-    await listen(operations, config.operations.listen, 'operations.listen', log).catch(
-      closeAndThrow,
-    );
+    await listen(operations, config.operations.listen, 'operations.listen', log);
+  host.expectWorkers(workers.start());
   return {
     url: getTls === undefined ? plainUrl : plainUrl.replace(/^http:/, 'https:'),
     async close() {

@@ -37,7 +37,7 @@ export class ApiWorkers {
     this.#options = options;
   }
 
-  /** Starts the missing workers. Await it before listening: a connection never changes its thread. */
+  /** Starts the missing workers. Resolves when each serves connections, or has failed. */
   async start(): Promise<void> {
     try {
       while (this.#workers.size < this.#countMax) this.#addWorker();
