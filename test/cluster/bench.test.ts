@@ -105,7 +105,10 @@ t.test('bench: wrong options of a comparison start nothing', async (t) => {
     [['--compare', folder], /no built checkout of Verbatim: .*main\.js is missing/],
     [['--compare', process.execPath], /this is no folder. Add --fabric/],
     [['--compare', projectFolder, '--idle'], /'--compare <path>' cannot be used with .*'--idle'/],
-    [['--beside', 'size=1'], /pairs name=value, with the names orderers, fault-model, workers/],
+    [
+      ['--beside', 'size=1'],
+      /pairs name=value, with the names orderers, fault-model, workers, writers/,
+    ],
     [['sweep', '--beside', 'provider=udp'], /Allowed choices are shm, tcp, verbs/],
     [['sweep', '--plot', '/missing/sweep.svg'], /its folder is missing/],
     [['--orderers', '3', '--kill-primary', '1'], /needs more orderers/],

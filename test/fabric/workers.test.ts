@@ -108,6 +108,11 @@ async function start(t: Test, rate = 0) {
   for (let count = 1; count < ownConnectionsMax; count++) await open();
   const clients = [await open(), await open(), await open()] as const;
   t.equal(threads.length, 2);
+  t.match(
+    await metrics.text(),
+    /^verbatim_worker_connections 2$/m,
+    'the main thread keeps the first clients',
+  );
   return { registrar, channel, metrics, errors, threads, clients, open };
 }
 
