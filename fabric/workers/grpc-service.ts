@@ -17,7 +17,7 @@ export type GrpcServiceOptions = Omit<GrpcServerOptions, 'ordering' | 'registrar
   OrderingOptions & { readonly workers?: number };
 
 export type GrpcService = {
-  /** Resolves when the workers take connections. */
+  /** Resolves when each worker takes connections, or has failed. */
   readonly started: Promise<void>;
   accept(socket: Socket): void;
   close(): Promise<void>;

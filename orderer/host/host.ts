@@ -170,7 +170,10 @@ export class Host<Settings extends HostSettings = HostSettings> {
     return this.#isDraining;
   }
 
-  /** The orderer is not ready until then, because a connection that comes earlier stays in the main thread. */
+  /**
+   * Fails `/readyz` until `started` resolves. A client that connects before the workers have started is
+   * served by the main thread for as long as its connection lasts.
+   */
   expectWorkers(started: Promise<void>): void {
     this.#areWorkersStarting = true;
     void started.then(() => (this.#areWorkersStarting = false));

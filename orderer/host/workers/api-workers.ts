@@ -81,7 +81,10 @@ export class ApiWorkers {
     }
   }
 
-  /** The available one with the fewest connections. Workers that have failed are replaced for later ones. */
+  /**
+   * Returns the available worker with the fewest connections. It also starts replacements for workers that
+   * have failed, and does not wait for them.
+   */
   #selectWorker(): ApiWorker | undefined {
     if (this.#workers.size < this.#countMax && performance.now() >= this.#startsFromMs)
       void this.start();

@@ -24,8 +24,8 @@ export function connectToMainThread<Setup, BlockingCalls extends Functions>(): M
   BlockingCalls
 > {
   assert(parentPort !== null, 'started as a worker thread');
-  // Raises the value of `process.ts`, for all threads. A worker's heap is so small that the bodies of
-  // requests would otherwise trigger a full garbage collection each second under load.
+  // `process.ts` sets this flag to 200, and the new value holds for all threads. A worker's heap is so small
+  // that the bodies of requests would otherwise trigger a full garbage collection each second under load.
   setFlagsFromString('--heap-growing-percent=400');
   const port = parentPort;
   const { setup, blockingLine, taken }: WorkerData<Setup> = workerData;
