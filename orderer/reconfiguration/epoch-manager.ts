@@ -199,6 +199,10 @@ export class EpochManager {
       height: store.height,
       lastSequence: channel.consensus.lastJournalled,
       signedHeight: () => this.channel.signedHeight,
+      lacksQuorum: () => {
+        const { isAwaitingPeerHistory, isQuorumConnected } = this.channel.consensus;
+        return isAwaitingPeerHistory && !isQuorumConnected;
+      },
       log,
       onDone: (isOldCopy) => {
         if (!this.#isClosed) this.channel.endHistoryCheck(isOldCopy);

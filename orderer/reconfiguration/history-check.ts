@@ -18,6 +18,8 @@ import type { RemoteChain, RemoteChains } from './chain-follower.ts';
 
 /** Interval between two requests to an orderer that does not respond. */
 const retryTicks = 20;
+/** The same after a long time without a quorum. */
+const slowRetryTicks = 300;
 /** Orderers that do not respond until then count as down. */
 const timeoutTicks = 300;
 /** The same when enough others have responded. */
@@ -39,6 +41,11 @@ export type HistoryCheckDependencies = Pick<RemoteChains, 'addressesOf' | 'open'
   readonly lastSequence: Sequence;
   /** This process has signed all blocks from `height` up to this number itself. */
   readonly signedHeight: () => number;
+  /**
+   * True while the orderer cannot vote anyway, because too few others are connected. The timeouts do not
+   * run then: the first orderer to start would give up before the one with the later blocks has started.
+   */
+  readonly lacksQuorum: () => boolean;
   readonly log: Log;
   readonly onDone: (isOldCopy: boolean) => void;
 };
@@ -49,7 +56,9 @@ export class HistoryCheck {
   /** Orderers that have not responded. */
   readonly #missing: Set<Consenter>;
   readonly #pending = new Set<Consenter>();
+  /** Those that count towards the timeouts. */
   #ticks = 0;
+  #ticksWithoutQuorum = 0;
   #isDone = false;
 
   constructor(dependencies: HistoryCheckDependencies) {
@@ -63,10 +72,10 @@ export class HistoryCheck {
 
   tick(): void {
     if (this.#isDone) return;
-    if (this.#ticks % retryTicks === 0)
+    const { others, responsesMin, lacksQuorum } = this.#dependencies;
+    const ticks = lacksQuorum() ? this.#ticksWithoutQuorum++ : this.#ticks++;
+    if (ticks % (ticks < timeoutTicks ? retryTicks : slowRetryTicks) === 0)
       for (const consenter of this.#missing) void this.#ask(consenter);
-    this.#ticks++;
-    const { others, responsesMin } = this.#dependencies;
     const hasEnough = others.length - this.#missing.size >= responsesMin;
     const timeout = hasEnough ? shortTimeoutTicks : timeoutTicks;
     if (this.#missing.size > 0 && this.#ticks < timeout) return;

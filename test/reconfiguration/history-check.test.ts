@@ -9,6 +9,7 @@ async function countTicks(
   responding: readonly number[],
   responsesMin: number,
   chain: Partial<RemoteChain> = {},
+  ticksWithoutQuorum = 0,
 ): Promise<number> {
   const consenter = (id: number) => ({ id }) as Consenter;
   const open = (address: string): RemoteChain => ({
@@ -31,6 +32,7 @@ async function countTicks(
     height: 5,
     lastSequence: 0,
     signedHeight: () => 5,
+    lacksQuorum: () => ticks < ticksWithoutQuorum,
     log: () => {},
     onDone: (isOldCopy) => results.push(isOldCopy),
   });
@@ -58,3 +60,14 @@ t.test('history check: accepts a response that ends with a block beyond 4 MiB', 
   };
   t.ok((await countTicks([2, 3, 4], 4, { height: async () => 1_000, blocks })) < 5);
 });
+
+t.test(
+  'history check: waits without a timeout, and asks rarely, until a quorum is connected',
+  async (t) => {
+    t.equal(await countTicks([2, 3], 2, {}, 1_000), 1_050);
+    t.ok((await countTicks([2, 3, 4], 4, {}, 1_000)) < 5, 'the responses of all end it');
+    const height = t.captureFn(() => Promise.reject(new Error('no response')));
+    t.equal(await countTicks([], 4, { height }, 3_000), 3_300);
+    t.equal(height.calls.length, 3 * (15 + 9 + 15));
+  },
+);

@@ -10,11 +10,12 @@ const intact = 3;
 
 /**
  * Restores the disks of three of four orderers to a state from before the last 30 envelopes. The messages
- * of `lateCopy` about these reach the intact orderer too late for its certificates.
+ * of `lateCopy` about these reach the intact orderer too late for its certificates. `earlyCopy` starts
+ * five seconds before the others.
  */
 async function restoreSnapshots(
   injectedBug: InjectedBug = {},
-  lateCopy?: number,
+  { lateCopy, earlyCopy }: { lateCopy?: number; earlyCopy?: number } = {},
 ): Promise<Scenario> {
   const scenario = await Scenario.start({ injectedBug });
   scenario.submit(0, 10);
@@ -31,7 +32,11 @@ async function restoreSnapshots(
   for (const id of copies) scenario.cluster.faultyIds.add(id);
   for (const orderer of scenario.orderers) orderer.kill();
   for (const restore of restores) restore('image');
-  for (const orderer of scenario.orderers) orderer.start();
+  if (earlyCopy !== undefined) {
+    scenario.orderers[earlyCopy]!.start();
+    await scenario.advance(5_000);
+  }
+  for (const orderer of scenario.orderers) if (orderer.id !== earlyCopy) orderer.start();
   return scenario;
 }
 
@@ -47,6 +52,15 @@ t.test('restored snapshots: do not vote if one orderer has later blocks', async 
   t.notOk(scenario.replicaOf(intact).recovering);
 });
 
+t.test('restored snapshots: one that starts long before the others is recognised', async (t) => {
+  const scenario = await restoreSnapshots({}, { earlyCopy: 0 });
+  await scenario.advance(5_000);
+  t.strictSame(
+    scenario.orderers.map(({ channel }) => channel?.consensus.recovering),
+    [true, true, true, false],
+  );
+});
+
 t.test('two certified chains: the orderers report both, and the intact one runs on', async (t) => {
   // The copies cannot read the chain of the intact orderer, so they vote again.
   const unreadableChains: InjectedBug = {
@@ -56,7 +70,7 @@ t.test('two certified chains: the orderers report both, and the intact one runs 
     }),
   };
   // A state transfer asks the signers of a checkpoint, so the intact orderer must be one of them.
-  const scenario = await restoreSnapshots(unreadableChains, 2);
+  const scenario = await restoreSnapshots(unreadableChains, { lateCopy: 2 });
   const { height } = scenario;
   await scenario.waitUntil('the orderers are up', () =>
     scenario.orderers.every(
