@@ -55,15 +55,13 @@ export class SubmissionQueue {
   }
 
   /** As `Admission.submit`, at once or in one of the next turns. */
-  submit(list: Uint8Array, options: SubmitOptions): Promise<SubmissionResult | undefined> {
+  submit(
+    list: Uint8Array,
+    options: SubmitOptions,
+    count = countExactItems(list),
+  ): Promise<SubmissionResult | undefined> {
     return new Promise((resolve, reject) => {
-      const submission: Submission = {
-        list,
-        count: countExactItems(list),
-        options,
-        resolve,
-        reject,
-      };
+      const submission: Submission = { list, count, options, resolve, reject };
       const job = this.#admission.createScanJob(submission);
       if (job !== undefined || !this.#scanning.isEmpty) {
         this.#count(submission);

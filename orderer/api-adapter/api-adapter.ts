@@ -39,6 +39,8 @@ export type ChannelState = Pick<ChannelPort, 'isCatchingUp' | 'isPoolFull' | 'en
 
 /** A channel that can be served to another thread. */
 export interface MirroredPort extends ChannelPort {
+  /** `count` is from `countExactItems`, which takes longer in a thread that has not read the list yet. */
+  submit(list: Uint8Array, options: SubmitOptions, count?: number): Promise<ListResult | undefined>;
   /** Returns `last` if that is still true. */
   readState(last?: ChannelState): ChannelState;
   /** Calls back whenever the state may have changed. Returns the unsubscribe function. */
@@ -141,15 +143,23 @@ export class ChannelApi implements MirroredPort {
     };
   }
 
-  submit(list: Uint8Array, options: SubmitOptions): Promise<ListResult | undefined> {
+  submit(
+    list: Uint8Array,
+    options: SubmitOptions,
+    count?: number,
+  ): Promise<ListResult | undefined> {
     const { clientRules, crypto } = this.#dependencies;
     return clientRules === undefined
-      ? this.#submit(list, options)
+      ? this.#submit(list, options, count)
       : submitChecked(list, clientRules, crypto.sha256, (passed) => this.#submit(passed, options));
   }
 
-  #submit(list: Uint8Array, options: SubmitOptions): Promise<ListResult | undefined> {
-    const submitted = this.#activeChannel.admission.queue.submit(list, options);
+  #submit(
+    list: Uint8Array,
+    options: SubmitOptions,
+    count?: number,
+  ): Promise<ListResult | undefined> {
+    const submitted = this.#activeChannel.admission.queue.submit(list, options, count);
     return submitted.then((response) => response && this.#toListResult(list, response));
   }
 

@@ -35,12 +35,18 @@ export type SentListResult = readonly [
   rejectedCount: number,
   isComplete: boolean,
   items: readonly ItemResult[],
+  /** The buffer of a large list goes back to the proxy. */
+  buffer?: Uint8Array,
 ];
+
+/** A larger list has a message of its own. Smaller ones share a buffer, until all are answered. */
+export const joinedBytesMax = 16 << 10;
 
 /** A tuple, like the result, because a message repeats the names of each object's members. */
 export type SubmissionHead = readonly [
   id: number,
   bytes: number,
+  count: number,
   wait: SubmitOptions['wait'],
   timeoutMs: number,
   needsItems: boolean,
@@ -85,10 +91,10 @@ export class ChannelMirror {
     if (message.kind === 'submit') {
       const { lists, heads } = message;
       let end = 0;
-      for (const [id, bytes, wait, timeoutMs, needsItems] of heads) {
+      for (const [id, bytes, count, wait, timeoutMs, needsItems] of heads) {
         end += bytes;
         const options = { wait, timeoutMs, needsItems, signal: new ClientSignal() };
-        void this.#submit(id, lists.subarray(end - bytes, end), options);
+        void this.#submit(id, lists.subarray(end - bytes, end), options, count);
       }
     } else if (message.kind === 'cancel') this.#signals.get(message.id)?.abort();
     else if (message.kind === 'call') void this.#answerer.onCall(message);
@@ -114,11 +120,18 @@ export class ChannelMirror {
     this.#port.postMessage({ kind: 'state', state } satisfies ToProxy);
   };
 
-  async #submit(id: number, list: Uint8Array, options: SubmitOptions & { signal: ClientSignal }) {
+  async #submit(
+    id: number,
+    list: Uint8Array,
+    options: SubmitOptions & { signal: ClientSignal },
+    count: number,
+  ): Promise<void> {
     this.#signals.set(id, options.signal);
     try {
-      const result = await this.#api.submit(list, options);
-      this.#answerer.add({ id, value: result && toSentResult(result, options) });
+      const result = await this.#api.submit(list, options, count);
+      const value = result && toSentResult(result, options);
+      if (value === undefined || list.length <= joinedBytesMax) this.#answerer.add({ id, value });
+      else this.#answerer.addMoving(id, [...value, new Uint8Array(list.buffer)]);
     } catch (error) {
       this.#answerer.add({ id, why: describeError(error) });
     }

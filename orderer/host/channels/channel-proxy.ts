@@ -7,18 +7,21 @@ import { deserialize, serialize } from 'node:v8';
 import type { MessagePort } from 'node:worker_threads';
 import type { ChannelPort, ListResult, SubmitOptions } from '../../../api/port.ts';
 import type { Signer } from '../../../ledger/crypto-interface.ts';
+import { countExactItems } from '../../../ledger/envelope.ts';
 import { concat } from '../../../ledger/protobuf.ts';
 import type { ChannelState, MirroredPort } from '../../api-adapter/api-adapter.ts';
 import { signAs } from '../../api-adapter/client-signer.ts';
 import { findSigner } from '../../files/identity.ts';
 import type { Log } from '../../observability/log.ts';
 import { describeError } from '../../observability/log-output.ts';
-import type {
-  PlainMethods,
-  SentListResult,
-  SubmissionHead,
-  ToMirror,
-  ToProxy,
+import { BufferPool } from '../../runtime/buffer-pool.ts';
+import {
+  joinedBytesMax,
+  type PlainMethods,
+  type SentListResult,
+  type SubmissionHead,
+  type ToMirror,
+  type ToProxy,
 } from './channel-mirror.ts';
 import { Caller } from './thread-calls.ts';
 
@@ -32,8 +35,15 @@ export type ProxyOptions = {
 
 /** Of lists without a result. Without it, a thread that hangs would let them pile up. */
 const pendingBytesMax = 256 << 20;
-/** Limit for the lists in one message. Their common buffer is freed only when all are answered. */
-const joinedBytesMax = 16 << 10;
+/**
+ * The buffers of large lists, which come back with the results. If they were left to the channel's thread,
+ * they would cause a full garbage collection there each second under load.
+ */
+const listBuffers = new BufferPool(8 << 20);
+const allocateLists = (bytes: number): Uint8Array =>
+  bytes > joinedBytesMax
+    ? listBuffers.acquire(bytes).subarray(0, bytes)
+    : Buffer.allocUnsafeSlow(bytes);
 
 export class ChannelProxy implements MirroredPort {
   readonly channel: string;
@@ -186,13 +196,17 @@ export class ChannelProxy implements MirroredPort {
     return consenter && signer && signAs(consenter, signer, this.channel, data, nonce);
   }
 
-  submit(list: Uint8Array, options: SubmitOptions): Promise<ListResult | undefined> {
+  submit(
+    list: Uint8Array,
+    options: SubmitOptions,
+    count = countExactItems(list),
+  ): Promise<ListResult | undefined> {
     if (this.stopped.aborted) return Promise.reject(this.stopped.reason);
     const { wait, timeoutMs, signal, needsItems = true } = options;
     const { id, result } = this.#expectResult(list.length, signal);
     if (this.#unsent.bytes + list.length > joinedBytesMax) this.#sendLists();
     const unsent = this.#unsent;
-    unsent.heads.push([id, list.length, wait, signal?.aborted ? 0 : timeoutMs, needsItems]);
+    unsent.heads.push([id, list.length, count, wait, signal?.aborted ? 0 : timeoutMs, needsItems]);
     unsent.lists.push(list);
     unsent.bytes += list.length;
     if (unsent.bytes > joinedBytesMax) this.#sendLists();
@@ -217,6 +231,8 @@ export class ChannelProxy implements MirroredPort {
       id = this.#caller.expect({
         resolve(sent: SentListResult | undefined) {
           end();
+          const [, , , , buffer] = sent ?? [];
+          if (buffer !== undefined) listBuffers.release(buffer);
           resolve(sent && toListResult(sent));
         },
         reject(error) {
@@ -232,7 +248,7 @@ export class ChannelProxy implements MirroredPort {
     const { heads, lists: parts } = this.#unsent;
     if (heads.length === 0) return;
     this.#unsent = { heads: [], lists: [], bytes: 0 };
-    const lists = concat(parts, Buffer.allocUnsafeSlow);
+    const lists = concat(parts, allocateLists);
     this.#options.beforeCall?.();
     this.#send({ kind: 'submit', heads, lists }, [lists.buffer as ArrayBuffer]);
   };

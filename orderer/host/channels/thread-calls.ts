@@ -79,9 +79,7 @@ export class Answerer {
 
   async onCall({ id, name, args }: Call): Promise<void> {
     try {
-      const value = await this.#calls[name]?.(...(args as never[]));
-      this.#buffers.push(...movableBuffers(Array.isArray(value) ? value : [value]));
-      this.add({ id, value });
+      this.addMoving(id, await this.#calls[name]?.(...(args as never[])));
     } catch (error) {
       this.add({ id, why: describeError(error) });
     }
@@ -90,6 +88,12 @@ export class Answerer {
   /** Call it from a microtask: the message then leaves after all other microtasks. */
   add(answer: Answer): void {
     if (this.#answers.push(answer) === 1) process.nextTick(this.#send);
+  }
+
+  /** As `add`, and moves byte arrays as in the result of a call. */
+  addMoving(id: number, value: unknown): void {
+    this.#buffers.push(...movableBuffers(Array.isArray(value) ? value : [value]));
+    this.add({ id, value });
   }
 
   readonly #send = (): void => {
