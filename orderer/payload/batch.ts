@@ -101,7 +101,7 @@ export function encodeBatch(
   unsealed: UnsealedBatch,
   acquire: (bytes: number) => Uint8Array,
 ): UnsignedBatch {
-  const { count, envelopes } = unsealed;
+  const { count, lengths, envelopes } = unsealed;
   const split = envelopesOffset(count);
   const buffer = acquire(split + envelopes.length);
   const bytes = buffer.subarray(0, split + envelopes.length);
@@ -111,8 +111,8 @@ export function encodeBatch(
   writeU64(bytes, 40, header.number);
   writeU64(bytes, 48, header.configSequence);
   writeU32(bytes, 56, count);
-  for (let i = 0; i < count; i++)
-    writeU32(bytes, headerBytes + 4 * i, unsealed.lengths[i] as number);
+  // Typed arrays are little-endian on all supported processors.
+  bytes.set(new Uint8Array(lengths.buffer, lengths.byteOffset, 4 * count), headerBytes);
   bytes.set(envelopes, split);
   return {
     reference: header,
