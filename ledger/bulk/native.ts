@@ -29,6 +29,7 @@ type NativeScanner = {
 type NativeJobs = {
   start(threadCount: number, onResult: (job: number, result: number) => void): void;
   sha256(bytes: Uint8Array, digest: Uint8Array): number;
+  searchFilters(...search: Parameters<NativeStorage['searchFilters']>): number;
   /** `parts`: lengths and envelopes of each batch. The result is the length of the data, or −1. */
   join(data: Uint8Array, dataHash: Uint8Array, ...parts: readonly Uint8Array[]): number;
 };

@@ -14,6 +14,7 @@ import { mergeRuns, selectRunsToMerge } from './merge-runs.ts';
 import { memoryRunBlocksMax, type ReadShortIds, rebuildRun } from './rebuild-run.ts';
 import { DamagedRunError, MemoryRun, type Run } from './run.ts';
 import { shortIdBytes } from './segment-entry.ts';
+import type { FilterSearch, FixedFilters } from './store.ts';
 
 export class HashIndex {
   /** Called for each run that was damaged. It is built again from the short IDs of its blocks. */
@@ -182,13 +183,26 @@ export class HashIndex {
   }
 
   /** See `Store.mayHave`. */
-  mayHave(envelopeIds: Uint8Array, count: number, maybe: Uint8Array): number {
-    const filters = [...this.#runs, ...this.#repairedRuns].map(({ filter }) => filter.words);
+  mayHave(
+    envelopeIds: Uint8Array,
+    count: number,
+    maybe: Uint8Array,
+    searched?: FilterSearch,
+  ): number {
+    const runs = this.#runs.filter(({ to }) => to > (searched?.height ?? 0));
+    const filters = [...runs, ...this.#repairedRuns].map(({ filter }) => filter.words);
     const marks = maybe.subarray(0, count).fill(0);
+    if (searched !== undefined) marks.set(searched.maybe);
     indexOperations.searchFilters(envelopeIds, marks, ...filters);
     let found = 0;
     for (let at = marks.indexOf(1); at >= 0; at = marks.indexOf(1, at + 1)) found += 1;
     return found;
+  }
+
+  /** See `Store.fixedFilters`. */
+  fixedFilters(): FixedFilters {
+    const filters = this.#runs.slice(0, -1).map(({ filter }) => filter.words);
+    return { height: this.#memoryRun.from, filters };
   }
 
   /** Cancels a running merge; its source runs remain for the next start. */

@@ -126,5 +126,14 @@ export function createLookups(
   }
 
   const mayHave = transactions.mayHave.bind(transactions);
-  return { records, numberOf, findBlockByTime, findBlocksByCreator, transaction, mayHave };
+  const fixedFilters = () => transactions.fixedFilters();
+  return {
+    records,
+    numberOf,
+    findBlockByTime,
+    findBlocksByCreator,
+    transaction,
+    mayHave,
+    fixedFilters,
+  };
 }

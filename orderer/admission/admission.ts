@@ -175,7 +175,7 @@ export class Admission {
     const envelopeIds = rows.envelopeId.slice(0, 32 * count);
     const result = new SubmissionResult(envelopeIds, count, awaited, this.#chainView);
     if (rejection === undefined) {
-      admitRows(dependencies, list, count, verdicts, result);
+      admitRows(dependencies, list, count, verdicts, scanned?.searched, result);
       dependencies.onAdmitted();
     } else for (let row = 0; row < count; row++) result.reject(row, rejection);
     let from = 0;

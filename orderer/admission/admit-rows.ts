@@ -3,6 +3,7 @@
  * the valid rows to the open batch. Consecutive valid rows, a *run*, are added by one copy.
  */
 import type { RejectionCode } from '../../api/json-types.ts';
+import { allocateBytes } from '../../ledger/allocate-bytes.ts';
 import {
   allocateColumns,
   areAllValid,
@@ -12,6 +13,7 @@ import {
 import { computeEnvelopeId, isConfigEnvelope } from '../../ledger/envelope.ts';
 import { type ValidationCode, validationCodes } from '../../ledger/envelope-rule.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import type { FilterSearch } from '../../ledger/store/store.ts';
 import type { AdmissionDependencies } from './dependencies.ts';
 import type { SubmissionResult } from './submission-result.ts';
 
@@ -34,12 +36,18 @@ const configsPerListMax = 4;
 let mayBeInLedger = new Uint8Array(1);
 let inWindow = new Uint8Array(1);
 
-/** The rows that a job has made of a list. They hold only for this scanner, which has the rule of one epoch. */
-export type ScannedList = { readonly scanner: Scanner; readonly rows: Columns };
+/** What jobs have made of a list. */
+export type ScannedList = {
+  /** The rows hold only for this scanner, which has the rule of one epoch. */
+  readonly scanner: Scanner;
+  readonly rows: Columns;
+  /** Only if all rows are valid, because a job computes no IDs for the others. */
+  readonly searched?: FilterSearch;
+};
 
 /** Returns the job that scans a list of `count` envelopes. Undefined if it needs none, or will be rejected. */
 export function createScanJob(
-  { jobs, scanner, rows: { rowsMax } }: AdmissionDependencies,
+  { jobs, scanner, chain, rows: { rowsMax } }: AdmissionDependencies,
   list: Uint8Array,
   count: number,
 ): (() => Promise<ScannedList | undefined>) | undefined {
@@ -47,7 +55,12 @@ export function createScanJob(
   if (count < 1 || count > rowsMax) return undefined;
   return async () => {
     const rows = allocateColumns(count);
-    return (await jobs.scanList(scanner, list, rows)) === count ? { scanner, rows } : undefined;
+    if ((await jobs.scanList(scanner, list, rows)) !== count) return undefined;
+    const { height, filters } = chain.fixedFilters();
+    if (filters.length === 0 || !areAllValid(rows, count)) return { scanner, rows };
+    const maybe = allocateBytes(count);
+    await jobs.searchFilters(rows.envelopeId, maybe, filters);
+    return { scanner, rows, searched: { height, maybe } };
   };
 }
 
@@ -96,6 +109,7 @@ export function admitRows(
   list: Uint8Array,
   count: number,
   verdicts: Uint8Array | undefined,
+  searched: FilterSearch | undefined,
   result: SubmissionResult,
 ): void {
   const { rows, chain } = dependencies;
@@ -104,7 +118,7 @@ export function admitRows(
     inWindow = new Uint8Array(rows.rowsMax);
   }
   const suspectCount =
-    chain.mayHave(rows.envelopeId, count, mayBeInLedger) +
+    chain.mayHave(rows.envelopeId, count, mayBeInLedger, searched) +
     chain.recentEnvelopeIds.has(rows.envelopeId, 0, count, inWindow);
   if (suspectCount === 0 && verdicts === undefined && areAllValid(rows, count)) {
     admitRun(dependencies, list, 0, count, result);

@@ -15,7 +15,9 @@ export interface ChainView {
 }
 
 /** The chain as admission needs it. */
-export interface ChainLookup extends ChainView, Pick<Store, 'mayHave' | 'transaction'> {
+export interface ChainLookup
+  extends ChainView,
+    Pick<Store, 'mayHave' | 'fixedFilters' | 'transaction'> {
   /**
    * Resolves to the envelopes of a block once it is certified here; to undefined after the
    * time-out, or if the block cannot be read.

@@ -195,7 +195,8 @@ export class Stages {
       validateConfig: (envelope) => this.#proposedConfigs.checkFromClient(envelope),
       chain: {
         recentEnvelopeIds: this.blocks.duplicates.table,
-        mayHave: (envelopeIds, count, maybe) => store.mayHave(envelopeIds, count, maybe),
+        mayHave: (...search) => store.mayHave(...search),
+        fixedFilters: () => store.fixedFilters(),
         transaction: (envelopeId) => store.transaction(envelopeId),
         height: () => this.blocks.certification.certifiedHeight,
         envelopes: (block, timeoutMs) => this.deliver.envelopes(block, timeoutMs),

@@ -18,6 +18,12 @@ export interface Jobs {
     batch: Pick<EncodedBatch, 'lengths' | 'envelopes'>,
     into: Columns,
   ): Promise<number>;
+  /** As in `ledger/store/index-operations.ts`. */
+  searchFilters(
+    envelopeIds: Uint8Array,
+    maybe: Uint8Array,
+    filters: readonly Uint32Array[],
+  ): Promise<unknown>;
   sha256(bytes: Uint8Array): Promise<Uint8Array>;
   /**
    * The result of `assemble` if no envelope is a duplicate. `into` has `blockDataBytesMax` bytes. The batches

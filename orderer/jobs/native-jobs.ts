@@ -40,6 +40,9 @@ export function nativeJobs(threadCount: number): Jobs {
       return run(addJob, native, lengths, envelopes, into);
     },
 
+    searchFilters: (envelopeIds, maybe, filters) =>
+      run(() => jobs.searchFilters(envelopeIds, maybe, ...filters), envelopeIds, maybe, filters),
+
     async sha256(bytes) {
       const digest = allocateBytes(32);
       await run(() => jobs.sha256(bytes, digest), bytes, digest);

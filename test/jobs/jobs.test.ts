@@ -5,6 +5,7 @@ import { Worker } from 'node:worker_threads';
 import t from 'tap';
 import { allocateColumns, blockDataBytesMax } from '../../ledger/bulk/bulk.ts';
 import { encodeList } from '../../ledger/envelope.ts';
+import { MemoryRun } from '../../ledger/store/run.ts';
 import { JobLine } from '../../orderer/jobs/jobs.ts';
 import { nativeJobs } from '../../orderer/jobs/native-jobs.ts';
 import { bytes, encodeBatch, envelope, native, reference, rule } from '../ledger/bulk/fixtures.ts';
@@ -60,6 +61,20 @@ t.test(
     await t.rejects(jobs.sha256('text' as never), TypeError);
   },
 );
+
+t.test('jobs: a search marks the IDs that any of the filters has', async (t) => {
+  const ids = [1, 2, 3].map((seed) => batchOf(seed, 2).envelopeIds);
+  const filters = [ids[0]!, ids[2]!].map((each) => {
+    const run = new MemoryRun(0);
+    run.addBlock(each, 32);
+    return run.filter.words;
+  });
+  const [all, maybe] = [Buffer.concat(ids), new Uint8Array(6)];
+  await jobs.searchFilters(all, maybe, filters);
+  t.strictSame([...maybe], [1, 1, 0, 0, 1, 1]);
+  await t.rejects(jobs.searchFilters(ids[0]!, maybe, filters), /too few envelope IDs/);
+  await t.rejects(jobs.searchFilters(all, maybe, [new Uint32Array(3)]), /whole blocks/);
+});
 
 t.test('jobs: a thread can be terminated while its jobs run', async (t) => {
   const module = new URL('../../orderer/jobs/native-jobs.js', import.meta.url);

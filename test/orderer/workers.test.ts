@@ -8,9 +8,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Worker } from 'node:worker_threads';
 import t, { type Test } from 'tap';
 import { Client } from 'undici';
+import { envelopesType } from '../../api/http/media-types.ts';
+import type { ItemJson } from '../../api/json-types.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { initNetwork } from '../../cli/network/create-network.ts';
 import { ordererHome } from '../../cli/network/home.ts';
+import { encodeList } from '../../ledger/envelope.ts';
 import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
 import { openOrderer } from '../../orderer/host/rest/orderer.ts';
 import { ApiWorkers, ownConnectionsMax } from '../../orderer/host/workers/api-workers.ts';
@@ -18,6 +21,7 @@ import type { Log } from '../../orderer/observability/log.ts';
 import { loadConfig } from '../../orderer/settings/config.ts';
 import { defaultWorkers } from '../../orderer/settings/host-settings.ts';
 import { until } from '../deployment/tools.ts';
+import { envelope } from '../support/admission.ts';
 import { makeFurtherGenesis } from '../support/further-channels.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
@@ -149,6 +153,40 @@ t.test(
       for (const client of clients) statuses.push((await send(client, '/v1/chain')).statusCode);
       return `${statuses}` === '200,200,429';
     });
+    t.strictSame(errors, []);
+  },
+);
+
+t.test(
+  'workers: large lists reuse buffers, and their duplicates are found',
+  { timeout: 120_000 },
+  async (t) => {
+    const { network, clients, errors } = await start(t);
+    const [, one, other] = clients;
+    await send(one, '/v1/channels', makeFurtherGenesis(network.home, 'second'));
+    const submit = async (client: Client, channel: string, seed: number, count: number) => {
+      const envelopes = Array.from({ length: count }, (_, row) =>
+        envelope(`${seed} ${row}`, 'data', channel),
+      );
+      const { body } = await client.request({
+        method: 'POST',
+        path: `/channels/${channel}/v1/transactions?wait=certified`,
+        headers: { 'content-type': envelopesType },
+        body: encodeList(envelopes),
+      });
+      const items = (await body.json()) as ItemJson[];
+      return [
+        items.length,
+        ...new Set(items.map(({ status, duplicate }) => `${status} ${duplicate}`)),
+      ];
+    };
+    // They fill a run of the index, and each is shorter than the last one in its buffer.
+    for (let seed = 0; seed < 10; seed++)
+      t.strictSame(await submit(one, 'main', seed, 4_000 - seed), [4_000 - seed, '200 false']);
+    t.strictSame(await submit(other, 'main', 0, 4_000), [4_000, '200 true']);
+    // This channel has a thread of its own, so its lists pass two proxies.
+    for (const outcome of ['200 false', '200 true'])
+      t.strictSame(await submit(one, 'second', 0, 2_000), [2_000, outcome]);
     t.strictSame(errors, []);
   },
 );

@@ -90,6 +90,7 @@ export function createAdmission(
         : { kind: 'rejected', code: 'config-invalid', why: 'malformed' },
     chain: {
       recentEnvelopeIds,
+      fixedFilters: () => ({ height: 0, filters: [] }),
       mayHave: (rows, count, maybe) => {
         for (let i = 0; i < count; i++) {
           maybe[i] = findPlace(rows.subarray(32 * i, 32 * i + 32)) ? 1 : 0;

@@ -2,6 +2,7 @@
 
 import { attempt } from '../../ledger/attempt.ts';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
+import { indexOperations } from '../../ledger/store/index-operations.ts';
 import type { Jobs } from '../../orderer/jobs/jobs.ts';
 
 export type ScheduleJob = (kind: 'list' | 'batch' | 'hash' | 'block', run: () => void) => void;
@@ -14,6 +15,8 @@ export function delayedJobs(bulk: BulkOperations, bytesMin: number, schedule: Sc
     scanList: (scanner, list, into) => later('list', () => scanner.scanList(list, into)),
     scanBatch: (scanner, { lengths, envelopes }, into) =>
       later('batch', () => scanner.scanBatch(lengths, envelopes, into)),
+    searchFilters: (envelopeIds, maybe, filters) =>
+      later('list', () => indexOperations.searchFilters(envelopeIds, maybe, ...filters)),
     sha256: (bytes) => later('hash', () => bulk.sha256(bytes)),
     join: (batches, into) =>
       later('block', () => {

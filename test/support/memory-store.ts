@@ -142,6 +142,7 @@ function open(crypto: Crypto, options: MemoryStoreOptions, chain: KeptBlock[]): 
     },
     numberOf: async (headerHash) => numbers.get(headerHash),
     transaction: async (envelopeId) => places.get(hex(envelopeId)),
+    fixedFilters: () => ({ height: 0, filters: [] }),
     mayHave(envelopeIds, count, maybe) {
       let found = 0;
       for (let i = 0; i < count; i += 1) {

@@ -7,6 +7,7 @@
 #include "../../../rdma-binding/native/addon/sha256.h"
 #include "assemble.h"
 #include "job_threads.h"
+#include "storage_wrap.h"
 
 namespace bulk {
 
@@ -16,6 +17,7 @@ class Jobs {
     Napi::Object exports = Napi::Object::New(env);
     addon::setFunction<start>(exports, "start");
     addon::setFunction<sha256>(exports, "sha256");
+    addon::setFunction<searchFilters>(exports, "searchFilters");
     addon::setFunction<join>(exports, "join");
     return exports;
   }
@@ -81,6 +83,13 @@ class Jobs {
   static uint32_t sha256(addon::Call& call, Bytes bytes, Digest digest) {
     return add(call, [=] {
       addon::Sha256().update(bytes).finish(digest.data());
+      return 0;
+    });
+  }
+
+  static uint32_t searchFilters(addon::Call& call, Bytes envelopeIds, std::span<uint8_t> maybe) {
+    return add(call, [search = storage::prepareSearch(call, envelopeIds, maybe)] {
+      search();
       return 0;
     });
   }

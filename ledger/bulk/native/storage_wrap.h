@@ -44,16 +44,22 @@ inline void addToFilter(Call& call, std::span<uint32_t> filter, Entries entries)
   if (requireFilter(call, filter)) bulk::addToFilter(filter, entries.all);
 }
 
-/// Further arguments: the filters.
-inline void searchFilters(Call& call, Bytes envelopeIds, std::span<uint8_t> maybe) {
+/// Reads the filters from the further arguments. Returns the search, which may run if `call` is good.
+inline auto prepareSearch(Call& call, Bytes envelopeIds, std::span<uint8_t> maybe) {
   call.require(envelopeIds.size() / envelopeIdBytes >= maybe.size(), "too few envelope IDs");
   std::vector<Filter> filters;
   while (call.hasMore()) {
     const auto filter = call.next<std::span<uint32_t>>();
     if (requireFilter(call, filter)) filters.push_back(filter);
   }
-  if (!call.good()) return;
-  bulk::searchFilters(filters, envelopeIds.first(maybe.size() * envelopeIdBytes), maybe.data());
+  return [=, filters = std::move(filters)] {
+    bulk::searchFilters(filters, envelopeIds.first(maybe.size() * envelopeIdBytes), maybe.data());
+  };
+}
+
+inline void searchFilters(Call& call, Bytes envelopeIds, std::span<uint8_t> maybe) {
+  const auto search = prepareSearch(call, envelopeIds, maybe);
+  if (call.good()) search();
 }
 
 /// False if an envelope cannot be read.

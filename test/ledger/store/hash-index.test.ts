@@ -4,6 +4,7 @@ import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import type { Folder } from '../../../ledger/io/disk.ts';
 import { toUtf8 } from '../../../ledger/protobuf.ts';
 import { HashIndex } from '../../../ledger/store/hash-index.ts';
+import { indexOperations } from '../../../ledger/store/index-operations.ts';
 import { SeededRandom } from '../../simulation/seeded-random.ts';
 import { VirtualDisk } from '../../simulation/virtual-disk.ts';
 
@@ -108,3 +109,26 @@ t.test('hash index: blocks that are damaged, too, are reported and added later',
   t.equal(await subject.open(), blocks, 'no file covers a block without its IDs');
   await subject.index.close();
 });
+
+t.test(
+  'hash index: an earlier search of its fixed filters is completed with the later blocks',
+  async (t) => {
+    const subject = new Subject();
+    await subject.open();
+    const { index } = subject;
+    const later = Array.from({ length: 2_000 }, (_, number) => hashOf(`later ${number}`));
+    const ids = Buffer.concat([...envelopeIds, ...later, hashOf('absent')]);
+    const count = ids.length / 32;
+    const { height, filters } = index.fixedFilters();
+    const searched = { height, maybe: new Uint8Array(count) };
+    indexOperations.searchFilters(ids, searched.maybe, ...filters);
+    t.ok(height > 0);
+    t.equal(searched.maybe.indexOf(0), height, 'the filters cover the blocks below that height');
+    for (const id of later) index.add(id, 32);
+    await subject.untilWritten();
+    const maybe = new Uint8Array(count);
+    t.equal(index.mayHave(ids, count, maybe, searched), count - 1);
+    t.equal(maybe.at(-1), 0);
+    await index.close();
+  },
+);
