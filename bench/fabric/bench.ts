@@ -17,7 +17,7 @@ import {
   type Timing,
 } from '../harness/measure.ts';
 import { compareServices, type Row, type Text } from '../harness/report.ts';
-import { measureInTurns } from '../harness/rounds.ts';
+import { measureInTurns, medianOf } from '../harness/rounds.ts';
 import { findExecutable } from '../harness/servers.ts';
 import { withHome } from '../harness/temporary-home.ts';
 import { ordererCountOf } from '../rest/network.ts';
@@ -39,6 +39,8 @@ export type FabricOptions = {
 
 /** Load before each measurement: connections open, and queues fill. */
 const leadInSeconds = 1;
+/** The loads are compared with each other, so a longer measurement is divided into turns. */
+const turnSecondsMax = 2;
 
 export async function measureFabric(options: FabricOptions, timing: Timing) {
   // Several channels, because garbage collection changes the memory of a process by as much as one.
@@ -101,11 +103,16 @@ async function measureLoads(
     await runLoad(load, turn, timing.warmupSeconds, `${name}, ${kind}: warming up`);
   }
   const warmupSeconds = Math.min(leadInSeconds, timing.warmupSeconds);
-  for (const kind of kinds) {
-    const variant: Turn = { kind };
-    const options = { ...timing, warmupSeconds, name: `${name}, ${kind}`, pids, variant };
-    figures[kind] = figuresOf(await measureLoad(load, options));
-  }
+  const turnCount = Math.ceil(timing.seconds / turnSecondsMax);
+  const seconds = timing.seconds / turnCount;
+  const loads = kinds.map((kind) => ({
+    name: `${name}, ${kind}`,
+    variant: { kind } satisfies Turn,
+  }));
+  const results = await measureInTurns(loads, turnCount, async (each) =>
+    figuresOf(await measureLoad(load, { ...each, warmupSeconds, seconds, pids })),
+  );
+  for (const [index, kind] of kinds.entries()) figures[kind] = medianOf(results[index]!.rounds);
   return figures;
 }
 

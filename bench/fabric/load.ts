@@ -45,7 +45,10 @@ export function planBroadcasts(
   timing: Timing,
   connectionCount = 1,
 ): LoadPlans {
-  const presignedCount = presignedPerSecond * (timing.warmupSeconds + timing.seconds);
+  // The lead-ins of the turns add about half to the measured time.
+  const presignedCount = Math.ceil(
+    presignedPerSecond * (timing.warmupSeconds + 1.5 * timing.seconds),
+  );
   showProgress(`Signing ${formatCount(presignedCount)} envelopes …`);
   return {
     module: import.meta.url,
