@@ -75,16 +75,14 @@ export function submit(
     return withSigner(result, headers);
   }
   const validatedAt = performance.now();
-  return result
-    .catch((error: Error): SubmissionResult => {
-      const { message, stack } = error;
-      dependencies.log({ level: 'error', message: 'envelope not ordered', why: message, stack });
-      return { status: 503, info: 'internal error of the orderer' };
-    })
-    .then((final) => {
-      metrics.record(channel.name, type, final.status, startedAt, validatedAt);
-      return withSigner(final, headers);
-    });
+  const finish = (final: SubmissionResult): BroadcastResult => {
+    metrics.record(channel.name, type, final.status, startedAt, validatedAt);
+    return withSigner(final, headers);
+  };
+  return result.then(finish, ({ message, stack }: Error) => {
+    dependencies.log({ level: 'error', message: 'envelope not ordered', why: message, stack });
+    return finish({ status: 503, info: 'internal error of the orderer' });
+  });
 }
 
 function withSigner(result: SubmissionResult, { creator }: EnvelopeHeaders): BroadcastResult {

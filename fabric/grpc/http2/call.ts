@@ -186,7 +186,9 @@ export class Call {
       first !== undefined && taken < bytesMax;
       first = this.#queue[0]
     ) {
-      const part = first.bytes.subarray(this.#sentBytes, this.#sentBytes + bytesMax - taken);
+      const [start, end] = [this.#sentBytes, this.#sentBytes + bytesMax - taken];
+      const isWhole = start === 0 && end >= first.bytes.length;
+      const part = isWhole ? first.bytes : first.bytes.subarray(start, end);
       frames.push(part);
       taken += part.length;
       this.#sentBytes += part.length;

@@ -154,5 +154,6 @@ export function unpad({ type, flags, payload }: Frame): Buffer | undefined {
     from++;
   }
   if (type === frameTypes.headers && flags & frameFlags.priority) from += 5;
+  if (from === 0) return payload;
   return from <= to ? payload.subarray(from, to) : undefined;
 }

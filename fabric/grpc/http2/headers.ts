@@ -102,7 +102,7 @@ export class HeaderDecoder {
 
   /** The value in the last bits of this byte, or in the following ones if these are all 1. */
   #integer(bits: number): number | undefined {
-    const all = 2 ** bits - 1;
+    const all = (1 << bits) - 1;
     let value = (this.#input[this.#at++] ?? 0) & all;
     if (value < all) return value;
     for (let scale = 1; scale <= 2 ** 21; scale *= 128) {
