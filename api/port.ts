@@ -168,7 +168,8 @@ export interface ChannelPort {
   readonly isPoolFull: boolean;
   /**
    * Submits a list of envelopes, each preceded by its length as a minimal varint. The bytes must
-   * not change until the promise is settled. Undefined if the bytes cannot be split into items.
+   * not change until the promise is settled and its items are read; the channel keeps no view of them.
+   * Undefined if the bytes cannot be split into items.
    */
   submit(list: Uint8Array, options: SubmitOptions): Promise<ListResult | undefined>;
   /**
