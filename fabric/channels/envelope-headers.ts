@@ -7,7 +7,7 @@ import { isUtf8 } from 'node:buffer';
 import { headerTypeNames } from '../../ledger/creator.ts';
 import { encodeEnvelope } from '../../ledger/envelope.ts';
 import { malformedText as malformed } from '../../ledger/fabric/message.ts';
-import { empty, equalBytes, FieldReader, fromUtf8, wireTypes } from '../../ledger/protobuf.ts';
+import { empty, FieldReader, fromUtf8, wireTypes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 
 /** These messages have up to eight fields. Millions of empty ones would take seconds to read. */
@@ -108,17 +108,6 @@ function readSignatureHeader(signatureHeader: Uint8Array, into: EnvelopeHeaders)
   if (!reader.isFinished) into.creator = undefined;
 }
 
-/** Most envelopes name the channel of the one before. A new string would be checked, decoded and hashed. */
-let lastChannel = { bytes: empty, name: '' };
-/** Fabric's limit for the name of a channel. */
-const channelBytesMax = 249;
-
-function decodeChannel(bytes: Uint8Array): string {
-  const name = fromUtf8(bytes);
-  if (bytes.length <= channelBytesMax) lastChannel = { bytes: new Uint8Array(bytes), name };
-  return name;
-}
-
 /** Returns the reason if the header is malformed. */
 function readChannelHeader(channelHeader: Uint8Array, into: EnvelopeHeaders): string | undefined {
   const { type, timestamp, channelId, txId, tlsCertHash } = proto.ChannelHeader;
@@ -128,15 +117,11 @@ function readChannelHeader(channelHeader: Uint8Array, into: EnvelopeHeaders): st
     if (wireType === wireTypes.varint && number === type) into.type = value;
     if (wireType !== wireTypes.bytes) continue;
     const { view } = reader;
-    if (number === channelId && equalBytes(view, lastChannel.bytes)) {
-      into.channel = lastChannel.name;
-      continue;
-    }
     const isText = number === channelId || number === txId;
     if (isText && !isUtf8(view)) return 'string field contains invalid UTF-8';
     if (number === timestamp && !isMessage(view)) return malformed;
     if (number === timestamp) into.timestamp = view;
-    else if (number === channelId) into.channel = decodeChannel(view);
+    else if (number === channelId) into.channel = fromUtf8(view);
     else if (number === tlsCertHash) into.tlsCertificateHash = view;
   }
   return reader.isFinished ? undefined : malformed;

@@ -186,9 +186,7 @@ export class Call {
       first !== undefined && taken < bytesMax;
       first = this.#queue[0]
     ) {
-      const [start, end] = [this.#sentBytes, this.#sentBytes + bytesMax - taken];
-      const isWhole = start === 0 && end >= first.bytes.length;
-      const part = isWhole ? first.bytes : first.bytes.subarray(start, end);
+      const part = first.bytes.subarray(this.#sentBytes, this.#sentBytes + bytesMax - taken);
       frames.push(part);
       taken += part.length;
       this.#sentBytes += part.length;
