@@ -1,6 +1,7 @@
 import t from 'tap';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
-import { encodeList } from '../../ledger/envelope.ts';
+import { computeEnvelopeId, encodeList } from '../../ledger/envelope.ts';
+import { MemoryRun } from '../../ledger/store/run.ts';
 import { SubmissionQueue } from '../../orderer/admission/submission-queue.ts';
 import type { SignatureVerifier } from '../../orderer/verification/signature-verifier-pool.ts';
 import { createAdmission, envelope } from '../support/admission.ts';
@@ -177,5 +178,26 @@ t.test(
     admission.resume({ ...createAdmission().dependencies, scanner });
     waitingJobs[0]!();
     t.match((await late)?.item(0), { code: 'not-a-writer' });
+  },
+);
+
+t.test(
+  'submission queue: the ledger gets the marks of a job that searched its filters',
+  async (t) => {
+    const jobs = delayedJobs(referenceBulk, 0, (_kind, run) => run());
+    const { admission, dependencies } = createAdmission({ jobs });
+    const { chain } = dependencies;
+    const run = new MemoryRun(0);
+    run.addBlock(computeEnvelopeId(referenceBulk.sha256, envelope('old')), 32);
+    t.capture(chain, 'fixedFilters', () => ({ height: 7, filters: [run.filter.words] }));
+    const searches = t.capture(chain, 'mayHave', chain.mayHave);
+    await admission.queue.submit(encodeList([envelope('new'), envelope('old')]), admitted);
+    t.strictSame(searches()[0]!.args[3], { height: 7, maybe: Uint8Array.of(0, 1) });
+    await admission.queue.submit(encodeList([envelope('next'), Uint8Array.of(1)]), admitted);
+    t.equal(
+      searches()[0]!.args[3],
+      undefined,
+      'with an invalid row, it searches all filters itself',
+    );
   },
 );
