@@ -41,7 +41,7 @@ export type ScannedList = {
   /** The rows hold only for this scanner, which has the rule of one epoch. */
   readonly scanner: Scanner;
   readonly rows: Columns;
-  /** Only if all rows are valid, because a job computes no IDs for the others. */
+  /** The search in the ledger's filters. A list with invalid rows has none, because these lack IDs. */
   readonly searched?: FilterSearch;
 };
 

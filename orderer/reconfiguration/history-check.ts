@@ -56,7 +56,7 @@ export class HistoryCheck {
   /** Orderers that have not responded. */
   readonly #missing: Set<Consenter>;
   readonly #pending = new Set<Consenter>();
-  /** Those that count towards the timeouts. */
+  /** The ticks in which `lacksQuorum` was false. Only these count towards the timeouts. */
   #ticks = 0;
   #ticksWithoutQuorum = 0;
   #isDone = false;

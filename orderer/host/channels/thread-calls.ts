@@ -90,7 +90,7 @@ export class Answerer {
     if (this.#answers.push(answer) === 1) process.nextTick(this.#send);
   }
 
-  /** As `add`, and moves byte arrays as in the result of a call. */
+  /** As `add`. If the value or one of its items is a byte array, its buffer moves to the other thread. */
   addMoving(id: number, value: unknown): void {
     this.#buffers.push(...movableBuffers(Array.isArray(value) ? value : [value]));
     this.add({ id, value });
