@@ -1,14 +1,12 @@
 /** Orderers that were disconnected or suspended while the others continued. */
 import t from 'tap';
-import type { Channel } from '../../orderer/channel/channel.ts';
 import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import { floodWithFutureMessages } from './byzantine/floods.ts';
 import { withholdPayload } from './byzantine/selective-sending.ts';
 import { forwardAll, type InjectedBug } from './injected-bugs.ts';
 import type { Attack } from './pbft/messages.ts';
-import { quietProfile } from './run-profile.ts';
+import { reconfigure } from './reconfigure.ts';
 import { Scenario } from './scenario.ts';
-import { simulate } from './simulate.ts';
 
 /** Disconnects one orderer from all others. */
 function isolate(scenario: Scenario, ordererId: number, durationMs: number): void {
@@ -150,29 +148,27 @@ t.test(
 t.test(
   'catch-up: an orderer with the blocks of a new config, but without its state, continues (U4)',
   async (t) => {
+    let lostStates = 0;
     const injectedBug: InjectedBug = {
-      wrapReceiver: (channel) => ({
+      wrapReceiver: (channel, config) => ({
         ...forwardAll(channel),
         // By the time of a second request, peers that have the state have entered the next epoch.
         onFrame: (peer, kind, bytes) => {
-          const isLost =
-            kind === frameKinds.stateResponse && (channel as Channel).config.sequence === 0;
-          if (!isLost) channel.onFrame(peer, kind, bytes);
+          if (kind === frameKinds.stateResponse && config.sequence === 0) lostStates++;
+          else channel.onFrame(peer, kind, bytes);
         },
       }),
     };
-    const linkFailure = { atMs: 300, fault: 'cut', ordererId: 3, durationMs: 100 } as const;
-    const profile = {
-      ...quietProfile,
-      safetyMs: 900,
-      rate: 200,
-      settings: { checkpointInterval: 4, window: 8, depth: 4, batchEnvelopesMax: 3 },
-      incidents: [
-        ...[0, 1 / 3, 2 / 3].map((dice) => ({ ...linkFailure, dice })),
-        { atMs: 400, fault: 'reconfigure', ordererId: 0, durationMs: 0, dice: 0 },
-      ],
-    } as const;
-    const { failures } = await simulate(0n, { profile, injectedBug });
-    t.strictSame(failures, []);
+    const scenario = await Scenario.start({ injectedBug });
+    isolate(scenario, 3, 1000);
+    await orderBatches(scenario, 40);
+    await scenario.waitUntil('a state is lost', () => lostStates > 0);
+    reconfigure(scenario.cluster, 0);
+    await scenario.waitUntil(
+      'orderer 3 is in the next epoch',
+      () => scenario.channelOf(3).config.sequence === 1,
+    );
+    await scenario.recover();
+    t.equal(scenario.heightOf(3), scenario.height);
   },
 );

@@ -2,15 +2,17 @@
  * Bugs that tests inject to prove that the invariant checker finds them. A bug changes only the
  * environment or the input of a channel; the channel itself is the shipped one.
  */
+
 import type { EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Environment } from '../../orderer/reconfiguration/epoch-manager.ts';
 import type { Receiver } from '../../orderer/transport/transport.ts';
 
 export type InjectedBug = {
   /** Changes the environment in which a channel runs. */
   readonly environment?: (environment: Environment) => Environment;
-  /** Wraps the receiver of a channel, to change or drop its input. */
-  readonly wrapReceiver?: (channel: Receiver, window: number) => Receiver;
+  /** Wraps the receiver of a channel in the epoch of a config, to change or drop its input. */
+  readonly wrapReceiver?: (channel: Receiver, config: ChannelConfig) => Receiver;
 };
 
 /** A receiver that passes everything to the channel. Bugs replace single callbacks of it. */
@@ -63,7 +65,7 @@ const emptyEnvelopeIdTable: EnvelopeIdTable = {
  * early.
  */
 const earlyDecisions: InjectedBug = {
-  wrapReceiver: (channel, window) => ({
+  wrapReceiver: (channel, { settings: { window } }) => ({
     ...forwardAll(channel),
     onRegister(peer, register, bytes) {
       channel.onRegister(peer, register, bytes);

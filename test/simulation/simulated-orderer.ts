@@ -305,13 +305,12 @@ export class SimulatedOrderer {
   #createTransport(epoch: Epoch, position: number): Transport {
     const cluster = this.#cluster;
     const { injectedBug } = cluster;
-    const { window } = epoch.config.settings;
     this.#prepareAttack(epoch);
     this.#transport = new InterceptedTransport(
       cluster.epochNetworks.networkOf(epoch).network.createTransport(position),
       cluster.observerFor(this.id, epoch),
       this.#interceptor,
-      (receiver) => injectedBug.wrapReceiver?.(receiver, window) ?? receiver,
+      (receiver) => injectedBug.wrapReceiver?.(receiver, epoch.config) ?? receiver,
     );
     return this.#transport;
   }
