@@ -17,7 +17,9 @@ function isolate(scenario: Scenario, ordererId: number, durationMs: number): voi
 /** Submits envelopes to the other orderers until this many more sequences are decided. */
 async function orderBatches(scenario: Scenario, sequences: number): Promise<void> {
   const startSequence = scenario.replicaOf(2).decided;
+  const deadline = scenario.now + 20_000;
   while (scenario.replicaOf(2).decided < startSequence + sequences) {
+    if (scenario.now > deadline) throw new Error('timeout while waiting: batches are decided');
     for (const ordererId of [0, 1, 2]) scenario.submit(ordererId, 2);
     await scenario.advance(10);
   }
