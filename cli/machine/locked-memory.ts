@@ -4,8 +4,9 @@
  */
 import { readFileSync } from 'node:fs';
 
-/** One page for each connection, with a reserve. */
-const lockedBytesMin = 64 << 10;
+/** The keys of a connection take one page. */
+const pageKibibytes = 4;
+const reservedPages = 12;
 /** Bit of CAP_IPC_LOCK: processes with this capability have no limit. */
 const ipcLockBit = 14n;
 
@@ -21,8 +22,12 @@ export function lockableBytes(
 }
 
 /** Undefined if the keys can be locked. */
-export function lockedMemoryWarning(...files: readonly string[]): string | undefined {
+export function lockedMemoryWarning(
+  orderers: number,
+  ...files: readonly string[]
+): string | undefined {
   const bytes = lockableBytes(...files);
-  if (bytes >= lockedBytesMin) return undefined;
-  return `Warning: only ${bytes} bytes of memory can be locked, so the keys of connections may be swapped to disk. Raise the limit with \`ulimit -l 64\`.`;
+  const kibibytesMin = (orderers + reservedPages) * pageKibibytes;
+  if (bytes >= kibibytesMin << 10) return undefined;
+  return `Warning: only ${bytes} bytes of memory can be locked, so the keys of connections may be swapped to disk. Raise the limit with \`ulimit -l ${kibibytesMin}\`.`;
 }

@@ -81,9 +81,9 @@ export async function runNetwork(
  * running.
  */
 export async function prepareNetwork(home: string, options: NetworkOptions): Promise<Network> {
-  const warning = lockedMemoryWarning();
-  if (warning) console.error(warning);
   const network = findNetwork(home);
+  const warning = lockedMemoryWarning(network?.orderers.length ?? options.orderers);
+  if (warning) console.error(warning);
   if (network === undefined) {
     const installed = describeInstalled(home);
     if (installed) throw new Failure('configuration', `No network was created. ${installed}`);
