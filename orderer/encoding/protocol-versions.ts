@@ -9,12 +9,13 @@
  *     4  supports the channel setting `fastPath`, and block signatures on demand
  *     5  supports the fault models `crash` and `hybrid`
  *     6  supports 64 consenters, and smaller rings between many (`transport/memory-budget.ts`)
+ *     7  tells in the handshake which size of rings all its channels allow (`transport/link-sizes.ts`)
  */
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 import { recordKinds } from './record-kinds.ts';
 
-export const newestProtocol = 6;
+export const newestProtocol = 7;
 export const oldestProtocol = 1;
 
 /** The first protocol with the fast path and block signatures on demand. */
@@ -23,6 +24,9 @@ export const fastPathProtocolMin = 4;
 /** The first protocol with smaller rings, and with more than `earlierConsentersMax` consenters. */
 export const largeChannelProtocolMin = 6;
 export const earlierConsentersMax = 33;
+
+/** The first protocol in which the channels of an orderer share one budget of registered memory. */
+export const sharedBudgetProtocolMin = 7;
 
 type GatedSettings = { readonly faultModel: FaultModelName; readonly fastPath: boolean };
 

@@ -6,6 +6,8 @@
 
 import type { ConnectionId, Device, DisconnectReason } from '../../rdma-binding/interface.ts';
 import { Dialer } from './dialer.ts';
+import type { LinkSizes } from './link-sizes.ts';
+import type { LinkSize } from './memory-budget.ts';
 import { banMs, banMsMax, Peer, retryMs } from './peer.ts';
 import { type ConnectionVersion, PendingConnections } from './pending-connections.ts';
 import type { RdmaSettings } from './rdma-options.ts';
@@ -29,6 +31,7 @@ export type ConnectionEvents = {
 export class Connections {
   readonly #device: Device;
   readonly #settings: RdmaSettings;
+  readonly #sizes: LinkSizes;
   readonly #events: ConnectionEvents;
   readonly #pending: PendingConnections;
   readonly #dialer: Dialer;
@@ -36,13 +39,14 @@ export class Connections {
   readonly #peersByConnection = new Map<ConnectionId, Peer>();
   #logPauseHeartbeats = 0;
 
-  constructor(device: Device, settings: RdmaSettings, events: ConnectionEvents) {
+  constructor(device: Device, settings: RdmaSettings, sizes: LinkSizes, events: ConnectionEvents) {
     this.#device = device;
     this.#settings = settings;
+    this.#sizes = sizes;
     this.#events = events;
     this.#dialer = new Dialer(device, settings);
     this.#peers = settings.peers.map((_, id) => new Peer(id));
-    this.#pending = new PendingConnections(device, settings, {
+    this.#pending = new PendingConnections(device, settings, sizes, {
       isAllowed: (id) => {
         const isWanted = settings.shouldConnect(id);
         if (isWanted && performance.now() >= this.#peers[id]!.blockedUntil) return true;
@@ -61,8 +65,7 @@ export class Connections {
         if (pendingDial !== 0 && routes[0] === 'direct') this.#dialer.setRoute(id, 'direct');
         this.disconnect(id, 'replaced by a new connection');
       },
-      onEstablished: (id, connectionId, rendezvousTokens, version) =>
-        this.#addConnection(this.#peers[id]!, connectionId, rendezvousTokens, version),
+      onEstablished: (id, ...connection) => this.#addConnection(this.#peers[id]!, ...connection),
       onRejected: (id, connectionId, reason) => this.#onRejected(id, connectionId, reason),
     });
   }
@@ -132,6 +135,7 @@ export class Connections {
       if (peer.isDeferred) this.#contact(peer);
     }
     this.#renewKeys();
+    this.#shrinkRings();
     this.#pending.heartbeat();
   }
 
@@ -147,6 +151,19 @@ export class Connections {
       now - peer.connectedAt > this.#settings.connectionMsMax;
     const peer = this.#peers.find(isDue);
     if (peer !== undefined) this.disconnect(peer.id, 'renewal of its keys');
+  }
+
+  /**
+   * Replaces one connection whose rings are too large since further channels share the budget. Each orderer
+   * begins with its successor, so that not all of them leave the same peer at once.
+   */
+  #shrinkRings(): void {
+    const due = this.#peers.filter(
+      ({ id, connectionId, halvings }) =>
+        connectionId !== 0 && halvings < this.#sizes.sizeFor(id).halvings,
+    );
+    const peer = due.find(({ id }) => id > this.#settings.self) ?? due[0];
+    if (peer !== undefined) this.disconnect(peer.id, 'other channels need a part of its memory');
   }
 
   /** Disconnects a peer that violated the protocol, and rejects it for a growing time. */
@@ -193,6 +210,7 @@ export class Connections {
     connectionId: ConnectionId,
     rendezvousTokens: RendezvousTokens,
     version: ConnectionVersion,
+    { halvings }: LinkSize,
   ): void {
     this.disconnect(peer.id, 'replaced by a new connection');
     clearTimeout(peer.retryTimer);
@@ -202,9 +220,14 @@ export class Connections {
     peer.info = { ...version, problem: undefined };
     peer.connectionId = connectionId;
     peer.connectedAt = performance.now();
+    peer.halvings = halvings;
     this.#peersByConnection.set(connectionId, peer);
     this.#events.count('connections');
-    this.#settings.log('connected', peer.id, isTunnel ? { route: 'TLS', ...version } : version);
+    this.#settings.log('connected', peer.id, {
+      ...(isTunnel && { route: 'TLS' }),
+      ...version,
+      ...(halvings > 0 && { ringHalvings: halvings }),
+    });
     this.#events.onConnected(peer.id, connectionId, rendezvousTokens);
     // The direct attempt may have failed only because the peer was not running yet. Now it runs.
     if (isTunnel && this.#dialer.setRoute(peer.id, 'tunnel')) this.#dial(peer, ['direct']);

@@ -1,7 +1,7 @@
 /**
- * Divides the registered memory of a channel among its peers. With more peers, each carries a smaller
- * share of the load, so smaller rings suffice. The sizes follow from the channel's config alone, so both
- * ends of a connection choose the same. They are part of the protocol between orderers.
+ * Divides the registered memory of an orderer among its connections. With more of them, each carries a
+ * smaller share of the load, so smaller rings suffice. The sizes are part of the protocol between orderers.
+ * `memory-claims.ts` adds up the channels, and `link-sizes.ts` agrees on a size with each peer.
  */
 import { type Halvings, readBytesMax, ringBytes } from '../../rdma-binding/interface.ts';
 
@@ -12,8 +12,8 @@ export type LinkSize = { readonly halvings: Halvings; readonly rendezvousBytes: 
 /** The only size that protocols before 6 know. */
 export const fullLinkSize: LinkSize = { halvings: 0, rendezvousBytes: 2 << 20 };
 
-/** The largest first. The last one still has room for a batch of the default maximum, 1 MiB. */
-const linkSizes: readonly LinkSize[] = [
+/** By their halvings. The last one still has room for a batch of the default maximum, 1 MiB. */
+export const linkSizes: readonly LinkSize[] = [
   fullLinkSize,
   { halvings: 1, rendezvousBytes: 1 << 20 },
   { halvings: 2, rendezvousBytes: 256 << 10 },
@@ -35,9 +35,21 @@ export function registeredBytesOf(size: LinkSize, registerCount: number): number
   return 2 * regions + rendezvousBytes + Math.min(rendezvousBytes, readBytesMax) + otherBytes;
 }
 
-/** The largest size within the budget. Boards of a very large window exceed it even with the smallest. */
-export function selectLinkSize(peerCount: number, registerCount: number): LinkSize {
-  const fits = (size: LinkSize): boolean =>
-    peerCount * registeredBytesOf(size, registerCount) <= registeredBytesMax;
+/** The connections of one channel. */
+export type MemoryDemand = { readonly peerCount: number; readonly registerCount: number };
+
+export function totalBytesOf(size: LinkSize, demands: readonly MemoryDemand[]): number {
+  let bytes = 0;
+  for (const { peerCount, registerCount } of demands)
+    bytes += peerCount * registeredBytesOf(size, registerCount);
+  return bytes;
+}
+
+/**
+ * The largest size with which these channels stay within the budget. Very many connections, or the boards of a
+ * very large window, exceed it even with the smallest.
+ */
+export function selectLinkSize(demands: readonly MemoryDemand[]): LinkSize {
+  const fits = (size: LinkSize): boolean => totalBytesOf(size, demands) <= registeredBytesMax;
   return linkSizes.find(fits) ?? linkSizes.at(-1)!;
 }

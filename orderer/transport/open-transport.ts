@@ -25,6 +25,8 @@ import {
 } from './channel-addresses.ts';
 import { FallbackTransport } from './fallback-transport.ts';
 import { joinAddress, splitAddress } from './listen-addresses.ts';
+import { registeredBytesMax } from './memory-budget.ts';
+import { claimMemory, type MemoryClaim } from './memory-claims.ts';
 import { type Subscription, subscribe } from './port-subscription.ts';
 import type { Provider, RdmaOptions } from './rdma-options.ts';
 import { rdmaTransport } from './rdma-transport.ts';
@@ -162,12 +164,28 @@ function acceptFrom(member: Member, listen: Subscription['listen']): Pick<RdmaOp
   };
 }
 
+/** A channel beyond the budget runs all the same: only the system's limit on locked memory refuses one. */
+async function claimMemoryOf({ sharedPorts, epoch, log }: Member): Promise<MemoryClaim> {
+  const peerCount = epoch.config.consenters.length - 1;
+  const claim = await claimMemory(sharedPorts, {
+    peerCount,
+    registerCount: epoch.board.registerCount,
+  });
+  if (claim.totalBytes > registeredBytesMax) {
+    const message =
+      'registered memory exceeds its budget, although the rings have their smallest size';
+    log({ level: 'warn', message, bytes: claim.totalBytes, budgetBytes: registeredBytesMax });
+  }
+  return claim;
+}
+
 function createTransport(
-  { epoch, self, signer, settings, log }: Member,
+  member: Member,
   provider: Provider,
   addressesOf: AddressesOf,
   more: Partial<RdmaOptions>,
 ): Transport {
+  const { epoch, self, signer, settings, log } = member;
   const { consenters } = epoch.config;
   const about = (peer: PeerId | undefined) => ({ orderer: consenters[peer ?? -1]?.id, provider });
   return rdmaTransport({
@@ -186,6 +204,8 @@ function createTransport(
     cluster: epoch.id,
     registerCount: epoch.board.registerCount,
     version: versionOf(version, versionGateOf(epoch.config.settings)),
+    // The other providers pin nothing, so that the rings of an idle channel cost no memory.
+    claimMemory: provider === 'verbs' ? () => claimMemoryOf(member) : undefined,
     nic: settings(),
     pollUs: settings().pollUs,
     log: (message, peer, details) => log({ level: 'info', message, ...about(peer), ...details }),

@@ -1,5 +1,5 @@
 /** What `connections.ts` keeps of each peer, and the delays before it is dialled again. */
-import type { ConnectionId } from '../../rdma-binding/interface.ts';
+import type { ConnectionId, Halvings } from '../../rdma-binding/interface.ts';
 import type { DialRoute } from './dialer.ts';
 import { type PeerId, type PeerInfo, unknownPeer } from './transport.ts';
 
@@ -20,6 +20,8 @@ export class Peer {
   isDeferred = false;
   retryTimer: NodeJS.Timeout | undefined;
   connectedAt = 0;
+  /** Of the rings of the connection. */
+  halvings: Halvings = 0;
   /** Consecutive failures, from which the delays are computed. */
   failedDials = 0;
   shortConnections = 0;

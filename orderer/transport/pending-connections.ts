@@ -17,9 +17,7 @@ import {
   commonProtocol,
   decodeVersion,
   describeMismatch,
-  earlierConsentersMax,
   encodeVersion,
-  largeChannelProtocolMin,
   legacyVersion,
 } from '../encoding/protocol-versions.ts';
 import {
@@ -29,7 +27,8 @@ import {
   messageTypes,
   senderOf,
 } from './handshake.ts';
-import { fullLinkSize, type LinkSize, selectLinkSize } from './memory-budget.ts';
+import { type LinkSizes, sizeFieldBytes } from './link-sizes.ts';
+import type { LinkSize } from './memory-budget.ts';
 import type { RendezvousTokens } from './rendezvous.ts';
 import type { PeerId, PeerInfo } from './transport.ts';
 
@@ -51,6 +50,8 @@ const answersPerHeartbeatMax = 64;
 const regionBytes = 4000;
 /** The end of that message has room for the address of a NIC, as text that is padded with zeroes. */
 const nicAddressBytes = 64;
+/** Before it stands the field of `link-sizes.ts`, where earlier protocols have padding. */
+const sizeFieldOffset = regionBytes - nicAddressBytes - sizeFieldBytes;
 
 /** Why a connection was closed, by the message that was awaited. */
 const rejectionReasons = {
@@ -61,8 +62,7 @@ const rejectionReasons = {
 } as const;
 const lostPackets =
   'small packets arrive, and large ones are lost: set the same MTU on all hosts and switches, unless the peer is only overloaded';
-const otherLinkSize =
-  'the version of the peer needs rings of another size: the next attempt has them';
+const otherLinkSize = 'the peer needs rings of another size: the next attempt has them';
 
 type PendingConnection = {
   readonly isIncoming: boolean;
@@ -90,6 +90,7 @@ export type PendingConnectionEvents = {
     connectionId: ConnectionId,
     rendezvousTokens: RendezvousTokens,
     version: ConnectionVersion,
+    size: LinkSize,
   ): void;
   /** A handshake failed. `peer`: as dialled, or as claimed by the other side. */
   onRejected(peer: PeerId | undefined, connectionId: ConnectionId, reason: string): void;
@@ -100,11 +101,16 @@ export class PendingConnections {
   readonly #identity: Identity;
   readonly #events: PendingConnectionEvents;
   readonly #connections = new Map<ConnectionId, PendingConnection>();
-  /** What each peer spoke last. Regions are opened before a peer tells its version. */
-  readonly #protocols = new Map<PeerId, number>();
+  readonly #sizes: LinkSizes;
   #answers = 0;
 
-  constructor(device: Device, identity: Identity, events: PendingConnectionEvents) {
+  constructor(
+    device: Device,
+    identity: Identity,
+    sizes: LinkSizes,
+    events: PendingConnectionEvents,
+  ) {
+    this.#sizes = sizes;
     this.#device = device;
     this.#identity = identity;
     this.#events = events;
@@ -231,7 +237,7 @@ export class PendingConnections {
     this.#device.protect(connectionId, streamKeys.sending, streamKeys.receiving);
     streamKeys.sending.fill(0);
     streamKeys.receiving.fill(0);
-    const size = this.#linkSizeFor(handshake.peer);
+    const size = this.#sizes.sizeFor(handshake.peer);
     connection.size = size;
     try {
       connection.regions = this.#device.grantLinkRegions(
@@ -249,16 +255,11 @@ export class PendingConnections {
     const { hasVersions } = handshake;
     if (hasVersions) parts.push(encodeVersion(version));
     const region = Buffer.concat(parts, hasVersions ? regionBytes : undefined);
-    if (hasVersions) region.write(nicAddress, regionBytes - nicAddressBytes, 'latin1');
+    if (hasVersions) {
+      region.set(this.#sizes.encodeField(size), sizeFieldOffset);
+      region.write(nicAddress, regionBytes - nicAddressBytes, 'latin1');
+    }
     return this.#device.send(connectionId, handshake.encodeRegion(region));
-  }
-
-  #linkSizeFor(peer: PeerId): LinkSize {
-    const { keys, registerCount, version } = this.#identity;
-    const protocol = this.#protocols.get(peer) ?? version.newestProtocol;
-    // No earlier version runs a larger channel, so a peer gains no memory there by claiming to be one.
-    const isEarlier = protocol < largeChannelProtocolMin && keys.length <= earlierConsentersMax;
-    return isEarlier ? fullLinkSize : selectLinkSize(keys.length - 1, registerCount);
   }
 
   #establish(
@@ -280,10 +281,14 @@ export class PendingConnections {
       this.reject(connectionId, describeMismatch(this.#identity.version, version));
       return true;
     }
-    this.#protocols.set(handshake.peer, protocol);
-    const size = this.#linkSizeFor(handshake.peer);
+    const sizeField = region.subarray(sizeFieldOffset, sizeFieldOffset + sizeFieldBytes);
+    const size = this.#sizes.onHandshake(handshake.peer, protocol, sizeField);
+    if (size === undefined) return false;
     if (size !== connection.size) {
-      this.reject(connectionId, otherLinkSize);
+      // Only a side with the wrong size closes the connection. If the other one did, its message could
+      // be lost, and the next attempt would fail in the same way.
+      if (this.#sizes.sizeFor(handshake.peer) !== connection.size)
+        this.reject(connectionId, otherLinkSize);
       return true;
     }
     const remoteRegions = region.subarray(0, linkTokensBytes);
@@ -308,12 +313,8 @@ export class PendingConnections {
       remote: remoteRendezvousToken,
       bytes: size.rendezvousBytes,
     };
-    const { release } = version;
-    this.#events.onEstablished(handshake.peer, connectionId, rendezvousTokens, {
-      release,
-      protocol,
-      ...decodeNicAddress(region),
-    });
+    const told = { release: version.release, protocol, ...decodeNicAddress(region) };
+    this.#events.onEstablished(handshake.peer, connectionId, rendezvousTokens, told, size);
     return true;
   }
 }

@@ -3,6 +3,7 @@ import type { PublicKey } from '../../ledger/crypto-interface.ts';
 import type { Device, NicSettings } from '../../rdma-binding/interface.ts';
 import { type PeerVersion, versionOf } from '../encoding/protocol-versions.ts';
 import type { Identity } from './handshake.ts';
+import type { MemoryClaim } from './memory-claims.ts';
 import type { TlsTunnels } from './tls-tunnels.ts';
 import type { PeerId } from './transport.ts';
 
@@ -40,6 +41,8 @@ export type RdmaOptions = Omit<Identity, 'keys' | 'version'> & {
    * accepted, each with the bytes that were read from it. Resolves with the function that unsubscribes.
    */
   readonly accept?: ((onSocket: Device['adopt']) => Promise<() => void>) | undefined;
+  /** Joins the budget of all channels of this orderer. Default: the channel has a budget of its own. */
+  readonly claimMemory?: (() => Promise<MemoryClaim>) | undefined;
   /** Only for `verbs`. */
   readonly nic?: NicSettings;
   /** As in `DeviceSettings`. Default: 0. */

@@ -17,7 +17,9 @@ import {
 import { repeatAligned } from '../runtime/aligned-timers.ts';
 import { Connections } from './connections.ts';
 import { FrameReader, FrameWriter, frameBytesMax } from './frames.ts';
+import { LinkSizes } from './link-sizes.ts';
 import { Listener } from './listener.ts';
+import type { MemoryClaim } from './memory-claims.ts';
 import { NicMonitor } from './nic-monitor.ts';
 import { OtherPeers, type OutgoingRecord } from './other-peers.ts';
 import { PeerState } from './peer-state.ts';
@@ -54,6 +56,7 @@ class RdmaTransport implements Transport {
   #connections: Connections | undefined;
   #receiver: Receiver | undefined;
   #listener: Listener | undefined;
+  #claim: MemoryClaim | undefined;
   #stopHeartbeats: (() => void) | undefined;
   #needsFlush = false;
 
@@ -72,7 +75,8 @@ class RdmaTransport implements Transport {
     const device = openDevice(provider, this.#createDeviceCallbacks(receiver), { ...nic, pollUs });
     this.#receiver = receiver;
     this.#device = device;
-    this.#connections = new Connections(device, this.#options, {
+    const sizes = new LinkSizes(this.#options, () => this.#claim?.halvings ?? 0);
+    this.#connections = new Connections(device, this.#options, sizes, {
       onConnected: (peer, connectionId, rendezvousTokens) =>
         this.#onConnected(peer, connectionId, rendezvousTokens),
       onDisconnected: (peer) => this.#onDisconnected(peer),
@@ -82,12 +86,13 @@ class RdmaTransport implements Transport {
     this.#listener = listener;
     try {
       await listener.start();
+      if (this.#device === device) this.#claim = await this.#options.claimMemory?.();
     } catch (error) {
       await this.close();
       throw error;
     }
-    // The transport was closed while its port opened.
-    if (this.#device !== device) return;
+    // The transport was closed meanwhile.
+    if (this.#device !== device) return this.#claim?.release();
     this.#connections.start();
     const nicMonitor =
       provider === 'verbs' ? new NicMonitor((alarm) => this.#count(alarm), log) : undefined;
@@ -208,6 +213,7 @@ class RdmaTransport implements Transport {
     this.#listener?.close();
     this.#connections?.close();
     this.#device?.close();
+    this.#claim?.release();
     for (const peer of this.#others.ids) this.#others.setConnection(peer, 0);
     this.#device = undefined;
     this.#connections = undefined;

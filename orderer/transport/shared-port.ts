@@ -13,6 +13,7 @@ import { takeSpareDescriptors } from '../../api/limits/descriptors.ts';
 import { toHex } from '../../ledger/text.ts';
 import { descriptorOf, duplicateSocket } from '../../rdma-binding/sockets.ts';
 import { listenAddresses, splitAddress } from './listen-addresses.ts';
+import { type ClaimRequest, MemoryClaims } from './memory-claims.ts';
 import type { PortEvent, Subscription } from './port-subscription.ts';
 import { clusterOfTunnel, isTls } from './tls-tunnels.ts';
 
@@ -52,11 +53,16 @@ export class SharedPorts {
   readonly #besideClients = new Set<Subscriber>();
   /** By listen address. */
   readonly #ordererPorts = new Map<string, OrdererPort>();
+  readonly #memoryClaims = new MemoryClaims();
 
-  /** A port through which the transports of one channel subscribe. It may be sent to a thread. */
+  /** A port through which the transports of one channel subscribe and claim memory. It may be sent to a thread. */
   connectChannel(): MessagePort {
     const { port1, port2 } = new MessageChannel();
-    port1.on('message', (subscription: Subscription) => this.#subscribe(subscription)).unref();
+    port1.on('message', (request: Subscription | ClaimRequest) => {
+      if ('demand' in request) this.#memoryClaims.add(port1, request);
+      else this.#subscribe(request);
+    });
+    port1.unref();
     return port2;
   }
 

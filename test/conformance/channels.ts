@@ -1,6 +1,7 @@
 /** The transports of several channels in each orderer, opened from the settings of a REST orderer. */
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { claimMemory } from '../../orderer/transport/memory-claims.ts';
 import type { Provider } from '../../orderer/transport/rdma-options.ts';
 import { ChannelTransports, type OpenedTransport } from '../support/channel-transports.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
@@ -63,4 +64,17 @@ export function channelsSuite(provider: Provider): void {
       await expectExchange(t, pairs[1]!, provider, 'the others go on');
     },
   );
+
+  t.test(`${provider} channels: share a budget only if their memory is pinned`, async (t) => {
+    const orderers = createOrderers(t);
+    const settings = { provider, addresses: await createAddresses(t, provider) };
+    const others = { peerCount: 100, registerCount: 64 };
+    t.teardown((await claimMemory(orderers.orderers[0]!.ports.connectChannel(), others)).release);
+    const epoch = orderers.createEpoch('first');
+    const pair = await Promise.all([0, 1].map((self) => orderers.open(self, epoch, settings)));
+    await expectExchange(t, pair, provider);
+    const log = JSON.stringify(pair[0]!.lines);
+    t.equal(log.includes('"ringHalvings":2'), provider === 'verbs');
+    t.equal(log.includes('registered memory exceeds its budget'), provider === 'verbs');
+  });
 }

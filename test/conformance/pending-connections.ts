@@ -146,7 +146,9 @@ export function pendingConnectionSuite(provider: Provider): void {
 
   for (const [n, protocols] of [
     [64, [6, 6, 6]],
+    [64, [6, 7, 7]],
     [31, [5, 6, 5]],
+    [31, [5, 7, 6]],
   ] as const) {
     t.test(
       `${provider} handshake: three of ${n} orderers with the protocols ${protocols} agree on their rings`,

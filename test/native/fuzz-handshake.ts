@@ -14,6 +14,7 @@ import {
   type Identity,
   messageTypes,
 } from '../../orderer/transport/handshake.ts';
+import { LinkSizes } from '../../orderer/transport/link-sizes.ts';
 import { PendingConnections } from '../../orderer/transport/pending-connections.ts';
 import { type Device, linkTokensBytes, tokenBytes } from '../../rdma-binding/interface.ts';
 import { fuzz } from './fuzz.ts';
@@ -90,7 +91,8 @@ class HandshakeScene {
       },
       disconnect: (number: number) => this.#pending.delete(number),
     };
-    this.#pendingConnections = new PendingConnections(device as unknown as Device, tested, {
+    const sizes = new LinkSizes(tested);
+    this.#pendingConnections = new PendingConnections(device as unknown as Device, tested, sizes, {
       isAllowed: (peer) => identities[peer]!.self !== tested.self,
       onDialRequest: (peer) => this.outcome.push(`${peer} requested a connection`),
       onAuthenticated: (peer) => {

@@ -49,6 +49,9 @@ export async function countCosts(n: number, faultModel: FaultModelName) {
   const viewChange = await count(scenario, 1, () => submitOneByOne(scenario, 1, 'certified', [2]));
   const { registerCount } = scenario.channelOf(1).epoch.board;
   const peers = n - 1;
-  const bytesPerPeer = registeredBytesOf(selectLinkSize(peers, registerCount), registerCount);
+  const bytesPerPeer = registeredBytesOf(
+    selectLinkSize([{ peerCount: peers, registerCount }]),
+    registerCount,
+  );
   return { decision, viewChange, queuePairs: peers, registeredBytes: peers * bytesPerPeer };
 }

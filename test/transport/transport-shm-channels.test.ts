@@ -10,11 +10,13 @@ import {
 } from '../../orderer/transport/channel-addresses.ts';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
 import { channelsSuite, createOrderers, expectExchange } from '../conformance/channels.ts';
+import { linkSizesSuite } from '../conformance/link-sizes.ts';
 import { RecordingReceiver } from '../support/recording-receiver.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { createTransportGroup } from '../support/transport-group.ts';
 
 channelsSuite('shm');
+linkSizesSuite('shm');
 
 t.test('channel addresses: are the same in every version', async (t) => {
   t.equal(channelSocket('/run/v', 'mychannel', 'orderer1:7050'), '/run/v/d15ed04a3983237a');

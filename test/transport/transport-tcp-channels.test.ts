@@ -11,10 +11,12 @@ import {
   createOrderers,
   expectExchange,
 } from '../conformance/channels.ts';
+import { linkSizesSuite } from '../conformance/link-sizes.ts';
 import { until } from '../deployment/tools.ts';
 import { RecordingReceiver } from '../support/recording-receiver.ts';
 
 channelsSuite('tcp');
+linkSizesSuite('tcp');
 
 t.test(
   'shared port: connects to a transport that listens for itself, as earlier versions do',

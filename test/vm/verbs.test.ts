@@ -6,6 +6,7 @@
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
 import { channelsSuite } from '../conformance/channels.ts';
 import { linkSuite } from '../conformance/link.ts';
+import { linkSizesSuite } from '../conformance/link-sizes.ts';
 import { processSuite } from '../conformance/processes.ts';
 import { providerSuite } from '../conformance/provider.ts';
 import { registerCount, transportSuite } from '../conformance/transport.ts';
@@ -21,4 +22,5 @@ transportSuite('verbs', (n) => {
   return { transport: (self) => rdmaTransport(options[self]!), end: close };
 });
 channelsSuite('verbs');
+linkSizesSuite('verbs');
 processSuite('verbs');
