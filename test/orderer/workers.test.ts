@@ -163,7 +163,8 @@ t.test(
   async (t) => {
     const { network, clients, errors } = await start(t);
     const [, one, other] = clients;
-    await send(one, '/v1/channels', makeFurtherGenesis(network.home, 'second'));
+    const settings = { duplicateWindow: 5_000, blockEnvelopesMax: 5_000 };
+    await send(one, '/v1/channels', makeFurtherGenesis(network.home, 'second', settings));
     const submit = async (client: Client, channel: string, seed: number, count: number) => {
       const envelopes = Array.from({ length: count }, (_, row) =>
         envelope(`${seed} ${row}`, 'data', channel),
@@ -187,6 +188,10 @@ t.test(
     // This channel has a thread of its own, so its lists pass two proxies.
     for (const outcome of ['200 false', '200 true'])
       t.strictSame(await submit(one, 'second', 0, 2_000), [2_000, outcome]);
+    // After these lists, the first one has left the duplicate window, and only the ledger's index has it.
+    for (let seed = 1; seed <= 10; seed++)
+      t.strictSame(await submit(one, 'second', seed, 4_000), [4_000, '200 false']);
+    t.strictSame(await submit(other, 'second', 0, 2_000), [2_000, '200 true']);
     t.strictSame(errors, []);
   },
 );
