@@ -23,7 +23,7 @@ export class LinkSizes {
   readonly #channelSize: LinkSize;
   readonly #told = new Map<PeerId, { protocol: number; requiredHalvings: Halvings }>();
 
-  /** `requiredHalvings`: by the budget that all channels of this orderer share. */
+  /** `requiredHalvings`: how often rings must be halved, so that all channels fit into the budget. */
   constructor(identity: Identity, requiredHalvings: () => Halvings = () => 0) {
     const { keys, registerCount } = identity;
     this.#identity = identity;
@@ -31,7 +31,7 @@ export class LinkSizes {
     this.#channelSize = selectLinkSize([{ peerCount: keys.length - 1, registerCount }]);
   }
 
-  /** A peer can ask for smaller rings than this orderer would open, and only for its own connection. */
+  /** The smaller of the sizes that both ends allow. An earlier protocol has a fixed size, which may be larger. */
   sizeFor(peer: PeerId): LinkSize {
     const { keys, version } = this.#identity;
     const { protocol = version.newestProtocol, requiredHalvings = 0 } = this.#told.get(peer) ?? {};

@@ -12,7 +12,7 @@ export type LinkSize = { readonly halvings: Halvings; readonly rendezvousBytes: 
 /** The only size that protocols before 6 know. */
 export const fullLinkSize: LinkSize = { halvings: 0, rendezvousBytes: 2 << 20 };
 
-/** By their halvings. The last one still has room for a batch of the default maximum, 1 MiB. */
+/** Indexed by their halvings. The last has room for a batch of the default maximum, 1 MiB. */
 export const linkSizes: readonly LinkSize[] = [
   fullLinkSize,
   { halvings: 1, rendezvousBytes: 1 << 20 },

@@ -204,7 +204,7 @@ function createTransport(
     cluster: epoch.id,
     registerCount: epoch.board.registerCount,
     version: versionOf(version, versionGateOf(epoch.config.settings)),
-    // The other providers pin nothing, so that the rings of an idle channel cost no memory.
+    // The other providers pin nothing, so the rings of an idle channel cost little memory.
     claimMemory: provider === 'verbs' ? () => claimMemoryOf(member) : undefined,
     nic: settings(),
     pollUs: settings().pollUs,

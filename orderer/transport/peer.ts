@@ -20,7 +20,7 @@ export class Peer {
   isDeferred = false;
   retryTimer: NodeJS.Timeout | undefined;
   connectedAt = 0;
-  /** Of the rings of the connection. */
+  /** How often the rings of the connection are halved. */
   halvings: Halvings = 0;
   /** Consecutive failures, from which the delays are computed. */
   failedDials = 0;
