@@ -58,4 +58,4 @@ HEALTHCHECK --interval=30s --timeout=10s --start-period=5m CMD ["verbatim", "pro
 # The options are those of cli/machine/launch.ts. Node 20 does not start with --disable-sigusr1, so the
 # shell tries that option first. Then it replaces itself by Node.
 CMD ["sh", "-c", "if node --disable-sigusr1 --version >/dev/null 2>&1; then set -- --disable-sigusr1 \"$@\"; fi; exec node \"$@\"", \
-     "node", "--enable-source-maps", "--max-semi-space-size=4", "--v8-pool-size=1", "/opt/verbatim/out/orderer/main.js"]
+     "node", "--enable-source-maps", "--max-semi-space-size=4", "--v8-pool-size=1", "--no-memory-reducer", "/opt/verbatim/out/orderer/main.js"]

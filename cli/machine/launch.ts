@@ -23,6 +23,9 @@ export const nodeOptions: readonly string[] = [
   '--max-semi-space-size=4',
   // Four threads that compile at once take the cores from the event loops in the first seconds of load.
   '--v8-pool-size=1',
+  // Otherwise V8 shrinks its heap when the load pauses. That discards the compiled code of the whole way
+  // of a transaction, and compiling it again takes seconds of CPU when the load returns.
+  '--no-memory-reducer',
   // Otherwise SIGUSR1 opens the debugger on a port until the orderer has its own handler. Node 20
   // does not have this option.
   ...['--disable-sigusr1'].filter((option) => process.allowedNodeEnvironmentFlags.has(option)),

@@ -74,6 +74,7 @@ x-counter: &counter
     - node
     - --max-semi-space-size=4
     - --v8-pool-size=1
+    - --no-memory-reducer
     - /opt/verbatim/out/counter/process/main.js
     - --home=/var/lib/verbatim-counter/counter
     - --socket=/run/verbatim-counter/socket

@@ -27,6 +27,17 @@ t.test('unit and image: they start Node with the options of launch.ts', async (t
     t.match(readProjectFile('deploy/container/orderer.sh'), part);
 });
 
+t.test('deployments: orderers and counters keep their compiled code while idle', async (t) => {
+  t.ok(nodeOptions.includes('--no-memory-reducer'));
+  for (const file of [
+    'compose/compose.yaml',
+    'helm/verbatim/templates/statefulset.yaml',
+    'helm/verbatim/templates/_counter.tpl',
+    'systemd/verbatim-counter@.service',
+  ])
+    t.match(readProjectFile(`deploy/${file}`), '--no-memory-reducer', file);
+});
+
 t.test('unit and image: Node gets --disable-sigusr1 if it knows that option', async (t) => {
   const folder = await makeTempFolder(t);
   const versions = {

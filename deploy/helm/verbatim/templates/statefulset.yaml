@@ -152,6 +152,7 @@ spec:
             - --enable-source-maps
             - --max-semi-space-size=4
             - --v8-pool-size=1
+            - --no-memory-reducer
             - /opt/verbatim/out/orderer/main.js
             {{- end }}
           env: {{- include "verbatim.environment" . | nindent 12 }}
