@@ -64,7 +64,29 @@ using Block [[gnu::vector_size(4 * filterBlockWords)]] = uint32_t;
   }
 }
 
+[[gnu::always_inline]] inline void add(std::span<uint32_t> filter,
+                                       std::span<const uint64_t> entries) {
+  for (size_t i = 0; i < entries.size(); i++) {
+    if (i + keysAhead < entries.size()) {
+      __builtin_prefetch(&filter[blockOf(entries[i + keysAhead], filter.size())]);
+    }
+    const bool isHeaderHash = entries[i] >> offsetBits & 1;
+    if (isHeaderHash) continue;
+    uint32_t* const words = &filter[blockOf(entries[i], filter.size())];
+    Block bits, block;
+    writeBits(mix(entries[i]), bits);
+    std::memcpy(&block, words, sizeof block);
+    block |= bits;
+    std::memcpy(words, &block, sizeof block);
+  }
+}
+
 #ifdef __x86_64__
+[[gnu::target("avx2")]] void addWithAvx2(std::span<uint32_t> filter,
+                                         std::span<const uint64_t> entries) {
+  add(filter, entries);
+}
+
 [[gnu::target("avx2")]] void searchWithAvx2(std::span<const Filter> filters, Bytes envelopeIds,
                                             uint8_t* maybe) {
   search(filters, envelopeIds, maybe);
@@ -102,17 +124,10 @@ void sortEntries(std::span<uint64_t> entries) {
 }
 
 void addToFilter(std::span<uint32_t> filter, std::span<const uint64_t> entries) {
-  for (size_t i = 0; i < entries.size(); i++) {
-    if (i + keysAhead < entries.size()) {
-      __builtin_prefetch(&filter[blockOf(entries[i + keysAhead], filter.size())]);
-    }
-    const bool isHeaderHash = entries[i] >> offsetBits & 1;
-    if (isHeaderHash) continue;
-    uint32_t* const block = &filter[blockOf(entries[i], filter.size())];
-    Block bits;
-    writeBits(mix(entries[i]), bits);
-    for (size_t word = 0; word < filterBlockWords; word++) block[word] |= bits[word];
-  }
+#ifdef __x86_64__
+  if (__builtin_cpu_supports("avx2")) return addWithAvx2(filter, entries);
+#endif
+  add(filter, entries);
 }
 
 void searchFilters(std::span<const Filter> filters, Bytes envelopeIds, uint8_t* maybe) {
