@@ -3,37 +3,51 @@
  * a server runs once for each block, so that by default it would run unoptimised for minutes under
  * light load.
  *
- * V8 optimises a function that has used up its *budget* of executed bytecode a number of times. By
+ * Node 20 optimises a function that has used up its *budget* of executed bytecode a number of times. By
  * default it also copies functions of up to 460 bytes into each caller, which takes most of its time.
  * That makes a small block a tenth faster, because a call with cold caches is expensive. A large block
  * gains nothing by it, and the compiler would take a fifth of the throughput in the first minute.
  *
- * The flags hold for all threads. They are those of Node 20: later versions keep their defaults.
+ * Node 22 to 24 give a function a single budget, so they optimise early from the start, until the blocks
+ * turn out to be large. The flags hold for all threads. Other versions keep their defaults, because V8
+ * prints an error for a flag that it does not know.
  */
 import { setFlagsFromString } from 'node:v8';
 
-const hasFlags = process.versions.v8.startsWith('11.');
+const nodeVersion = Number.parseInt(process.versions.node, 10);
+const hasCallCounts = nodeVersion >= 22 && nodeVersion <= 24;
+const callsUntilOptimised = { 'small-blocks': 300, 'large-blocks': 3000 } as const;
 const inlinedBytesMax = { 'small-blocks': 460, 'large-blocks': 60 } as const;
 type Load = keyof typeof inlinedBytesMax;
 let isEarly = false;
 
-function setFlags(budgetsPerFunction: number, load: Load): void {
-  if (!hasFlags) return;
+function setBudgets(budgetsPerFunction: number, load: Load): void {
   setFlagsFromString('--interrupt-budget=1500');
+  // Otherwise the first pass of each loop is compiled once more.
+  setFlagsFromString('--no-turbo-loop-peeling');
   setFlagsFromString(`--max-inlined-bytecode-size=${inlinedBytesMax[load]}`);
   setFlagsFromString(`--ticks-before-optimization=${budgetsPerFunction}`);
 }
 
+function setCallCounts(load: Load): void {
+  setFlagsFromString('--invocation-count-for-maglev=100');
+  setFlagsFromString('--minimum-invocations-after-ic-update=50');
+  setFlagsFromString(`--invocation-count-for-turbofan=${callsUntilOptimised[load]}`);
+}
+
 /**
- * Call at the start of a process: a function keeps the budget that it has. Until `optimiseEarly`, V8
+ * Call at the start of a process: a function keeps the budget that it has. Until `optimiseEarly`, Node 20
  * compiles about as much as by default, which suits a process that is idle or fetches a chain.
  */
 export function prepareEarlyOptimisation(): void {
-  setFlags(135, 'large-blocks');
+  if (nodeVersion === 20) setBudgets(135, 'large-blocks');
+  else if (hasCallCounts) setCallCounts('small-blocks');
 }
 
 /** Call when there is load. Further calls do nothing. */
 export function optimiseEarly(load: Load = 'small-blocks'): void {
-  if (!isEarly) setFlags(3, load);
+  if (isEarly) return;
   isEarly = true;
+  if (nodeVersion === 20) setBudgets(3, load);
+  else if (hasCallCounts) setCallCounts(load);
 }

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import t from 'tap';
 
-t.test('early optimisation: sets only known flags, and only on Node 20', async (t) => {
+t.test('early optimisation: sets only known flags, and only on Node 20 and 22 to 24', async (t) => {
   const module = new URL('../../orderer/runtime/optimise-early.js', import.meta.url).href;
   // The tag is a hash of V8's flags.
   const program = `
@@ -12,5 +12,6 @@ t.test('early optimisation: sets only known flags, and only on Node 20', async (
     console.log(new Set(tags).size);`;
   const { stdout, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', program]);
   t.equal(`${stderr}`, '');
-  t.equal(Number(stdout), process.versions.node.startsWith('20.') ? 3 : 1);
+  const laterCount = /^2[2-4]\./.test(process.versions.node) ? 2 : 1;
+  t.equal(Number(stdout), process.versions.node.startsWith('20.') ? 3 : laterCount);
 });
