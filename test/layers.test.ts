@@ -172,7 +172,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/encoding/': { imports: ['ledger'] },
   'orderer/settings/': { imports: ['ledger', 'fastest-levenshtein', 'node:'] },
   'orderer/files/': { imports: ['ledger/', 'node:'] },
-  'orderer/runtime/': { imports: ['node:'] },
+  'orderer/runtime/': { imports: ['ledger', 'ledger/bulk/', 'node:'] },
 
   'coordination/client/': { imports: ['coordination/wire/', 'node:'] },
   'coordination/gateway/': { imports: ['coordination/', 'api/limits/', 'api/metrics/', 'node:'] },

@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import type { Address } from '../../coordination/client/link.ts';
 import { Gateway, type GatewayOptions } from '../../coordination/gateway/gateway.ts';
 import { jsonLog, type Log } from '../../orderer/observability/log.ts';
-import { optimiseEarly } from '../../orderer/runtime/optimise-early.ts';
+import { arrangeMemory } from '../../orderer/runtime/memory-layout.ts';
+import { optimiseEarly, prepareEarlyOptimisation } from '../../orderer/runtime/optimise-early.ts';
 import { version } from '../../orderer/runtime/version.ts';
 import { errorCode, Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
@@ -68,7 +69,9 @@ async function start(flags: StartFlags): Promise<void> {
   const log = jsonLog('info', (line) => process.stderr.write(line));
   let gateway: Gateway | undefined;
   const files = openGatewayFiles(flags, log);
+  prepareEarlyOptimisation();
   optimiseEarly();
+  arrangeMemory();
   const options = gatewayOptions(flags, files, log);
   const stopped = Promise.race(['SIGINT', 'SIGTERM', 'SIGHUP'].map((name) => once(process, name)));
   // First: a large snapshot takes longer than a liveness probe waits.

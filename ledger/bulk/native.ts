@@ -91,7 +91,14 @@ export type WriteThread = {
   ): number | Promise<number> | undefined;
 };
 
+/** For `orderer/runtime/memory-layout.ts`, in the main thread. See `native/address_space.h`. */
+type AddressSpace = {
+  reserveProposedAddresses(): boolean;
+  makeHugePages(): Promise<number>;
+};
+
 type Addon = {
+  readonly addressSpace: AddressSpace;
   readonly storage: NativeStorage;
   readonly jobs: NativeJobs;
   readonly Scanner: new (

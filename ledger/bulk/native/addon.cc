@@ -7,6 +7,7 @@
 
 #include "../../../rdma-binding/native/addon/binding.h"
 #include "../../../rdma-binding/native/addon/sha256.h"
+#include "address_space.h"
 #include "assemble.h"
 #include "block_data.h"
 #include "jobs_wrap.h"
@@ -227,6 +228,7 @@ Napi::Object start(Napi::Env env, Napi::Object exports) {
   if (ed25519::Hash::available()) exports.Set("ed25519Tables", ed25519::define(env));
 #endif
   exports.Set("WriteThread", WriteThreadWrap::define(env));
+  exports.Set("addressSpace", addressSpace::define(env));
   exports.Set("storage", storage::define(env));
   addon::setFunction<gather>(exports, "gather");
   addon::setFunction<sha256>(exports, "sha256");
