@@ -2,6 +2,7 @@
 // changes the content of any memory, so a call that fails costs only speed.
 #pragma once
 
+#include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -50,11 +51,14 @@ constexpr size_t pageBytes = 4 << 10;
 constexpr size_t hugePageBytes = 2 << 20;
 
 /// A huge page fills the gaps, so it is made only where three quarters of the pages are in use.
-inline bool isDense(void* start) {
-  unsigned char pages[hugePageBytes / pageBytes];
-  if (mincore(start, hugePageBytes, pages) != 0) return false;
-  const size_t used = std::ranges::count_if(pages, [](unsigned char page) { return page & 1; });
-  return 4 * used >= 3 * sizeof pages;
+/// `pageMap` is /proc/self/pagemap. Not `mincore`, which systemd's filter `@system-service` forbids.
+inline bool isDense(int pageMap, void* start) {
+  uint64_t pages[hugePageBytes / pageBytes];
+  const off_t offset = reinterpret_cast<uintptr_t>(start) / pageBytes * sizeof pages[0];
+  if (pread(pageMap, pages, sizeof pages, offset) != ssize_t{sizeof pages}) return false;
+  const auto isResident = [](uint64_t page) { return page >> 63; };
+  const size_t used = std::ranges::count_if(pages, isResident);
+  return 4 * used >= 3 * std::size(pages);
 }
 
 /// Returns the number of dense ranges that are huge pages afterwards.
@@ -63,6 +67,7 @@ inline uint32_t collapseDenseRanges() {
   if (sysconf(_SC_PAGESIZE) != pageBytes) return 0;
   FILE* maps = fopen("/proc/self/maps", "re");
   if (maps == nullptr) return 0;
+  const int pageMap = open("/proc/self/pagemap", O_RDONLY | O_CLOEXEC);
   uint32_t count = 0;
   char* line = nullptr;
   for (size_t capacity = 0; getline(&line, &capacity, maps) > 0;) {
@@ -72,10 +77,11 @@ inline uint32_t collapseDenseRanges() {
     if (sscanf(line, format, &from, &to, &inode) != 3 || inode != 0) continue;
     for (uintptr_t page = (from - 1) / hugePageBytes + 1; page < to / hugePageBytes; page++) {
       void* start = reinterpret_cast<void*>(page * hugePageBytes);
-      if (isDense(start) && madvise(start, hugePageBytes, collapse) == 0) count++;
+      if (isDense(pageMap, start) && madvise(start, hugePageBytes, collapse) == 0) count++;
     }
   }
   free(line);
+  if (pageMap >= 0) close(pageMap);
   fclose(maps);
   return count;
 }
