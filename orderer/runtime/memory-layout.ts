@@ -18,7 +18,8 @@ const busyShareMin = 0.05;
  * V8 proposes a random address for each 256 KiB of its heap, so that each needs page tables of its own.
  * If that address is taken, Linux puts the memory beside the last mapping. So this reserves all addresses
  * that V8 can propose, which shows as 64 TiB of virtual size. The cost is that only the place of the
- * whole heap is random, so that one leaked address reveals more. False if nothing was reserved.
+ * whole heap is random, so that one leaked address helps an attacker to find the rest of it.
+ * False if no reservation is attempted on this machine.
  */
 export function keepHeapTogether(): boolean {
   return process.arch === 'x64' && addressSpace?.reserveProposedAddresses() === true;

@@ -27,7 +27,7 @@ t.test('unit and image: they start Node with the options of launch.ts', async (t
     t.match(readProjectFile('deploy/container/orderer.sh'), part);
 });
 
-t.test('deployments: orderers and counters keep their compiled code while idle', async (t) => {
+t.test('deployments: orderers and counters start with --no-memory-reducer', async (t) => {
   t.ok(nodeOptions.includes('--no-memory-reducer'));
   for (const file of [
     'compose/compose.yaml',

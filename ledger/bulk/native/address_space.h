@@ -33,8 +33,8 @@ inline void reserve(uint64_t from, uint64_t bytes) {
   reserve(from + bytes / 2, bytes / 2);
 }
 
-/// On x86-64, V8 proposes addresses below 2^46 for its pages. False if they stay free, because the
-/// process might need them.
+/// On x86-64, V8 proposes addresses below 2^46 for its pages. False, without an attempt, if the
+/// process might need them. True does not mean that each part could be reserved.
 inline bool reserveProposedAddresses() {
   constexpr uint64_t end = uint64_t{1} << 46;
   // The first part stays free for the heap of `malloc`, which follows the executable.
@@ -72,7 +72,8 @@ inline uint32_t collapseDenseRanges() {
   char* line = nullptr;
   for (size_t capacity = 0; getline(&line, &capacity, maps) > 0;) {
     uintptr_t from, to, inode;
-    // Private memory without a file. So the regions that peers have mapped are left alone.
+    // Only private memory without a file, which excludes the regions of `shm`. Those of `verbs` are
+    // pinned, and the kernel refuses to move pinned pages.
     const char* format = "%" SCNxPTR "-%" SCNxPTR " rw-p %*s %*s %" SCNuPTR;
     if (sscanf(line, format, &from, &to, &inode) != 3 || inode != 0) continue;
     for (uintptr_t page = (from - 1) / hugePageBytes + 1; page < to / hugePageBytes; page++) {
