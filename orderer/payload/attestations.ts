@@ -9,8 +9,8 @@ export class Attestations {
   readonly #window: number;
   /** By sender, then by register (origin and number mod W): the digest in it. */
   readonly #registers: readonly Map<number, Digest>[];
-  /** By digest: the replicas that attest it, one bit each. */
-  readonly #attesters = new Map<Digest, number>();
+  /** By digest: the replicas that attest it, in ascending order. */
+  readonly #attesters = new Map<Digest, readonly ReplicaId[]>();
 
   constructor(n: number, window: number) {
     this.#window = window;
@@ -23,17 +23,19 @@ export class Attestations {
     const previous = registers.get(register);
     if (previous === digest) return;
     if (previous !== undefined) {
-      const remaining = (this.#attesters.get(previous) ?? 0) & ~(1 << from);
-      if (remaining === 0) this.#attesters.delete(previous);
+      const remaining = this.attestersOf(previous).filter((replica) => replica !== from);
+      if (remaining.length === 0) this.#attesters.delete(previous);
       else this.#attesters.set(previous, remaining);
     }
     registers.set(register, digest);
-    this.#attesters.set(digest, (this.#attesters.get(digest) ?? 0) | (1 << from));
+    const attesters = this.attestersOf(digest).filter((replica) => replica !== from);
+    attesters.push(from);
+    attesters.sort((a, b) => a - b);
+    this.#attesters.set(digest, attesters);
   }
 
   /** Replicas that attest this batch, in ascending order. */
-  attestersOf(digest: Digest): ReplicaId[] {
-    const bits = this.#attesters.get(digest) ?? 0;
-    return this.#registers.map((_, replica) => replica).filter((replica) => bits & (1 << replica));
+  attestersOf(digest: Digest): readonly ReplicaId[] {
+    return this.#attesters.get(digest) ?? [];
   }
 }

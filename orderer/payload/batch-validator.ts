@@ -73,7 +73,7 @@ export class BatchValidator {
   }
 
   /** Replicas that attest this batch. Its origin vouches for it even without an attestation. */
-  attestersOf(digest: Digest): ReplicaId[] {
+  attestersOf(digest: Digest): readonly ReplicaId[] {
     return this.#attestations.attestersOf(digest);
   }
 

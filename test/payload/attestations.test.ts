@@ -1,4 +1,5 @@
 import t from 'tap';
+import { consentersMax } from '../../ledger/config/membership.ts';
 import { Attestations } from '../../orderer/payload/attestations.ts';
 
 t.test(
@@ -16,3 +17,18 @@ t.test(
     t.strictSame(attestations.attestersOf('b'), [2]);
   },
 );
+
+t.test('attestations: each replica of the largest channel counts for itself alone', async (t) => {
+  const attestations = new Attestations(consentersMax, 8);
+  const attest = (replica: number, digest: string) =>
+    attestations.add(replica, { kind: 'attest', origin: 1, incarnation: 1, number: 1, digest });
+  const replicas = [...Array(consentersMax).keys()];
+  for (const replica of replicas) attest(replica, `only ${replica}`);
+  t.strictSame(
+    replicas.map((replica) => attestations.attestersOf(`only ${replica}`)),
+    replicas.map((replica) => [replica]),
+  );
+  for (const replica of [34, 2, 10]) attest(replica, 'a');
+  attest(34, 'b');
+  t.strictSame(attestations.attestersOf('a'), [2, 10], 'a replica withdraws only its own');
+});
