@@ -143,13 +143,14 @@ const faultInjectors = {
   },
   /** All connections between two groups break. */
   partition(cluster, _victim, { durationMs, dice }) {
-    const n = cluster.orderers.length;
-    const groupBits = Math.floor(dice * 2 ** n);
-    const isInFirstGroup = (id: number): boolean => ((groupBits >> id) & 1) === 1;
+    // The dice have 32 bits. In a larger channel, orderers that are 32 apart share a bit.
+    const bitCount = Math.min(cluster.orderers.length, 32);
+    const groupBits = Math.floor(dice * 2 ** bitCount);
+    const isInFirstGroup = (id: number): boolean => ((groupBits >>> (id % bitCount)) & 1) === 1;
     for (const { id: a } of cluster.orderers)
       for (let b = 0; b < a; b++)
         if (isInFirstGroup(a) !== isInFirstGroup(b)) cluster.disconnect(a, b, durationMs);
-    return groupBits !== 0 && groupBits !== 2 ** n - 1;
+    return groupBits !== 0 && groupBits !== 2 ** bitCount - 1;
   },
   /** One direction of one link stalls for a while. */
   stall(cluster, victim, incident) {
