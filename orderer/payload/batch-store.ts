@@ -14,6 +14,8 @@ export type StoredBatch = {
   readonly isConfig: boolean;
   /** True if the batch was verified here, or b+1 replicas attest it. */
   isValid: boolean;
+  /** True if the batch is valid, and is not reported as ready before b+1 replicas attest it. */
+  awaitsAttestations: boolean;
   /** True if the batch took effect in a decided sequence. */
   isOrdered: boolean;
   /** The journal keeps this batch until it is trimmed beyond this sequence. */
@@ -104,6 +106,7 @@ export class BatchStore {
       batch,
       isConfig: batch.isConfig,
       isValid: false,
+      awaitsAttestations: false,
       isOrdered: false,
       journalled,
       isVerifying: false,

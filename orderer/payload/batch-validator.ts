@@ -28,6 +28,11 @@ const lateAttestationTicks = { fewAttesters: 5, always: 100 };
  * config costs nothing.
  */
 const configIntervalTicks = 10;
+/**
+ * Age at which a verified batch is ready without attestations. They may never come: a batch of its origin's
+ * next incarnation can have taken their registers.
+ */
+const attestationWaitTicksMax = 500;
 /** Hashing a larger envelope at every replica takes longer than an attestation. */
 const loneEnvelopeBytesMax = 32 << 10;
 
@@ -107,6 +112,7 @@ export class BatchValidator {
    * Marks a batch as valid once b+1 replicas attest it. Its origin counts by its push or signature.
    */
   updateValidity(stored: StoredBatch): void {
+    if (stored.awaitsAttestations && this.#hasWeakQuorum(stored)) this.reportReady(stored);
     if (stored.isValid) return;
     if (stored.isConfig) {
       this.#validateConfig(stored);
@@ -118,9 +124,10 @@ export class BatchValidator {
     else this.#explain('batch not ready', 'too few replicas attest it', stored);
   }
 
-  #hasWeakQuorum({ batch }: StoredBatch): boolean {
+  #hasWeakQuorum({ batch, isValid }: StoredBatch): boolean {
     const { digest, origin } = batch.reference;
     const others = this.attestersOf(digest).filter((replica) => replica !== origin);
+    if (isValid && origin !== this.#options.self) others.push(this.#options.self);
     return 1 + others.length > this.#options.faultModel.b;
   }
 
@@ -177,8 +184,24 @@ export class BatchValidator {
     this.reportReady(stored);
   }
 
-  reportReady({ batch, isConfig }: StoredBatch): void {
-    this.#dependencies.port.onReady(batch.reference, isConfig);
+  /**
+   * Marks a batch as valid whose signatures this replica has verified. If the others depend on attestations,
+   * it is ready only when they have enough, or when a proposal references it. Until then the primary cannot
+   * get it ordered, and the core would suspect the primary whenever the verifiers have a backlog.
+   */
+  markVerified(stored: StoredBatch): void {
+    if (stored.isValid) return;
+    stored.isValid = true;
+    const othersNeedAttestations =
+      this.#options.verify !== 'none' && !stored.isConfig && !this.#isLoneEnvelope(stored);
+    stored.awaitsAttestations =
+      othersNeedAttestations && !stored.isProposed && !this.#hasWeakQuorum(stored);
+    if (!stored.awaitsAttestations) this.reportReady(stored);
+  }
+
+  reportReady(stored: StoredBatch): void {
+    stored.awaitsAttestations = false;
+    this.#dependencies.port.onReady(stored.batch.reference, stored.isConfig);
   }
 
   tick(): void {
@@ -189,6 +212,8 @@ export class BatchValidator {
       stored.ageTicks++;
       stored.idleTicks++;
       if (stored.isOrdered) continue;
+      if (stored.awaitsAttestations && stored.ageTicks >= attestationWaitTicksMax)
+        this.reportReady(stored);
       if (stored.isValid) {
         const { fewAttesters, always } = lateAttestationTicks;
         if (stored.idleTicks === fewAttesters || stored.idleTicks === always)
@@ -240,7 +265,7 @@ export class BatchValidator {
       this.reject(batch.reference);
     } else if (this.#provenance.canForward(batch)) {
       if (!this.#isLoneEnvelope(stored)) this.#attest(stored);
-      this.markValid(stored);
+      this.markVerified(stored);
     } else if (!stored.isValid) {
       // Another replica may have the same batch with a valid signature: drop only this copy.
       this.#explain('batch rejected', 'invalid signature of its origin', stored);

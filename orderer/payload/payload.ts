@@ -105,7 +105,7 @@ export class PayloadStage {
     return this.#store.unordered.size > 0;
   }
 
-  /** Journals an own batch, sends it to all orderers and reports it as ready. */
+  /** Journals an own batch, and sends it to all orderers. */
   publish(batch: Batch): void {
     this.#broadcast(this.receiver.storeBatch(batch));
   }
@@ -121,7 +121,7 @@ export class PayloadStage {
         ? [primary]
         : undefined;
     transport.broadcastPayload([bytes], split, envelopesHash, wake);
-    this.#validator.markValid(stored);
+    this.#validator.markVerified(stored);
   }
 
   /** Receives a request for a batch, or a response. False if no correct replica would send it. */

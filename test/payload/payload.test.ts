@@ -181,6 +181,23 @@ t.test(
   },
 );
 
+t.test('payload: an own batch is ready when it is attested, proposed or overdue', async (t) => {
+  const { payload, ready } = createReplica();
+  const publish = (number: number) => {
+    const own = createBatch({ origin: 1, number });
+    payload.publish(own.batch);
+    return own;
+  };
+  const [attested, proposed, overdue] = [publish(1), publish(2), publish(3)];
+  for (let tick = 0; tick < 499; tick++) payload.tick();
+  t.strictSame(ready, []);
+  for (const replica of [2, 3]) payload.onAttestation(replica, attested.attestation);
+  payload.fetch([proposed.batch.reference], [0], false);
+  t.strictSame(ready, [attested.digest, proposed.digest]);
+  payload.tick();
+  t.strictSame(ready.slice(2), [overdue.digest]);
+});
+
 t.test('payload: a lone envelope is verified by every replica, and attested late', async (t) => {
   for (const origin of [0, 3]) {
     const { payload, ready, attested } = createReplica({

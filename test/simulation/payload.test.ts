@@ -133,3 +133,23 @@ t.test(
     await scenario.recover();
   },
 );
+
+for (const [faultModel, n] of [
+  ['byzantine', 4],
+  ['byzantine', 7],
+  ['hybrid', 3],
+  ['hybrid', 5],
+] as const) {
+  t.test(`payload: slow verifiers cost the primary no view (${faultModel}, ${n})`, async (t) => {
+    const scenario = await Scenario.start({
+      profile: { n, writers: 'listed', checkMs: 800, faultModel },
+    });
+    for (let round = 0; round < 10; round++) {
+      for (const { id } of scenario.orderers) scenario.submit(id, 4);
+      await scenario.advance(200);
+    }
+    await scenario.waitUntilCertified();
+    t.ok(scenario.height > 5);
+    t.equal(scenario.view, 0);
+  });
+}
