@@ -118,7 +118,10 @@ function nextProposal(state: SharedState, sequence: Sequence): Proposal | undefi
     config.trace?.('batches not proposed', { reason, view: state.view, sequence });
     return undefined;
   }
-  pool.nextOrigin = (pool.nextOrigin + 1) % config.n;
+  // After a full proposal the rotation goes on where it has stopped. Otherwise, among many origins, each would
+  // be served many times in a row and then wait as long, which the backups take for unfairness.
+  const lastOrigin = isFull ? (references.at(-1) as Reference).origin : pool.nextOrigin;
+  pool.nextOrigin = (lastOrigin + 1) % config.n;
   return { content, sequence, time: proposalTime(state), references };
 }
 
