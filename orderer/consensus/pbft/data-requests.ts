@@ -5,18 +5,20 @@
  */
 
 import type { Peer } from '../shared/state.ts';
-import { findSlot } from '../shared/state.ts';
+import { findSlot, primaryOf } from '../shared/state.ts';
 import type { Digest, ReplicaId } from '../types.ts';
 import { advance } from './advance.ts';
 import { votedDigest } from './board.ts';
 import type { Effect } from './effect.ts';
-import type { ProposalRequest, ProposalResponse, ViewChangeRequest } from './message.ts';
-import { findViewChange, missingViewChanges } from './new-view.ts';
+import type { NewView, ProposalRequest, ProposalResponse, ViewChangeRequest } from './message.ts';
+import { findViewChange } from './new-view.ts';
 import { findProposal, settledDigest } from './pre-prepare.ts';
 import { getOrCreateSlot } from './slot.ts';
 import type { Replica, Slot } from './state.ts';
 
 const tooManyRequests = 'too many requests in this status interval';
+/** Backups that are asked for one view-change at a time. If all were, n² long answers would arrive. */
+const askedBackupsMax = 2;
 
 /** Tries all blocked sequences again, and requests what they still lack. */
 export function requestMissing(state: Replica, out: Effect[]): void {
@@ -33,7 +35,31 @@ export function requestMissing(state: Replica, out: Effect[]): void {
     peer.viewChangesSent = 0;
     peer.proposalsSent = 0;
   }
-  for (const message of missingViewChanges(state)) out.push({ kind: 'multicast', message });
+  for (const newView of state.newViews)
+    if (newView !== undefined) requestViewChanges(state, newView, out);
+}
+
+/**
+ * Requests the view-changes that a new-view refers to and that are not here: from its primary, which may
+ * be the only correct replica that has them, and from other backups in each status interval.
+ */
+function requestViewChanges(state: Replica, { view, viewChanges }: NewView, out: Effect[]): void {
+  const { config, peers, ticks } = state;
+  const primary = primaryOf(state, view);
+  const backups = [...peers.keys()].filter(
+    (replica) => replica !== config.self && replica !== primary && peers[replica]?.connected,
+  );
+  for (const { replica, digest } of viewChanges) {
+    if (findViewChange(state, replica, digest) !== undefined) continue;
+    const message = { kind: 'view-change-request', replica, digest } as const;
+    if (backups.length <= askedBackupsMax || primary === config.self) {
+      out.push({ kind: 'multicast', message });
+      continue;
+    }
+    const first = (replica + (askedBackupsMax * ticks) / config.statusTicks) % backups.length;
+    const asked = [...backups, ...backups].slice(first, first + askedBackupsMax);
+    for (const to of [primary, ...asked]) out.push({ kind: 'send', to, message });
+  }
 }
 
 function requestMissingFor(state: Replica, slot: Slot, out: Effect[]): void {

@@ -12,7 +12,7 @@ import { primaryOf } from '../shared/state.ts';
 import { beginView } from '../shared/views.ts';
 import type { Digest, ReplicaId } from '../types.ts';
 import type { Effect } from './effect.ts';
-import type { NewView, ViewChange, ViewChangeRequest } from './message.ts';
+import type { NewView, ViewChange } from './message.ts';
 import type { Replica } from './state.ts';
 import { computeViewStart, type ViewStart } from './view-start.ts';
 
@@ -80,17 +80,6 @@ function pruneReferenced({ newViews, referencedViewChanges }: Replica): void {
   );
   for (const digest of referencedViewChanges.keys())
     if (!referenced.has(digest)) referencedViewChanges.delete(digest);
-}
-
-/** Requests for the view-changes that a received new-view refers to and that are not here. */
-export function missingViewChanges(state: Replica): ViewChangeRequest[] {
-  return state.newViews.flatMap((newView) =>
-    (newView?.viewChanges ?? []).flatMap(({ replica, digest }) =>
-      findViewChange(state, replica, digest) === undefined
-        ? [{ kind: 'view-change-request', replica, digest } as const]
-        : [],
-    ),
-  );
 }
 
 /** The view-change with this digest, if it is here. */

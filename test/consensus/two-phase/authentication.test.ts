@@ -152,9 +152,6 @@ t.test(
       }));
       return { kind: 'stable-checkpoint', certificate: { ...point, signatures } };
     };
-    t.ok(authenticator.isAuthentic(0, stable(0, 2)));
-    t.notOk(authenticator.isAuthentic(0, stable(0)));
-    t.notOk(authenticator.isAuthentic(0, stable(0, 0)));
     const proof: Message = { kind: 'proof', reports: [genuine] };
     t.strictSame(
       [checkpointOf(0), stable(0, 2), proof].map((message) =>
@@ -162,6 +159,10 @@ t.test(
       ),
       [1, 2, 0],
     );
+    t.ok(authenticator.isAuthentic(0, stable(0, 2)));
+    t.equal(authenticator.countSignatures(stable(0, 2)), 1, 'its signatures are remembered');
+    t.notOk(authenticator.isAuthentic(0, stable(0)));
+    t.notOk(authenticator.isAuthentic(0, stable(0, 0)));
     t.ok(authenticator.isAuthentic(0, proof), 'the core verifies it');
   },
 );

@@ -25,8 +25,9 @@ export class MessageAuthenticator implements Authenticator<Message> {
   }
 
   countSignatures(message: Message): number {
-    if (message.kind === 'stable-checkpoint') return message.certificate.signatures.length;
-    if (message.kind === 'view-change') return 1 + message.checkpoint.signatures.length;
+    if (message.kind === 'stable-checkpoint') return this.#checkpoints.countSignatures(message);
+    if (message.kind === 'view-change')
+      return 1 + this.#checkpoints.countUnverified(message.checkpoint);
     return message.kind === 'checkpoint' || message.kind === 'new-view' ? 1 : 0;
   }
 

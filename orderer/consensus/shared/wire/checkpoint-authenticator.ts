@@ -12,6 +12,12 @@ import { beginSignedBody, writeCheckpointBody } from './checkpoints.ts';
  */
 const verifiedSignaturesMax = 8;
 
+/**
+ * The key covers the signature. Otherwise a cached checkpoint would admit invalid ones, and a replica that
+ * forwards these is treated as faulty.
+ */
+const cacheKeyOf = (body: Uint8Array, proof: string): string => `${toHex(body)} ${proof}`;
+
 /** Messages of other kinds cost no signature, and pass. */
 export class CheckpointAuthenticator implements Authenticator<SharedMessage> {
   readonly #dependencies: AuthenticatorDependencies;
@@ -28,8 +34,17 @@ export class CheckpointAuthenticator implements Authenticator<SharedMessage> {
   }
 
   countSignatures(message: SharedMessage): number {
-    if (message.kind === 'stable-checkpoint') return message.certificate.signatures.length;
+    if (message.kind === 'stable-checkpoint')
+      return Math.max(1, this.countUnverified(message.certificate));
     return message.kind === 'checkpoint' ? 1 : 0;
+  }
+
+  /** The number of signatures that `verifyCertificate` does not remember. */
+  countUnverified(certificate: CheckpointCertificate): number {
+    const body = this.#signedBytes(certificate);
+    return certificate.signatures.filter(
+      ({ replica, proof }) => !this.#verified[replica]?.includes(cacheKeyOf(body, proof)),
+    ).length;
   }
 
   isAuthentic(from: ReplicaId, message: SharedMessage): boolean {
@@ -65,9 +80,7 @@ export class CheckpointAuthenticator implements Authenticator<SharedMessage> {
   #isValidInCertificate(signer: ReplicaId, body: Uint8Array, proof: string): boolean {
     const verified = this.#verified[signer];
     if (verified === undefined) return false;
-    // The key covers the signature. Otherwise a cached checkpoint would admit invalid ones, and a
-    // replica that forwards these is treated as faulty.
-    const key = `${toHex(body)} ${proof}`;
+    const key = cacheKeyOf(body, proof);
     if (verified.includes(key)) return true;
     if (!this.isValidSignature(signer, body, proof)) return false;
     if (verified.push(key) > verifiedSignaturesMax) verified.shift();
