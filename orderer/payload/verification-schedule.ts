@@ -6,7 +6,7 @@
  */
 import type { ReplicaId } from '../consensus/types.ts';
 
-/** Ticks to wait for a silent replica, and between the replicas that step in. */
+/** Ticks to wait for a silent replica, and between the waves of replicas that step in. */
 const fallbackTicks = 10;
 /** Ticks to wait for an active replica. An attestation within them is in time. */
 const fallbackTicksMax = 100;
@@ -68,12 +68,15 @@ export class VerificationSchedule {
     const preceding = this.#replicasBefore(origin);
     const rank = preceding.length - this.#verifierCount;
     if (rank < 0) return true;
-    const missing = preceding.filter((replica) => !attesters.includes(replica));
+    // Each wave has twice as many replicas as the one before, so that many silent ones are replaced soon.
+    const wave = Math.floor(Math.log2(rank + 1));
+    const earlier = preceding.slice(0, this.#verifierCount + 2 ** wave - 1);
+    const missing = earlier.filter((replica) => !attesters.includes(replica));
     const areSilent = missing.every(
       (replica) => (this.#silentTicks[replica] as number) >= silentTicksMin,
     );
     const delayTicks = areSilent ? fallbackTicks : fallbackTicksMax;
-    if (ageTicks < delayTicks + fallbackTicks * rank) return false;
+    if (ageTicks < delayTicks + fallbackTicks * wave) return false;
     // The missing replicas count as silent until they attest a batch in time again.
     for (const replica of missing) this.#silentTicks[replica] = silentTicksMin;
     return true;

@@ -34,3 +34,19 @@ t.test('verification schedule: a silent replica is replaced sooner than a slow o
   t.equal(ageWhenDue(), fallbackAge, 'attestations of own batches do not count');
   t.notOk(scheduleFor(2).isDue(3, [], fallbackAge), 'replica 2 waits for replica 1');
 });
+
+t.test('verification schedule: 21 silent replicas are replaced in five waves', async (t) => {
+  const [n, verifierCount] = [64, 21];
+  const others = [...Array(n).keys()].slice(1 + verifierCount);
+  const schedules = others.map(
+    (self) => new VerificationSchedule({ self, n, verifierCount }, allConnected),
+  );
+  for (const schedule of schedules)
+    for (const active of others) schedule.onAttestation(active, 0, 1);
+  let [attesters, age] = [[] as number[], 0];
+  while (attesters.length < verifierCount) {
+    age++;
+    attesters = others.filter((_, index) => schedules[index]!.isDue(0, attesters, age));
+  }
+  t.strictSame({ age, attesters: attesters.length }, { age: 50, attesters: 31 });
+});
