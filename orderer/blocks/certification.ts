@@ -143,7 +143,8 @@ export class Certification {
   /** Signs the blocks without demand if that is due, and sends signatures again that may be lost. */
   tick(clockMs: number): void {
     if (this.#pace.tick(clockMs)) this.signAll();
-    for (const frame of this.#certifier.tick()) this.#dependencies.port.sendSignature('all', frame);
+    for (const { to, frame } of this.#certifier.tick())
+      this.#dependencies.port.sendSignature(to, frame);
     this.demand.tick();
     this.#hasNews ||= this.#uncertified.length > 0;
   }

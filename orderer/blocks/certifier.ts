@@ -49,10 +49,22 @@ type UncertifiedBlock = {
   readonly own: OwnSignature | undefined;
   /** Ticks since the block was decided. */
   ageTicks: number;
+  /** How often its signatures were requested. */
+  requests: number;
 };
 
 /** Ticks after which a signature is sent again while its block has no certificate. */
 const resendTicks = 20;
+/**
+ * Replicas that get the first request for the signatures of a block. Each answers with the certificates of
+ * many blocks, so asking all would flood a replica that lags already. Each repetition asks twice as many.
+ */
+const askedReplicasMin = 3;
+
+export type AddressedFrame = {
+  readonly to: readonly ReplicaId[] | 'all';
+  readonly frame: Uint8Array;
+};
 
 /** The bytes that the sender of a frame claims were signed. */
 function signedIn({ metadataValue, identifierHeader, headerDer }: SignatureFrame): Uint8Array {
@@ -88,7 +100,14 @@ export class Certifier {
   }
 
   addBlock(block: DecidedBlock, own: OwnSignature | undefined): void {
-    this.#uncertified.set(block.number, { block, signatures: [], signers: [], own, ageTicks: 0 });
+    this.#uncertified.set(block.number, {
+      block,
+      signatures: [],
+      signers: [],
+      own,
+      ageTicks: 0,
+      requests: 0,
+    });
   }
 
   /**
@@ -237,15 +256,14 @@ export class Certifier {
 
   /**
    * Returns this replica's signatures for blocks that still lack a certificate, to be sent again.
-   * The one for the first block also requests the missing signatures of all.
+   * The one for the first block also requests the missing signatures of all blocks.
    */
-  tick(): Uint8Array[] {
-    const due: Uint8Array[] = [];
+  tick(): AddressedFrame[] {
+    const due: AddressedFrame[] = [];
     for (const uncertified of this.#uncertified.values()) {
       uncertified.ageTicks++;
       if (uncertified.ageTicks % resendTicks > 0) continue;
       const { block, own } = uncertified;
-      const isRequest = block.number === this.#nextNumber;
       const signatures = uncertified.signatures.length;
       const reason = 'too few signatures';
       this.#dependencies.trace?.('block not certified', {
@@ -253,9 +271,21 @@ export class Certifier {
         block: block.number,
         signatures,
       });
-      if (isRequest || own !== undefined)
-        due.push(signatureFrame(block, own?.signature ?? noSignature, isRequest));
+      const signature = own?.signature ?? noSignature;
+      const asked = block.number === this.#nextNumber ? this.#selectAsked(uncertified) : undefined;
+      if (asked !== undefined)
+        due.push({ to: asked, frame: signatureFrame(block, signature, true) });
+      if (asked !== 'all' && signature !== noSignature)
+        due.push({ to: 'all', frame: signatureFrame(block, signature, false) });
     }
     return due;
+  }
+
+  /** The successors of this replica that get the next request. */
+  #selectAsked(uncertified: UncertifiedBlock): AddressedFrame['to'] {
+    const n = this.#prefixes.length;
+    const length = askedReplicasMin * 2 ** uncertified.requests++;
+    if (length >= n - 1) return 'all';
+    return Array.from({ length }, (_, index) => (this.#options.self + 1 + index) % n);
   }
 }

@@ -5,6 +5,7 @@ import { encodeBlock, headerDer, parseBlock } from '../../ledger/block.ts';
 import { certificateMetadata, parseCertificate, signBlock } from '../../ledger/certificate.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { verifyBlocks } from '../../ledger/verify/verify-blocks.ts';
+import type { DecidedBlock } from '../../orderer/blocks/assembler.ts';
 import { Certifier } from '../../orderer/blocks/certifier.ts';
 import { readSignatures, signatureFrame } from '../../orderer/blocks/signature-frames.ts';
 import { ByteWriter } from '../../orderer/encoding/bytes.ts';
@@ -80,3 +81,22 @@ t.test('certifier: the debug log says why a signature is not counted', async (t)
     ['the block is too far ahead', 2, 99],
   ]);
 });
+
+t.test(
+  'certifier: few replicas are asked for missing signatures, and more each time',
+  async (t) => {
+    const { consenters: signatories } = new SignedChain(10).config;
+    const certifier = new Certifier(
+      { self: 8, quorum: 7, window: 8 },
+      { signatories, ...unusedPorts, equivocationDetector: noopEquivocationDetector() },
+      1,
+    );
+    const block = { number: 1, headerDer: new Uint8Array(1), metadataValue: new Uint8Array(1) };
+    certifier.addBlock(block as DecidedBlock, undefined);
+    const requests = Array.from({ length: 80 }, () => certifier.tick()).flat();
+    t.strictSame(
+      requests.map(({ to }) => to),
+      [[9, 0, 1], [9, 0, 1, 2, 3, 4], 'all', 'all'],
+    );
+  },
+);
