@@ -43,6 +43,15 @@ export function byzantineFaultModel(n: number): FaultModel {
   return { name: 'byzantine', n, f, b: f, quorum: Math.ceil((n + f + 1) / 2) };
 }
 
+/**
+ * How many of the consenters that answer a question may lie, if `silentCount` others do not answer. In
+ * `hybrid` the silent ones have to count as the faulty ones, or too few answers would be left to believe any.
+ * They may only be slow, so use this only where a lie that is believed costs no more than a wait or an error.
+ */
+export function liarsMax({ name, b }: FaultModel, silentCount: number): number {
+  return name === 'hybrid' ? Math.max(0, b - silentCount) : b;
+}
+
 /** What a channel tolerates, in sentences for the status, the dashboard and `verify`. */
 export function describeTolerance({ name, n, f }: Pick<FaultModel, 'name' | 'n' | 'f'>): string {
   if (f < 1) return `With ${n} ${n === 1 ? 'orderer' : 'orderers'}, it tolerates no faulty one.`;

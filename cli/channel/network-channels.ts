@@ -8,7 +8,7 @@ import type { ChannelJson } from '../../api/json-types.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
+import { type FaultModelName, faultModelOf, liarsMax } from '../../ledger/fault-model.ts';
 import { syncEntry } from '../../ledger/io/durable-folder.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import { channelInUrls, readTrustedGenesis } from '../client/connection.ts';
@@ -76,10 +76,14 @@ export const findJoined = (lists: ChannelLists, name: string): (ChannelJson & { 
 
 /**
  * The names of the channels beside the first: those that were added here, and those that more
- * orderers have than may be faulty.
+ * orderers have than may lie.
  */
 export function findFurtherChannels({ home, config }: Survey, lists: ChannelLists): string[] {
-  const ordererCountMin = Math.min(config.faultModel.f + 1, lists.size);
+  const { faultModel } = config;
+  const ordererCountMin = Math.min(
+    liarsMax(faultModel, Math.max(0, faultModel.n - lists.size)) + 1,
+    lists.size,
+  );
   const listed = [...new Set([...lists.values()].flat().map(({ name }) => name))].filter(
     (name) => findJoined(lists, name).length >= ordererCountMin,
   );

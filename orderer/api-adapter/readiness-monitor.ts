@@ -3,7 +3,7 @@
  * one behind, reports the checks, and logs when the channel becomes ready or ceases to be.
  */
 import { type Check, describeFailures, passesAll } from '../../api/port.ts';
-import type { ConsensusStatus } from '../consensus/status.ts';
+import { type ConsensusStatus, reachedByOthers } from '../consensus/status.ts';
 import type { Log } from '../observability/log.ts';
 import { msUntilMultiple, repeatAligned } from '../runtime/aligned-timers.ts';
 
@@ -70,11 +70,12 @@ export class ReadinessMonitor {
 
   /** To be called once a second. */
   observe(consensus: ConsensusStatus): void {
-    if (consensus.certified < this.#target && certifiedByOthers(consensus) >= this.#target) {
+    const certifiedByOthers = reachedByOthers(consensus, 'certified');
+    if (consensus.certified < this.#target && certifiedByOthers >= this.#target) {
       this.#secondsBehind++;
       return;
     }
-    this.#target = certifiedByOthers(consensus);
+    this.#target = certifiedByOthers;
     this.#secondsBehind = 0;
   }
 
@@ -84,7 +85,7 @@ export class ReadinessMonitor {
    */
   lagOf(consensus: ConsensusStatus): number {
     if (this.#secondsBehind < behindSeconds) return 0;
-    return Math.max(0, certifiedByOthers(consensus) - consensus.certified);
+    return Math.max(0, reachedByOthers(consensus, 'certified') - consensus.certified);
   }
 
   #logChange(checks: readonly Check[], log: Log): void {
@@ -95,13 +96,4 @@ export class ReadinessMonitor {
     if (isReady) log({ level: 'info', message: 'ready' });
     else log({ level: 'warn', message: 'not ready', why: describeFailures(checks).join('; ') });
   }
-}
-
-/** The highest sequence that at least one correct other orderer has certified. */
-function certifiedByOthers({ peers, self, faultModel }: ConsensusStatus): number {
-  const certified = peers
-    .filter((_, peer) => peer !== self)
-    .map(({ status }) => status?.certified ?? 0)
-    .sort((a, b) => b - a);
-  return certified[faultModel.b] ?? 0;
 }

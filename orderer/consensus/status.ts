@@ -2,7 +2,7 @@
  * What the rest of the orderer may know about the agreement: logs, metrics, readiness and
  * reconfiguration read this, and never the state of a protocol.
  */
-import type { FaultModel } from '../../ledger/fault-model.ts';
+import { type FaultModel, liarsMax } from '../../ledger/fault-model.ts';
 import type { CheckpointCertificate, Digest, ReplicaId, Sequence, View } from './types.ts';
 
 /** What a replica reports about itself. The report of a peer is not verified. */
@@ -53,6 +53,8 @@ export type ConsensusStatus = PeerStatus & {
   /** The highest stable checkpoint that this replica has reached: its sequence, and its certificate. */
   readonly lowWatermark: Sequence;
   readonly stableCheckpoint: CheckpointCertificate;
+  /** The sequence of the newest stable checkpoint that this replica knows of. It may not have reached it. */
+  readonly provenSequence: Sequence;
   /** How many sequences the fast path has decided here since the start of the replica or epoch. */
   readonly fastDecisions: number;
   /** True if no timer runs, so that ticks may come less often. */
@@ -65,6 +67,19 @@ export type ConsensusStatus = PeerStatus & {
     readonly status: PeerStatus | undefined;
   }[];
 };
+
+/** The highest sequence that a correct other replica has brought to this stage, as far as this one knows. */
+export function reachedByOthers(
+  { self, peers, faultModel, provenSequence }: ConsensusStatus,
+  stage: 'accepted' | 'certified',
+): Sequence {
+  const reported: Sequence[] = [];
+  for (const [peer, { connected, status }] of peers.entries())
+    if (peer !== self && connected && status !== undefined) reported.push(status[stage]);
+  const silentCount = peers.length - (self < 0 ? 0 : 1) - reported.length;
+  reported.sort((a, b) => b - a);
+  return Math.max(provenSequence, reported[liarsMax(faultModel, silentCount)] ?? 0);
+}
 
 export type Role = 'primary' | 'backup' | 'changing' | 'recovering';
 

@@ -5,7 +5,7 @@
  */
 import type { Store } from '../../ledger/store/store.ts';
 import type { Channel } from '../channel/channel.ts';
-import type { ConsensusStatus, PeerStatus } from '../consensus/status.ts';
+import { type ConsensusStatus, type PeerStatus, reachedByOthers } from '../consensus/status.ts';
 import type { ReplicaId, Sequence } from '../consensus/types.ts';
 import { hasVotingQuorum } from './observer-mode.ts';
 
@@ -119,9 +119,6 @@ function hasHeardQuorum(channel: Channel): boolean {
  * The highest sequence that this replica or a correct other one has accepted. A quorum accepts each
  * sequence before its block is certified.
  */
-function highestAccepted({ accepted, peers, faultModel }: ConsensusStatus): Sequence {
-  const others = peers
-    .map(({ connected, status }) => (connected ? (status?.accepted ?? 0) : 0))
-    .sort((a, b) => b - a);
-  return Math.max(accepted, others[faultModel.b] ?? 0);
+function highestAccepted(consensus: ConsensusStatus): Sequence {
+  return Math.max(consensus.accepted, reachedByOthers(consensus, 'accepted'));
 }

@@ -1,13 +1,16 @@
 import t from 'tap';
+import { faultModelOf } from '../../ledger/fault-model.ts';
 import { ReadinessMonitor } from '../../orderer/api-adapter/readiness-monitor.ts';
 import type { ConsensusStatus } from '../../orderer/consensus/status.ts';
 
-/** Replica 0 of four; `others`: what the other three report as certified. */
+/** Replica 0 of four, or of three in `hybrid`; `others`: what the other ones report as certified. */
 function replica(certified: number, ...others: (number | undefined)[]): ConsensusStatus {
   const peers = [undefined, ...others].map((sequence) => ({
+    connected: sequence !== undefined,
     status: sequence === undefined ? undefined : { certified: sequence },
   }));
-  return { certified, peers, self: 0, faultModel: { b: 1 } } as unknown as ConsensusStatus;
+  const faultModel = faultModelOf(peers.length === 3 ? 'hybrid' : 'byzantine', peers.length);
+  return { certified, peers, self: 0, provenSequence: 0, faultModel } as unknown as ConsensusStatus;
 }
 
 t.test('readiness: an orderer that the others leave behind has a lag', async (t) => {
@@ -29,4 +32,15 @@ t.test('readiness: one orderer that reports too much has no effect', async (t) =
   const monitor = new ReadinessMonitor();
   for (let second = 0; second < 9; second++) monitor.observe(replica(10, 1000, 10, 10));
   t.equal(monitor.lagOf(replica(10, 1000, 10, 10)), 0);
+});
+
+t.test('readiness: in hybrid, a faulty orderer does not hide the lag', async (t) => {
+  const lagOf = (consensus: ConsensusStatus): number => {
+    const monitor = new ReadinessMonitor();
+    for (let second = 0; second < 9; second++) monitor.observe(consensus);
+    return monitor.lagOf(consensus);
+  };
+  t.equal(lagOf(replica(10, 30, undefined)), 20, 'it is down');
+  t.equal(lagOf({ ...replica(10, 70, 0), provenSequence: 64 }), 54, 'it reports too little');
+  t.equal(lagOf(replica(10, 10, 1000)), 0, 'nor can it invent one');
 });

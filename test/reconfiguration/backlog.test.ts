@@ -1,7 +1,10 @@
 /** Readiness and readers of whole orderers in one process, while blocks are missing or work stalls. */
 import t, { type Test } from 'tap';
+import { faultModelOf } from '../../ledger/fault-model.ts';
 import type { ApiDependencies } from '../../orderer/api-adapter/dependencies.ts';
 import { readinessChecks } from '../../orderer/api-adapter/readiness-checks.ts';
+import type { Channel } from '../../orderer/channel/channel.ts';
+import { Backlog } from '../../orderer/reconfiguration/backlog.ts';
 import { until } from '../support/test-api.ts';
 import { TestCluster, type TestOrderer } from '../support/test-cluster.ts';
 
@@ -66,6 +69,24 @@ t.test('backlog: an orderer that was down is not ready before it has caught up',
   cluster.heal(3);
   await until(() => failedChecks(orderer).length === 0);
   t.equal(orderer.store.height, 4);
+});
+
+t.test('backlog: in hybrid, the only other orderer that runs is believed', async (t) => {
+  const peers = [
+    { connected: true, status: undefined },
+    { connected: true, status: { accepted: 30 } },
+    { connected: false, status: undefined },
+  ];
+  const faultModel = faultModelOf('hybrid', 3);
+  const consensus = { self: 0, accepted: 0, provenSequence: 0, peers, faultModel };
+  const state = { sequence: 0 };
+  const channel = { consensus, state, heightAt: () => 0 } as unknown as Channel;
+  const backlog = new Backlog({ store: { height: 1 }, clock: () => 0, channel: () => channel });
+  t.intercept(backlog, 'isStarting', { value: false });
+  const hasNewestBlocks = backlog.watch();
+  t.notOk(hasNewestBlocks());
+  state.sequence = 30;
+  t.ok(hasNewestBlocks());
 });
 
 t.test('backlog: connected orderers that take no part are no quorum', async (t) => {

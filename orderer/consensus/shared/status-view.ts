@@ -83,6 +83,10 @@ export class StatusView implements ConsensusStatus {
     return this.#state.stableCheckpoint;
   }
 
+  get provenSequence() {
+    return this.#state.newestCheckpoint.sequence;
+  }
+
   get lastJournalled() {
     return this.#protocol.lastJournalled();
   }
