@@ -108,7 +108,13 @@ export class ChainFollower {
       void this.#poll(polled);
     }
     this.#download.tick();
-    this.#prunedGap.tick([...this.#polledChains.values()].map(({ chain }) => chain));
+    const all = [...this.#polledChains.values()];
+    this.#prunedGap.tick(
+      all.map(({ chain }) => chain),
+      all
+        .filter(({ height, failures }) => height === 1 && failures === 0)
+        .map(({ chain }) => chain),
+    );
   }
 
   close(): void {

@@ -25,6 +25,8 @@ export type PrunedGapDependencies = Pick<Services, 'crypto' | 'configs' | 'store
 const pauseTicks = { first: 2, max: 128 };
 /** After this time a slow attempt is abandoned. */
 const timeoutTicks = 3_000;
+/** For this time too few claims must last before they are reported, or believed: more may be on their way. */
+const fewClaimsTicksMin = 20;
 /** For one block, under a config that is not known yet. */
 const responseBytesMax = 64 << 20;
 
@@ -37,6 +39,7 @@ export class PrunedGap {
   #failures = 0;
   #waitTicks = 0;
   #hasWarned = false;
+  #fewClaimsTicks = 0;
 
   /** `onSkipped` is called when the ledger has its new height. */
   constructor(dependencies: PrunedGapDependencies, onSkipped: () => void) {
@@ -48,10 +51,11 @@ export class PrunedGap {
     return this.#attempt !== undefined;
   }
 
-  tick(sources: readonly PrunedSource[]): void {
+  /** `emptySources`: those that have answered that they have only block 0. */
+  tick(sources: readonly PrunedSource[], emptySources: readonly PrunedSource[] = []): void {
     if (--this.#waitTicks > 0) return;
     this.close();
-    const source = this.#selectSource(sources);
+    const source = this.#selectSource(sources, emptySources);
     if (source === undefined) return;
     const attempt = { isAbandoned: false };
     this.#attempt = attempt;
@@ -78,7 +82,10 @@ export class PrunedGap {
    * Selects the sources in turn, up to the (b+1)-th highest claim. Higher claims may be false, and
    * the ledger would then lack blocks of the duplicate window.
    */
-  #selectSource(sources: readonly PrunedSource[]): PrunedSource | undefined {
+  #selectSource(
+    sources: readonly PrunedSource[],
+    emptySources: readonly PrunedSource[],
+  ): PrunedSource | undefined {
     const { store, configs, log, mayPrune, port } = this.#dependencies;
     const { consenters, faultModel } = configs.at(store.height);
     const pruned = sources
@@ -88,7 +95,19 @@ export class PrunedGap {
     const ordererAt = (address: string) =>
       consenters.find((consenter) => port.addressesOf(consenter).includes(address)) ?? address;
     const claims = new Map(pruned.map(({ name, oldest }) => [ordererAt(name), oldest!]));
-    const limit = [...claims.values()].sort((a, b) => b - a)[faultModel.b];
+    const descending = [...claims.values()].sort((a, b) => b - a);
+    const areTooFew = claims.size > 0 && claims.size <= faultModel.b;
+    this.#fewClaimsTicks = areTooFew ? this.#fewClaimsTicks + 1 : 0;
+    let limit = descending[faultModel.b];
+    if (this.#fewClaimsTicks >= fewClaimsTicksMin) {
+      // After most orderers were replaced by new ones, only the few survivors can have the chain.
+      const answered = new Set([...pruned, ...emptySources].map(({ name }) => ordererAt(name)));
+      if (store.height === 1 && answered.size >= consenters.length - 1) limit = descending.at(-1);
+      else if (this.#fewClaimsTicks === fewClaimsTicksMin) {
+        const why = `${claims.size} of the other orderers claim to have pruned block ${store.height}, and ${faultModel.b + 1} must. Start those that are down`;
+        log({ level: 'warn', message: 'chain follower: pruned blocks not skipped', why });
+      }
+    }
     if (limit === undefined) return undefined;
     const candidates = pruned.filter(({ oldest }) => oldest! <= limit);
     if (mayPrune) return candidates[this.#attempts++ % candidates.length];

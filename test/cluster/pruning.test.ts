@@ -1,6 +1,6 @@
 /** All three orderers of a crash-tolerant channel prune. Clients, an orderer that was down and a new one go on without the blocks. */
 
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { Client } from '../../api/client/client.ts';
@@ -113,4 +113,17 @@ t.test('pruning: a new orderer begins at the oldest block of the others', async 
   const { id } = await clientOf(2).submit(sign(Buffer.from('with 2')));
   t.match(await clientOf(2).receipt(id), { members: { blocks: { length: 2 } } });
   t.match(await run('scrub'), { code: 0 });
+});
+
+t.test('pruning: in hybrid, two new orderers continue from a single survivor', async (t) => {
+  await start(1);
+  t.match(await run('network', 'settings', 'faultModel=hybrid'), { code: 0 });
+  for (const id of [1, 3]) {
+    await supervise(network).stop([id]);
+    rmSync(ordererHome(home, id), { recursive: true });
+  }
+  t.match(await run('network', 'restart', '--replace', '1', '3'), { code: 0 });
+  t.ok((await oldestAt(3)) > 30);
+  t.match(await clientOf(3).submit(sign(Buffer.from('after the loss'))), { status: 'certified' });
+  t.match(await clientOf(3).submit(recent.at(-1)!), { duplicate: true });
 });

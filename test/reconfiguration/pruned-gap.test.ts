@@ -21,12 +21,17 @@ const source = (oldest: number, blocks = chain.blocks): PrunedSource => ({
   blocks: async (from) => blocks.slice(from, from + 1),
 });
 
-/** Runs the gap with a ledger of three blocks, until it has skipped or has nothing to do. */
-async function closeGap(t: Test, sources: readonly PrunedSource[], mayPrune = true) {
+/** Runs the gap with a ledger of `height` blocks, until it has skipped or has nothing to do. */
+async function closeGap(
+  t: Test,
+  sources: readonly PrunedSource[],
+  mayPrune = true,
+  { height = 3, empty = [] as PrunedSource[] } = {},
+) {
   const home = diskFolder(t.testdir());
   await createStore(home);
   const store = await openStore({ home, crypto });
-  for (const block of chain.blocks.slice(0, 3)) store.append(toNewBlock(block));
+  for (const block of chain.blocks.slice(0, height)) store.append(toNewBlock(block));
   const { config } = readGenesis(crypto, chain.blocks[0]!);
   const configs = new ConfigHistory(config);
   const reasons: unknown[] = [];
@@ -38,8 +43,8 @@ async function closeGap(t: Test, sources: readonly PrunedSource[], mayPrune = tr
       hasSkipped = true;
     },
   );
-  for (let idle = 0; !hasSkipped && idle < 10; idle = gap.isBusy ? 0 : idle + 1) {
-    gap.tick(sources);
+  for (let idle = 0; !hasSkipped && idle < 30; idle = gap.isBusy ? 0 : idle + 1) {
+    gap.tick([...sources, ...empty], empty);
     // A silent source is abandoned after many ticks, and the disk must not be taken for one.
     await new Promise((resolve) => (silence.isWaiting ? resolve(0) : setTimeout(resolve, 5)));
   }
@@ -68,6 +73,17 @@ t.test('pruned gap: the claim of one orderer changes nothing', async (t) => {
   t.match(await closeGap(t, [source(0), source(3), source(19)]), {
     height: 3,
     kept: { length: 0 },
+  });
+});
+
+t.test('pruned gap: a new orderer believes a single survivor if all others are new', async (t) => {
+  const close = (height: number, ...empty: PrunedSource[]) =>
+    closeGap(t, [source(12)], true, { height, empty });
+  t.match(await close(1, source(0), source(0)), { height: 12 });
+  t.match(await close(3, source(0), source(0)), { height: 3 }, 'not if it has blocks to lose');
+  t.match(await close(1, source(0)), {
+    height: 1,
+    reasons: { length: 1, 0: /pruned block 1, and 2 must/ },
   });
 });
 
