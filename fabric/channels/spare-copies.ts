@@ -11,16 +11,24 @@
 import { encodeList, splitList } from '../../ledger/envelope.ts';
 import type { CarrierWatch } from '../../orderer/admission/carrier-watch.ts';
 import type { OrderResult } from './channel.ts';
-import type { OrderList } from './pending-orders.ts';
+import { type OrderList, pendingBytesMax, tooManyPending } from './pending-orders.ts';
 
 /** The pause before the next probe doubles, so that a faulty carrier can cause few delays. */
 const probePauseMs = { first: 50, max: 10_000 };
 /** A probe keeps a copy of its envelope. */
 const probedBytesMax = 16 << 20;
 
-type Sender = { sendsToOthers: boolean; probeAtMs: number; pauseMs: number };
+type Sender = {
+  sendsToOthers: boolean;
+  probeAtMs: number;
+  pauseMs: number;
+  /** Its spare copies that have no result yet. */
+  spareCount: number;
+  /** Each orders a later envelope that is no spare copy, and must not overtake these. */
+  readonly followers: (() => void)[];
+};
 
-/** Each function copies the envelope before it returns. */
+/** Each function copies the envelope before it returns. Only `probe` can reject. */
 export type SpareCopiesPort = {
   order(envelope: Uint8Array): Promise<OrderResult>;
   /** As `orderUnlessCarried`. */
@@ -34,6 +42,7 @@ export class SpareCopies {
   readonly #port: SpareCopiesPort;
   readonly #senders = new WeakMap<object, Sender>();
   #probedBytes = 0;
+  #followerBytes = 0;
 
   constructor(port: SpareCopiesPort) {
     this.#port = port;
@@ -42,12 +51,15 @@ export class SpareCopies {
   order(envelope: Uint8Array, connection: object): Promise<OrderResult> {
     const sender = this.#senders.get(connection);
     if (sender?.sendsToOthers) return this.#orderSpare(envelope, sender);
+    if (sender !== undefined && sender.spareCount > 0) return this.#orderLater(envelope, sender);
     // Commands open a connection for a single transaction, which needs no probe.
     if (sender === undefined)
       this.#senders.set(connection, {
         sendsToOthers: false,
         probeAtMs: 0,
         pauseMs: probePauseMs.first,
+        spareCount: 0,
+        followers: [],
       });
     else if (this.#port.nowMs() >= sender.probeAtMs && this.#probedBytes < probedBytesMax)
       void this.#probe(envelope, sender);
@@ -55,10 +67,26 @@ export class SpareCopies {
   }
 
   #orderSpare(envelope: Uint8Array, sender: Sender): Promise<OrderResult> {
+    sender.spareCount++;
     return this.#port.orderSpare(envelope).then((result) => {
-      if (result.kind === 'accepted' && sender.sendsToOthers) this.#pause(sender);
+      // An invalid envelope ends the reliance, too: its wait delays the results of its whole list.
+      if (result.kind !== 'ordered' && sender.sendsToOthers) this.#pause(sender);
+      if (--sender.spareCount === 0) for (const order of sender.followers.splice(0)) order();
       return result;
     });
+  }
+
+  async #orderLater(envelope: Uint8Array, sender: Sender): Promise<OrderResult> {
+    if (this.#followerBytes + envelope.length > pendingBytesMax)
+      return { kind: 'unavailable', why: tooManyPending };
+    const copy = Uint8Array.from(envelope);
+    this.#followerBytes += copy.length;
+    return new Promise((resolve) =>
+      sender.followers.push(() => {
+        this.#followerBytes -= copy.length;
+        resolve(this.#port.order(copy));
+      }),
+    );
   }
 
   async #probe(envelope: Uint8Array, sender: Sender): Promise<void> {

@@ -50,6 +50,11 @@ class Gateway {
     });
   }
 
+  /** Sends one envelope to one orderer. */
+  order(id: number, envelope: Uint8Array) {
+    return this.#orderers[id]!.order(envelope, this);
+  }
+
   /** Sends envelopes to these orderers, each when the last is certified and answered. Returns their counts. */
   async send(count: number, ids: readonly number[]): Promise<Gateway['counts']> {
     const { clients, cluster, orderers } = this.#scenario;
@@ -90,6 +95,36 @@ t.test(
       spare: [0, 0, 10, 10],
     });
     t.equal(scenario.view, 0);
+  },
+);
+
+t.test('spare copies: later envelopes of a connection do not overtake them', async (t) => {
+  const { gateway, scenario } = await start();
+  await gateway.send(3, all);
+  const admitted: number[] = [];
+  for (let number = 0; number < 16; number++) {
+    void gateway.order(2, scenario.clients.createEnvelope()).then(() => admitted.push(number));
+    // A tick has 10 ms, so these envelopes span two view timeouts.
+    await scenario.advance((10 * scenario.replicaOf(2).timeoutTicks) / 8);
+  }
+  await scenario.waitUntil('all are answered', () => admitted.length === 16);
+  t.strictSame(admitted, [...Array(16).keys()]);
+});
+
+t.test(
+  'spare copies: a connection with a badly signed envelope gets no further wait',
+  async (t) => {
+    const { gateway, scenario } = await start({ profile: { writers: 'listed' } });
+    scenario.cluster.areFaultsOver = true;
+    await gateway.send(3, all);
+    const before = gateway.counts.spare[2]!;
+    for (let round = 0; round < 3; round++) {
+      const envelope = scenario.clients.createEnvelope();
+      const result = gateway.order(2, envelope.with(-1, envelope.at(-1)! ^ 1));
+      await scenario.advance(2_000);
+      t.equal((await result).kind, 'unauthorised');
+    }
+    t.equal(gateway.counts.spare[2], before + 1);
   },
 );
 
