@@ -266,5 +266,7 @@ const boardRegistersMax = 65_536;
 function checkWindow({ window }: ChannelSettings, consenters: readonly Consenter[]): void {
   const windowMax = Math.floor(boardRegistersMax / (2 + consenters.length));
   if (window > windowMax)
-    throw new Error(`window must be at most ${windowMax} for ${consenters.length} consenters`);
+    throw new Error(
+      `window must be at most ${windowMax} for ${consenters.length} consenters, and a power of two`,
+    );
 }
