@@ -52,7 +52,7 @@ export class SubmissionConnection {
   readonly #options: ConnectionOptions;
   /** Bytes that belong to no served request yet. */
   #received: Buffer = noBytes;
-  /** Of the request being served. */
+  /** Set while a request is served, or waits for its turn. */
   #signal: ClientSignal | undefined;
   #partial: PartialRequest | undefined;
   /** Of the last request. A client mostly repeats its head. */
@@ -80,6 +80,8 @@ export class SubmissionConnection {
   end(): void {
     this.#isEnding = true;
     if (this.#signal === undefined) this.#socket.end();
+    // Further requests are dropped. A socket that does not read would not notice that the client has closed.
+    this.#socket.resume();
   }
 
   /** The client has disconnected, or sends nothing more: it waits for no later stage. */
@@ -98,6 +100,7 @@ export class SubmissionConnection {
   }
 
   #onData(chunk: Buffer): void {
+    if (this.#isEnding) return;
     if (this.#partial !== undefined) {
       this.#continuePartial(this.#partial, chunk);
       return;
@@ -153,7 +156,7 @@ export class SubmissionConnection {
     if (partial.filled < bytes.length) return;
     this.#dropPartial();
     this.#received = copied === chunk.length ? noBytes : chunk.subarray(copied);
-    if (!this.#isEnding) this.#serve(submission, bytes.subarray(-submission.contentLength));
+    this.#serve(submission, bytes.subarray(-submission.contentLength));
   }
 
   /** Returns the memory of a partial request to the budget, and its bytes to `#received`. */
@@ -200,8 +203,24 @@ export class SubmissionConnection {
 
   #continue(): void {
     this.#setDeadline(this.#options.limits.keepAliveTimeoutMs, this.#onIdle);
-    if (this.#socket.isPaused()) this.#socket.resume();
+    this.#readIfNeeded();
+    if (this.#received.length === 0) return;
+    // A pipelined request waits for the next turn, so that one connection cannot hold the event loop.
+    this.#signal = new ClientSignal();
+    setImmediate(this.#servePipelined);
+  }
+
+  readonly #servePipelined = (): void => {
+    if (this.#socket.destroyed) return;
+    this.#signal = undefined;
+    if (this.#isEnding) this.#socket.end();
     this.#serveNext();
+    this.#readIfNeeded();
+  };
+
+  /** Reads on unless the next head is here already. Further requests stay in the socket. */
+  #readIfNeeded(): void {
+    if (this.#socket.isPaused() && this.#received.length <= headBytesMax) this.#socket.resume();
   }
 
   #setDeadline(ms: number, onExpiry: () => void): void {

@@ -5,6 +5,7 @@
  */
 import type { Socket } from 'node:net';
 import type { FastifyInstance } from 'fastify';
+import { attempt } from '../../ledger/attempt.ts';
 import { Deadlines } from '../deadlines.ts';
 import { isProblem, type Problem } from '../http/errors.ts';
 import { rejectOnSocket } from '../http/http-server.ts';
@@ -72,7 +73,8 @@ export class SubmissionServer {
     const cached = this.#submissions.get(text);
     if (cached !== undefined || this.#isClosing) return cached;
     const head = parseSimpleHead(text);
-    const checked = head && this.#checkHead(head);
+    // This runs in a listener of the socket, where an error would end the process. Fastify responds to it.
+    const checked = head && attempt(() => this.#checkHead(head));
     if (head === undefined || checked === undefined) return undefined;
     const submission = {
       head: new TextEncoder().encode(`${text}\r\n\r\n`),
@@ -89,8 +91,9 @@ export class SubmissionServer {
     const { browsers, limits } = this.#app.api;
     if (!/^[^?#]*\/transactions(\?|$)/.test(url)) return undefined;
     const route = this.#app.findRoute({ method: 'POST', url: withoutBaseUrl(url) });
+    // For a URL that it rejects, the router returns a route without a query.
     const isValid =
-      route?.params !== undefined &&
+      route?.searchParams !== undefined &&
       checkRequest({ method: 'POST', headers, httpVersion: '1.1' }, browsers) === undefined &&
       typeof negotiate(headers, responseTypesOf(submitSchema.response)) === 'string' &&
       validateQuery(route.searchParams) === true &&

@@ -75,6 +75,46 @@ t.test('submission connection: responds like the HTTP server of Node', async (t)
   t.match(rejected, /^HTTP\/1\.1 503 .*retry-after: \d.*"code":"pool-full"/s);
 });
 
+t.test('submission connection: a URL that the router rejects is answered', async (t) => {
+  const { tcpPort } = await startTestApi(t);
+  for (const name of ['%zz', '%', '%c3%28', 'a'.repeat(1_500)]) {
+    for (const base of [`/v1/channels/${name}`, `/channels/${name}/v1`, `/${name}`]) {
+      const client = new RawHttpConnection(tcpPort);
+      await client.send(requestText({ body: 'x' }).replace('/v1', base)).waitFor(/\r\n\r\n/);
+      t.match(client.received, /^HTTP\/1\.1 4\d\d /, base.slice(0, 30));
+      client.socket.destroy();
+    }
+  }
+});
+
+t.test(
+  'submission connection: pipelined requests wait in the socket, and take a turn each',
+  async (t) => {
+    const { tcpPort, app, port } = await startTestApi(t);
+    const accepted = once(app.server, 'connection');
+    const client = new RawHttpConnection(tcpPort);
+    const [socket] = await accepted;
+    const counts = { served: 0, inThisTurn: 0, inOneTurnMax: 0, bytesAheadMax: 0 };
+    const text = requestText({ body: latin1(writer.envelope('again')) });
+    const { submit } = port.main;
+    port.main.submit = async (...parameters) => {
+      counts.bytesAheadMax = Math.max(
+        counts.bytesAheadMax,
+        socket.bytesRead - counts.served++ * text.length,
+      );
+      counts.inOneTurnMax = Math.max(counts.inOneTurnMax, ++counts.inThisTurn);
+      setImmediate(() => (counts.inThisTurn = 0));
+      if (counts.served > 20) await sleep(1);
+      return submit.apply(port.main, parameters);
+    };
+    client.send(text.repeat(10_000));
+    await until(() => counts.served > 300);
+    client.socket.destroy();
+    t.equal(counts.inOneTurnMax, 1);
+    t.ok(counts.bytesAheadMax < 256 << 10, `${counts.bytesAheadMax} bytes were read ahead`);
+  },
+);
+
 t.test('submission connection: other requests follow on the same connection', async (t) => {
   const { tcpPort } = await startTestApi(t);
   const client = new RawHttpConnection(tcpPort);
@@ -111,7 +151,8 @@ t.test(
     const client = new RawHttpConnection(tcpPort);
     const submission = requestText({ body: latin1(writer.envelope('first')) });
     const longer = requestText({ body: latin1(writer.envelope('first')) }, 'Accept: text/html\r\n');
-    await client.send(submission + submission + longer).waitFor(/ 202 .* 202 .* 406 /s);
+    const sameHead = requestText({ body: latin1(writer.envelope('other')) });
+    await client.send(submission + sameHead + longer).waitFor(/ 202 .* 202 .* 406 /s);
     client.socket.destroy();
   },
 );

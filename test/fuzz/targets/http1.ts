@@ -71,10 +71,14 @@ async function runConnection(input: Buffer, random: SeededRandom): Promise<void>
     rejectIncomplete() {},
   });
   for (const piece of inPieces(random, input)) socket.push(piece);
+  // Each pipelined request takes a turn.
+  let servedBefore: number;
   do {
+    servedBefore = served.length;
+    await nextTurn();
     await nextTurn();
     assert(bodyBudget.bytes >= 0, 'incomplete bodies stay within their budget');
-  } while (socket.readableLength > 0);
+  } while (socket.readableLength > 0 || served.length > servedBefore);
   socket.destroy();
   await nextTurn();
   const text = input.toString('latin1');
