@@ -21,6 +21,7 @@ export function initialState(
     chosenTo: 0,
     viewChanges: listOf(n, none),
     newViews: listOf(n, none),
+    newViewRejectedAt: listOf(n, () => -1),
     referencedViewChanges: new Map(),
     draftedView: 0,
     boards: listOf(window, () => ({

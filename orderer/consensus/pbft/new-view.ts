@@ -66,6 +66,7 @@ export function onNewView(state: Replica, message: NewView): void {
   if (view <= state.view || view < state.requestedView) reason = 'it is for an earlier view';
   else if (viewChanges.length < state.quorum) reason = 'it refers to too few view-changes';
   else if (view <= (state.newViews[signer]?.view ?? 0)) reason = 'this one or a later one is known';
+  else if (state.newViewRejectedAt[signer] === state.ticks) reason = 'its last one was invalid';
   if (reason !== undefined) {
     state.config.trace?.('new-view ignored', { reason, replica: signer, view });
     return;
@@ -117,6 +118,7 @@ export function processNewViews(state: Replica, out: Effect[]): void {
     }
     const signer = primaryOf(state, view);
     state.newViews[signer] = undefined;
+    state.newViewRejectedAt[signer] = state.ticks;
     out.push({ kind: 'report', fault: { code: 'bad-new-view', replica: signer, view } });
   }
 }

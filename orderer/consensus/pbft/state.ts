@@ -28,6 +28,8 @@ export type Replica = SharedState<Slot> & {
   readonly viewChanges: ({ readonly message: ViewChange; readonly digest: Digest } | undefined)[];
   /** The latest new-view of each primary, while its view is not entered. */
   readonly newViews: (NewView | undefined)[];
+  /** By primary: the tick in which its last invalid new-view was found. Checking one can take milliseconds. */
+  readonly newViewRejectedAt: number[];
   /** View-changes that `newViews` refer to and that `viewChanges` may no longer hold. */
   readonly referencedViewChanges: Map<Digest, ViewChange>;
   /** The highest view for which this replica has drafted a new-view. */

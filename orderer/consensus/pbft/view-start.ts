@@ -27,8 +27,14 @@ export function computeViewStart(
   const [first, ...rest] = viewChanges.map(({ checkpoint }) => checkpoint);
   if (first === undefined) return undefined;
   const checkpoint = rest.reduce((a, b) => (b.sequence > a.sequence ? b : a), first);
-  const prepared = bySequence(viewChanges.flatMap((message) => message.prepared));
-  const prePrepared = bySequence(viewChanges.flatMap((message) => message.prePrepared));
+  const prepared = groupBy(
+    'sequence',
+    viewChanges.flatMap((message) => message.prepared),
+  );
+  const prePrepared = groupBy(
+    'sequence',
+    viewChanges.flatMap((message) => message.prePrepared),
+  );
   const highestSequence = Math.max(checkpoint.sequence, ...prepared.keys(), ...prePrepared.keys());
   const choices: { sequence: Sequence; digest: Digest }[] = [];
   for (let sequence = checkpoint.sequence + 1; sequence <= highestSequence; sequence++) {
@@ -45,11 +51,14 @@ export function computeViewStart(
   return { checkpoint, choices };
 }
 
-function bySequence(entries: readonly Entry[]): Map<Sequence, Entry[]> {
-  const groups = new Map<Sequence, Entry[]>();
+function groupBy<Key extends keyof Entry>(
+  key: Key,
+  entries: readonly Entry[],
+): Map<Entry[Key], Entry[]> {
+  const groups = new Map<Entry[Key], Entry[]>();
   for (const entry of entries) {
-    const group = groups.get(entry.sequence);
-    if (group === undefined) groups.set(entry.sequence, [entry]);
+    const group = groups.get(entry[key]);
+    if (group === undefined) groups.set(entry[key], [entry]);
     else group.push(entry);
   }
   return groups;
@@ -72,8 +81,10 @@ function chooseDigest(
     );
     return count - conflicting.length >= config.quorum;
   };
+  // A Byzantine replica can name thousands of digests for one sequence.
+  const byDigest = groupBy('digest', prePrepared);
   const isGenuine = ({ digest, view }: Entry): boolean => {
-    const supporting = prePrepared.filter((entry) => entry.digest === digest && entry.view >= view);
+    const supporting = (byDigest.get(digest) ?? []).filter((entry) => entry.view >= view);
     return supporting.length >= config.f + 1;
   };
   // A1 and A2.
