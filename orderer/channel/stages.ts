@@ -247,7 +247,10 @@ export class Stages {
           highWatermark: () => this.consensus.lowWatermark + settings.window,
           lowestPeerSequence: () => this.peers.findSequenceCertifiedByAll(),
           isVotedFor: (digest) => this.consensus.isVotedFor(digest),
-          onWithdrawn: (reference) => this.replica.input({ kind: 'withdrawn', reference }),
+          onWithdrawn: (reference) => {
+            const canTakeEffect = this.blocks.state.canTakeEffect(reference);
+            this.replica.input({ kind: 'withdrawn', reference, canTakeEffect });
+          },
           report: (code) => this.peers.reporter.reportSuspicion({ code }),
           ban: (origin, reason) => this.peers.ban(origin, reason),
         },

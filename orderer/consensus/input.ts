@@ -11,8 +11,11 @@ export type Input<Message> =
    * Repetitions are harmless. `isConfig`: it contains a config envelope only, and is ordered alone.
    */
   | { readonly kind: 'ready'; readonly reference: Reference; readonly isConfig?: boolean }
-  /** This batch cannot be forwarded to other replicas: do not propose it or wait for its order. */
-  | { readonly kind: 'withdrawn'; readonly reference: Reference }
+  /**
+   * Do not propose this batch or wait for its order: its number has taken effect, or it cannot be forwarded to
+   * other replicas. In the second case, `canTakeEffect`, its payload may be deleted, so do not vote for it either.
+   */
+  | { readonly kind: 'withdrawn'; readonly reference: Reference; readonly canTakeEffect?: boolean }
   /**
    * Time passes. `clock`: wall clock in ms. `missedTicks`: ticks that were due before this one,
    * while the process was busy. `connected`: by replica, true if there is a live connection.

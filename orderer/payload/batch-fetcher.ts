@@ -32,10 +32,11 @@ type FetchRequest = {
   /** Ticks for which the batch still counts as needed. */
   neededTicks: number;
   /**
-   * True if b+1 replicas voted for the batch. In the fault model `byzantine` it is then accepted from
+   * The IDs under which b+1 replicas voted for this digest. They may be aliases, for which replicas vote
+   * without the payload. If the batch has one of them, then in the fault model `byzantine` it is accepted from
    * any sender: perhaps only one correct replica has it, and without a valid signature of its origin.
    */
-  isKnownValid: boolean;
+  readonly votedIds: Set<string>;
   /** Replicas that sent the batch without a valid signature of its origin. */
   readonly unsignedSenders: Set<ReplicaId>;
 };
@@ -62,6 +63,9 @@ const requestsPerBatchMax = 100;
  * Attested batches of one replica that are fetched at a time. Invented ones crowd out only its own.
  */
 const attestationsPerReplicaMax = 1024;
+
+const keyOf = ({ origin, incarnation, number }: BatchId): string =>
+  `${origin} ${incarnation} ${number}`;
 
 export class BatchFetcher {
   readonly #port: FetcherPort;
@@ -99,8 +103,8 @@ export class BatchFetcher {
   }
 
   /** True if b+1 replicas voted for the batch: it is valid and comes from its origin. */
-  isKnownValid(digest: Digest): boolean {
-    return this.#requests.get(digest)?.isKnownValid === true;
+  isKnownValid(id: BatchId): boolean {
+    return this.#requests.get(id.digest)?.votedIds.has(keyOf(id)) === true;
   }
 
   /** `holder` attests the batch, so it can be requested there. */
@@ -131,7 +135,7 @@ export class BatchFetcher {
   markNeeded(id: BatchId, holders: readonly ReplicaId[], isKnownValid: boolean): void {
     const request = this.#getOrCreate(id, holders, 1);
     request.neededTicks = neededTicksMax;
-    request.isKnownValid ||= isKnownValid;
+    if (isKnownValid) request.votedIds.add(keyOf(id));
   }
 
   #getOrCreate(id: BatchId, holders: readonly ReplicaId[], waitTicks: number): FetchRequest {
@@ -143,13 +147,19 @@ export class BatchFetcher {
       waitTicks,
       attestedBy: undefined,
       neededTicks: 0,
-      isKnownValid: false,
+      votedIds: new Set(),
       unsignedSenders: new Set(),
     };
     this.#requests.set(id.digest, request);
     for (const holder of holders)
       if (!request.holders.includes(holder)) request.holders.push(holder);
     return request;
+  }
+
+  /** As `cancel`, unless the digest was first requested under another ID: this one may be an alias. */
+  cancelExact(id: BatchId): void {
+    const request = this.#requests.get(id.digest);
+    if (request !== undefined && keyOf(request.id) === keyOf(id)) this.cancel(id.digest);
   }
 
   /** Ends the request: the batch arrived, or is not needed any more. */

@@ -90,7 +90,8 @@ export class BatchReceiver {
       );
       return true;
     }
-    const isProven = this.#provenance.acceptsByVotes && this.#fetcher.isKnownValid(digest);
+    const isProven =
+      this.#provenance.acceptsByVotes && this.#fetcher.isKnownValid(received.reference);
     if (!this.#hasRoom(received, bytes)) this.#fetcher.onNoRoom(digest, bytes.length);
     else if (isProven || this.#isAuthentic(received, bytes, peer)) this.#accept(received, bytes);
     return true;
@@ -168,7 +169,7 @@ export class BatchReceiver {
   #accept(received: ReceivedBatch, bytes: Uint8Array, scanned?: ScannedBatch): void {
     const { reference } = received;
     const wasRequested = this.#fetcher.isFetching(reference.digest);
-    const isKnownValid = this.#fetcher.isKnownValid(reference.digest);
+    const isKnownValid = this.#fetcher.isKnownValid(reference);
     const isProposed = this.#fetcher.isNeeded(reference.digest);
     this.#fetcher.cancel(reference.digest);
     const batch = this.#scan(received, bytes, scanned);

@@ -57,7 +57,7 @@ export class BatchStore {
   readonly #unordered = new Set<StoredBatch>();
   readonly #waitingBytes: number[];
   readonly #waitingBatches: number[];
-  /** Oldest first. */
+  /** By ascending `settledSequence`. */
   readonly #settled: StoredBatch[] = [];
   readonly #rejected = new Set<Digest>();
   #settledBytes = 0;
@@ -116,13 +116,29 @@ export class BatchStore {
       isProposed: false,
       settledSequence: 0,
     };
-    const { digest, origin } = batch.reference;
-    this.#byDigest.set(digest, stored);
+    this.#byDigest.set(batch.reference.digest, stored);
+    this.#addWaiting(stored);
+    return stored;
+  }
+
+  /** Lets a settled batch wait again, because a proposal may give it effect. False if it waits already. */
+  revive(stored: StoredBatch): boolean {
+    if (this.#waiting.has(stored)) return false;
+    this.#settled.splice(this.#settled.indexOf(stored), 1);
+    this.#settledBytes -= stored.batch.buffer.length;
+    stored.settledSequence = 0;
+    stored.idleTicks = 0;
+    this.#addWaiting(stored);
+    return true;
+  }
+
+  #addWaiting(stored: StoredBatch): void {
+    const { batch } = stored;
+    const { origin } = batch.reference;
     this.#waiting.add(stored);
     this.#unordered.add(stored);
     this.#waitingBytes[origin] = this.waitingBytes(origin) + batch.buffer.length;
     this.#waitingBatches[origin] = (this.#waitingBatches[origin] as number) + 1;
-    return stored;
   }
 
   /** Batches that are not settled, in the order of their arrival. */
@@ -160,7 +176,9 @@ export class BatchStore {
     const stored = this.#byDigest.get(digest);
     if (stored === undefined || !this.#removeWaiting(stored)) return;
     stored.settledSequence = sequence;
-    this.#settled.push(stored);
+    const before = this.#settled.findLastIndex((other) => other.settledSequence <= sequence);
+    if (before === this.#settled.length - 1) this.#settled.push(stored);
+    else this.#settled.splice(before + 1, 0, stored);
     this.#settledBytes += stored.batch.buffer.length;
     for (let oldest = this.#settled[0]; oldest !== undefined; oldest = this.#settled[0]) {
       const isRecent = oldest.settledSequence > sequence - this.#limits.settledSequences;

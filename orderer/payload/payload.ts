@@ -166,16 +166,18 @@ export class PayloadStage {
         // whether the batch is a config, so report both.
         const reason = 'its number has taken effect';
         this.#dependencies.trace?.('batch not fetched', { reason, origin, number });
-        this.#fetcher.cancel(digest);
+        this.#fetcher.cancelExact(reference);
         for (const isConfig of [false, true]) port.onReady(reference, isConfig);
         // The core need not order it again: thousands of such references would displace waiting
         // batches.
         port.onWithdrawn(reference);
-      } else if (stored?.isValid) {
+      } else if (stored !== undefined) {
+        if (port.canTakeEffect(stored.batch.reference) && this.#store.revive(stored))
+          this.#journalAgain(stored);
         // The core may have forgotten a batch that was stored here all along.
-        this.#validator.reportReady(stored);
-      } else if (stored !== undefined) stored.isProposed = true;
-      else {
+        if (stored.isValid) this.#validator.reportReady(stored);
+        else stored.isProposed = true;
+      } else {
         const attesters = this.#validator.attestersOf(digest);
         const holders = [origin, ...from, ...attesters, ...this.#lastResorts];
         // With `verify: all`, every voter has a copy with a valid signature: accept no other.
@@ -215,12 +217,19 @@ export class PayloadStage {
 
   /**
    * These batches are not needed here after `sequence`: their block is certified and in the ledger,
-   * or they can never take effect. Peers that lag may still request them.
+   * or they were proposed without effect. Peers that lag may still request them.
    */
   settle(references: readonly Reference[], sequence: number): void {
-    for (const { digest } of references) {
-      this.#fetcher.cancel(digest);
-      this.#store.settle(digest, sequence);
+    const { port } = this.#dependencies;
+    for (const reference of references) {
+      const { digest } = reference;
+      this.#fetcher.cancelExact(reference);
+      const held = this.get(digest)?.reference;
+      if (held === undefined) continue;
+      if (!port.canTakeEffect(held)) this.#store.settle(digest, sequence);
+      // Its number was too high yet. This replica may have voted for it in any later sequence of the window.
+      else if (port.canTakeEffect(reference)) this.#store.settle(digest, port.highWatermark());
+      // Otherwise the reference is an alias, and the batch still waits.
     }
   }
 
@@ -243,12 +252,14 @@ export class PayloadStage {
    * `sequence`.
    */
   rewriteLiveBatches(sequence: number): void {
+    for (const stored of this.#store.neededAbove(sequence))
+      if (stored.journalled <= sequence) this.#journalAgain(stored);
+  }
+
+  #journalAgain(stored: StoredBatch): void {
     const { journal, port } = this.#dependencies;
-    for (const stored of this.#store.neededAbove(sequence)) {
-      if (stored.journalled > sequence) continue;
-      stored.journalled = port.highWatermark();
-      journal.append(recordKinds.batch, stored.journalled, 0, [stored.batch.bytes]);
-    }
+    stored.journalled = port.highWatermark();
+    journal.append(recordKinds.batch, stored.journalled, 0, [stored.batch.bytes]);
   }
 
   /** Ends the replay: reports valid batches as ready, and sends own ones to all orderers again. */

@@ -39,3 +39,38 @@ t.test('pre-prepare: a single Byzantine clock does not change the time (T1)', as
   t.equal(proposedTime(600_000, [600_001, 0, 600_002]), 600_000);
   t.equal(proposedTime(600_000, [9e12]), 600_000, 'not even before the others have sent a status');
 });
+
+t.test('pre-prepare: a batch that was withdrawn meanwhile gets no vote', async (t) => {
+  const replica = initialState(config, { certificate: genesis });
+  const [first, second] = [batch(2, 1), batch(3, 1)];
+  const proposal = {
+    content: 'batches',
+    sequence: 1,
+    time: 0,
+    references: [first, second],
+  } as const;
+  const tick: Input = {
+    kind: 'tick',
+    clock: 0,
+    missedTicks: 0,
+    connected: [true, true, true, true],
+  };
+  const isVoting = (...inputs: Input[]): boolean =>
+    inputs
+      .flatMap((input) => step(replica, input))
+      .some((effect) => effect.kind === 'multicast' && effect.message.kind === 'prepare');
+  t.notOk(
+    isVoting(
+      { kind: 'ready', reference: first },
+      {
+        kind: 'message',
+        from: 0,
+        message: { kind: 'pre-prepare', view: 0, proposal, digest: '1/0' },
+      },
+      { kind: 'withdrawn', reference: first, canTakeEffect: true },
+      { kind: 'ready', reference: second },
+      tick,
+    ),
+  );
+  t.ok(isVoting({ kind: 'ready', reference: first }, tick));
+});

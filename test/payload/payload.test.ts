@@ -34,6 +34,7 @@ function createReplica({
     return count;
   };
   const bufferPool = new BufferPool(2 ** 16);
+  const sequences = { highWatermark: 8, passedByAll: 0 };
   const ready: string[] = [];
   const attested: string[] = [];
   const withdrawn: string[] = [];
@@ -48,13 +49,13 @@ function createReplica({
     attest: ({ digest }) => attested.push(digest),
     canTakeEffect: ({ number }) => !effective.has(number),
     canTakeEffectNext: () => true,
-    highWatermark: () => 8,
+    highWatermark: () => sequences.highWatermark,
     primary: () => 0,
     onFetched: () => undefined,
     scheduleTurn: () => undefined,
     validateConfig,
     report: () => undefined,
-    lowestPeerSequence: () => 0,
+    lowestPeerSequence: () => sequences.passedByAll,
     isVotedFor: () => false,
     onWithdrawn: ({ digest }) => withdrawn.push(digest),
     ban: (origin) => banned.push(origin),
@@ -116,6 +117,7 @@ function createReplica({
     log,
     runJobs,
     bufferPool,
+    sequences,
   };
 }
 
@@ -450,3 +452,44 @@ t.test(
     t.notOk(payload.hasUnorderedBatches || ready.length > 0, 'nothing is stored after the close');
   },
 );
+
+t.test('payload: votes for an alias do not make the batch with its digest valid', async (t) => {
+  for (const model of ['byzantine', 'hybrid'] as const) {
+    const { payload, ready } = createReplica({ model, isOriginSigned: true });
+    const { batch, digest } = createBatch({ number: 5 });
+    payload.fetch([{ ...batch.reference, number: 1 }], [0], true);
+    payload.onFrame(3, frameKinds.payloadResponse, batch.bytes);
+    t.ok(payload.get(digest));
+    t.strictSame(ready, [], model);
+  }
+});
+
+t.test('payload: a batch is kept while a later sequence may give it effect', async (t) => {
+  const { payload, effective, sequences } = createReplica();
+  const push = (number: number) => {
+    const { batch, record, attestation } = createBatch({ number });
+    payload.receiver.onPush(3, record);
+    payload.onAttestation(0, attestation);
+    return batch.reference;
+  };
+  /** Orders more batches in this sequence than the store has room for. */
+  const displace = (sequence: number): void => {
+    sequences.passedByAll = sequence;
+    for (let number = 1_000 * sequence; number % 1_000 < 300; number++) {
+      const reference = push(number);
+      effective.add(number);
+      payload.settle([reference], sequence);
+    }
+  };
+  const [aliased, early, proposedAgain] = [push(2), push(3), push(4)];
+  const areStored = () =>
+    [aliased, early, proposedAgain].map(({ digest }) => payload.get(digest) !== undefined);
+  effective.add(1);
+  payload.settle([{ ...aliased, number: 1 }, early, proposedAgain], 2);
+  displace(7);
+  t.strictSame(areStored(), [true, true, true], 'this replica may have voted up to sequence 8');
+  sequences.highWatermark = 12;
+  payload.fetch([proposedAgain], [0], false);
+  displace(9);
+  t.strictSame(areStored(), [true, false, true]);
+});

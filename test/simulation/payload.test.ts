@@ -1,8 +1,10 @@
 /** Batches that a Byzantine orderer withholds or equivocates. */
 import t from 'tap';
+import type { Reference } from '../../orderer/consensus/types.ts';
 import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import { equivocateBatches, resealBatch } from './byzantine/forged-ids.ts';
 import type { WireMessage } from './byzantine/interceptor.ts';
+import { forgeProposals } from './byzantine/proposals.ts';
 import type { Attack } from './pbft/messages.ts';
 import { Scenario } from './scenario.ts';
 
@@ -153,3 +155,19 @@ for (const [faultModel, n] of [
     t.equal(scenario.view, 0);
   });
 }
+
+t.test('payload: a digest that is proposed under a used number suppresses no batch', async (t) => {
+  let used: Reference | undefined;
+  const proposeAliases: Attack = (setup) =>
+    forgeProposals(setup, (proposal) => {
+      used ??= proposal.references[0];
+      const references = proposal.references.map(({ digest }) => ({ ...used!, digest }));
+      return proposal.sequence === 1 ? proposal : { ...proposal, references };
+    });
+  const scenario = await Scenario.start({ attacks: new Map([[0, proposeAliases]]) });
+  for (const height of [2, 3]) {
+    scenario.submit(2);
+    await scenario.waitUntil('the batch is ordered', () => scenario.heightOf(2) === height);
+  }
+  t.ok(scenario.view > 0, 'the primary was replaced');
+});

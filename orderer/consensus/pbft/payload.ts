@@ -24,6 +24,15 @@ export function onReady(
   return complete;
 }
 
+/** The proposals that have found this batch ready, and have no vote yet, must look for it again. */
+export function onPayloadLost({ slots }: Replica, { digest }: Reference): void {
+  for (const slot of slots) {
+    const references = slot?.proposals.get(slot.missingFor ?? '')?.references;
+    if (slot !== undefined && references?.some((named) => named.digest === digest))
+      slot.missingFor = undefined;
+  }
+}
+
 /** True if the slot lacked this batch. Another reference with the same digest remains missing. */
 function removeMissing(slot: Slot, reference: Reference): boolean {
   const { missing } = slot;

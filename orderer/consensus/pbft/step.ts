@@ -34,7 +34,7 @@ import { explainStandstill } from './explain.ts';
 import { watchHolds } from './fast-path.ts';
 import type { Message } from './message.ts';
 import { draftNewView, onNewView, processNewViews } from './new-view.ts';
-import { onReady } from './payload.ts';
+import { onPayloadLost, onReady } from './payload.ts';
 import { isBlockedByConfig, onPrePrepare, propose } from './pre-prepare.ts';
 import { messagesFor, retransmit } from './retransmission.ts';
 import type { Replica } from './state.ts';
@@ -74,6 +74,10 @@ function applyInput(state: Replica, input: Input, out: Effect[]): void {
     case 'ready':
       for (const sequence of onReady(state, input.reference, input.isConfig ? 'config' : 'batches'))
         advance(state, sequence, out);
+      return;
+    case 'withdrawn':
+      if (input.canTakeEffect === true) onPayloadLost(state, input.reference);
+      applySharedInput(state, input, out);
       return;
     case 'tick':
       onTick(state, input, out);

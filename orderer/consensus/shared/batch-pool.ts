@@ -41,6 +41,12 @@ export function isSameReference(a: Reference, b: Reference): boolean {
   );
 }
 
+/** Undefined also if the reference is an *alias*: it has the digest of a batch, and another number or size. */
+function findBatch({ batches }: BatchPool, reference: Reference): PooledBatch | undefined {
+  const batch = batches.get(reference.digest);
+  return batch !== undefined && isSameReference(batch.reference, reference) ? batch : undefined;
+}
+
 /** True if `a` is proposed before `b`. Both are of the same origin. */
 export function comesBefore(a: Reference, b: Reference): boolean {
   if (a.incarnation !== b.incarnation) return a.incarnation < b.incarnation;
@@ -99,8 +105,9 @@ export function assignSequence(
   references: readonly Reference[],
   sequence: Sequence,
 ): void {
-  for (const { digest, origin } of references) {
-    const batch = pool.batches.get(digest);
+  for (const reference of references) {
+    const { origin } = reference;
+    const batch = findBatch(pool, reference);
     if (batch === undefined) continue;
     if (batch.sequence === 0 && !batch.ordered)
       (fairness[origin] as FairnessStats).waitingTicks = 0;
@@ -143,11 +150,11 @@ export function forgetOrdered({ pool }: SharedState, references: readonly Refere
 
 /** Removes batches that can no longer take effect. */
 export function dropBatches({ pool }: SharedState, references: readonly Reference[]): void {
-  for (const { digest } of references) {
-    const batch = pool.batches.get(digest);
+  for (const reference of references) {
+    const batch = findBatch(pool, reference);
     if (batch === undefined) continue;
     removeFromQueue(pool, batch);
-    pool.batches.delete(digest);
+    pool.batches.delete(reference.digest);
   }
 }
 
