@@ -176,6 +176,8 @@ export class Call {
     else if (isIncomplete)
       this.end({ code: 'Internal', details: 'the last message is incomplete' });
     else this.#deliver();
+    // An ended call stays open, with all that it has received, until the client reads its responses.
+    if (this.#status !== undefined && !this.#isClosed) this.#holdReceived();
   }
 
   /** Moves up to `bytesMax` bytes of the messages to `frames`. Returns their number. */
@@ -255,7 +257,7 @@ export class Call {
       this.#handler.onMessage(message);
     }
     if (this.#isClosed) return;
-    this.#hold(this.#waitingBytes + this.#reader.heldBytes + this.#keptBytes);
+    this.#holdReceived();
     // Holding bytes can end the call.
     if (this.#isPaused || this.#isClosed || this.#waiting.length > 0) return;
     if (this.isHalfClosed) {
@@ -265,6 +267,10 @@ export class Call {
       this.port.grant(this, this.#processedBytes);
       this.#processedBytes = 0;
     }
+  }
+
+  #holdReceived(): void {
+    this.#hold(this.#waitingBytes + this.#reader.heldBytes + this.#keptBytes);
   }
 
   #hold(bytes: number): void {
