@@ -27,8 +27,8 @@ export class StoredStream {
   readonly #socket: Socket;
   readonly #response = new StreamedResponse((bytes) => this.#onBody(bytes));
   readonly #splitter = new ItemSplitter();
-  /** The body of a response that is no stream. */
-  #problem = Buffer.alloc(0);
+  /** The body of a response that is no stream, with one character for each byte. */
+  #problem = '';
   #heartbeats = { count: 0, sinceMs: 0 };
   #isStopped = false;
 
@@ -51,7 +51,7 @@ export class StoredStream {
   #onBody(bytes: Buffer): void {
     if (this.#isStopped) return;
     if (this.#response.status !== 200) {
-      this.#problem = Buffer.concat([this.#problem, bytes]);
+      this.#problem += bytes.toString('latin1');
       if (this.#problem.length > problemBytesMax) this.#onEnd();
       return;
     }
@@ -75,7 +75,7 @@ export class StoredStream {
     const { status } = this.#response;
     if (status === 0) this.#fail(new ResponseError('the connection was closed', true));
     else if (status === 200) this.#fail(new ResponseError('the orderer ended the stream', true));
-    else this.#fail(toFailure(status, this.#problem.toString()));
+    else this.#fail(toFailure(status, Buffer.from(this.#problem, 'latin1').toString()));
   }
 
   #fail(error: Error): void {
