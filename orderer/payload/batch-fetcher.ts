@@ -29,6 +29,8 @@ type FetchRequest = {
   waitTicks: number;
   /** The first replica that attested the batch. */
   attestedBy: ReplicaId | undefined;
+  /** By attester: the ID that it gave the digest. A Byzantine one may give an alias, which must hide no other. */
+  readonly attestedIds: Map<ReplicaId, BatchId>;
   /** Ticks for which the batch still counts as needed. */
   neededTicks: number;
   /**
@@ -85,8 +87,13 @@ export class BatchFetcher {
    * True while a request depends on ticks. An attested batch without room waits for other events.
    */
   get isBusy(): boolean {
-    for (const { id, bytes, neededTicks } of this.#requests.values())
-      if (neededTicks > 0 || this.#port.hasRoom(id, bytes)) return true;
+    for (const request of this.#requests.values())
+      if (request.neededTicks > 0 || this.#hasRoom(request)) return true;
+    return false;
+  }
+
+  #hasRoom({ attestedIds, bytes }: FetchRequest): boolean {
+    for (const id of attestedIds.values()) if (this.#port.hasRoom(id, bytes)) return true;
     return false;
   }
 
@@ -118,6 +125,7 @@ export class BatchFetcher {
       return;
     }
     const request = this.#getOrCreate(id, [holder], pushGraceTicks);
+    request.attestedIds.set(holder, id);
     if (request.attestedBy !== undefined) return;
     request.attestedBy = holder;
     this.#attestedCounts.set(holder, attestedCount + 1);
@@ -146,6 +154,7 @@ export class BatchFetcher {
       attempts: 0,
       waitTicks,
       attestedBy: undefined,
+      attestedIds: new Map(),
       neededTicks: 0,
       votedIds: new Set(),
       unsignedSenders: new Set(),
@@ -156,10 +165,12 @@ export class BatchFetcher {
     return request;
   }
 
-  /** As `cancel`, unless the digest was first requested under another ID: this one may be an alias. */
+  /** As `cancel`, unless the digest is also wanted under another ID: this one may be an alias. */
   cancelExact(id: BatchId): void {
     const request = this.#requests.get(id.digest);
-    if (request !== undefined && keyOf(request.id) === keyOf(id)) this.cancel(id.digest);
+    if (request === undefined) return;
+    const ids = [request.id, ...request.attestedIds.values()];
+    if (ids.every((other) => keyOf(other) === keyOf(id))) this.cancel(id.digest);
   }
 
   /** Ends the request: the batch arrived, or is not needed any more. */
@@ -188,9 +199,8 @@ export class BatchFetcher {
       const isFirstWait = request.attempts === 0 && -request.waitTicks < jobGraceTicks;
       if (isFirstWait && this.#port.mayHaveArrived?.(request.id)) continue;
       const isWorthFetching =
-        request.attestedBy !== undefined &&
         request.attempts < requestsPerBatchMax &&
-        this.#port.canTakeEffect(request.id);
+        [...request.attestedIds.values()].some((id) => this.#port.canTakeEffect(id));
       const reason = request.neededTicks > 0 ? 'needed' : 'attested';
       if (reason === 'attested' && !isWorthFetching) {
         const { origin, number } = request.id;
@@ -198,10 +208,7 @@ export class BatchFetcher {
         const cause = isLost ? 'no holder returned it' : 'it can no longer take effect';
         this.#port.trace?.('batch not fetched', { reason: cause, origin, number });
         this.cancel(digest);
-      } else if (
-        budget[reason] > 0 &&
-        (reason === 'needed' || this.#port.hasRoom(request.id, request.bytes))
-      ) {
+      } else if (budget[reason] > 0 && (reason === 'needed' || this.#hasRoom(request))) {
         budget[reason]--;
         this.#requestFromNext(digest, request);
       }

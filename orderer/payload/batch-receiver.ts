@@ -103,7 +103,8 @@ export class BatchReceiver {
     if (received === undefined || !this.#isNew(received)) return;
     if (!this.#dependencies.port.canTakeEffect(received.reference)) return;
     const batch = this.#scan(received, bytes);
-    if (batch !== undefined) this.#store.add(batch, journalled);
+    // The journal does not say why a batch was accepted.
+    if (batch !== undefined) this.#store.add(batch, journalled).hadVotes = true;
   }
 
   #isAuthentic(received: ReceivedBatch, bytes: Uint8Array, sender: PeerId): boolean {

@@ -27,7 +27,7 @@ export type StoredBatch = {
   /** Ticks since the batch arrived, or since an earlier one of its origin was ordered. */
   idleTicks: number;
   /**
-   * True if b+1 replicas voted for the batch before it arrived. Replicas vote for a batch number
+   * True if b+1 replicas may have voted for the batch before it arrived. Replicas vote for a batch number
    * that is already ordered without reading the payload. Such votes do not prove the origin, so an
    * invalid copy must not ban it.
    */

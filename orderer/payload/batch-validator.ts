@@ -201,6 +201,8 @@ export class BatchValidator {
 
   reportReady(stored: StoredBatch): void {
     stored.awaitsAttestations = false;
+    // A settled batch may be deleted at any time, so the core must neither vote nor wait for it.
+    if (!this.#store.waiting.has(stored)) return;
     this.#dependencies.port.onReady(stored.batch.reference, stored.isConfig);
   }
 
@@ -266,11 +268,12 @@ export class BatchValidator {
     } else if (this.#provenance.canForward(batch)) {
       if (!this.#isLoneEnvelope(stored)) this.#attest(stored);
       this.markVerified(stored);
-    } else if (!stored.isValid) {
-      // Another replica may have the same batch with a valid signature: drop only this copy.
+    } else if (!stored.isValid && !this.#dependencies.port.isVotedFor(digest)) {
+      // Another replica may have the same batch with a valid signature: drop only this copy. One that got a
+      // vote before a restart stays, because it may be the only one.
       this.#explain('batch rejected', 'invalid signature of its origin', stored);
       this.#store.drop(digest);
-      this.#dependencies.port.ban(origin, 'unsigned-batch');
+      if (!stored.hadVotes) this.#dependencies.port.ban(origin, 'unsigned-batch');
     }
   }
 

@@ -258,6 +258,7 @@ export class PayloadStage {
 
   #journalAgain(stored: StoredBatch): void {
     const { journal, port } = this.#dependencies;
+    if (stored.journalled === port.highWatermark()) return;
     stored.journalled = port.highWatermark();
     journal.append(recordKinds.batch, stored.journalled, 0, [stored.batch.bytes]);
   }

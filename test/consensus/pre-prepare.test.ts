@@ -3,6 +3,7 @@ import t from 'tap';
 import type { Input } from '../../orderer/consensus/pbft/effect.ts';
 import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
+import { beginView } from '../../orderer/consensus/shared/views.ts';
 import { batch, config, genesis, initialStatus } from './fixtures.ts';
 
 /** The time that the primary proposes, given its own clock and those of the others, ms. */
@@ -73,4 +74,28 @@ t.test('pre-prepare: a batch that was withdrawn meanwhile gets no vote', async (
     ),
   );
   t.ok(isVoting({ kind: 'ready', reference: first }, tick));
+});
+
+t.test('pre-prepare: a withdrawal does not make missing batches count as voted for', async (t) => {
+  const replica = initialState(config, { certificate: genesis });
+  const references = [batch(2, 1), batch(3, 1)];
+  const propose = (view: number, time: number): void => {
+    const proposal = { content: 'batches', sequence: 2, time, references } as const;
+    const message = { kind: 'pre-prepare', view, proposal, digest: `2/${time}` } as const;
+    step(replica, { kind: 'message', from: 0, message });
+  };
+  propose(0, 0);
+  beginView(replica, 4, 0);
+  step(replica, { kind: 'withdrawn', reference: references[0]!, canTakeEffect: true });
+  propose(4, 9e12);
+  const effects = step(replica, {
+    kind: 'tick',
+    clock: 0,
+    missedTicks: 0,
+    connected: [true, true, true, true],
+  });
+  t.strictSame(
+    effects.flatMap((effect) => (effect.kind === 'fetch' ? [effect.areKnownValid] : [])),
+    [false],
+  );
 });

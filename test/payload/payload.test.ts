@@ -24,6 +24,7 @@ function createReplica({
   /** The verdict on each signature of a client. Default: the queue of the verifiers is full. */
   getVerdict = (): number | undefined => undefined,
   isOriginSigned = false,
+  isVotedFor = false,
   model = 'byzantine' as FaultModelName,
 } = {}) {
   /** Only unchecked pushes have jobs. */
@@ -48,7 +49,7 @@ function createReplica({
     onReady: ({ digest }) => ready.push(digest),
     attest: ({ digest }) => attested.push(digest),
     canTakeEffect: ({ number }) => !effective.has(number),
-    canTakeEffectNext: () => true,
+    canTakeEffectNext: ({ number }) => number < 1_000_000,
     highWatermark: () => sequences.highWatermark,
     primary: () => 0,
     onFetched: () => undefined,
@@ -56,7 +57,7 @@ function createReplica({
     validateConfig,
     report: () => undefined,
     lowestPeerSequence: () => sequences.passedByAll,
-    isVotedFor: () => false,
+    isVotedFor: () => isVotedFor,
     onWithdrawn: ({ digest }) => withdrawn.push(digest),
     ban: (origin) => banned.push(origin),
   };
@@ -493,3 +494,40 @@ t.test('payload: a batch is kept while a later sequence may give it effect', asy
   displace(9);
   t.strictSame(areStored(), [true, false, true]);
 });
+
+t.test('payload: a settled batch becomes ready only for a proposal', async (t) => {
+  const { payload, ready } = createReplica();
+  const { batch, record, digest, attestation } = createBatch();
+  payload.receiver.onPush(3, record);
+  payload.settle([batch.reference], 1);
+  payload.onAttestation(0, attestation);
+  t.strictSame(ready, []);
+  payload.fetch([batch.reference], [0], false);
+  t.strictSame(ready, [digest]);
+});
+
+t.test('payload: an attested alias does not keep a batch from being fetched', async (t) => {
+  const { payload, requests } = createReplica();
+  const { attestation } = createBatch();
+  payload.onAttestation(3, { ...attestation, number: 1_000_000 });
+  payload.onAttestation(2, attestation);
+  for (let tick = 0; tick < 10; tick++) payload.tick();
+  t.ok(requests.some(({ to }) => to === 2));
+});
+
+t.test(
+  'payload: an unsigned copy that got a vote survives a restart, and bans no origin',
+  async (t) => {
+    for (const isVotedFor of [true, false]) {
+      const { payload, banned } = createReplica({ getVerdict: () => 1, isVotedFor });
+      const { batch, digest } = createBatch({ origin: 0 });
+      payload.receiver.replay(batch.bytes, 8);
+      payload.tick();
+      await nextTurn();
+      t.strictSame(
+        { isKept: payload.get(digest) !== undefined, banned },
+        { isKept: isVotedFor, banned: [] },
+      );
+    }
+  },
+);

@@ -74,7 +74,7 @@ function requestMissingFor(state: Replica, slot: Slot, out: Effect[]): void {
     const message = { kind: 'proposal-request', sequence, digest } as const;
     for (const to of from) out.push({ kind: 'send', to, message });
   } else if (slot.missing.length > 0) {
-    const areKnownValid = slot.missingFor === settled;
+    const areKnownValid = settled !== undefined && slot.missingFor === settled;
     out.push({ kind: 'fetch', references: slot.missing, from, areKnownValid });
   }
 }
