@@ -268,13 +268,22 @@ export class BatchValidator {
     } else if (this.#provenance.canForward(batch)) {
       if (!this.#isLoneEnvelope(stored)) this.#attest(stored);
       this.markVerified(stored);
-    } else if (!stored.isValid && !this.#dependencies.port.isVotedFor(digest)) {
-      // Another replica may have the same batch with a valid signature: drop only this copy. One that got a
-      // vote before a restart stays, because it may be the only one.
+    } else if (this.#mayBeOnlyCopy(stored)) this.markValid(stored);
+    else if (!stored.isValid) {
+      // Another replica may have the same batch with a valid signature: drop only this copy.
       this.#explain('batch rejected', 'invalid signature of its origin', stored);
       this.#store.drop(digest);
       if (!stored.hadVotes) this.#dependencies.port.ban(origin, 'unsigned-batch');
     }
+  }
+
+  /**
+   * True if a copy without its origin's signature may have got a vote before a restart. Its origin was proven
+   * when it was journalled. With `verify: all`, only a config can get a vote without that signature.
+   */
+  #mayBeOnlyCopy({ batch, hadVotes, isConfig }: StoredBatch): boolean {
+    if (!hadVotes || (this.#options.verify === 'all' && !isConfig)) return false;
+    return this.#dependencies.port.isVotedFor(batch.reference.digest);
   }
 
   /** Rejects a batch with invalid envelopes, whichever replica sends it, and bans its origin. */

@@ -193,8 +193,8 @@ export const omittedGuards: readonly Mutant[] = [
     id: 'M288',
     bug: 'deletes after a restart an unsigned copy for which it has voted',
     file: 'orderer/payload/batch-validator',
-    was: '!this.#dependencies.port.isVotedFor(digest)',
-    becomes: 'true',
+    was: 'this.#mayBeOnlyCopy(stored)',
+    becomes: 'false',
     tests: ['payload/payload'],
   },
 ];

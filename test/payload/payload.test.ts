@@ -519,15 +519,23 @@ t.test(
   'payload: an unsigned copy that got a vote survives a restart, and bans no origin',
   async (t) => {
     for (const isVotedFor of [true, false]) {
-      const { payload, banned } = createReplica({ getVerdict: () => 1, isVotedFor });
+      const { payload, ready, banned } = createReplica({ getVerdict: () => 1, isVotedFor });
       const { batch, digest } = createBatch({ origin: 0 });
       payload.receiver.replay(batch.bytes, 8);
       payload.tick();
       await nextTurn();
       t.strictSame(
-        { isKept: payload.get(digest) !== undefined, banned },
-        { isKept: isVotedFor, banned: [] },
+        { isKept: payload.get(digest) !== undefined, ready, banned },
+        { isKept: isVotedFor, ready: isVotedFor ? [digest] : [], banned: [] },
       );
     }
   },
 );
+
+t.test('payload: a vote for an alias does not keep an unsigned push', async (t) => {
+  const { payload, banned } = createReplica({ getVerdict: () => 1, isVotedFor: true });
+  const { record, digest } = createBatch({ origin: 0 });
+  payload.receiver.onPush(0, record);
+  await nextTurn();
+  t.strictSame({ batch: payload.get(digest), banned }, { batch: undefined, banned: [0] });
+});
