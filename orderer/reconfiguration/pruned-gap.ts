@@ -102,7 +102,10 @@ export class PrunedGap {
     if (this.#fewClaimsTicks >= fewClaimsTicksMin) {
       // After most orderers were replaced by new ones, only the few survivors can have the chain.
       const answered = new Set([...pruned, ...emptySources].map(({ name }) => ordererAt(name)));
-      if (store.height === 1 && answered.size >= consenters.length - 1) limit = descending.at(-1);
+      const haveAllAnswered =
+        answered.size >= consenters.length - 1 &&
+        sources.every(({ name }) => answered.has(ordererAt(name)));
+      if (store.height === 1 && haveAllAnswered) limit = descending.at(-1);
       else if (this.#fewClaimsTicks === fewClaimsTicksMin) {
         const why = `${claims.size} of the other orderers claim to have pruned block ${store.height}, and ${faultModel.b + 1} must. Start those that are down`;
         log({ level: 'warn', message: 'chain follower: pruned blocks not skipped', why });

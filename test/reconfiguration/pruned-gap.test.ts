@@ -81,6 +81,12 @@ t.test('pruned gap: a new orderer believes a single survivor if all others are n
     closeGap(t, [source(12)], true, { height, empty });
   t.match(await close(1, source(0), source(0)), { height: 12 });
   t.match(await close(3, source(0), source(0)), { height: 3 }, 'not if it has blocks to lose');
+  const empty = [source(0), source(0)];
+  t.match(
+    await closeGap(t, [source(12), source(0)], true, { height: 1, empty }),
+    { height: 1 },
+    'nor while one has not answered',
+  );
   t.match(await close(1, source(0)), {
     height: 1,
     reasons: { length: 1, 0: /pruned block 1, and 2 must/ },
