@@ -134,7 +134,10 @@ export class SimulatedClients {
         for (let index = from; index < to; index++) {
           const id = Buffer.from(response.envelopeId(index)).toString('hex');
           // A batch has no block of its own if its envelopes were resubmitted in the next epoch.
-          const number = response.item(index).place?.block ?? pending.block?.number;
+          const own = pending.block?.number;
+          // The place may be a later one, if the envelope was ordered again outside the duplicate window.
+          const placed = response.item(index).place?.block ?? own;
+          const number = placed === undefined ? undefined : Math.min(placed, own ?? placed);
           if (!pending.rejections.has(id)) checker.onCertifiedReported(orderer.id, id, number);
         }
       });
