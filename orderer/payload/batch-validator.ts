@@ -196,7 +196,15 @@ export class BatchValidator {
       this.#options.verify !== 'none' && !stored.isConfig && !this.#isLoneEnvelope(stored);
     stored.awaitsAttestations =
       othersNeedAttestations && !stored.isProposed && !this.#hasWeakQuorum(stored);
-    if (!stored.awaitsAttestations) this.reportReady(stored);
+    if (stored.awaitsAttestations) return;
+    const { self } = this.#options;
+    // A primary proposes its own batches in their order, so the earlier ones can wait no longer.
+    if (stored.batch.reference.origin === self && this.#dependencies.port.primary() === self) {
+      for (const earlier of this.#store.unordered)
+        if (earlier.awaitsAttestations && earlier.batch.reference.origin === self)
+          this.reportReady(earlier);
+    }
+    this.reportReady(stored);
   }
 
   reportReady(stored: StoredBatch): void {

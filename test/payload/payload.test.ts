@@ -25,6 +25,7 @@ function createReplica({
   getVerdict = (): number | undefined => undefined,
   isOriginSigned = false,
   isVotedFor = false,
+  primary = 0,
   model = 'byzantine' as FaultModelName,
 } = {}) {
   /** Only unchecked pushes have jobs. */
@@ -51,7 +52,7 @@ function createReplica({
     canTakeEffect: ({ number }) => !effective.has(number),
     canTakeEffectNext: ({ number }) => number < 1_000_000,
     highWatermark: () => sequences.highWatermark,
-    primary: () => 0,
+    primary: () => primary,
     onFetched: () => undefined,
     scheduleTurn: () => undefined,
     validateConfig,
@@ -199,6 +200,16 @@ t.test('payload: an own batch is ready when it is attested, proposed or overdue'
   t.strictSame(ready, [attested.digest, proposed.digest]);
   payload.tick();
   t.strictSame(ready.slice(2), [overdue.digest]);
+});
+
+t.test('payload: a lone envelope of the primary overtakes none of its batches', async (t) => {
+  const { payload, ready } = createReplica({ primary: 1 });
+  const [first, lone] = [
+    createBatch({ origin: 1 }),
+    createBatch({ origin: 1, number: 2, count: 1 }),
+  ];
+  for (const { batch } of [first, lone]) payload.publish(batch);
+  t.strictSame(ready, [first.digest, lone.digest]);
 });
 
 t.test('payload: a lone envelope is verified by every replica, and attested late', async (t) => {
