@@ -65,6 +65,11 @@ const requestsPerBatchMax = 100;
  * Attested batches of one replica that are fetched at a time. Invented ones crowd out only its own.
  */
 const attestationsPerReplicaMax = 1024;
+/**
+ * Voted IDs of one digest, after which all are forgotten: a Byzantine primary can keep adding aliases. The core
+ * repeats those that it still needs. With the default settings, a window has half as many references.
+ */
+const votedIdsMax = 32_768;
 
 const keyOf = ({ origin, incarnation, number }: BatchId): string =>
   `${origin} ${incarnation} ${number}`;
@@ -143,6 +148,7 @@ export class BatchFetcher {
   markNeeded(id: BatchId, holders: readonly ReplicaId[], isKnownValid: boolean): void {
     const request = this.#getOrCreate(id, holders, 1);
     request.neededTicks = neededTicksMax;
+    if (request.votedIds.size >= votedIdsMax) request.votedIds.clear();
     if (isKnownValid) request.votedIds.add(keyOf(id));
   }
 

@@ -102,3 +102,16 @@ t.test('batch fetcher: a peer that attests invented batches crowds out only its 
   fetcher.onAttested(batchId(10_001, '10001'), 1);
   t.equal(fetcher.size, size, 'a cancelled request makes room for another one');
 });
+
+t.test('batch fetcher: the aliases that it remembers for one digest are limited', async (t) => {
+  const fetcher = new BatchFetcher({
+    sendRequest: () => true,
+    canTakeEffect: () => true,
+    hasRoom: () => true,
+  });
+  for (let number = 1; number <= 40_000; number++)
+    fetcher.markNeeded(batchId(number, 'a'), [1], true);
+  t.notOk(fetcher.isKnownValid(batchId(1, 'a')));
+  fetcher.markNeeded(batchId(1, 'a'), [1], true);
+  t.ok(fetcher.isKnownValid(batchId(1, 'a')), 'the core has repeated its request');
+});
