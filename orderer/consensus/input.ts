@@ -13,7 +13,8 @@ export type Input<Message> =
   | { readonly kind: 'ready'; readonly reference: Reference; readonly isConfig?: boolean }
   /**
    * Do not propose this batch or wait for its order: its number has taken effect, or it cannot be forwarded to
-   * other replicas. In the second case, `canTakeEffect`, its payload may be deleted, so do not vote for it either.
+   * other replicas. In the second case `canTakeEffect` is true. Its payload may be deleted then, so do not vote
+   * for it either.
    */
   | { readonly kind: 'withdrawn'; readonly reference: Reference; readonly canTakeEffect?: boolean }
   /**

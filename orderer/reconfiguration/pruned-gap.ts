@@ -25,7 +25,7 @@ export type PrunedGapDependencies = Pick<Services, 'crypto' | 'configs' | 'store
 const pauseTicks = { first: 2, max: 128 };
 /** After this time a slow attempt is abandoned. */
 const timeoutTicks = 3_000;
-/** For this time too few claims must last before they are reported, or believed: more may be on their way. */
+/** Ticks to wait for further claims, before fewer than b+1 are believed or reported in the log. */
 const fewClaimsTicksMin = 20;
 /** For one block, under a config that is not known yet. */
 const responseBytesMax = 64 << 20;
