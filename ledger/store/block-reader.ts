@@ -9,14 +9,27 @@ import type { BlockReader, BlockReadResult } from './store.ts';
 const blocksPerRead = 64;
 
 export function createBlockReader(
-  { crypto, chain, onNote }: ChainStoreDependencies,
+  { crypto, chain, index, onNote, onFatal }: ChainStoreDependencies,
   store: ChainStore,
 ): BlockReader {
   const damageCallbacks = new Set<(number: BlockNumber, why: string) => void>();
+  index.onMissingBlock = (number) => void readUnindexed(number).catch(onFatal);
 
   function onDamage(callback: (number: BlockNumber, why: string) => void): () => void {
     damageCallbacks.add(callback);
+    // A read is rejected if the store is closed meanwhile.
+    readAllUnindexed().catch(() => {});
     return () => damageCallbacks.delete(callback);
+  }
+
+  /** No look-up leads to a block whose IDs the index lacks, so nothing else may ever report it. */
+  async function readAllUnindexed(): Promise<void> {
+    for (const number of index.missingBlocks) await readUnindexed(number);
+  }
+
+  async function readUnindexed(number: BlockNumber): Promise<void> {
+    const found = await readBlock(number);
+    if (found.kind === 'block') index.addRepaired(number, readEnvelopeIds(crypto, found.bytes));
   }
 
   async function readBlock(number: BlockNumber): Promise<BlockReadResult> {

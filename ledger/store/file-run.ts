@@ -20,9 +20,13 @@ export const pageBytes = 8 * entriesPerPage;
 const magic = 0x314e5556; // "VUN1"
 const footerWords = 8;
 
-export type RunSize = Pick<Run, 'from' | 'to' | 'entries'>;
+export type RunSize = Pick<Run, 'from' | 'to' | 'entries' | 'isComplete'>;
 
-export const runName = ({ from, to }: Pick<Run, 'from' | 'to'>): string => `run-${from}-${to}`;
+/** A start deletes the files with this suffix, and so reads their damaged blocks again. */
+const incompleteSuffix = '.incomplete';
+
+export const runName = ({ from, to, isComplete }: RunSize): string =>
+  `run-${from}-${to}${isComplete ? '' : incompleteSuffix}`;
 
 /** The part of the file after the pages, and views of its parts. */
 export type RunSummary = ReturnType<typeof parseSummary>;
@@ -31,6 +35,7 @@ export class FileRun implements Run {
   readonly from: BlockNumber;
   readonly to: BlockNumber;
   readonly entries: number;
+  readonly isComplete: boolean;
   readonly filter: BloomFilter;
   readonly #folder: Folder;
   readonly #name: string;
@@ -47,11 +52,12 @@ export class FileRun implements Run {
     this.from = summary.from;
     this.to = summary.to;
     this.entries = summary.entries;
+    this.isComplete = !name.endsWith(incompleteSuffix);
     this.filter = summary.filter;
     this.#summary = summary;
   }
 
-  /** Opens a run. Undefined if the file is incomplete or damaged. */
+  /** Opens a run. Undefined if the file is unfinished or damaged. */
   static async open(folder: Folder, name: string): Promise<FileRun | undefined> {
     const file = await folder.open(name, 'r');
     const summary = await readSummary(file);

@@ -5,10 +5,9 @@
  * the background, runs are merged into fewer, larger files. After a start, the blocks that no file covers are added again.
  */
 import { type Folder, readUnlessDamaged } from '../io/disk.ts';
-import { empty } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
-import { FileRun, runName } from './file-run.ts';
-import { entryKey } from './index-entry.ts';
+import { FileRun } from './file-run.ts';
+import { entryKey, runBlocksMax } from './index-entry.ts';
 import { indexOperations } from './index-operations.ts';
 import { mergeRuns, selectRunsToMerge } from './merge-runs.ts';
 import { memoryRunBlocksMax, type ReadShortIds, rebuildRun } from './rebuild-run.ts';
@@ -29,11 +28,9 @@ export class HashIndex {
   #memoryRun: MemoryRun;
   /** Runs below this height may be written to files. */
   #durableHeight: BlockNumber;
-  /**
-   * The first block that was skipped. Neither this block nor any later one is written to a file.
-   */
-  #firstSkipped: BlockNumber | undefined;
-  /** The IDs of blocks that were repaired since then. */
+  /** The damaged blocks whose IDs no run has. */
+  readonly #missing = new Set<BlockNumber>();
+  /** The IDs of blocks that were missing, and are repaired. */
   readonly #repairedRuns: MemoryRun[] = [];
   /** Entries of the blocks below this one are ignored, until their runs can be deleted. */
   #oldest: BlockNumber;
@@ -79,7 +76,7 @@ export class HashIndex {
         ? await readUnlessDamaged(folder, () => FileRun.open(folder, name))
         : undefined;
       if (run !== undefined) runs.push(run);
-      // The file was merged into a larger one, or is unfinished, damaged or pruned.
+      // The file was merged into a larger one, or is unfinished, incomplete, damaged or pruned.
       else await folder.remove(name);
     }
     return new HashIndex(folder, runs, readShortIds, onFatal, oldest);
@@ -89,11 +86,8 @@ export class HashIndex {
   async addStoredBlocks(height: BlockNumber): Promise<void> {
     while (this.height < height) {
       const to = Math.min(height, this.height + memoryRunBlocksMax);
-      for (const shortIds of await this.#readShortIds(this.height, to)) {
-        // No file will cover a block whose IDs are unknown, so the next start tries again.
-        if (shortIds === undefined) this.#firstSkipped ??= this.height;
-        this.add(shortIds ?? empty, shortIdBytes);
-      }
+      for (const shortIds of await this.#readShortIds(this.height, to))
+        this.add(shortIds, shortIdBytes);
       this.markDurable(to);
     }
   }
@@ -103,12 +97,14 @@ export class HashIndex {
     return this.#memoryRun.to;
   }
 
-  /**
-   * Adds the next block. `envelopeIds` has an envelope ID, or its first bytes, every `stride`
-   * bytes.
-   */
-  add(envelopeIds: Uint8Array, stride: number): void {
-    const entries = envelopeIds.length / stride;
+  get missingBlocks(): ReadonlySet<BlockNumber> {
+    return this.#missing;
+  }
+
+  /** Adds the next block, as `MemoryRun.addBlock` does. */
+  add(envelopeIds: Uint8Array | undefined, stride: number): void {
+    if (envelopeIds === undefined) this.#missing.add(this.height);
+    const entries = (envelopeIds?.length ?? 0) / stride;
     if (
       this.#memoryRun.freeEntries < entries ||
       this.#memoryRun.to - this.#memoryRun.from >= memoryRunBlocksMax
@@ -120,13 +116,14 @@ export class HashIndex {
     this.#memoryRun.addBlock(envelopeIds, stride);
   }
 
-  /** Adds a repaired block, if it may have been skipped. */
+  /** Adds a repaired block, if it is missing. */
   addRepaired(number: BlockNumber, envelopeIds: Uint8Array): void {
-    if (this.#firstSkipped === undefined || number < this.#firstSkipped) return;
+    if (!this.#missing.delete(number)) return;
     const entries = envelopeIds.length / 32;
-    let run = this.#repairedRuns.at(-1);
-    if (run === undefined || run.freeEntries < entries || run.from > number) {
-      run = new MemoryRun(this.#firstSkipped, entries);
+    const from = number - (number % runBlocksMax);
+    let run = this.#repairedRuns.find((each) => each.from === from && each.freeEntries >= entries);
+    if (run === undefined) {
+      run = new MemoryRun(from, entries);
       this.#repairedRuns.push(run);
     }
     run.to = number;
@@ -135,7 +132,7 @@ export class HashIndex {
 
   /** Reports that all blocks below `height` are durable. */
   markDurable(height: BlockNumber): void {
-    this.#durableHeight = Math.min(height, this.#firstSkipped ?? height);
+    this.#durableHeight = height;
     this.#mergeNext();
   }
 
@@ -145,10 +142,10 @@ export class HashIndex {
    */
   async prune(oldest: BlockNumber): Promise<void> {
     this.#oldest = oldest;
+    for (const number of this.#missing) if (number < oldest) this.#missing.delete(number);
     if (oldest > this.height) {
       this.#memoryRun = new MemoryRun(oldest);
       this.#runs.push(this.#memoryRun);
-      this.#firstSkipped = undefined;
       this.#repairedRuns.length = 0;
     }
     while (this.#merge !== undefined) await this.#merge;
@@ -266,12 +263,7 @@ export class HashIndex {
       this.#closing.signal,
     );
     if (rebuilt === undefined) return;
-    const [firstMissing] = missing;
-    if (firstMissing !== undefined) {
-      this.#firstSkipped = Math.min(firstMissing, this.#firstSkipped ?? firstMissing);
-      // The next start must build it again. Until then the open file is enough.
-      await this.#folder.remove(runName(run));
-    }
+    for (const number of missing) this.#missing.add(number);
     this.#runs.splice(this.#runs.indexOf(run), 1, rebuilt);
     await run.closeWhenIdle();
     for (const number of missing) this.onMissingBlock(number);

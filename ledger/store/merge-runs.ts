@@ -42,7 +42,8 @@ export function mergeRuns(
   signal: AbortSignal,
 ): Promise<FileRun | undefined> {
   const entries = runs.reduce((sum, run) => sum + run.entries, 0);
-  const size = { from: runs[0]!.from, to: runs.at(-1)!.to, entries };
+  const isComplete = runs.every((run) => run.isComplete);
+  const size = { from: runs[0]!.from, to: runs.at(-1)!.to, entries, isComplete };
   return writeRun(folder, size, readMerged(runs, signal), signal);
 }
 

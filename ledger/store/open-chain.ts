@@ -49,7 +49,6 @@ export async function openChain(
     const dependencies = { ...options, chain, tip, index, notes };
     const store = new ChainStore(dependencies);
     const reader = createBlockReader(dependencies, store);
-    index.onMissingBlock = (number) => void reader.block(number).catch(onFatal); // reports the damage
     return Object.assign(store, reader, createLookups(dependencies, store, reader));
   } catch (error) {
     await index?.close();

@@ -3,7 +3,6 @@
  * parts, so that the memory does not grow with their size.
  */
 import type { Folder } from '../io/disk.ts';
-import { empty } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
 import { mergeRuns } from './merge-runs.ts';
 import { MemoryRun, type Run } from './run.ts';
@@ -62,7 +61,7 @@ function createMemoryRuns(
       run = new MemoryRun(from + i, entries);
       runs.push(run);
     }
-    run.addBlock(shortIds ?? empty, shortIdBytes);
+    run.addBlock(shortIds, shortIdBytes);
   }
   for (const each of runs) each.sort();
   return runs;

@@ -26,6 +26,8 @@ export interface Run {
   readonly from: BlockNumber;
   readonly to: BlockNumber;
   readonly entries: number;
+  /** False if it lacks the entries of a damaged block. */
+  readonly isComplete: boolean;
   readonly filter: BloomFilter;
   /**
    * The numbers of the blocks that have an entry with this key. Rejects with a `DamagedRunError` if
@@ -46,6 +48,7 @@ export class MemoryRun implements Run {
   readonly #words: Uint32Array;
   to: BlockNumber;
   entries = 0;
+  isComplete = true;
   #isSorted = false;
 
   /** `firstEntries`: those of its first block, which may need a larger run. */
@@ -64,15 +67,17 @@ export class MemoryRun implements Run {
 
   /**
    * Adds the block `to`. `envelopeIds` has an envelope ID, or its first bytes, every `stride`
-   * bytes.
+   * bytes. It is undefined if the block is damaged.
    */
-  addBlock(envelopeIds: Uint8Array, stride: number): void {
+  addBlock(envelopeIds: Uint8Array | undefined, stride: number): void {
     const [offset, at] = [this.to - this.from, 2 * this.entries];
+    this.to += 1;
+    this.isComplete &&= envelopeIds !== undefined;
+    if (envelopeIds === undefined) return;
     this.entries += envelopeIds.length / stride;
     const added = this.#words.subarray(at, 2 * this.entries);
     indexOperations.writeEntries(envelopeIds, stride, offset, added);
     indexOperations.addToFilter(this.filter.words, added);
-    this.to += 1;
   }
 
   /** Sorts the entries. No block may be added afterwards. */

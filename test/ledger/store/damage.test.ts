@@ -86,6 +86,20 @@ t.test('damage: a flipped bit in the header of an entry costs this block only', 
   await checkRepair(t, copy, chain, [25, 35], false);
 });
 
+t.test('damage: a block that a start cannot index is reported without a read', async (t) => {
+  const home = await createLedger(t);
+  const { envelopeIds, parts } = chain[20]!;
+  await changeFile(await findSegment(home), (bytes) => {
+    bytes[bytes.indexOf(envelopeIds.subarray(0, 8))]! ^= 1;
+    bytes[bytes.indexOf(parts[1]!) + 5]! ^= 1;
+  });
+  const store = await openLedger(home);
+  t.equal(await new Promise((resolve) => store.onDamage(resolve)), 20);
+  await store.repair(chain[20]!);
+  t.strictSame(await store.transaction(envelopeIds.subarray(0, 32)), { block: 20, index: 0 });
+  await store.close();
+});
+
 t.test('damage: lost blocks at the end are detected, and can be appended again', async (t) => {
   const losses = {
     'folder missing': async (home: string) => {

@@ -40,9 +40,7 @@ class Subject {
     this.index.onDamage = (why) => this.damage.push(why);
     this.index.onMissingBlock = (number) => this.missing.push(number);
     const { height } = this.index;
-    for (let number = height; number < blocks; number += 1)
-      this.index.add(envelopeIds[number]!, 32);
-    this.index.markDurable(blocks);
+    await this.index.addStoredBlocks(blocks);
     return blocks - height;
   }
 
@@ -130,5 +128,26 @@ t.test(
     t.equal(index.mayHave(ids, count, maybe, searched), count - 1);
     t.equal(maybe.at(-1), 0);
     await index.close();
+  },
+);
+
+t.test(
+  'hash index: runs are merged although a block is missing, and not trusted by the next start',
+  async (t) => {
+    const subject = new Subject();
+    subject.lost.add(5);
+    await subject.open();
+    const { index } = subject;
+    const runsAtFirst = index.fixedFilters().filters.length;
+    for (let turn = 0; turn < 1_000; turn++) await new Promise(setImmediate);
+    t.ok(index.fixedFilters().filters.length < runsAtFirst);
+    t.strictSame(await subject.notFound(), [5]);
+    index.addRepaired(5, envelopeIds[5]!);
+    t.strictSame(await subject.notFound(), []);
+    await index.close();
+    subject.lost.clear();
+    t.equal(await subject.open(), blocks);
+    t.strictSame(await subject.notFound(), []);
+    await subject.index.close();
   },
 );
