@@ -70,9 +70,9 @@ EnvelopeIdTable::Inserted EnvelopeIdTable::insert(const uint8_t* envelopeId, uin
   Slot& slot = slots_[slotOf(envelopeId, hash)];
   if (slot.entry != 0) return Inserted::present;
   if (size_ == capacity_) return Inserted::full;
-  const uint32_t entry = free_ != 0 ? free_ : ++touched_;
+  const uint32_t entry = firstFree_ != 0 ? firstFree_ : ++touched_;
   Entry& into = entries_[entry - 1];
-  if (free_ != 0) free_ = into.place.low;
+  if (firstFree_ != 0) firstFree_ = into.place.low;
   std::memcpy(into.envelopeId, envelopeId, envelopeIdBytes);
   into.place = place;
   slot = {hash, entry};
@@ -113,8 +113,9 @@ void EnvelopeIdTable::remove(Bytes envelopeIds) {
 // are needed.
 void EnvelopeIdTable::erase(uint32_t gap) {
   const uint32_t entry = slots_[gap].entry;
-  entries_[entry - 1].place.low = free_;
-  free_ = entry;
+  entries_[entry - 1].place.low = 0;
+  (firstFree_ == 0 ? firstFree_ : entries_[lastFree_ - 1].place.low) = entry;
+  lastFree_ = entry;
   size_--;
   for (uint32_t at = (gap + 1) & mask_; slots_[at].entry != 0; at = (at + 1) & mask_) {
     const uint32_t home = slots_[at].hash & mask_;

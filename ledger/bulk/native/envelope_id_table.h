@@ -49,16 +49,13 @@ class EnvelopeIdTable {
     constexpr size_t ahead = 16;
     uint32_t hashes[ahead];
     const size_t rows = envelopeIds.size() / envelopeIdBytes;
-    for (size_t first = 0; first < rows; first += ahead) {
-      const size_t count = std::min(ahead, rows - first);
-      const uint8_t* envelopeId = envelopeIds.data() + first * envelopeIdBytes;
-      for (size_t i = 0; i < count; i++) {
-        hashes[i] = hash(envelopeId + i * envelopeIdBytes);
-        __builtin_prefetch(&slots_[hashes[i] & mask_], 1);
-      }
-      for (size_t i = 0; i < count; i++) {
-        if (!visit(envelopeId + i * envelopeIdBytes, hashes[i])) return;
-      }
+    const auto idAt = [&](size_t row) { return envelopeIds.data() + row * envelopeIdBytes; };
+    for (size_t row = 0; row < rows + ahead; row++) {
+      uint32_t& rowHash = hashes[row % ahead];
+      if (row >= ahead && !visit(idAt(row - ahead), rowHash)) return;
+      if (row >= rows) continue;
+      rowHash = hash(idAt(row));
+      __builtin_prefetch(&slots_[rowHash & mask_], 1);
     }
   }
   /// Inserts one row, with the hash that `forEach` passed.
@@ -92,7 +89,10 @@ class EnvelopeIdTable {
   uint32_t size_ = 0;
   uint32_t mask_ = 0;     // slots − 1
   uint32_t touched_ = 0;  // number of entries that were ever used
-  uint32_t free_ = 0;     // index + 1 of the first free entry below `touched_`
+  // Index + 1 of the ends of the queue of free entries below `touched_`. IDs mostly leave in the
+  // order of their arrival, so that a queue keeps consecutive IDs together, and a stack would not.
+  uint32_t firstFree_ = 0;
+  uint32_t lastFree_ = 0;
   uint64_t seed_[2] = {};
   std::unique_ptr<Entry[], Unmap> entries_;
   std::unique_ptr<Slot[], Unmap> slots_;
