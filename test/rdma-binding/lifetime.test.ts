@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
 import t from 'tap';
+import { makeTempFolder } from '../support/temp-folder.ts';
 
 const program = fileURLToPath(new URL('../support/device-lifetime.js', import.meta.url));
 const exitSteps = ['opened', 'listening', 'connected', 'posted', 'in a burst', 'abandoned'];
@@ -65,4 +66,26 @@ t.test('shm: a worker can be terminated during a call into the addon', async (t)
     await once(worker, 'message');
     t.equal(await worker.terminate(), 1);
   }
+});
+
+t.test('device: a closed one is freed with its callbacks, also if a burst closes it', async (t) => {
+  const script = `
+    import { openDevice } from '${new URL('../../rdma-binding/index.js', import.meta.url)}';
+    const references = [];
+    const open = (callbacks) => {
+      references.push(new WeakRef(callbacks));
+      return openDevice('shm', callbacks);
+    };
+    await new Promise((resolve) => {
+      open({}).close();
+      const device = open({ onAccepted: () => device.close(), turn: () => resolve(gc()) });
+      device.listen(process.argv[1]);
+      device.connect(process.argv[1]);
+    });
+    for (let turn = 0; turn < 4; turn++) await new Promise(setImmediate).then(() => gc());
+    process.stdout.write(references.filter((each) => each.deref()).length + ' alive');`;
+  const socket = join(await makeTempFolder(t), 'socket');
+  const arguments_ = ['--expose-gc', '--input-type=module', '-e', script, socket];
+  const { status, stdout } = spawnSync(process.execPath, arguments_, { encoding: 'utf8' });
+  t.strictSame({ status, stdout }, { status: 0, stdout: '0 alive' });
 });

@@ -34,10 +34,11 @@ void onPoll(uv_handle_t* handle, int status, int) noexcept {
 EventLoop* EventLoop::begin(napi_env env, EventLoopHandler& handler) noexcept {
   EventLoop* loop = new EventLoop();
   napi_get_uv_event_loop(env, &loop->loop_);
-  const auto onExit = [](napi_async_cleanup_hook_handle, void* handler) {
-    static_cast<EventLoopHandler*>(handler)->onExit();
+  loop->handler_ = &handler;
+  const auto onExit = [](napi_async_cleanup_hook_handle, void* self) {
+    if (EventLoopHandler* current = static_cast<EventLoop*>(self)->handler_) current->onExit();
   };
-  napi_add_async_cleanup_hook(env, onExit, &handler, &loop->hook_);
+  napi_add_async_cleanup_hook(env, onExit, loop, &loop->hook_);
 
   loop->prepare_ = loop->allocate(UV_PREPARE, &handler);
   uv_prepare_init(loop->loop_, loop->prepare_);
@@ -54,6 +55,7 @@ EventLoop* EventLoop::begin(napi_env env, EventLoopHandler& handler) noexcept {
 }
 
 void EventLoop::end() noexcept {
+  handler_ = nullptr;
   for (uv_handle_t* handle : {prepare_, check_, idle_}) close(handle);
   release();
 }

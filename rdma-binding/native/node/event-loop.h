@@ -55,6 +55,7 @@ class EventLoop {
   void release() noexcept;
 
   uv_loop_t* loop_ = nullptr;
+  EventLoopHandler* handler_ = nullptr;  // null after `end`, when the handler may be freed
   napi_async_cleanup_hook_handle hook_ = nullptr;
   uv_handle_t* prepare_ = nullptr;
   uv_handle_t* check_ = nullptr;

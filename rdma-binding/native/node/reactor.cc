@@ -37,6 +37,8 @@ void Reactor::shutDown() noexcept {
   if (listenerHandle_ != nullptr) loop_->close(listenerHandle_);
   listener_.reset();
   std::exchange(loop_, nullptr)->end();
+  // The function refers to the device, which could otherwise never be collected.
+  onBurst_.Reset();
 }
 
 // ── peers ──
@@ -263,7 +265,10 @@ void Reactor::deliverBurst() noexcept {
   // C++ wrappers treat as a fatal error.
   const Napi::HandleScope scope(env_);
   const napi_value count = Napi::Number::New(env_, static_cast<double>(burst_.count()));
-  napi_make_callback(env_, context_, env_.Global(), onBurst_.Value(), 1, &count, nullptr);
+  // If the callback closes the device, this handle keeps it alive. The rest of the turn does not
+  // enter V8, so no garbage is collected there.
+  const napi_value onBurst = onBurst_.Value();
+  napi_make_callback(env_, context_, env_.Global(), onBurst, 1, &count, nullptr);
   burst_.clear();
   bool isThrown = false;
   napi_value error;
