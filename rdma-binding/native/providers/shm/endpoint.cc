@@ -50,7 +50,7 @@ Arrival ShmEndpoint::receive(std::span<std::byte> into) noexcept {
   }
   const ssize_t count = ::recvmsg(socket_.get(), &header, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
   if (count < 0 && (errno == EAGAIN || errno == EINTR)) return {Arrival::nothing};
-  if (count <= 0) return {Arrival::disconnected};
+  if (count < 0) return {Arrival::disconnected};
 
   Descriptor descriptor;
   if (const cmsghdr* rights = isAuthenticated ? CMSG_FIRSTHDR(&header) : nullptr;
@@ -59,6 +59,8 @@ Arrival ShmEndpoint::receive(std::span<std::byte> into) noexcept {
     std::memcpy(&value, CMSG_DATA(rights), sizeof value);
     descriptor = Descriptor(value);
   }
+  // An empty packet looks like the end of the stream, but it may have brought a descriptor.
+  if (count == 0) return {Arrival::disconnected};
   const size_t bytes = static_cast<size_t>(count) - 1;
   if ((header.msg_flags & (MSG_TRUNC | MSG_CTRUNC)) != 0) return {Arrival::violation};
   if (kind == messagePacket && !descriptor) return {Arrival::message, bytes};
