@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, isAbsolute, join, relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { descriptorsMax } from '../../api/limits/descriptors.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import {
@@ -35,6 +36,8 @@ export type BackupSource = OrdererLocation & { readonly network?: LocalNetwork }
 
 /** Blocks reach the ledger about 100 ms after their certificate. */
 const settleMs = 500;
+/** The files of blocks that are kept open, in all channels together. */
+const heldFilesTotal = Number.isFinite(descriptorsMax) ? descriptorsMax / 2 : 4096;
 
 /** The orderer that the options mean. In a local network, by default the one with the most blocks. */
 export async function findSource(
@@ -86,11 +89,13 @@ export async function writeBackup(source: BackupSource, output: Output) {
   if (folders.length === 0)
     throw new Failure('configuration', `The orderer in ${home} has no ledger.`);
   await sleep(settleMs);
+  // The archive begins with the ranges of all channels, which are pruned while others are copied.
+  const heldFilesMax = Math.floor(heldFilesTotal / folders.length);
   const ledgers: LedgerReader[] = [];
   try {
     const channels: ChannelEntry[] = [];
     for (const folder of folders) {
-      ledgers.push(await inLedger(folder, () => openLedgerReader(folder)));
+      ledgers.push(await inLedger(folder, () => openLedgerReader(folder, heldFilesMax)));
       channels.push(await inLedger(folder, () => describeChannel(folder, ledgers.at(-1)!)));
     }
     const bases = basesOf(source, network);
@@ -171,7 +176,7 @@ async function inLedger<T>(folder: string, read: () => Promise<T>): Promise<T> {
 
 function ledgerFailure(folder: string, why: string): Failure {
   const remedy = why.includes('pruned')
-    ? 'Run the command again'
+    ? 'Run the command again, with a higher limit of open files if this recurs'
     : 'Back up another orderer, or let `verbatim scrub` repair this one while it runs';
   return new Failure('unverified', `No backup was made of ${folder}: ${why}. ${remedy}.`);
 }

@@ -18,6 +18,8 @@ export type OpenFlags = 'r' | 'r+' | 'w+' | 'wx+';
 /** Names may contain slashes, to reach files in subfolders. */
 export interface Folder {
   readonly path: string;
+  /** True if all changes are refused. Damage is then neither probed by a write nor repaired. */
+  readonly isReadOnly?: boolean;
   /** A subfolder, which need not exist. */
   folder(name: string): Folder;
   /** Creates the folder and its missing parents. */
@@ -108,7 +110,7 @@ export async function readFileSize(folder: Folder, name: string): Promise<number
 /**
  * Reads a file again after a damage error, once the disk has proved that it can write: a connection
  * to a disk may fail for a moment, and then nothing is damaged. Returns undefined if the file is
- * damaged. Rejects if the whole disk fails.
+ * damaged. Rejects if the whole disk fails, which a read-only folder cannot tell from damage.
  */
 export async function readUnlessDamaged<T>(
   folder: Folder,
@@ -119,7 +121,7 @@ export async function readUnlessDamaged<T>(
   } catch (error) {
     ignoreDamage(error);
   }
-  await checkDisk(folder);
+  if (!folder.isReadOnly) await checkDisk(folder);
   return read().catch(ignoreDamage);
 }
 

@@ -60,7 +60,7 @@ export class DualSlotFile {
     }
     const writtenSlots = slots.filter((slot) => slot?.some((byte) => byte !== 0) ?? true);
     const isTorn = validSlots.length < writtenSlots.length;
-    if (!slots.includes(undefined))
+    if (!slots.includes(undefined) || folder.isReadOnly)
       return new DualSlotFile(file, newest.generation, newest.value, isTorn);
     await file.close();
     return DualSlotFile.#replace(folder, name, newest.value);

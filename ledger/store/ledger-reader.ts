@@ -7,19 +7,19 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { diskFolder, type Folder } from '../io/disk.ts';
+import { type DiskFile, diskFolder, type Folder, ignoreUnreadable } from '../io/disk.ts';
 import { DualSlotFile } from '../io/dual-slot-file.ts';
 import type { BlockNumber } from '../types.ts';
 import { BlockFiles } from './block-files.ts';
 import { readChain, readCopy } from './build-records.ts';
 import { type EarlierDatabase, hasBlocksInLevel, openEarlierDatabase } from './earlier-database.ts';
-import { fileNames } from './file-names.ts';
+import { fileNames, isSegment } from './file-names.ts';
 import { readPruningMarks, type StoredRange } from './pruning-marks.ts';
 import type { FoundBlock } from './record-database.ts';
 
 export type LedgerReader = Pick<StoredRange, 'oldest' | 'kept'> & {
   readonly height: number;
-  /** Rejects if the block is damaged, or was pruned since. Only checksums are verified. */
+  /** Rejects if the block is damaged, or was pruned since and is not held. Only checksums are verified. */
   block(number: BlockNumber): Promise<Uint8Array>;
   /** All stored blocks, ascending, beginning with the kept ones. Rejects like `block`. */
   blocks(): AsyncGenerator<Uint8Array>;
@@ -33,10 +33,30 @@ export async function readDurableHeight(home: string): Promise<number | undefine
   return tip?.value.height;
 }
 
-/** `home`: the folder that contains the ledger. Rejects if the ledger has lost its newest blocks. */
-export async function openLedgerReader(home: string): Promise<LedgerReader> {
+/**
+ * `home`: the folder that contains the ledger. Rejects if the ledger has lost its newest blocks. Up to
+ * `heldFilesMax` of the oldest segments stay open until `close`, so they can be read after a pruning.
+ */
+export async function openLedgerReader(home: string, heldFilesMax = 0): Promise<LedgerReader> {
+  const folder = diskFolder(join(home, fileNames.ledger, fileNames.blocks));
+  const held = new Map<string, DiskFile>();
+  const release = () => Promise.all([...held.values()].map((file) => file.close()));
+  try {
+    for (const name of (await folder.list()).filter(isSegment).sort().slice(0, heldFilesMax)) {
+      const file = await folder.open(name, 'r').catch(ignoreUnreadable);
+      if (file !== undefined) held.set(name, file);
+    }
+    const reader = await openBlocks(home, readOnly(folder, held));
+    return { ...reader, close: () => reader.close().finally(release) };
+  } catch (error) {
+    await release();
+    throw error;
+  }
+}
+
+/** `folder` has the files of blocks. */
+async function openBlocks(home: string, folder: Folder): Promise<LedgerReader> {
   const ledger = readOnly(diskFolder(join(home, fileNames.ledger)));
-  const folder = ledger.folder(fileNames.blocks);
   const tipHeight = await readDurableHeight(home);
   const durableHeight = tipHeight ?? Number.POSITIVE_INFINITY;
   const { oldest, kept } = await readPruningMarks(folder);
@@ -89,13 +109,26 @@ export async function openLedgerReader(home: string): Promise<LedgerReader> {
 }
 
 /** Files that are opened for writing can only be read, and all other changes are refused. */
-function readOnly(folder: Folder): Folder {
+function readOnly(folder: Folder, held?: ReadonlyMap<string, DiskFile>): Folder {
   const refuse = () => Promise.reject(new Error(`${folder.path} is damaged`));
   return {
     path: folder.path,
+    isReadOnly: true,
     folder: (name) => readOnly(folder.folder(name)),
     list: () => folder.list(),
-    open: (name, flags) => (flags.startsWith('r') ? folder.open(name, 'r') : refuse()),
+    async open(name, flags) {
+      if (!flags.startsWith('r')) return refuse();
+      const file = held?.get(name);
+      if (file === undefined) return folder.open(name, 'r');
+      return {
+        size: () => file.size(),
+        birthTime: () => file.birthTime(),
+        read: (at, into) => file.read(at, into),
+        write: refuse,
+        sync: refuse,
+        close: async () => {},
+      };
+    },
     allocateAligned: (bytes) => folder.allocateAligned(bytes),
     sync: async () => {},
     make: refuse,
