@@ -15,6 +15,8 @@ import { createSentinel, openSegment, prepareSegment, segmentName } from './segm
 const sparesMax = 2;
 /** The next file is larger or smaller by `factor` if half of a file takes less or more time to fill. */
 const resizing = { factor: 4, growBelowMs: 1_000, shrinkAboveMs: 60_000 } as const;
+/** Errors that may pass. After others, such as EIO, a repeated sync could succeed without effect. */
+const shortageCodes = ['EMFILE', 'ENFILE', 'ENOMEM', 'ENOSPC', 'EDQUOT'];
 
 /** A segment that takes no more groups. */
 export type FullSegment = {
@@ -156,6 +158,10 @@ export class SegmentLog {
   }
 
   async #startNextSegment(groupBytes: number): Promise<void> {
+    // The attempt may be long ago, and nothing was promised on its file, so it can be repeated.
+    await this.#next?.file.catch(({ code = '' }: NodeJS.ErrnoException) => {
+      if (shortageCodes.includes(code)) this.#next = undefined;
+    });
     this.#next ??= this.#prepareNext(this.#selectNextBytes());
     if (groupBytes > this.#next.bytes) {
       await (await this.#next.file).close();
@@ -181,7 +187,7 @@ export class SegmentLog {
 
   #prepareNext(bytes: number): { readonly bytes: number; readonly file: Promise<DiskFile> } {
     const file = this.#prepare(this.#active.serial + 1, bytes);
-    file.catch(() => {}); // The write that needs the file gets the error.
+    file.catch(() => {}); // The write that needs the file handles the error.
     return { bytes, file };
   }
 

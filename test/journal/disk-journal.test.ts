@@ -357,3 +357,27 @@ t.test('journal: segments stay small while they fill slowly, and grow under load
   await reopened.journal.close();
   t.match([reopened.state, count], [{ kind: 'intact' }, sequence]);
 });
+
+t.test('disk journal: a segment is prepared once more after a shortage', async (t) => {
+  const fill = async (...codes: string[]) => {
+    const options = await createSmallJournal(t);
+    let onEnd = (_error?: Error): void => {};
+    const { journal } = await openJournal({ ...options, onFatal: (e) => onEnd(e) }, () => {});
+    const openDurable = options.folder.openDurable.bind(options.folder);
+    options.folder.openDurable = (name) =>
+      codes.length > 0 ? Promise.reject({ code: codes.shift() }) : openDurable(name);
+    let failure: Error | undefined;
+    for (let sequence = 1; sequence <= 12 && failure === undefined; sequence++) {
+      failure = await new Promise<Error | undefined>((resolve) => {
+        onEnd = resolve;
+        journal.append(1, sequence, 0, []);
+        journal.whenDurable(() => onEnd());
+      });
+    }
+    await journal.close();
+    return failure?.cause ?? (await readSequences(options)).found.length;
+  };
+  t.equal(await fill('EMFILE'), 12);
+  t.strictSame(await fill('ENOSPC', 'EDQUOT'), { code: 'EDQUOT' });
+  t.strictSame(await fill('EIO'), { code: 'EIO' });
+});
