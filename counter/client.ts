@@ -45,18 +45,14 @@ export class CounterClient implements CounterPort {
   #isClosed = false;
 
   constructor(options: CounterClientOptions) {
-    const { socket, channel, heartbeatMs = 2000 } = options;
+    const { socket, heartbeatMs = 2000 } = options;
     this.#options = options;
     this.#status = { kind: 'unreachable', cause: `${socket} has not answered yet` };
     this.#session = new Session({
-      send: (call) => {
-        this.#silentBeats = 0;
-        this.#socket?.write(frameOf(encodeRequest({ channel, call })));
-      },
+      send: (call) => this.#send(call),
       onRollback: () => options.onRollback?.(),
     });
     this.#heartbeat = setInterval(() => this.#beat(), heartbeatMs).unref();
-    this.#identify();
     this.#connect();
   }
 
@@ -90,11 +86,16 @@ export class CounterClient implements CounterPort {
       onEnd: (cause) => {
         this.#socket = this.#identity = undefined;
         this.#session.disconnected();
-        this.#identify();
         this.#retryLater(cause);
       },
     });
-    this.#session.connected();
+    // The session must know the key before it sends a call.
+    this.#send({ kind: 'identify' });
+  }
+
+  #send(call: CounterCall): void {
+    this.#silentBeats = 0;
+    this.#socket?.write(frameOf(encodeRequest({ channel: this.#options.channel, call })));
   }
 
   #retryLater(cause: string): void {
@@ -109,11 +110,17 @@ export class CounterClient implements CounterPort {
       this.#socket?.destroy(new Error('it answered without a call'));
       return;
     }
-    this.#retryMs = retryMsMin;
+    const isFirst = this.#identity === undefined;
     if (answer.kind === 'identity') this.#identity = answer.identity;
-    if (this.#identity !== undefined)
-      this.#setStatus({ kind: 'reachable', identity: this.#identity });
-    if (!this.#isClosed) this.#session.answered(answer);
+    if (this.#identity === undefined) {
+      this.#socket?.destroy(new Error('it did not tell its identity'));
+      return;
+    }
+    this.#retryMs = retryMsMin;
+    this.#setStatus({ kind: 'reachable', identity: this.#identity });
+    if (this.#isClosed) return;
+    if (isFirst) this.#session.connected(this.#identity.key);
+    else this.#session.answered(answer);
   }
 
   /** A silent connection stays open: the counter could still execute its call after a repetition. */

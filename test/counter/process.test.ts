@@ -16,7 +16,7 @@ import { serve } from '../../counter/process/server.ts';
 import { connectTo } from '../../counter/process/socket-path.ts';
 import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
-import { channel, digestOf, epochWith, reportOf } from './counters.ts';
+import { channel, digestOf, epochWith, openCounters, reportOf } from './counters.ts';
 
 const propose = { kind: 'propose', digests: [digestOf(0xaa)] } as const;
 const identify = { kind: 'identify' } as const;
@@ -168,4 +168,30 @@ t.test('verbatim counter: creates, shows and renews a counter, running or not', 
   t.strictSame([shown, asked], [created, renewed]);
   t.match(refused, { code: 3, stderr: /^Another process uses the counter/ });
   t.match(second, { code: 3, stderr: /another process uses the counter/ });
+});
+
+t.test('counter client: a call waits while the counter of another orderer answers', async (t) => {
+  const path = join(await makeTempFolder(t), 'socket');
+  const { epoch, counters } = openCounters(2);
+  const serveCounter = (replica: number) =>
+    serve({
+      counters: { call: ({ call }) => counters[replica]!.call(call), sync() {} },
+      path,
+      onFailure: t.threw,
+    });
+  const { state } = counters[1]!;
+  let stop = await serveCounter(0);
+  t.teardown(() => stop());
+  const { call, untilStatus } = connect(t, path);
+  await call({ kind: 'open', epoch });
+  await call(propose);
+  stop();
+  const waiting = call(propose);
+  stop = await serveCounter(1);
+  await untilStatus(new RegExp(epoch.members[1]!.key));
+  await call(identify);
+  t.equal(counters[1]!.state, state, 'the other counter is unchanged');
+  stop();
+  stop = await serveCounter(0);
+  t.match(await waiting, { report: { replica: 0, sequence: 102 } });
 });

@@ -1,7 +1,7 @@
 /** The client's rules for a connection that ends, with a counter that restarts, is lost or is rolled back. */
 import t from 'tap';
 import { Counter, type CounterState } from '../../counter/counter.ts';
-import type { CounterAnswer, CounterCall } from '../../counter/interface.ts';
+import { type CounterAnswer, type CounterCall, identityOf } from '../../counter/interface.ts';
 import { Session } from '../../counter/session.ts';
 import { SeededRandom } from '../simulation/seeded-random.ts';
 import { channel, digestOf, openCounters, platformWith } from './counters.ts';
@@ -23,6 +23,13 @@ function connect() {
     answerAll(): void {
       while (link.sent !== undefined) session.answered(link.execute());
     },
+    switchTo(counter: Counter): void {
+      link.counter = counter;
+      link.sent = undefined;
+      session.disconnected();
+      session.connected(identityOf(counter.call({ kind: 'identify' })).key);
+      link.answerAll();
+    },
     restart(state: CounterState): void {
       link.counter = new Counter(platformWith(key), channel, state);
       link.sent = undefined;
@@ -37,7 +44,7 @@ function connect() {
     },
     onRollback: () => link.rollbacks++,
   });
-  session.connected();
+  session.connected(key);
   return { epoch, session, link, undisturbed: counters[0]! };
 }
 
@@ -106,3 +113,34 @@ t.test('session: the calls that wait are bounded', async (t) => {
   for (let count = 0; count < 1024; count++) link.call(propose);
   t.throws(() => link.call(propose), /more than 1024 calls wait/);
 });
+
+t.test('session: a lost answer is found after a wrong counter has had the socket', async (t) => {
+  const { epoch, link } = connect();
+  const own = link.counter;
+  link.call({ kind: 'open', epoch });
+  link.answerAll();
+  link.call(propose);
+  const lost = link.execute();
+  link.call({ kind: 'identify' });
+  link.switchTo(openCounters(2).counters[1]!);
+  link.switchTo(own);
+  t.match(link.answers.slice(1), [{ identity: { key: digestOf(2) } }, lost]);
+});
+
+t.test(
+  'session: a counter with a new key gets no call that was meant for the old one',
+  async (t) => {
+    const { epoch, link } = connect();
+    const next = openCounters(2);
+    link.call({ kind: 'open', epoch });
+    link.answerAll();
+    link.call({ kind: 'leave', view: 1 });
+    link.call({ kind: 'renew' });
+    link.switchTo(next.counters[1]!);
+    link.call({ kind: 'open', epoch: next.epoch });
+    link.call({ kind: 'report' });
+    link.answerAll();
+    const [refused, unchanged] = [{ code: 'other-key' }, { report: { replica: 1, view: 0 } }];
+    t.match(link.answers.slice(1), [refused, refused, unchanged, unchanged]);
+  },
+);
