@@ -26,6 +26,7 @@ import {
   type Loss,
   readState,
   StateWriter,
+  stateFileName,
   syncFolder,
   writeState,
 } from './state-file.ts';
@@ -142,8 +143,15 @@ export class OpenFolder {
       const found = readState(folder);
       const isLost = typeof found === 'string';
       const content = isLost ? { firstInstance: drawInstance(), channels: new Map() } : found;
-      // This also makes durable what the last process wrote and did not sync.
-      await writeState(folder, content);
+      // A copy is left as it is: it may be a link to the file of a counter that runs elsewhere.
+      const previous = isLost ? undefined : new StateWriter(folder, []);
+      try {
+        // This also makes durable what the last process wrote and did not sync.
+        await writeState(folder, content);
+        previous?.retire();
+      } finally {
+        previous?.close();
+      }
       return new OpenFolder(folder, platform, content, isLost ? found : undefined, unlock);
     } catch (error) {
       unlock();
@@ -198,6 +206,7 @@ export class OpenFolder {
       // A file that took the place of this one may hold the votes of a later instance.
       if (this.#writer.isLinked)
         await writeState(this.#folder, { firstInstance: this.#firstInstance, channels });
+      this.#writer.retire();
     } finally {
       this.#writer.close();
       this.#unlock();
@@ -212,6 +221,12 @@ function protect(folder: string): void {
   if (user !== undefined && owner !== user)
     throw new Error(`the counter in ${folder} belongs to user ${owner}, and this is user ${user}`);
   chmodSync(keyFileIn(folder), 0o600);
-  const { uid, mode } = statSync(folder);
-  if (uid === owner) chmodSync(folder, mode & 0o7755);
+  for (const path of [folder, join(folder, stateFileName)].filter(existsSync)) {
+    const { uid, mode } = statSync(path);
+    if (uid !== owner)
+      throw new Error(
+        `${path} belongs to user ${uid}, who could roll the counter back: give it to user ${owner}`,
+      );
+    chmodSync(path, path === folder ? mode & 0o7755 : 0o600);
+  }
 }

@@ -10,13 +10,15 @@
  * Each is followed by zeros, and ends with the SHA-256 of its index (u32) and its other bytes.
  *
  * The mark tells the file from its copies. Each start and each stop write a new file with a new mark, so
- * that the content of an earlier file is recognised even if it is written over the present one.
+ * that the content of an earlier file is recognised even if it is written over the present one. The
+ * earlier file itself is emptied, because a hard link to it would keep its mark.
  */
 import {
   closeSync,
   fdatasyncSync,
   fstatSync,
   fsyncSync,
+  ftruncateSync,
   openSync,
   readFileSync,
   renameSync,
@@ -204,6 +206,13 @@ export class StateWriter {
     // The next start would read another file, which lacks these writes.
     if (!this.isLinked) throw new Error('the file was removed or replaced');
     this.#hasWritten = false;
+  }
+
+  /** Call when a new file has durably taken its place. No other name can then bring it back. */
+  retire(): void {
+    if (!this.isLinked) return;
+    ftruncateSync(this.#file);
+    fsyncSync(this.#file);
   }
 
   get isLinked(): boolean {

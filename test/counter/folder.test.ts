@@ -1,6 +1,7 @@
 /** The counter's files: a state is continued for certain, or gives way to a new instance. */
 import fs, {
   chmodSync,
+  chownSync,
   cpSync,
   linkSync,
   mkdirSync,
@@ -90,6 +91,24 @@ const losses: Record<string, [Loss, (files: Files) => unknown]> = {
       renameSync(folder, copy);
       mkdirSync(folder);
       for (const name of readdirSync(copy)) linkSync(join(copy, name), join(folder, name));
+    },
+  ],
+  'a hard link from before a start, moved back': [
+    'damaged',
+    async ({ folder, state, copy, run }) => {
+      linkSync(state, copy);
+      await run(folder, propose);
+      renameSync(copy, state);
+    },
+  ],
+  'a hard link from before a stop, moved back': [
+    'damaged',
+    async ({ folder, state, copy, run }) => {
+      const counters = await OpenFolder.open(folder);
+      linkSync(state, copy);
+      await counters.close();
+      await run(folder, propose);
+      renameSync(copy, state);
     },
   ],
   'content of the same run, written over the file': [
@@ -211,5 +230,24 @@ t.test(
     rmSync(key);
     await t.rejects(run(folder), /has no counter, because .*key.pem is missing/);
     t.ok(readFileSync(state).equals(before));
+  },
+);
+
+const skipReason = () => process.geteuid?.() !== 0 && 'only root can give a file away';
+
+t.test(
+  'counter folder: another owner is refused, and another group is not',
+  { skip: skipReason() },
+  async (t) => {
+    const { folder, state, run } = await create(t);
+    for (const path of [folder, state]) {
+      chownSync(path, 10001, 10001);
+      await t.rejects(run(folder), { message: `${path} belongs to user 10001` });
+      chownSync(path, 0, 10001);
+    }
+    // As the `fsGroup` of a pod leaves it.
+    chmodSync(folder, 0o2770);
+    t.match(await run(folder), { loss: undefined, answer: { kind: 'report' } });
+    t.equal(statSync(folder).mode & 0o777, 0o750);
   },
 );
