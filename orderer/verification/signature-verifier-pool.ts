@@ -17,7 +17,7 @@ export type SignatureVerifier = Pick<SignatureVerifierPool, 'verify'>;
 /** The origin of a batch, or this orderer's own clients. */
 export type RequestSource = number | 'clients';
 
-/** Either a client's list, or the lengths and envelopes of a batch. `bytes` is moved to the worker. */
+/** Either a client's list, or the lengths and envelopes of a batch. */
 type VerificationRequest = { readonly lengths: Uint8Array | undefined; readonly bytes: Uint8Array };
 
 /** `slot` stands for a channel. Its `setup` holds for the later requests; undefined frees the slot. */
@@ -60,6 +60,8 @@ const local = { bytesMax: 32_768, rowsMax: 32, msPerSecondMax: 250 } as const;
  */
 const localMsPerBurstMax = 5;
 const idleTimeoutMs = 30_000;
+/** The channel fails if this number of threads fail with one of its requests. */
+const attemptsMax = 3;
 
 type Thread = VerifierThread<WorkerMessage, Uint8Array>;
 
@@ -81,8 +83,8 @@ export class SignatureVerifierPool {
   #setup: VerifierSetup;
   readonly #slot = slotCount++;
   readonly #threadsMax: number;
-  /** The threads that have `#setup`. */
-  #informedThreads = new WeakSet<Thread>();
+  /** The setup that each thread got last. */
+  #sentSetups = new WeakMap<Thread, VerifierSetup>();
   readonly #onFatal: (error: Error) => void;
   readonly #clock: () => number;
   #localCheck: SignatureCheck | undefined;
@@ -115,7 +117,6 @@ export class SignatureVerifierPool {
   setRule(rule: EnvelopeRule): void {
     this.#setup = { ...this.#setup, rule };
     this.#localCheck = undefined;
-    this.#informedThreads = new WeakSet();
   }
 
   /** The result, if the load is light and the request small. */
@@ -178,21 +179,31 @@ export class SignatureVerifierPool {
       queue.servedBytes += pending.bytes;
       this.#dispatchedBytes += pending.bytes;
       this.#dispatched.push(pending);
-      this.#send(pending);
+      this.#send(pending, this.#setup, 1);
     }
   }
 
-  #send(pending: PendingRequest): void {
-    const [slot, { request }] = [this.#slot, pending];
+  #send(pending: PendingRequest, setup: VerifierSetup, attempt: number): void {
+    const slot = this.#slot;
+    // A copy is moved to the thread, because another attempt needs the bytes again.
+    const request = {
+      bytes: Uint8Array.from(pending.request.bytes),
+      lengths: pending.request.lengths,
+    };
     const thread = selectThread(this.#threadsMax);
-    if (!this.#informedThreads.has(thread)) thread.post({ slot, setup: this.#setup });
-    this.#informedThreads.add(thread);
+    if (this.#sentSetups.get(thread) !== setup) thread.post({ slot, setup });
+    this.#sentSetups.set(thread, setup);
     thread.request({ slot, request }, [request.bytes.buffer as ArrayBuffer], {
       resolve: (validity) => {
         pending.validity = validity;
         this.#resolveInOrder();
       },
-      reject: this.#onFatal,
+      reject: (error) => {
+        // After `close` no result is awaited.
+        if (!this.#dispatched.includes(pending)) return;
+        if (attempt < attemptsMax) this.#send(pending, setup, attempt + 1);
+        else this.#onFatal(error);
+      },
     });
   }
 
@@ -210,7 +221,7 @@ export class SignatureVerifierPool {
   close(): void {
     this.#queues.clear();
     this.#dispatched.length = 0;
-    this.#informedThreads = new WeakSet();
+    this.#sentSetups = new WeakMap();
     for (const thread of threads) thread.post({ slot: this.#slot, setup: undefined });
   }
 }

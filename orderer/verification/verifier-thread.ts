@@ -22,9 +22,12 @@ export class VerifierThread<Message, Result> {
       if (this.#waiters.length === 0)
         this.#idleTimer = setTimeout(() => void this.stop(), idleTimeoutMs).unref();
     });
-    this.#worker.on('error', (error) => {
+    const fail = (error: Error): void => {
       void this.stop();
       for (const waiter of this.#waiters.splice(0)) waiter.reject(error);
+    };
+    this.#worker.on('error', fail).on('exit', (code) => {
+      if (!this.isStopped) fail(new Error(`a verifier thread exited with code ${code}`));
     });
     this.#worker.unref();
   }

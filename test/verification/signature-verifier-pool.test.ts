@@ -1,3 +1,4 @@
+import { Worker } from 'node:worker_threads';
 import t from 'tap';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
@@ -31,13 +32,14 @@ function createVerifiers(
   bytesMax: number,
   clock?: () => number,
   threadsMax = 1,
+  onFatal = (error: Error): void => {
+    throw error;
+  },
 ): SignatureVerifierPool {
   const verifiers = new SignatureVerifierPool(
     { rule, rowsMax: 10, isPortable: true, threadsMax },
     bytesMax,
-    (error) => {
-      throw error;
-    },
+    onFatal,
     clock,
   );
   // Worker threads alone do not keep the process alive.
@@ -148,4 +150,29 @@ t.test('signature verifiers: of many writers, only the keys in use are read', as
   const reads = t.capture(fastestCrypto, 'publicKey', fastestCrypto.publicKey);
   t.equal(`${verifiers.verify('clients', encodeList([writeEnvelope(), writeEnvelope()]))}`, '1,1');
   t.equal(reads().length, 1);
+});
+
+t.test('signature verifiers: the work of a failed thread is repeated twice at most', async (t) => {
+  let onFatal: (error: Error) => void = t.threw;
+  const verifiers = createVerifiers(t, 2 ** 24, undefined, 1, (error) => onFatal(error));
+  const crash = (worker: Worker) => worker.emit('error', new Error('crashed'));
+  const faults: ((worker: Worker) => unknown)[] = [crash, (worker) => worker.terminate()];
+  const { postMessage } = Worker.prototype;
+  t.capture(Worker.prototype, 'postMessage', function (this: Worker, message: object, moved: []) {
+    const fault = 'request' in message && faults.shift();
+    if (!fault) return postMessage.call(this, message, moved);
+    structuredClone(message, { transfer: moved });
+    queueMicrotask(() => fault(this));
+  });
+  const large = encodeList([writeEnvelope(), new Uint8Array(40_000)]);
+  const result = verifiers.verify('clients', large);
+  verifiers.setRule({ ...rule, channel: 'other' });
+  t.equal(`${await result}`, '1,0', 'under the rule of its first attempt');
+  t.equal(`${await verifiers.verify('clients', large)}`, '0,0');
+  faults.push(crash, crash, crash);
+  const failure = new Promise((resolve) => {
+    onFatal = resolve;
+  });
+  void verifiers.verify('clients', large);
+  t.match(await failure, { message: 'crashed' });
 });
