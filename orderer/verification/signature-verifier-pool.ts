@@ -186,10 +186,7 @@ export class SignatureVerifierPool {
   #send(pending: PendingRequest, setup: VerifierSetup, attempt: number): void {
     const slot = this.#slot;
     // A copy is moved to the thread, because another attempt needs the bytes again.
-    const request = {
-      bytes: Uint8Array.from(pending.request.bytes),
-      lengths: pending.request.lengths,
-    };
+    const request = { ...pending.request, bytes: new Uint8Array(pending.request.bytes) };
     const thread = selectThread(this.#threadsMax);
     if (this.#sentSetups.get(thread) !== setup) thread.post({ slot, setup });
     this.#sentSetups.set(thread, setup);
