@@ -5,86 +5,27 @@
  */
 
 import { strict as assert } from 'node:assert';
-import type { ChannelConfig } from '../../ledger/config/config.ts';
-import type { Consenter } from '../../ledger/config/membership.ts';
-import type { Signer } from '../../ledger/crypto-interface.ts';
-import type { EnvelopeRule } from '../../ledger/envelope-rule.ts';
-import type { NewBlock, Store } from '../../ledger/store/store.ts';
+import type { NewBlock } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import { Channel } from '../channel/channel.ts';
-import type { ChannelDependencies, NodeOptions } from '../channel/dependencies.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { recordKinds } from '../encoding/record-kinds.ts';
 import { ConfigHistory } from '../epoch/config-history.ts';
 import { counterEpochOf } from '../epoch/counter-epoch.ts';
-import { codecContext, type Epoch, envelopeRuleOf, epochFromBlock } from '../epoch/epoch.ts';
-import type { SelectProtocol } from '../epoch/select-protocol.ts';
+import { codecContext, type Epoch, epochFromBlock } from '../epoch/epoch.ts';
 import type { JournalState } from '../journal/journal.ts';
 import type { JournalReplay, RecoveredState, ReplayedState } from '../recovery/journal-replay.ts';
 import { guardReceiver } from '../transport/guarded-receiver.ts';
-import { nullTransport } from '../transport/null-transport.ts';
-import type { Transport } from '../transport/transport.ts';
-import type { SignatureVerifier } from '../verification/signature-verifier-pool.ts';
 import { AmnesiaRecovery } from './amnesia-recovery.ts';
 import { Backlog } from './backlog.ts';
-import type { RemoteChains } from './chain-follower.ts';
+import { createEpochParts, type Environment } from './environment.ts';
 import { EpochCounter } from './epoch-counter.ts';
 import { HistoryCheck } from './history-check.ts';
 import { ObserverMode } from './observer-mode.ts';
 import { OperatorRestart } from './operator-restart.ts';
-import { OwnCounter, type OwnCounterDependencies } from './own-counter.ts';
-
-/** Dependencies that all epochs share, and factories for those of a single epoch. */
-export type Environment = Omit<
-  ChannelDependencies,
-  | 'genesis'
-  | 'epoch'
-  | 'configs'
-  | 'onEpochEnd'
-  | 'signer'
-  | 'scanner'
-  | 'transport'
-  | 'signatureVerifiers'
-  | 'counter'
-  | 'findCounterMismatch'
-> &
-  OwnCounterDependencies & {
-    readonly options: Omit<NodeOptions, 'self'>;
-    /**
-     * True if the folder may be a restored snapshot: the machine was restarted since the last start of
-     * this orderer.
-     */
-    readonly mayBeSnapshot?: boolean;
-    /** True if this orderer need not keep the whole chain. */
-    readonly mayPrune?: boolean;
-    /** The private key for this orderer's entry in a config; undefined if there is none. */
-    signer(own: Consenter): Signer | undefined;
-    /** Lets a simulation run another protocol than the config selects. */
-    readonly selectProtocol?: SelectProtocol;
-    /** Creates the transport between the consenters of an epoch. */
-    transport(epoch: Epoch, self: ReplicaId, signer: Signer): Transport;
-    /** Returns the verifier of client signatures, set to this rule. */
-    signatureVerifiers(rule: EnvelopeRule): SignatureVerifier;
-    readonly remoteChains: RemoteChains;
-    /** Why this orderer must not take part in an epoch, although its config lists it. */
-    readonly findStandbyCause?: (epoch: Epoch, store: Store) => Promise<string | undefined>;
-    /**
-     * Called at the beginning of each epoch. `self`: −1 if this orderer is not a consenter. `configs`:
-     * those of the chain, up to that of the epoch.
-     */
-    readonly onEpoch?:
-      | ((epoch: Epoch, self: ReplicaId, configs: readonly ChannelConfig[]) => void)
-      | undefined;
-  };
+import { OwnCounter } from './own-counter.ts';
 
 const emptyReplay: ReplayedState = { stableState: undefined, core: [], batches: [] };
-
-/** Signer of an orderer that is not a consenter. */
-const noSigner: Signer = {
-  algorithm: 'ed25519',
-  publicKeyPem: '',
-  sign: () => assert.fail('an orderer that is not a consenter signs nothing'),
-};
 
 export class EpochManager {
   readonly #environment: Environment;
@@ -273,23 +214,13 @@ export class EpochManager {
   ): Channel {
     const environment = this.#environment;
     const { config } = epoch;
-    const position = config.consenters.findIndex((consenter) => environment.isSelf(consenter));
-    const ownConsenter = config.consenters[position];
-    const ownSigner =
-      standbyCause === undefined && ownConsenter ? environment.signer(ownConsenter) : undefined;
-    if (ownSigner === undefined) {
-      const listed = ownConsenter && 'the config has another key';
-      const why = standbyCause ?? listed ?? 'the config does not list it';
-      environment.log({ level: 'warn', message: 'this orderer is not a consenter', why });
-    }
-    const [self, signer] = ownSigner === undefined ? [-1, noSigner] : [position, ownSigner];
-    const envelopeRule = envelopeRuleOf(config);
-    const transport = self < 0 ? nullTransport : environment.transport(epoch, self, signer);
+    const { self, ...parts } = createEpochParts(environment, epoch, standbyCause);
     this.#epochCounter = this.#createEpochCounter(epoch, self);
     return new Channel(
       { ...environment.options, self },
       {
         ...environment,
+        ...parts,
         genesis: this.#genesisEpoch.id,
         epoch,
         configs: this.configs,
@@ -300,13 +231,6 @@ export class EpochManager {
         },
         counter: this.#epochCounter,
         findCounterMismatch: (next) => this.counter.findMismatch(next, config),
-        signer,
-        scanner: environment.bulk.scanner(envelopeRule),
-        transport,
-        signatureVerifiers:
-          envelopeRule.writers === 'anyone' && envelopeRule.fabricConfig === undefined
-            ? undefined
-            : environment.signatureVerifiers(envelopeRule),
       },
       recovered,
       previous,

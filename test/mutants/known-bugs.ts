@@ -108,7 +108,7 @@ export const knownBugs: readonly Mutant[] = [
   {
     id: 'M15',
     bug: 'uses its consenter id as its position after others were removed',
-    file: 'orderer/reconfiguration/epoch-manager',
+    file: 'orderer/reconfiguration/environment',
     was: 'config.consenters.findIndex((consenter) => environment.isSelf(consenter))',
     becomes: '(config.consenters.find((consenter) => environment.isSelf(consenter))?.id ?? 0) - 1',
   },

@@ -5,7 +5,7 @@
 
 import type { EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import type { Environment } from '../../orderer/reconfiguration/epoch-manager.ts';
+import type { Environment } from '../../orderer/reconfiguration/environment.ts';
 import type { Receiver } from '../../orderer/transport/transport.ts';
 
 export type InjectedBug = {

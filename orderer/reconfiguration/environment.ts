@@ -1,0 +1,101 @@
+/** What a process provides to all epochs of a channel, and the parts that each epoch makes of it. */
+
+import { strict as assert } from 'node:assert';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import type { Consenter } from '../../ledger/config/membership.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
+import type { EnvelopeRule } from '../../ledger/envelope-rule.ts';
+import type { Store } from '../../ledger/store/store.ts';
+import type { ChannelDependencies, NodeOptions } from '../channel/dependencies.ts';
+import type { ReplicaId } from '../consensus/types.ts';
+import { type Epoch, envelopeRuleOf } from '../epoch/epoch.ts';
+import type { SelectProtocol } from '../epoch/select-protocol.ts';
+import { nullTransport } from '../transport/null-transport.ts';
+import type { Transport } from '../transport/transport.ts';
+import type { SignatureVerifier } from '../verification/signature-verifier-pool.ts';
+import type { RemoteChains } from './chain-follower.ts';
+import type { OwnCounterDependencies } from './own-counter.ts';
+
+/** Dependencies that all epochs share, and factories for those of a single epoch. */
+export type Environment = Omit<
+  ChannelDependencies,
+  | 'genesis'
+  | 'epoch'
+  | 'configs'
+  | 'onEpochEnd'
+  | 'signer'
+  | 'scanner'
+  | 'transport'
+  | 'signatureVerifiers'
+  | 'counter'
+  | 'findCounterMismatch'
+> &
+  OwnCounterDependencies & {
+    readonly options: Omit<NodeOptions, 'self'>;
+    /**
+     * True if the folder may be a restored snapshot: the machine was restarted since the last start of
+     * this orderer.
+     */
+    readonly mayBeSnapshot?: boolean;
+    /** True if this orderer need not keep the whole chain. */
+    readonly mayPrune?: boolean;
+    /** The private key for this orderer's entry in a config; undefined if there is none. */
+    signer(own: Consenter): Signer | undefined;
+    /** Lets a simulation run another protocol than the config selects. */
+    readonly selectProtocol?: SelectProtocol;
+    /** Creates the transport between the consenters of an epoch. */
+    transport(epoch: Epoch, self: ReplicaId, signer: Signer): Transport;
+    /** Returns the verifier of client signatures, set to this rule. */
+    signatureVerifiers(rule: EnvelopeRule): SignatureVerifier;
+    readonly remoteChains: RemoteChains;
+    /** Why this orderer must not take part in an epoch, although its config lists it. */
+    readonly findStandbyCause?: (epoch: Epoch, store: Store) => Promise<string | undefined>;
+    /**
+     * Called at the beginning of each epoch. `self`: −1 if this orderer is not a consenter. `configs`:
+     * those of the chain, up to that of the epoch.
+     */
+    readonly onEpoch?:
+      | ((epoch: Epoch, self: ReplicaId, configs: readonly ChannelConfig[]) => void)
+      | undefined;
+  };
+
+type EpochParts = Pick<NodeOptions, 'self'> &
+  Pick<ChannelDependencies, 'signer' | 'scanner' | 'transport' | 'signatureVerifiers'>;
+
+/** Signer of an orderer that is not a consenter. */
+const noSigner: Signer = {
+  algorithm: 'ed25519',
+  publicKeyPem: '',
+  sign: () => assert.fail('an orderer that is not a consenter signs nothing'),
+};
+
+/** `self` is −1 if this orderer does not take part in the epoch. */
+export function createEpochParts(
+  environment: Environment,
+  epoch: Epoch,
+  standbyCause: string | undefined,
+): EpochParts {
+  const { config } = epoch;
+  const position = config.consenters.findIndex((consenter) => environment.isSelf(consenter));
+  const ownConsenter = config.consenters[position];
+  const ownSigner =
+    standbyCause === undefined && ownConsenter ? environment.signer(ownConsenter) : undefined;
+  if (ownSigner === undefined) {
+    const listed = ownConsenter && 'the config has another key';
+    const why = standbyCause ?? listed ?? 'the config does not list it';
+    environment.log({ level: 'warn', message: 'this orderer is not a consenter', why });
+  }
+  const [self, signer] = ownSigner === undefined ? [-1, noSigner] : [position, ownSigner];
+  const envelopeRule = envelopeRuleOf(config);
+  const transport = self < 0 ? nullTransport : environment.transport(epoch, self, signer);
+  return {
+    self,
+    signer,
+    scanner: environment.bulk.scanner(envelopeRule),
+    transport,
+    signatureVerifiers:
+      envelopeRule.writers === 'anyone' && envelopeRule.fabricConfig === undefined
+        ? undefined
+        : environment.signatureVerifiers(envelopeRule),
+  };
+}
