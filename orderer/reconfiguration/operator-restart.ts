@@ -67,9 +67,15 @@ export class OperatorRestart {
     return this.#challenge;
   }
 
-  /** True from the first round until the next epoch. The block lists the counter's present instance. */
+  /**
+   * True from the first round until the next epoch, or until another block takes the number. The block
+   * lists the counter's present instance.
+   */
   get isAnnounced(): boolean {
-    return (this.#announced?.header.number ?? 0) > this.#dependencies.channel().config.block;
+    const { configs, store } = this.#dependencies;
+    const number = this.#announced?.header.number ?? 0;
+    const isAbandoned = store.height > number && configs.newest.block < number;
+    return !isAbandoned && number > this.#dependencies.channel().config.block;
   }
 
   /** The first round, for a block that the administrators have signed. Returns why it is refused. */
