@@ -83,7 +83,9 @@ export class BlockRepair {
 
   #onDamage(number: BlockNumber, why: string): void {
     if (this.#damaged.has(number) || this.#unavailable.has(number)) return;
-    const { store, log } = this.#dependencies;
+    const { configs, store, log } = this.#dependencies;
+    for (const earlier of configs.unreadableBlocksFor(number))
+      this.#onDamage(earlier, `it may contain the config of block ${number}`);
     log({ level: 'warn', message: 'damaged block found', number, why });
     this.#damaged.set(number, []);
     this.#onFirstDamage();
@@ -131,6 +133,7 @@ export class BlockRepair {
     const verified: AuditedBlock[] = [];
     for (const [i, bytes] of response.blocks.entries()) {
       if (!this.#damaged.has(response.from + i)) continue;
+      if (!this.#isConfigKnown(response.from + i, verified)) break;
       // A copy, because the config in a block keeps views of it.
       const copy = new Uint8Array(bytes);
       const block = verifyBlock(this.#dependencies, response.from + i, copy);
@@ -152,6 +155,17 @@ export class BlockRepair {
       .then(() => this.#requestNext())
       .catch(this.#dependencies.onFatal);
     return true;
+  }
+
+  /** True if no unreadable block can contain the config of this one, given these copies. */
+  #isConfigKnown(number: BlockNumber, copies: readonly AuditedBlock[]): boolean {
+    const configBlocks = new Map(
+      copies.map(({ newBlock, head }) => [newBlock.number, head.config.block]),
+    );
+    const unreadable = this.#dependencies.configs.unreadableBlocksFor(number);
+    return unreadable.every(
+      (block) => configBlocks.has(block) && configBlocks.get(block) !== block,
+    );
   }
 
   async #restore({ newBlock, head }: AuditedBlock): Promise<void> {

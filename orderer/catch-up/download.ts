@@ -29,6 +29,11 @@ export interface DownloadPort<S extends BlockSource> {
    * `blocks` to another thread.
    */
   verify(from: number, blocks: readonly Uint8Array[]): Promise<VerifiedBlocks>;
+  /**
+   * The block of the config under which `verify` checks this number now; undefined while the ledger has
+   * a config that is not in force yet. Required if other components append to the ledger, too.
+   */
+  configBlockAt?(from: number): number | undefined;
   /** Appends the valid blocks that the ledger lacks. Returns why the next one is invalid, if any. */
   append(run: VerifiedBlocks): string | undefined;
   onInvalidBlocks(source: S, reason: string): void;
@@ -77,8 +82,15 @@ type Piece<S> = {
   readonly from: number;
   to: number;
   ticksSinceRequest: number;
-  /** `run` is undefined until the blocks are verified. */
-  response: { readonly holder: Holder<S>; run: VerifiedBlocks | undefined } | undefined;
+  response: PieceResponse<S> | undefined;
+};
+
+type PieceResponse<S> = {
+  readonly holder: Holder<S>;
+  /** The block of the config under which it is verified. */
+  readonly configBlock: number | undefined;
+  /** Undefined until the blocks are verified. */
+  run: VerifiedBlocks | undefined;
 };
 
 export class Download<S extends BlockSource> {
@@ -164,6 +176,7 @@ export class Download<S extends BlockSource> {
       // Other components may have appended these blocks meanwhile.
       if (port.store.height < to) {
         if (response?.run === undefined || port.store.waitingBytes >= waitingBytesMax) return;
+        if (!this.#confirmConfig(first.from, response)) return;
         const { run } = response;
         const why = port.append(run);
         // Blocks after a config block were verified under the previous config: request them again.
@@ -178,6 +191,16 @@ export class Download<S extends BlockSource> {
       }
       this.#pieces.shift();
     }
+  }
+
+  /** True if a response was verified under the config in force. Discards it if that is another one. */
+  #confirmConfig(from: number, response: PieceResponse<S>): boolean {
+    if (this.#port.configBlockAt === undefined) return true;
+    const configBlock = this.#port.configBlockAt(from);
+    if (configBlock === undefined) return false;
+    if (configBlock === response.configBlock) return true;
+    this.#discardResponses((other) => other === response);
+    return false;
   }
 
   /** Adds the blocks up to the target as one piece, which is split when it is requested. */
@@ -252,7 +275,8 @@ export class Download<S extends BlockSource> {
   }
 
   async #verify(holder: Holder<S>, piece: Piece<S>, blocks: readonly Uint8Array[]): Promise<void> {
-    const response: Piece<S>['response'] = { holder, run: undefined };
+    const configBlock = this.#port.configBlockAt?.(piece.from);
+    const response: PieceResponse<S> = { holder, configBlock, run: undefined };
     piece.response = response;
     response.run = await this.#port.verify(piece.from, blocks);
     this.#advance();
@@ -271,7 +295,7 @@ export class Download<S extends BlockSource> {
     this.#port.onInvalidBlocks(holder.source, why);
   }
 
-  #discardResponses(matches: (response: NonNullable<Piece<S>['response']>) => boolean): void {
+  #discardResponses(matches: (response: PieceResponse<S>) => boolean): void {
     for (const piece of this.#pieces) {
       if (piece.response === undefined || !matches(piece.response)) continue;
       piece.response = undefined;

@@ -21,6 +21,7 @@ export function ledgerPort(
     store,
     blockBytesMax: () => configs.at(store.height).settings.blockBytesMax,
     verify: (from, blocks) => blockVerifier.verify(configs.at(from), from, blocks),
+    configBlockAt: (from) => configs.at(from).block,
     append: (run) => appendRun(run, services, store, append, onConflict),
   };
 }

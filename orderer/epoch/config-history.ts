@@ -48,6 +48,12 @@ export class ConfigHistory {
     return this.#unreadableBlocks;
   }
 
+  /** The unreadable blocks that may contain the config in force at this block, ascending. */
+  unreadableBlocksFor(number: BlockNumber): readonly BlockNumber[] {
+    const known = this.at(number).block;
+    return this.#unreadableBlocks.filter((block) => known < block && block < number);
+  }
+
   /** Removes a repaired block from `unreadableBlocks`. `config`: the one in force after it. */
   markRepaired(block: BlockNumber, config: ChannelConfig): void {
     this.#unreadableBlocks = this.#unreadableBlocks.filter((number) => number !== block);

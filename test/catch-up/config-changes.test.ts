@@ -1,0 +1,81 @@
+/** Blocks are fetched while the config in force at their numbers is not known. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import t from 'tap';
+import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
+import { BlockRepair } from '../../orderer/catch-up/block-repair.ts';
+import { Download } from '../../orderer/catch-up/download.ts';
+import { ledgerPort } from '../../orderer/catch-up/ledger-port.ts';
+import { decodeBlocksRequest, encodeBlocksResponse } from '../../orderer/catch-up/peer-source.ts';
+import { ConfigHistory } from '../../orderer/epoch/config-history.ts';
+import { inlineBlockVerifier } from '../support/inline-block-verifier.ts';
+import { memoryStore } from '../support/memory-store.ts';
+import { SignedChain } from '../support/signed-chain.ts';
+import { toNewBlock } from '../support/unsigned-chain.ts';
+
+function createLedger(blocks: readonly Uint8Array[]) {
+  const store = memoryStore(crypto);
+  for (const block of blocks) store.append(toNewBlock(block));
+  const { config, hash: genesis } = readGenesis(crypto, blocks[0]!);
+  const blockVerifier = inlineBlockVerifier(crypto);
+  return { crypto, store, genesis, blockVerifier, configs: new ConfigHistory(config) };
+}
+
+t.test(
+  'download: a block is verified again if another download appends a config before it',
+  async (t) => {
+    for (const isForged of [false, true]) {
+      const chain = new SignedChain(4);
+      const { signers, config } = chain;
+      chain.reconfigure(4);
+      if (isForged) Object.assign(chain, { signers, config });
+      chain.extend('data');
+      const ledger = createLedger(chain.blocks.slice(0, 1));
+      const { store } = ledger;
+      const port = ledgerPort(ledger, { append: (block) => store.append(block), onConflict() {} });
+      const reasons: string[] = [];
+      const download = new Download({ ...port, onInvalidBlocks: (_, why) => reasons.push(why) });
+      download.updateHeight({ blocks: () => new Promise(() => {}) }, 2);
+      download.updateHeight({ blocks: async (from) => chain.blocks.slice(from) }, 3);
+      await nextTurn();
+      port.append(await port.verify(1, [chain.blocks[1]!]));
+      download.tick();
+      await nextTurn();
+      t.strictSame([store.height, reasons.length], isForged ? [2, 1] : [3, 0]);
+    }
+  },
+);
+
+t.test('block repair: a damaged config comes first, and no correct peer is blamed', async (t) => {
+  const chain = new SignedChain(4);
+  const text = 'long enough for the damage to hit it'.repeat(50);
+  chain.extend(text);
+  chain.reconfigure(4);
+  for (let i = 0; i < 3; i++) chain.extend(text);
+  for (const damaged of [
+    [3, 2],
+    [4, 2],
+    [5, 4, 3, 2, 1],
+  ]) {
+    const ledger = createLedger(chain.blocks);
+    const { store, configs } = ledger;
+    for (const number of damaged) store.damage(number);
+    await configs.load(crypto, store);
+    const requests: [number, Uint8Array][] = [];
+    const repair = new BlockRepair({
+      ...ledger,
+      peers: [1, 2, 3],
+      transport: { send: (peer: number, _kind, bytes) => requests.push([peer, bytes]) > 0 },
+      log() {},
+      onFatal: (error) => t.error(error),
+    });
+    t.match(await store.block(damaged[0]!), { kind: 'damaged' });
+    for (const [peer, request] of requests) {
+      const { from, to } = decodeBlocksRequest(request)!;
+      t.ok(repair.onBlocksResponse(peer, encodeBlocksResponse(from, chain.blocks.slice(from, to))));
+      await nextTurn();
+    }
+    t.strictSame(configs.unreadableBlocks, []);
+    for (const number of damaged) t.equal((await store.block(number)).kind, 'block');
+  }
+});
