@@ -10,18 +10,20 @@ export type BlockTarget = {
   readonly append: (block: NewBlock) => void;
   /** The ledger has another certified block with this number than the others. */
   readonly onConflict: (block: BlockNumber) => void;
+  /** True if the ledger has a config that was decided here, and that `configs` still lacks. */
+  readonly isConfigPending?: () => boolean;
 };
 
 export function ledgerPort(
   services: Pick<Services, 'crypto' | 'configs' | 'store' | 'blockVerifier'>,
-  { append, onConflict }: BlockTarget,
+  { append, onConflict, isConfigPending }: BlockTarget,
 ): Omit<DownloadPort<BlockSource>, 'onInvalidBlocks' | 'onUnusedResponse'> {
   const { configs, store, blockVerifier } = services;
   return {
     store,
     blockBytesMax: () => configs.at(store.height).settings.blockBytesMax,
     verify: (from, blocks) => blockVerifier.verify(configs.at(from), from, blocks),
-    configBlockAt: (from) => configs.at(from).block,
+    configBlockAt: (from) => (isConfigPending?.() ? undefined : configs.at(from).block),
     append: (run) => appendRun(run, services, store, append, onConflict),
   };
 }

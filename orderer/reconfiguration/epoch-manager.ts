@@ -44,6 +44,8 @@ export class EpochManager {
   readonly #amnesiaRecovery: AmnesiaRecovery;
   /** Why votes may have been lost; undefined if they are complete. */
   #amnesiaCause: string | undefined;
+  /** The last start or handover. The next one waits for it: a channel gets ticks while it starts. */
+  #transition = Promise.resolve();
   #isClosed = false;
 
   constructor(environment: Environment, genesisBlock: Uint8Array) {
@@ -57,6 +59,12 @@ export class EpochManager {
       ...environment.remoteChains,
       append: (block: NewBlock) => this.channel.append(block),
       onConflict: (block: BlockNumber) => this.channel.onConflict(block),
+      isConfigPending: () => {
+        const { lastConfigBlock } = this.channel.state.chain;
+        return (
+          this.configs.newest.block < lastConfigBlock && lastConfigBlock < environment.store.height
+        );
+      },
     };
     const verificationContext = { configs: this.configs, genesis: this.#genesisEpoch.id };
     this.#observerMode = new ObserverMode({ ...environment, ...verificationContext, port });
@@ -109,11 +117,12 @@ export class EpochManager {
     const standbyCause = await this.#environment.findStandbyCause?.(epoch, store);
     if (this.#isClosed) return;
     if (isJournalOutdated) this.#journalEpochStart(epoch, journalEpoch);
-    await this.#startEpoch(epoch, standbyCause, {
+    this.#transition = this.#startEpoch(epoch, standbyCause, {
       ...replayed,
       amnesiaCause: isJournalOutdated ? this.#amnesiaCause : amnesiaCause,
       isCheckingChains: true,
     });
+    await this.#transition;
     this.#startHistoryCheck();
   }
 
@@ -185,6 +194,7 @@ export class EpochManager {
   /** Ends the running epoch and begins the one of this config block. */
   async #handOver(configBlock: BlockNumber): Promise<void> {
     const { store, log } = this.#environment;
+    if (this.#isClosed || configBlock <= this.channel.config.block) return;
     const found = await store.block(configBlock);
     if (this.#isClosed) return;
     if (found.kind !== 'block') throw new Error(`config block ${configBlock} is damaged`);
@@ -225,7 +235,8 @@ export class EpochManager {
         epoch,
         configs: this.configs,
         onEpochEnd: (by) => {
-          this.#handOver(by).catch((error) => {
+          this.#transition = this.#transition.then(() => this.#handOver(by));
+          this.#transition.catch((error) => {
             if (!this.#isClosed) environment.onFatal(error);
           });
         },
