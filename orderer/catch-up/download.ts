@@ -56,6 +56,8 @@ const responseBytesExtra = 5 << 20;
 const pieceTimeoutTicks = 20;
 /** Ticks after which a source is considered to have failed. */
 const requestTimeoutTicks = 300;
+/** Ticks for which a claimed height is credible without a response that bears it out. */
+const unprovenTicksMax = 300;
 /** Pause of a source after a failure or invalid blocks. Each consecutive one doubles it. */
 const backoffTicks = {
   failed: { first: 10, max: 80 },
@@ -75,6 +77,8 @@ type Holder<S> = {
   waitTicks: number;
   /** Consecutive failures. */
   failures: number;
+  /** Ticks in which its claim was ahead of the ledger, since a response last bore it out. */
+  unprovenTicks: number;
 };
 
 /** The blocks from `from` to `to`, exclusive. */
@@ -130,7 +134,7 @@ export class Download<S extends BlockSource> {
     if (holder !== undefined) holder.height = height;
     else {
       const idle = { requested: undefined, requestTicks: 0, waitTicks: 0, failures: 0 };
-      this.#holders.set(source, { source, height, isSlow: false, ...idle });
+      this.#holders.set(source, { source, height, isSlow: false, unprovenTicks: 0, ...idle });
     }
     this.#advance();
   }
@@ -140,12 +144,19 @@ export class Download<S extends BlockSource> {
     return this.#holders.get(source)?.height ?? 0;
   }
 
+  /** True unless the source has failed to deliver the blocks that it claims to have. */
+  isCredible(source: S): boolean {
+    const holder = this.#holders.get(source);
+    return holder?.failures === 0 && holder.unprovenTicks < unprovenTicksMax;
+  }
+
   tick(): void {
     if (this.#failure !== undefined) throw this.#failure;
     for (const piece of this.#pieces) piece.ticksSinceRequest++;
     for (const holder of this.#holders.values()) {
       holder.waitTicks--;
       holder.requestTicks++;
+      if (holder.height > this.#port.store.height) holder.unprovenTicks++;
       if (holder.requested !== undefined && holder.requestTicks >= requestTimeoutTicks) {
         this.#port.onUnusedResponse?.(holder.source, 'no response', holder.requested.from);
         this.#onFailure(holder);
@@ -185,12 +196,20 @@ export class Download<S extends BlockSource> {
           this.#onInvalidBlocks(response.holder, why);
           return;
         }
-        response.holder.failures = 0;
-        this.#blockBytes = meanBlockBytes(run);
-        this.#onAppended(run);
+        this.#onDelivered(response.holder, run);
       }
       this.#pieces.shift();
     }
+  }
+
+  #onDelivered(holder: Holder<S>, run: VerifiedBlocks): void {
+    holder.failures = 0;
+    this.#blockBytes = meanBlockBytes(run);
+    // A few blocks prove no higher claim: a liar can pass on each new block of the chain.
+    const { length } = run.blocks;
+    const isLarge = length >= pieceBlocksMax / 4 || length * this.#blockBytes >= pieceBytes / 4;
+    if (isLarge || this.#port.store.height >= holder.height) holder.unprovenTicks = 0;
+    this.#onAppended(run);
   }
 
   /** True if a response was verified under the config in force. Discards it if that is another one. */

@@ -94,7 +94,25 @@ export class ChainFollower {
 
   /** True while there is work that depends on ticks. */
   get isBusy(): boolean {
-    return this.#download.isBusy || this.#prunedGap.isBusy;
+    return this.#lacksBlocks || this.#prunedGap.isBusy;
+  }
+
+  /** True if a credible source claims to have more blocks, or b+1 consenters do, so a correct one. */
+  get #lacksBlocks(): boolean {
+    const download = this.#download;
+    if (!download.isBusy) return false;
+    const { store, port } = this.#dependencies;
+    const ahead = new Set<string>();
+    for (const [address, { chain }] of this.#polledChains) {
+      if (download.heightOf(chain) <= store.height) continue;
+      if (download.isCredible(chain)) return true;
+      ahead.add(address);
+    }
+    const { consenters, faultModel } = this.config;
+    const claimants = consenters.filter((consenter) =>
+      port.addressesOf(consenter).some((address) => ahead.has(address)),
+    );
+    return claimants.length > faultModel.b;
   }
 
   /** True while known blocks are missing, and until the first answers or failures of all polls. */

@@ -24,7 +24,7 @@ type Chains = Readonly<Record<string, RemoteChain>>;
 
 /**
  * A follower with this ledger, or with one that has only block 0. The remote chain named `n` is
- * known from config `n` on.
+ * known from config `n` on. Those named `#id` and `#id again` belong to that consenter.
  */
 async function startFollower(genesis: Uint8Array, chains: Chains, store = memoryStore(crypto)) {
   const { config, hash } = readGenesis(crypto, genesis);
@@ -42,7 +42,7 @@ async function startFollower(genesis: Uint8Array, chains: Chains, store = memory
     log: ({ from }) => rejectedChains.push(from),
     port: {
       addresses: ({ sequence }) => Object.keys(chains).filter((name) => name <= String(sequence)),
-      addressesOf: () => [],
+      addressesOf: ({ id }) => [`#${id}`, `#${id} again`],
       open: (name) => chains[name] as RemoteChain,
       onConflict: () => undefined,
       append: (block) => store.append(block),
@@ -156,3 +156,33 @@ t.test('chain follower: follows a chain over REST, with another address unreacha
   await reach(5);
   t.equal(store.height, 5);
 });
+
+t.test(
+  'chain follower: a height that is not delivered counts only if b+1 orderers claim it',
+  async (t) => {
+    const chain = new SignedChain(4);
+    for (let i = 0; i < 10; i++) chain.extend('data');
+    const waiting: (() => void)[] = [];
+    const responders: Record<string, RemoteChain['blocks']> = {
+      failing: () => Promise.reject(new Error('failed')),
+      silent: () => new Promise(() => {}),
+      trickling: (from) =>
+        new Promise((resolve) => waiting.push(() => resolve(chain.blocks.slice(from, from + 1)))),
+    };
+    for (const [name, blocks] of Object.entries(responders)) {
+      for (const second of ['#1 again', '#2']) {
+        const claim = () => ({ ...createRemote([]), height: async () => 1e9, blocks });
+        const { follower } = await startFollower(chain.blocks[0]!, {
+          '#1': claim(),
+          [second]: claim(),
+        });
+        for (let tick = 1; tick < 350; tick++) {
+          if (tick % 100 === 0) for (const respond of waiting.splice(0)) respond();
+          await new Promise(setImmediate);
+          follower.tick();
+        }
+        t.equal(follower.isBehind, second === '#2', `${name}, ${second}`);
+      }
+    }
+  },
+);
