@@ -37,15 +37,11 @@ export class BlockSigner {
   #recent: OwnSignature[] = [];
   /** How many of them were compared with the present demand. */
   #comparedCount = 0;
-  /** One more than the newest block added for signing; at first, the height of the ledger. */
-  signedHeight: number;
 
-  /** `height`: that of the ledger. */
-  constructor(self: ReplicaId, dependencies: SignerDependencies, height: number) {
+  constructor(self: ReplicaId, dependencies: SignerDependencies) {
     this.#self = self;
     this.#others = [...dependencies.signatories.keys()].filter((peer) => peer !== self);
     this.#dependencies = dependencies;
-    this.signedHeight = height;
   }
 
   /** True while a later tick may have signatures to send. */
@@ -56,7 +52,6 @@ export class BlockSigner {
   add(block: SignedBlock, origins: readonly ReplicaId[]): OwnSignature {
     const own = { block, origins, signature: undefined, owedTo: this.#others };
     this.#recent.push(own);
-    this.signedHeight = block.number + 1;
     return own;
   }
 

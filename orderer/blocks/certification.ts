@@ -83,7 +83,7 @@ export class Certification {
       port.scheduleTurn();
     });
     this.demand = demand;
-    this.signer = new BlockSigner(options.self, { ...dependencies, demand }, store.height);
+    this.signer = new BlockSigner(options.self, { ...dependencies, demand });
     this.#pace = new SigningPace(options);
     this.#certifier = new Certifier(
       options,

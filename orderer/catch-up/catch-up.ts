@@ -12,13 +12,14 @@ import { frameKinds } from '../encoding/frame-kinds.ts';
 import type { Services } from '../services/services.ts';
 import type { PeerId } from '../transport/transport.ts';
 import { BlockRepair, type BlockRepairDependencies } from './block-repair.ts';
-import { type BlockTarget, ledgerPort } from './ledger-port.ts';
+import { type BlockTarget, type FetchListener, ledgerPort } from './ledger-port.ts';
 import { decodeBlocksRequest } from './peer-source.ts';
 import { RequestThrottle } from './request-throttle.ts';
 import { sendBlocks } from './send-blocks.ts';
 import { encodeStateResponse, StateTransfer } from './state-transfer.ts';
 
 export type CatchUpDependencies = BlockRepairDependencies &
+  FetchListener &
   Pick<Services, 'blockVerifier' | 'bufferPool' | 'transport' | 'trace'> & {
     readonly port: CatchUpPort;
   };

@@ -14,16 +14,27 @@ export type BlockTarget = {
   readonly isConfigPending?: () => boolean;
 };
 
+export type FetchListener = {
+  /** Called for each fetched block, in the turn in which it is appended. `configs` has its config. */
+  readonly onFetchedBlock?: (block: NewBlock) => void;
+};
+
 export function ledgerPort(
-  services: Pick<Services, 'crypto' | 'configs' | 'store' | 'blockVerifier'>,
+  services: Pick<Services, 'crypto' | 'configs' | 'store' | 'blockVerifier'> & FetchListener,
   { append, onConflict, isConfigPending }: BlockTarget,
 ): Omit<DownloadPort<BlockSource>, 'onInvalidBlocks' | 'onUnusedResponse'> {
-  const { configs, store, blockVerifier } = services;
+  const { configs, store, blockVerifier, onFetchedBlock } = services;
   return {
     store,
     blockBytesMax: () => configs.at(store.height).settings.blockBytesMax,
     verify: (from, blocks) => blockVerifier.verify(configs.at(from), from, blocks),
     configBlockAt: (from) => (isConfigPending?.() ? undefined : configs.at(from).block),
-    append: (run) => appendRun(run, services, store, append, onConflict),
+    append(run) {
+      const from = store.height;
+      const why = appendRun(run, services, store, append, onConflict);
+      for (const block of run.blocks)
+        if (from <= block.number && block.number < store.height) onFetchedBlock?.(block);
+      return why;
+    },
   };
 }

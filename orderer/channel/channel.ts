@@ -129,11 +129,6 @@ export class Channel implements Receiver {
     return this.#stages.blocks.heightAt(sequence);
   }
 
-  /** In this epoch, this orderer has signed no block from this number on. */
-  get signedHeight(): number {
-    return this.#stages.blocks.certification.signer.signedHeight;
-  }
-
   /** See `Certification.certifiedHeight`. */
   get certifiedHeight(): number {
     return this.#stages.blocks.certification.certifiedHeight;
@@ -146,8 +141,13 @@ export class Channel implements Receiver {
       : this.state.chain.height;
   }
 
-  /** The chains of the other orderers were read; see `HistoryCheck`. */
+  /** The chains of the other orderers were read, or a forgotten block was found; see `RollbackGuard`. */
   endHistoryCheck(isOldCopy: boolean): void {
+    // The replica of an observer or of an ended epoch journals nothing.
+    if (isOldCopy && (this.#isClosed || this.consensus.self < 0)) {
+      this.#stages.journalCompactor.append({ kind: 'recovering' });
+      this.#dependencies.journal.whenDurable(() => {});
+    }
     this.#stages.replica.input({ kind: 'chains-checked', isOldCopy });
     this.#scheduleTurn();
   }

@@ -2,6 +2,7 @@
 import type { CounterPort } from '../../counter/interface.ts';
 import type { NextConfig } from '../../ledger/config/config.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
+import type { FetchListener } from '../catch-up/ledger-port.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import type { Epoch } from '../epoch/epoch.ts';
 import type { Equivocation } from '../evidence/equivocation.ts';
@@ -35,6 +36,7 @@ export type NodeOptions = {
 export type ReplicaCounter = CounterPort & { readonly problem: string | undefined };
 
 export type ChannelDependencies = Services &
+  FetchListener &
   ReporterDependencies & {
     readonly epoch: Epoch;
     /** Only for a consenter in the fault model `hybrid`. */

@@ -8,7 +8,7 @@ import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import { Download } from '../catch-up/download.ts';
-import { type BlockTarget, ledgerPort } from '../catch-up/ledger-port.ts';
+import { type BlockTarget, type FetchListener, ledgerPort } from '../catch-up/ledger-port.ts';
 import type { Services } from '../services/services.ts';
 import { verifyBlock } from '../verification/received-blocks.ts';
 import { PrunedGap, type PrunedGapDependencies, type PrunedSource } from './pruned-gap.ts';
@@ -31,6 +31,7 @@ export type RemoteChains = {
 };
 
 export type ChainFollowerDependencies = PrunedGapDependencies &
+  FetchListener &
   Pick<Services, 'genesis' | 'blockVerifier'> & { readonly port: RemoteChains & BlockTarget };
 
 /** Ticks between two polls of one orderer, at the long tick interval. Doubled by each failure. */

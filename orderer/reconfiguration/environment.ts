@@ -23,6 +23,7 @@ export type Environment = Omit<
   | 'epoch'
   | 'configs'
   | 'onEpochEnd'
+  | 'onFetchedBlock'
   | 'signer'
   | 'scanner'
   | 'transport'

@@ -20,11 +20,12 @@ import { AmnesiaRecovery } from './amnesia-recovery.ts';
 import { Backlog } from './backlog.ts';
 import { createEpochParts, type Environment } from './environment.ts';
 import { EpochCounter } from './epoch-counter.ts';
-import { HistoryCheck } from './history-check.ts';
 import { ObserverMode } from './observer-mode.ts';
 import { OperatorRestart } from './operator-restart.ts';
 import { OwnCounter } from './own-counter.ts';
+import { RollbackGuard } from './rollback-guard.ts';
 
+const lostVotes = 'other orderers received votes that it has lost';
 const emptyReplay: ReplayedState = { stableState: undefined, core: [], batches: [] };
 
 export class EpochManager {
@@ -38,8 +39,7 @@ export class EpochManager {
   readonly counter: OwnCounter;
   /** Only for a consenter in the fault model `hybrid`. */
   #epochCounter: EpochCounter | undefined;
-  /** Runs after the start. */
-  #historyCheck: HistoryCheck | undefined;
+  readonly #rollbackGuard: RollbackGuard;
   #channel: Channel | undefined;
   readonly #amnesiaRecovery: AmnesiaRecovery;
   /** Why votes may have been lost; undefined if they are complete. */
@@ -55,6 +55,17 @@ export class EpochManager {
     this.#genesisEpoch = this.#epochOf(genesisBlock);
     const { config } = this.#genesisEpoch;
     this.configs = new ConfigHistory(config);
+    this.#rollbackGuard = new RollbackGuard({
+      ...environment,
+      configs: this.configs,
+      channel: () => this.channel,
+      onDone: (isOldCopy) => {
+        if (this.#isClosed) return;
+        if (isOldCopy) this.#amnesiaCause ??= lostVotes;
+        this.channel.endHistoryCheck(isOldCopy);
+      },
+    });
+    const { onFetchedBlock } = this.#rollbackGuard;
     const port = {
       ...environment.remoteChains,
       append: (block: NewBlock) => this.channel.append(block),
@@ -67,7 +78,12 @@ export class EpochManager {
       },
     };
     const verificationContext = { configs: this.configs, genesis: this.#genesisEpoch.id };
-    this.#observerMode = new ObserverMode({ ...environment, ...verificationContext, port });
+    this.#observerMode = new ObserverMode({
+      ...environment,
+      ...verificationContext,
+      port,
+      onFetchedBlock,
+    });
     this.backlog = new Backlog({ ...environment, channel: () => this.channel });
     this.restart = new OperatorRestart({
       ...environment,
@@ -76,7 +92,7 @@ export class EpochManager {
       channel: () => this.channel,
       abstain: () => {
         // It could take this orderer's signature in the restart block for a forgotten one.
-        this.#historyCheck?.close();
+        this.#rollbackGuard.endCheck();
         this.channel.abstain();
       },
     });
@@ -123,41 +139,11 @@ export class EpochManager {
       isCheckingChains: true,
     });
     await this.#transition;
-    this.#startHistoryCheck();
   }
 
   #epochOf(configBlock: Uint8Array): Epoch {
     const { crypto, selectProtocol } = this.#environment;
     return epochFromBlock(crypto, configBlock, selectProtocol);
-  }
-
-  #startHistoryCheck(): void {
-    if (this.#isClosed) return;
-    const { self, channel } = this;
-    const { consenters } = channel.config;
-    const ownConsenter = consenters[self];
-    if (ownConsenter === undefined || !channel.consensus.isCheckingChains) return;
-    const { remoteChains, store, log, mayBeSnapshot = true } = this.#environment;
-    const { n, f, b, quorum } = channel.config.faultModel;
-    this.#historyCheck = new HistoryCheck({
-      ...remoteChains,
-      self: ownConsenter,
-      // If this orderer has forgotten votes, at most min(b, f − 1) others are Byzantine. So among
-      // `responsesMin` orderers, a correct one has co-signed each block that this orderer signed.
-      responsesMin: mayBeSnapshot ? n : n - quorum + Math.min(b, f - 1) + 1,
-      others: consenters.filter((consenter) => consenter !== ownConsenter),
-      height: store.height,
-      lastSequence: channel.consensus.lastJournalled,
-      signedHeight: () => this.channel.signedHeight,
-      lacksQuorum: () => {
-        const { isAwaitingPeerHistory, isQuorumConnected } = this.channel.consensus;
-        return isAwaitingPeerHistory && !isQuorumConnected;
-      },
-      log,
-      onDone: (isOldCopy) => {
-        if (!this.#isClosed) this.channel.endHistoryCheck(isOldCopy);
-      },
-    });
   }
 
   /**
@@ -183,6 +169,7 @@ export class EpochManager {
   ): Promise<void> {
     const channel = this.#createChannel(epoch, recovered, previous, standbyCause);
     this.#channel = channel;
+    this.#rollbackGuard.onEpoch();
     this.#environment.onEpoch?.(epoch, this.self, this.configs.upTo(epoch.config.block));
     const { transport } = channel;
     await channel.start(recovered);
@@ -201,6 +188,9 @@ export class EpochManager {
     const epoch = this.#epochOf(found.bytes);
     const { channel } = this;
     channel.retire();
+    // It may have begun to recover since the last tick.
+    if (this.self >= 0 && channel.consensus.recovering)
+      this.#amnesiaCause ??= this.counterProblem ?? lostVotes;
     this.#epochCounter?.close();
     await channel.transport.close();
     if (this.#isClosed) return;
@@ -211,7 +201,7 @@ export class EpochManager {
     this.#journalEpochStart(epoch, channel.epoch);
     if (this.restart.onEpoch(epoch) || this.#amnesiaRecovery.isGranted(epoch.config))
       this.#amnesiaCause = undefined;
-    const isCheckingChains = this.#historyCheck?.isDone === false;
+    const isCheckingChains = this.#rollbackGuard.isCheckDue;
     const recovered = { ...emptyReplay, amnesiaCause: this.#amnesiaCause, isCheckingChains };
     await this.#startEpoch(epoch, standbyCause, recovered, channel);
   }
@@ -240,6 +230,7 @@ export class EpochManager {
             if (!this.#isClosed) environment.onFatal(error);
           });
         },
+        onFetchedBlock: this.#rollbackGuard.onFetchedBlock,
         counter: this.#epochCounter,
         findCounterMismatch: (next) => this.counter.findMismatch(next, config),
       },
@@ -307,13 +298,13 @@ export class EpochManager {
   tick(missedTicks: number): void {
     if (!this.isRunning) return;
     const { self, channel } = this;
-    this.#historyCheck?.tick();
+    this.#rollbackGuard.tick();
     this.#epochCounter?.tick();
     channel.tick(missedTicks);
     if (channel.conflict === undefined) this.#observerMode.tick(channel);
     if (self >= 0) this.backlog.tick();
     if (self < 0 || !channel.consensus.recovering) return;
-    this.#amnesiaCause ??= this.counterProblem ?? 'other orderers received votes that it has lost';
+    this.#amnesiaCause ??= this.counterProblem ?? lostVotes;
     if (this.#epochCounter !== undefined && !this.restart.isAnnounced)
       this.#amnesiaRecovery.renewCounter(channel, this.#epochCounter, this.#amnesiaCause);
     this.#amnesiaRecovery.requestRestart(channel, this.#epochCounter);
@@ -323,7 +314,7 @@ export class EpochManager {
   halt(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#historyCheck?.close();
+    this.#rollbackGuard.endCheck();
     this.#observerMode.close();
     this.#epochCounter?.close();
     this.#channel?.close();

@@ -35,12 +35,10 @@ export type HistoryCheckDependencies = Pick<RemoteChains, 'addressesOf' | 'open'
   readonly others: readonly Consenter[];
   /** After this number of responses, the orderer waits for the others only briefly. */
   readonly responsesMin: number;
-  /** Number of blocks in the own ledger at the start. */
+  /** The first block that may be a forgotten one. */
   readonly height: number;
-  /** The highest sequence in the own journal. */
+  /** The highest sequence in the own journal. The replica signs no later one during the check. */
   readonly lastSequence: Sequence;
-  /** This process has signed all blocks from `height` up to this number itself. */
-  readonly signedHeight: () => number;
   /**
    * True while the orderer cannot vote anyway, because too few others are connected. The timeouts do not
    * run then: the first orderer to start would give up before the one with the later blocks has started.
@@ -126,22 +124,29 @@ export class HistoryCheck {
     if (remoteHeight <= height) return false;
     for (const from of new Set([height, Math.max(height, remoteHeight - blocksMax)])) {
       const blocks = await chain.blocks(from, blocksMax, bytesMax);
-      if (blocks.some((bytes) => this.#isForgotten(bytes))) return true;
+      if (blocks.some((bytes) => isForgotten(bytes, this.#dependencies))) return true;
     }
     return false;
   }
+}
 
-  #isForgotten(bytes: Uint8Array): boolean {
-    const { self, height, lastSequence, signedHeight } = this.#dependencies;
-    const block = parseRawDataBlock(bytes);
-    const certificate = block && parseCertificate(block.metadata);
-    if (block === undefined || certificate === undefined) return false;
-    const { value, consenterMetadata, signatures } = certificate;
-    const sequence = parseConsenterMetadata(consenterMetadata)?.sequence ?? 0;
-    const { number } = block.header;
-    if (sequence <= lastSequence || number < Math.max(height, signedHeight())) return false;
-    const own = signatures.find(({ identifierHeader }) => isSignerHeader(self, identifierHeader));
-    const signed = own && signedBytes(value, own.identifierHeader, headerDer(block.header));
-    return own !== undefined && self.key.verify(signed as Uint8Array, own.signature);
-  }
+/** True if `self` has signed this block, and neither its ledger nor its journal accounts for that. */
+export function isForgotten(
+  bytes: Uint8Array,
+  {
+    self,
+    height,
+    lastSequence,
+  }: Pick<HistoryCheckDependencies, 'self' | 'height' | 'lastSequence'>,
+): boolean {
+  const block = parseRawDataBlock(bytes);
+  const certificate = block && parseCertificate(block.metadata);
+  if (block === undefined || certificate === undefined) return false;
+  const { value, consenterMetadata, signatures } = certificate;
+  const sequence = parseConsenterMetadata(consenterMetadata)?.sequence ?? 0;
+  const { number } = block.header;
+  if (sequence <= lastSequence || number < height) return false;
+  const own = signatures.find(({ identifierHeader }) => isSignerHeader(self, identifierHeader));
+  const signed = own && signedBytes(value, own.identifierHeader, headerDer(block.header));
+  return own !== undefined && self.key.verify(signed as Uint8Array, own.signature);
 }

@@ -31,7 +31,6 @@ async function countTicks(
     open,
     height: 5,
     lastSequence: 0,
-    signedHeight: () => 5,
     lacksQuorum: () => ticks < ticksWithoutQuorum,
     log: () => {},
     onDone: (isOldCopy) => results.push(isOldCopy),

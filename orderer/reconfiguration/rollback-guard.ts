@@ -1,0 +1,116 @@
+/**
+ * Keeps an old copy of a folder from voting, whichever epochs it passes through (protocol.md §9). A
+ * `HistoryCheck` begins with each epoch in which this orderer is a consenter, until one has ended. Each
+ * fetched block is examined, too: once it is in the ledger, no later start would take it for forgotten.
+ */
+import { attempt } from '../../ledger/attempt.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import type { Consenter } from '../../ledger/config/membership.ts';
+import { concat } from '../../ledger/protobuf.ts';
+import type { NewBlock } from '../../ledger/store/store.ts';
+import type { Channel } from '../channel/channel.ts';
+import type { ConfigHistory } from '../epoch/config-history.ts';
+import type { Environment } from './environment.ts';
+import { HistoryCheck, type HistoryCheckDependencies, isForgotten } from './history-check.ts';
+
+export type RollbackGuardDependencies = Pick<
+  Environment,
+  'remoteChains' | 'store' | 'log' | 'mayBeSnapshot' | 'isSelf' | 'signer'
+> & {
+  readonly configs: ConfigHistory;
+  /** The channel in the running epoch. */
+  channel(): Channel;
+  /** The check has ended. A fetched block can still reveal an old copy later. */
+  onDone(isOldCopy: boolean): void;
+};
+
+export class RollbackGuard {
+  readonly #dependencies: RollbackGuardDependencies;
+  #check: HistoryCheck | undefined;
+  #isCheckDue = true;
+  #heightAtStart: number | undefined;
+  /** What the folder accounted for when the first check began. */
+  #remembered: Pick<HistoryCheckDependencies, 'height' | 'lastSequence'> | undefined;
+  /** True if a forgotten block was found in this epoch. */
+  #isOldCopy = false;
+  /** The entry of this orderer in the config of the last fetched block, if it has the key. */
+  #own: { readonly config: ChannelConfig; readonly entry: Consenter | undefined } | undefined;
+
+  constructor(dependencies: RollbackGuardDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** True if the replica of the next epoch must not vote before `onDone`. */
+  get isCheckDue(): boolean {
+    return this.#isCheckDue;
+  }
+
+  /** Call when an epoch begins. */
+  onEpoch(): void {
+    const { remoteChains, store, log, mayBeSnapshot = true } = this.#dependencies;
+    const { config, consensus } = this.#dependencies.channel();
+    this.#check?.close();
+    this.#isOldCopy = false;
+    this.#heightAtStart ??= store.height;
+    const self = config.consenters[consensus.self];
+    if (self === undefined) return;
+    // A recovering replica needs no check: it votes only in an epoch that it knows to be new.
+    this.#isCheckDue = consensus.isCheckingChains;
+    if (!this.#isCheckDue) return;
+    this.#remembered ??= {
+      height: Math.max(this.#heightAtStart, config.block + 1),
+      lastSequence: consensus.lastJournalled,
+    };
+    const { n, f, b, quorum } = config.faultModel;
+    this.#check = new HistoryCheck({
+      ...remoteChains,
+      ...this.#remembered,
+      self,
+      // If this orderer has forgotten votes, at most min(b, f − 1) others are Byzantine. So among
+      // `responsesMin` orderers, a correct one has co-signed each block that this orderer signed.
+      responsesMin: mayBeSnapshot ? n : n - quorum + Math.min(b, f - 1) + 1,
+      others: config.consenters.filter((consenter) => consenter !== self),
+      lacksQuorum: () => consensus.isAwaitingPeerHistory && !consensus.isQuorumConnected,
+      log,
+      onDone: (isOldCopy) => this.#finish(isOldCopy),
+    });
+  }
+
+  /** A replica journals each sequence before it signs the block, so a ledger that lags is no alarm. */
+  readonly onFetchedBlock = ({ number, parts }: NewBlock): void => {
+    const { consensus } = this.#dependencies.channel();
+    if (this.#isOldCopy || (consensus.self >= 0 && consensus.recovering)) return;
+    const self = this.#ownEntryIn(this.#dependencies.configs.at(number));
+    if (self === undefined) return;
+    const bytes = parts.length === 1 ? parts[0]! : concat(parts);
+    if (isForgotten(bytes, { self, height: number, lastSequence: consensus.lastJournalled }))
+      this.#finish(true);
+  };
+
+  /** An entry with the id of this orderer and another key may be that of its predecessor. */
+  #ownEntryIn(config: ChannelConfig): Consenter | undefined {
+    if (this.#own?.config !== config) {
+      const { isSelf, signer } = this.#dependencies;
+      // A key file that cannot be read is reported when an epoch needs it.
+      const entry = config.consenters.find((each) => isSelf(each) && attempt(() => signer(each)));
+      this.#own = { config, entry };
+    }
+    return this.#own.entry;
+  }
+
+  tick(): void {
+    this.#check?.tick();
+  }
+
+  /** Ends the check without a verdict, and begins no other one. */
+  endCheck(): void {
+    this.#isCheckDue = false;
+    this.#check?.close();
+  }
+
+  #finish(isOldCopy: boolean): void {
+    this.#isOldCopy = isOldCopy;
+    this.endCheck();
+    this.#dependencies.onDone(isOldCopy);
+  }
+}
