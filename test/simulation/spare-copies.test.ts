@@ -2,7 +2,7 @@
 import t from 'tap';
 import type { ItemResult } from '../../api/port.ts';
 import { orderResult } from '../../fabric/channels/order-result.ts';
-import type { OrderList } from '../../fabric/channels/pending-orders.ts';
+import { type OrderList, pendingBytesMax } from '../../fabric/channels/pending-orders.ts';
 import { orderUnlessCarried, SpareCopies } from '../../fabric/channels/spare-copies.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId, encodeList } from '../../ledger/envelope.ts';
@@ -127,6 +127,28 @@ t.test(
     t.equal(gateway.counts.spare[2], before + 1);
   },
 );
+
+t.test('spare copies: the envelopes that wait behind one are bounded', async (t) => {
+  const accepted = { kind: 'accepted' } as const;
+  const answers: ((result: typeof accepted) => void)[] = [];
+  const copies = new SpareCopies({
+    order: async () => accepted,
+    orderSpare: () => new Promise((resolve) => answers.push(resolve)),
+    probe: async () => true,
+    nowMs: () => 0,
+  });
+  const order = (bytes = 1) => copies.order(new Uint8Array(bytes), t);
+  await Promise.all([order(), order()]);
+  await new Promise(setImmediate);
+  const [first, second] = [order(), order()];
+  // No other orderer has carried the first, so that later envelopes are no spare copies.
+  answers[0]!(accepted);
+  await first;
+  const follower = order(pendingBytesMax);
+  t.strictSame(await order(), { kind: 'unavailable', why: 'too many transactions are under way' });
+  answers[1]!(accepted);
+  t.strictSame(await Promise.all([second, follower]), [accepted, accepted]);
+});
 
 t.test('spare copies: the client of one orderer never waits for another', async (t) => {
   const { gateway } = await start();
