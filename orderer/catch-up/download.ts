@@ -144,10 +144,9 @@ export class Download<S extends BlockSource> {
     return this.#holders.get(source)?.height ?? 0;
   }
 
-  /** True unless the source has failed to deliver the blocks that it claims to have. */
+  /** False if the source has long failed to deliver the blocks that it claims to have. */
   isCredible(source: S): boolean {
-    const holder = this.#holders.get(source);
-    return holder?.failures === 0 && holder.unprovenTicks < unprovenTicksMax;
+    return (this.#holders.get(source)?.unprovenTicks ?? 0) < unprovenTicksMax;
   }
 
   tick(): void {

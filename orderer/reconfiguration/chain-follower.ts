@@ -98,17 +98,22 @@ export class ChainFollower {
     return this.#lacksBlocks || this.#prunedGap.isBusy;
   }
 
-  /** True if a credible source claims to have more blocks, or b+1 consenters do, so a correct one. */
+  /**
+   * True if a source claims to have more blocks. If another one reports none, the claim counts only while
+   * its source is credible, or if b+1 consenters make it, of which one is correct.
+   */
   get #lacksBlocks(): boolean {
     const download = this.#download;
     if (!download.isBusy) return false;
     const { store, port } = this.#dependencies;
     const ahead = new Set<string>();
-    for (const [address, { chain }] of this.#polledChains) {
-      if (download.heightOf(chain) <= store.height) continue;
-      if (download.isCredible(chain)) return true;
-      ahead.add(address);
+    let isContradicted = false;
+    for (const [address, { chain, height }] of this.#polledChains) {
+      if (download.heightOf(chain) <= store.height) isContradicted ||= height > 0;
+      else if (download.isCredible(chain)) return true;
+      else ahead.add(address);
     }
+    if (!isContradicted) return true;
     const { consenters, faultModel } = this.config;
     const claimants = consenters.filter((consenter) =>
       port.addressesOf(consenter).some((address) => ahead.has(address)),

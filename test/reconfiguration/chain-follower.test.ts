@@ -175,6 +175,7 @@ t.test(
         const { follower } = await startFollower(chain.blocks[0]!, {
           '#1': claim(),
           [second]: claim(),
+          '#3': createRemote(chain.blocks.slice(0, 1)),
         });
         for (let tick = 1; tick < 350; tick++) {
           if (tick % 100 === 0) for (const respond of waiting.splice(0)) respond();
@@ -183,6 +184,26 @@ t.test(
         }
         t.equal(follower.isBehind, second === '#2', `${name}, ${second}`);
       }
+    }
+  },
+);
+
+t.test(
+  'chain follower: a source that fails briefly, or that none contradicts, stays ahead',
+  async (t) => {
+    const [genesis] = new SignedChain(4).blocks;
+    const blocks = () => Promise.reject(new Error('failed'));
+    const failing = { ...createRemote([]), height: async () => 9, blocks };
+    for (const [ticks, others] of [
+      [20, { '#2': createRemote([genesis!]) }],
+      [350, {}],
+    ] as const) {
+      const { follower } = await startFollower(genesis!, { '#1': failing, ...others });
+      for (let tick = 0; tick < ticks; tick++) {
+        await new Promise(setImmediate);
+        follower.tick();
+      }
+      t.ok(follower.isBehind, `after ${ticks} ticks`);
     }
   },
 );
