@@ -5,6 +5,7 @@
  * the background, runs are merged into fewer, larger files. After a start, the blocks that no file covers are added again.
  */
 import { type Folder, readUnlessDamaged } from '../io/disk.ts';
+import { empty } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
 import { FileRun } from './file-run.ts';
 import { entryKey, runBlocksMax } from './index-entry.ts';
@@ -256,10 +257,12 @@ export class HashIndex {
     const rebuilt = await rebuildRun(
       this.#folder,
       run,
-      this.#readShortIds,
-      (number) => {
-        if (number >= this.#oldest) missing.push(number);
-      },
+      // A pruned block is not missing.
+      async (from, to) =>
+        (await this.#readShortIds(from, to)).map((ids, i) =>
+          from + i < this.#oldest ? empty : ids,
+        ),
+      (number) => missing.push(number),
       this.#closing.signal,
     );
     if (rebuilt === undefined) return;

@@ -151,3 +151,17 @@ t.test(
     await subject.index.close();
   },
 );
+
+t.test('hash index: a run that is rebuilt without its pruned blocks is complete', async (t) => {
+  const subject = await createSubject(t);
+  await subject.open();
+  subject.lost.add(0);
+  await subject.index.prune(1);
+  while (subject.damage.length === 0) {
+    subject.disk.corrupt('run-0');
+    await subject.notFound();
+  }
+  await subject.index.close();
+  t.ok((await subject.open()) < blocks);
+  await subject.index.close();
+});
