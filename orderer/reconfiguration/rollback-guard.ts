@@ -1,10 +1,10 @@
 /**
  * Keeps an old copy of a folder from voting, whichever epochs it passes through (protocol.md §9). A
- * `HistoryCheck` begins with each epoch in which this orderer is a consenter, until one has ended. Each
- * fetched block is examined, too: once it is in the ledger, no later start would take it for forgotten.
+ * `HistoryCheck` begins with each epoch in which this orderer is a consenter, until one has ended. The
+ * blocks of a download are examined, too: once one is in the ledger, no later start would take it for forgotten.
  */
 import { attempt } from '../../ledger/attempt.ts';
-import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { type ChannelConfig, isOwnBlock } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { concat } from '../../ledger/protobuf.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';
@@ -83,8 +83,9 @@ export class RollbackGuard {
     const self = this.#ownEntryIn(this.#dependencies.configs.at(number));
     if (self === undefined) return;
     const bytes = parts.length === 1 ? parts[0]! : concat(parts);
-    if (isForgotten(bytes, { self, height: number, lastSequence: consensus.lastJournalled }))
-      this.#finish(true);
+    const remembered = { self, height: number, lastSequence: consensus.lastJournalled };
+    // An orderer of Fabric may have had this key before.
+    if (isForgotten(bytes, remembered) && isOwnBlock(bytes)) this.#finish(true);
   };
 
   /** An entry with the id of this orderer and another key may be that of its predecessor. */

@@ -12,11 +12,19 @@ const others = consenters.slice(1);
 const data = encodeEnvelope(Uint8Array.of(0x12, 0), Uint8Array.of(1));
 
 /** The others sign the config in block 1, which lists all three. `signers` sign block 2. */
-function createChain(first = consenters, signers = consenters.slice(0, 2)): Uint8Array[] {
+function createChain(
+  first = consenters,
+  signers = consenters.slice(0, 2),
+  timeMs = Date.UTC(2024, 0),
+): Uint8Array[] {
   const chain = new ModelChain('crash', first);
   const update = chain.update({ consenters, settings: { verify: 'all' } });
   const config = certifiedBlock(chain.configBlock, [update], others, { lastConfig: 1 });
-  return [chain.configBlock, config, certifiedBlock(config, [data], signers, { lastConfig: 1 })];
+  return [
+    chain.configBlock,
+    config,
+    certifiedBlock(config, [data], signers, { lastConfig: 1, timeMs }),
+  ];
 }
 
 for (const [role, first] of Object.entries({ 'a consenter': consenters, 'an observer': others })) {
@@ -82,6 +90,17 @@ t.test('rollback guard: a predecessor with the same id and another key is ignore
   orderer.journal.reopen((record) => replay.visit(record));
   t.strictSame([orderer.store.height, replay.hasAmnesia], [3, false]);
 });
+
+t.test(
+  'rollback guard: what an orderer of Fabric has signed with the same key is ignored',
+  async (t) => {
+    // Its metadata has a small count in the place of the time.
+    const orderer = await startLoneOrderer(t, createChain(consenters, consenters.slice(0, 2), 3));
+    orderer.heights.follower = 3;
+    await orderer.tick(150);
+    t.strictSame([orderer.store.height, orderer.epochs.channel.consensus.recovering], [3, false]);
+  },
+);
 
 t.test('rollback guard: a verdict between two epochs holds in the second', async (t) => {
   const closing: (() => void)[] = [];
