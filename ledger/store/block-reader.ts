@@ -22,7 +22,7 @@ export function createBlockReader(
     return () => damageCallbacks.delete(callback);
   }
 
-  /** No look-up leads to a block whose IDs the index lacks, so nothing else may ever report it. */
+  /** Reports the damaged blocks that are missing from the index, since no look-up would read them. */
   async function readAllUnindexed(): Promise<void> {
     for (const number of index.missingBlocks) await readUnindexed(number);
   }

@@ -29,7 +29,7 @@ export class HashIndex {
   #memoryRun: MemoryRun;
   /** Runs below this height may be written to files. */
   #durableHeight: BlockNumber;
-  /** The damaged blocks whose IDs no run has. */
+  /** The blocks that could not be indexed, because they are damaged. */
   readonly #missing = new Set<BlockNumber>();
   /** The IDs of blocks that were missing, and are repaired. */
   readonly #repairedRuns: MemoryRun[] = [];

@@ -87,8 +87,8 @@ export interface ChainWriter {
 export interface BlockReader {
   /**
    * Calls back whenever a block below the height is found damaged. The subscriber fetches it from
-   * another orderer and calls `repair`. A new subscriber also learns of the damaged blocks whose
-   * transactions the index lacks. Returns a function that unsubscribes.
+   * another orderer and calls `repair`. A new subscriber is also called for each damaged block that
+   * is missing from the index. Returns a function that unsubscribes.
    */
   onDamage(callback: (number: BlockNumber, why: string) => void): () => void;
   /** Reads a block and verifies its hashes and checksum. */
