@@ -278,7 +278,10 @@ t.test('database: a block that is lost with it is not skipped by a search', asyn
   await rm(join(home, 'ledger/database'), { recursive: true });
   const store = await open(home);
   const reported: number[] = [];
-  store.onDamage((number) => reported.push(number));
+  await new Promise<void>((resolve) =>
+    store.onDamage((number) => reported.push(number) === 2 && resolve()),
+  );
+  t.strictSame(reported.splice(0), [33, 40], 'the index lacks them, so they are reported unasked');
   t.strictSame(await store.findBlocksByCreator(names[2]!, 0, 9), [33, 40]);
   t.equal(await store.findBlockByTime(startMs + 200), 40);
   t.equal((await store.records(30, 9)).length, 3);
