@@ -17,14 +17,17 @@ export function createBlockReader(
 
   function onDamage(callback: (number: BlockNumber, why: string) => void): () => void {
     damageCallbacks.add(callback);
-    // A read is rejected if the store is closed meanwhile.
-    readAllUnindexed().catch(() => {});
+    void readAllUnindexed();
     return () => damageCallbacks.delete(callback);
   }
 
   /** Reports the damaged blocks that are missing from the index, since no look-up would read them. */
   async function readAllUnindexed(): Promise<void> {
-    for (const number of index.missingBlocks) await readUnindexed(number);
+    for (const number of index.missingBlocks) {
+      await readUnindexed(number).catch(({ message }: Error) => {
+        if (!store.isClosed) onNote(`block ${number} is not indexed, and was not read: ${message}`);
+      });
+    }
   }
 
   async function readUnindexed(number: BlockNumber): Promise<void> {

@@ -175,6 +175,10 @@ export class ChainStore implements ChainWriter {
     await Promise.all([index.prune(oldest), chain.removePruned()]);
   }
 
+  get isClosed(): boolean {
+    return this.#closed !== undefined;
+  }
+
   close(): Promise<void> {
     this.#closed ??= this.#flushAndClose();
     return this.#closed;
