@@ -5,15 +5,14 @@
 #include <pthread.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <cerrno>
 #include <chrono>
-#include <condition_variable>
 #include <memory>
-#include <mutex>
 #include <optional>
-#include <utility>
 
 #include "bytes.h"
+#include "wake_up.h"
 
 namespace bulk {
 
@@ -43,71 +42,53 @@ class WriteThread {
   }
 
   ~WriteThread() {
-    change([&] { isStopping_ = true; });
+    isStopping_ = true;
+    started_.send();
     if (thread_) pthread_join(*thread_, nullptr);
   }
 
   /// False if the result of the last write was not taken yet.
   bool start(const Write& write) {
-    bool wasIdle;
-    change([&] {
-      wasIdle = !write_ && !result_;
-      if (wasIdle) write_ = write;
-    });
-    return wasIdle;
+    if (isBusy_.exchange(true)) return false;
+    write_ = write;
+    started_.send();
+    return true;
   }
 
   /// Takes the result. Nothing if the write takes longer than `timeout`.
   std::optional<Result> waitFor(std::chrono::microseconds timeout) {
-    std::unique_lock lock(mutex_);
-    changed_.wait_for(lock, timeout, [&] { return result_.has_value(); });
-    return std::exchange(result_, std::nullopt);
+    if (!finished_.receiveWithin(timeout)) return std::nullopt;
+    return takeResult();
   }
 
   /// Takes the result.
   Result wait() {
-    std::optional<Result> result;
-    while (!result) result = waitFor(std::chrono::hours(1));
-    return *result;
+    finished_.receive();
+    return takeResult();
   }
 
  private:
   void run() {
-    while (const std::optional<Write> write = nextWrite()) {
-      Result result;
-      const auto& [descriptor, offset, bytes] = *write;
-      do result = ::pwrite(descriptor, bytes.data(), bytes.size(), offset);
-      while (result < 0 && errno == EINTR);
-      if (result < 0) result = -errno;
-      change([&] {
-        write_.reset();
-        result_ = result;
-      });
+    for (started_.receive(); !isStopping_; started_.receive()) {
+      const auto& [descriptor, offset, bytes] = write_;
+      do result_ = ::pwrite(descriptor, bytes.data(), bytes.size(), offset);
+      while (result_ < 0 && errno == EINTR);
+      if (result_ < 0) result_ = -errno;
+      finished_.send();
     }
   }
 
-  /// Nothing if the thread must end.
-  std::optional<Write> nextWrite() {
-    std::unique_lock lock(mutex_);
-    // Not `wait`: compiled by GCC 12, it needs a newer C++ library than RHEL 9 has.
-    while (!write_ && !isStopping_) changed_.wait_for(lock, std::chrono::hours(1));
-    return write_;
+  Result takeResult() {
+    const Result result = result_;
+    isBusy_ = false;
+    return result;
   }
 
-  /// Notifies after the mutex is released, so that the woken thread does not wait for it.
-  void change(auto&& action) {
-    {
-      const std::lock_guard lock(mutex_);
-      action();
-    }
-    changed_.notify_all();
-  }
-
-  std::mutex mutex_;
-  std::condition_variable changed_;
-  std::optional<Write> write_;
-  std::optional<Result> result_;
-  bool isStopping_ = false;
+  /// The thread owns `write_` and `result_` from the first of these wake-ups until the second.
+  WakeUp started_, finished_;
+  Write write_{};
+  Result result_ = 0;
+  std::atomic<bool> isBusy_ = false, isStopping_ = false;
   std::optional<pthread_t> thread_;
 };
 
