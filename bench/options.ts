@@ -29,6 +29,7 @@ export type NetworkOptions = {
   readonly provider?: Provider;
   readonly fastPath: boolean;
   readonly pollUs: number;
+  readonly bindToCore?: boolean;
   readonly workers?: number;
   readonly keys?: number;
   readonly oneCore?: boolean;
@@ -133,6 +134,10 @@ export const networkOptions: readonly Option[] = [
     '--one-core <true|false>',
     'confine all orderers to one core, with `taskset`',
   ).argParser(parseBoolean),
+  new Option(
+    '--bind-to-core <true|false>',
+    'the setting bindToCore of each orderer (default: true)',
+  ).argParser(parseBoolean),
 ];
 
 export const waitOption = new Option(
@@ -209,6 +214,7 @@ export function conditionsOf(options: NetworkOptions) {
     pollUs,
     ...(workers !== undefined && { workers }),
     ...(options.keys && { keys: options.keys }),
+    ...(options.bindToCore === false && { bindToCore: false }),
     ...(options.oneCore && { oneCore: true }),
   };
 }

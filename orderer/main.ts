@@ -8,7 +8,8 @@ import { runProcess } from './host/process.ts';
 import { openOrderer } from './host/rest/orderer.ts';
 import { jsonLog } from './observability/log.ts';
 import { LogOutput } from './observability/log-output.ts';
-import { loadConfig } from './settings/config.ts';
+import { bindToCore } from './runtime/cores.ts';
+import { findLocalOrderers, loadConfig } from './settings/config.ts';
 import { settingsRemedy } from './settings/settings-reader.ts';
 
 function readConfig() {
@@ -39,6 +40,8 @@ await runProcess({
     const config = readConfig();
     const log = jsonLog(config.logLevel, (line) => output.write(line));
     log({ level: 'info', message: 'starting', home: config.home });
+    const core = config.bindToCore ? bindToCore(config.id, findLocalOrderers(config)) : undefined;
+    if (core !== undefined) log({ level: 'info', message: 'main thread bound to a core', core });
     const starting = openOrderer(config, log, onFatal, readConfig).catch((error) => {
       throw explainStartError(error, config.home);
     });

@@ -157,9 +157,12 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/catch-up/': { imports: [...base, 'orderer/verification/'], types: services },
   'orderer/services/': { imports: [], types: [...base, ...services] },
   'orderer/transport/': { imports: ofHost },
-  'orderer/verification/': { imports: [...base, 'ledger/', 'node:'], types: services },
+  'orderer/verification/': {
+    imports: [...base, 'orderer/runtime/cores.ts', 'ledger/', 'node:'],
+    types: services,
+  },
   'orderer/recovery/': { imports: [...base, 'ledger/io/', 'node:'], types: services },
-  'orderer/jobs/': { imports: ['ledger', 'ledger/bulk/'] },
+  'orderer/jobs/': { imports: ['orderer/runtime/cores.ts', 'ledger', 'ledger/bulk/'] },
   'orderer/journal/': { imports: ['ledger/bulk/', 'ledger/io/'] },
   'orderer/evidence/': { imports: [...base, 'ledger/io/'] },
   // It chooses the protocol of an epoch.
@@ -170,7 +173,9 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/consensus/shared/': protocol,
   'orderer/consensus': { imports: [...pureLedger, ...pureCounter, 'orderer/encoding/'] },
   'orderer/encoding/': { imports: ['ledger'] },
-  'orderer/settings/': { imports: ['ledger', 'fastest-levenshtein', 'node:'] },
+  'orderer/settings/': {
+    imports: ['orderer/runtime/cores.ts', 'ledger', 'fastest-levenshtein', 'node:'],
+  },
   'orderer/files/': { imports: ['ledger/', 'node:'] },
   'orderer/runtime/': { imports: ['ledger', 'ledger/bulk/', 'node:'] },
 

@@ -15,6 +15,7 @@ export type Conditions = {
   readonly pollUs: number;
   readonly workers?: number;
   readonly keys?: number;
+  readonly bindToCore?: boolean;
   readonly oneCore?: boolean;
 };
 
@@ -31,6 +32,7 @@ export function describeNetwork(conditions: Conditions & { readonly fault?: stri
   if (pollUs > 0) parts.push(`polling for ${pollUs} µs`);
   if (conditions.workers) parts.push(`${conditions.workers} workers`);
   if (conditions.keys) parts.push(`${formatCount(conditions.keys)} keys`);
+  if (conditions.bindToCore === false) parts.push('not bound to cores');
   if (conditions.oneCore) parts.push('on one core');
   if (fault !== 'none') parts.push(`one orderer ${fault}`);
   return parts.join(', ');

@@ -34,6 +34,8 @@ export type BenchNetworkOptions = Pick<
   readonly pollUs?: number;
   /** The same for the setting `workers`. */
   readonly workers?: number;
+  /** The same for the setting `bindToCore`. */
+  readonly bindToCore?: boolean;
   /** Listed clients that sign in turns. Default: 1. */
   readonly keys?: number;
   /** True if all orderers are confined to one core. */
@@ -75,6 +77,7 @@ export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchN
     pollUs,
     workers,
     keys = 1,
+    bindToCore = true,
     oneCore = false,
   } = options;
   const orderers = ordererCountOf(options);
@@ -108,6 +111,7 @@ export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchN
       ...instrumented?.environment,
       ...(pollUs !== undefined && { VERBATIM_TRANSPORT_POLL_US: String(pollUs) }),
       ...(workers !== undefined && { VERBATIM_WORKERS: String(workers) }),
+      ...((oneCore || !bindToCore) && { VERBATIM_BIND_TO_CORE: 'false' }),
     };
     const program = build && { program: build.orderer };
     const launch = { detached: false, ...instrumented, environment, ...program };

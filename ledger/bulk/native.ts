@@ -97,8 +97,16 @@ type AddressSpace = {
   makeHugePages(): Promise<number>;
 };
 
+/** For `orderer/runtime/cores.ts`, in the main thread. See `native/cores.h`. */
+type Cores = {
+  count(): number;
+  bind(index: number): boolean;
+  unbind(): boolean;
+};
+
 type Addon = {
   readonly addressSpace: AddressSpace;
+  readonly cores: Cores;
   readonly storage: NativeStorage;
   readonly jobs: NativeJobs;
   readonly Scanner: new (

@@ -1,6 +1,7 @@
 /** Implements `Jobs` with threads of the addon (`ledger/bulk/native/jobs_wrap.h`), for its scanners. */
 import { allocateBytes } from '../../ledger/allocate-bytes.ts';
 import { columnArguments, loadAddon, nativeScannerOf } from '../../ledger/bulk/native.ts';
+import { withAllCores } from '../runtime/cores.ts';
 import type { Jobs } from './jobs.ts';
 
 type PendingJob = {
@@ -22,7 +23,7 @@ export function nativeJobs(threadCount: number): Jobs {
   const { jobs } = loadAddon();
   const run = (addJob: () => number, ...used: readonly unknown[]) =>
     new Promise<number>((resolve) => {
-      if (!areThreadsStarted) jobs.start(threadCount, onResult);
+      if (!areThreadsStarted) withAllCores(() => jobs.start(threadCount, onResult));
       areThreadsStarted = true;
       pending.set(addJob(), { resolve, used });
     });

@@ -111,12 +111,21 @@ export function loadConfig(sources: ConfigSources) {
       /** Of 10⁹ bytes. */
       keepGigabytes: settings.read('ledger.keepGigabytes', decimal(1e6), 0),
     }),
+    /** False: the main thread may use all cores, also where `runtime/cores.ts` would choose one. */
+    bindToCore: settings.read('bindToCore', parseBoolean, true),
     logLevel: settings.read('logLevel', oneOf('error', 'warn', 'info', 'debug'), 'info'),
   });
   settings.rejectUnknown();
   checkAddresses(config);
   checkAccess(config);
   return config;
+}
+
+/** The orderers that must run on this machine, since their addresses reach no other. */
+export function findLocalOrderers({ transport }: OrdererConfig): number[] {
+  return Object.entries(transport.addresses)
+    .filter(([, address]) => transport.provider === 'shm' || isLoopback(parseAddress(address).host))
+    .map(([id]) => Number(id));
 }
 
 function checkAddresses({ id, transport }: OrdererConfig): void {

@@ -3,7 +3,7 @@
  * `orderer.yaml` (`fabric/settings/`) both end in this type. `docs/settings.md` lists both spellings.
  */
 import { isIP } from 'node:net';
-import { availableParallelism } from 'node:os';
+import { coreCount } from '../runtime/cores.ts';
 import { addressRanges, hostNames, integer, oneOf, type Parser } from './parsers.ts';
 import { SettingsError } from './settings-reader.ts';
 
@@ -143,7 +143,7 @@ export function readHostSettings(
      * Threads for each kind of work on envelopes: connections (`host/workers/`), the signatures of clients
      * (`verification/`), and scanning, copying and hashing (`orderer/jobs/jobs.ts`).
      */
-    workers: source.read('workers', integer(0, 16), defaultWorkers(availableParallelism())),
+    workers: source.read('workers', integer(0, 16), defaultWorkers(coreCount)),
   });
   checkTimeouts(settings, source);
   return settings;

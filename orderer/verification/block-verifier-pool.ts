@@ -4,11 +4,11 @@
  * started on demand and stopped when idle. The channels of a thread share one pool.
  */
 
-import { availableParallelism } from 'node:os';
 import type { ChannelConfig, ChannelRules } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { VerifiedBlocks } from '../../ledger/verify/verify-blocks.ts';
+import { coreCount } from '../runtime/cores.ts';
 import { VerifierThread } from './verifier-thread.ts';
 
 /** Interface for the stages. Tests and simulations have other implementations. */
@@ -59,7 +59,7 @@ export class BlockVerifierPool implements BlockVerifier {
   readonly #configIds = new WeakMap<ChannelConfig, number>();
   #configCount = 0;
 
-  constructor(cores = availableParallelism()) {
+  constructor(cores = coreCount) {
     this.#cores = cores;
   }
 

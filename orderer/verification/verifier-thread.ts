@@ -3,6 +3,7 @@
  * stops when it is idle, and its user starts another one on demand.
  */
 import { Worker } from 'node:worker_threads';
+import { withAllCores } from '../runtime/cores.ts';
 
 /** Gets the result of a request, or the error of the thread. */
 type Waiter<Result> = { resolve(result: Result): void; reject(error: Error): void };
@@ -16,7 +17,7 @@ export class VerifierThread<Message, Result> {
   #idleTimer: NodeJS.Timeout | undefined;
 
   constructor(module: URL, idleTimeoutMs: number) {
-    this.#worker = new Worker(module);
+    this.#worker = withAllCores(() => new Worker(module));
     this.#worker.on('message', (result: Result) => {
       this.#waiters.shift()?.resolve(result);
       if (this.#waiters.length === 0)

@@ -3,7 +3,11 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import t from 'tap';
+import { pidFileIn } from '../../cli/machine/launch.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { findRunningPid } from '../../cli/machine/processes.ts';
+import { ordererHome } from '../../cli/network/home.ts';
+import { allowedCores } from '../support/allowed-cores.ts';
 import { commandLine, verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
@@ -64,6 +68,15 @@ t.test('network: the chain continues after a crash, and after a restart', async 
 
   await run('network up');
   t.match(await run('submit', 'one'), /block 1, index 0/);
+
+  const cores = allowedCores('self');
+  const pidOf = (id: number) =>
+    findRunningPid(pidFileIn(ordererHome(environment.VERBATIM_HOME, id)))!;
+  t.strictSame(
+    [1, 2, 3, 4].map(pidOf).map(allowedCores),
+    [0, 1, 0, 1].map((index) => (cores.length === 2 ? [cores[index]] : cores)),
+    'four orderers divide two cores among them, and leave other numbers of cores to Linux',
+  );
 
   const metrics = await metricsOf(Number(environment.VERBATIM_BASE_PORT) + 100);
   t.strictSame(

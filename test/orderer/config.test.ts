@@ -1,5 +1,5 @@
 import t, { type Test } from 'tap';
-import { loadConfig } from '../../orderer/settings/config.ts';
+import { findLocalOrderers, loadConfig } from '../../orderer/settings/config.ts';
 import { type ConfigSources, SettingsError } from '../../orderer/settings/settings-reader.ts';
 
 const minimal = { id: 2, transport: { addresses: { 1: '/run/v/1', 2: '/run/v/2' } } };
@@ -50,6 +50,15 @@ t.test('settings: flags override the environment, which overrides the file', asy
 t.test('settings: addresses can be given as a string', async (t) => {
   const config = load({ id: 1 }, { flags: { 'transport.addresses': '1=/a=b,2=/c' } });
   t.strictSame(config.transport.addresses, { 1: '/a=b', 2: '/c' });
+});
+
+t.test('settings: orderers on shm or on loopback share this machine', async (t) => {
+  t.strictSame(findLocalOrderers(load(minimal)), [1, 2]);
+  const addresses = { 1: '127.0.0.1:1', 2: '[::1]:2', 3: '192.0.2.3:1', 4: 'four.invalid:1' };
+  t.strictSame(
+    findLocalOrderers(load({ id: 2, transport: { provider: 'tcp', addresses } })),
+    [1, 2],
+  );
 });
 
 t.test('settings: the URL of an orderer may lack http://', async (t) => {

@@ -9,6 +9,7 @@
 #include "../../../rdma-binding/native/addon/sha256.h"
 #include "address_space.h"
 #include "assemble.h"
+#include "cores.h"
 #include "block_data.h"
 #include "jobs_wrap.h"
 #include "p256_tables_wrap.h"
@@ -229,6 +230,7 @@ Napi::Object start(Napi::Env env, Napi::Object exports) {
 #endif
   exports.Set("WriteThread", WriteThreadWrap::define(env));
   exports.Set("addressSpace", addressSpace::define(env));
+  exports.Set("cores", cores::define(env));
   exports.Set("storage", storage::define(env));
   addon::setFunction<gather>(exports, "gather");
   addon::setFunction<sha256>(exports, "sha256");

@@ -6,13 +6,14 @@
  * An error is caught where an event enters a channel (`open-channel.ts`), and ends only that channel.
  * An error outside of all channels ends the thread, and its channels are opened again.
  */
-import { availableParallelism } from 'node:os';
+
 import { Worker } from 'node:worker_threads';
+import { coreCount, withAllCores } from '../../runtime/cores.ts';
 import type { ChannelCalls, ChannelRun, RunEvent, RunningChannel } from './channel-run.ts';
 import { runInThread, type ThreadRun, type ThreadStart } from './thread-run.ts';
 
 /** Half of the cores is left to the main thread, to signatures and to the disk. */
-const threadCountDefault = Math.min(Math.ceil(availableParallelism() / 2), 8);
+const threadCountDefault = Math.min(Math.ceil(coreCount / 2), 8);
 
 type Thread = { readonly worker: Worker; readonly runs: Set<ThreadRun> };
 
@@ -48,7 +49,7 @@ export class ChannelThreads {
   }
 
   #startThread(): Thread {
-    const worker = new Worker(new URL('./channel-worker.js', import.meta.url));
+    const worker = withAllCores(() => new Worker(new URL('./channel-worker.js', import.meta.url)));
     const thread: Thread = { worker, runs: new Set() };
     let cause: unknown;
     worker.on('error', (error) => {

@@ -10,6 +10,7 @@ import { keepConnection } from '../../../api/limits/connection-limit.ts';
 import { descriptorOf, duplicateDescriptor } from '../../../rdma-binding/sockets.ts';
 import type { Log } from '../../observability/log.ts';
 import { describeError } from '../../observability/log-output.ts';
+import { withAllCores } from '../../runtime/cores.ts';
 import { Answerer, type ThreadCalls } from '../channels/thread-calls.ts';
 import { type Functions, serveBlockingCalls } from './blocking-calls.ts';
 import type { FromWorker, ToWorker, WorkerData } from './worker-messages.ts';
@@ -61,7 +62,9 @@ export class ApiWorker {
     const blockingLine = serveBlockingCalls(options.createBlockingCalls());
     const workerData: WorkerData<object> = { setup, blockingLine, taken: this.#taken };
     this.#log = options.log;
-    this.#thread = new Worker(program, { workerData, transferList: [blockingLine.port] });
+    this.#thread = withAllCores(
+      () => new Worker(program, { workerData, transferList: [blockingLine.port] }),
+    );
     this.#answerer = new Answerer(this.#thread, calls);
     this.#thread.on('message', (message) => this.#onMessage(message));
     this.#thread.on('error', (error) => this.end(describeError(error)));
