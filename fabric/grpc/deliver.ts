@@ -135,9 +135,10 @@ async function deliver(
   let blocks: readonly BlockResponse[] = [];
   for (let number = range.start; ; number++) {
     while (number >= channel.height) {
+      // Before the wait: a change of the channel wakes no stream that is sending a block.
+      if (call.isClosed || isUnavailable(feed, info)) return 503;
       if (info.failsIfNotReady) return missingBlockStatus(feed, info);
       await call.waitFor(feed.waiting);
-      if (call.isClosed || isUnavailable(feed, info)) return 503;
     }
     if (blocks.length === 0) blocks = await feed.read(number);
     const [block, ...following] = blocks;

@@ -1,6 +1,7 @@
 /** Each status of Deliver, as Fabric's orderers send them. */
 import { orderer } from '@hyperledger/fabric-protos';
 import t, { type Test } from 'tap';
+import { UnreadBlocks } from '../../../fabric/grpc/unread-blocks.ts';
 import { headerTypes } from '../../../ledger/envelope.ts';
 import { bytesField, concat } from '../../../ledger/protobuf.ts';
 import {
@@ -237,6 +238,20 @@ t.test('Deliver: sends clients away when the channel fails or is removed', async
   t.same(summary(bestEffort.messages), ['#4', '#5', 503]);
   t.equal(fixture.channel.listenerCount, 0);
 });
+
+for (const event of ['fails', 'is removed'])
+  t.test(`Deliver: ends a stream whose channel ${event} while a block is sent`, async (t) => {
+    const fixture = await startServer(t);
+    const { channel, registrar } = fixture;
+    channel.append(new Uint8Array(300_000));
+    const { onRead } = UnreadBlocks.prototype;
+    t.capture(UnreadBlocks.prototype, 'onRead', function (this: UnreadBlocks, call) {
+      if (event === 'fails') registrar.change('mychannel', { status: 'failed' });
+      else void registrar.remove('mychannel');
+      onRead.call(this, call);
+    });
+    t.same(await deliver(t, fixture, request(seek(1, 2))), ['#1', 503]);
+  });
 
 t.test('Deliver: a Raft channel without a leader sends peers to other orderers', async (t) => {
   const consensus = { type: 'etcdraft', state: 'normal', metadata: new Uint8Array(0) } as const;
