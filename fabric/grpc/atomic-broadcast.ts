@@ -24,7 +24,7 @@ export class AtomicBroadcast {
     this.#submission = { ...common, metrics: createBroadcastMetrics(metrics) };
     this.#delivery = {
       ...common,
-      feeds: new BlockFeeds(registrar),
+      feeds: new BlockFeeds(registrar, limits.cachedBytesMax),
       unread: new UnreadBlocks(limits.unreadBytesMax, (call) => {
         const client = call.port.socket.remoteAddress;
         log({

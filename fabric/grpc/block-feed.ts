@@ -2,7 +2,7 @@
  * The blocks of one channel as encoded responses, for all its Deliver streams: most of them request
  * the same newest blocks at the same time.
  */
-import { LRUCache } from 'lru-cache';
+import type { LRUCache } from 'lru-cache';
 import pLimit from 'p-limit';
 import { headerTypes } from '../../ledger/envelope.ts';
 import { FieldReader, getBytes, messageField } from '../../ledger/protobuf.ts';
@@ -16,7 +16,6 @@ const readBlocksMax = 64;
 const readBytesMax = 262_144;
 /** Reads under way. Others wait. */
 const readsMax = 16;
-const cachedBytesMax = 32 << 20;
 
 export class BlockResponse {
   /** With all envelopes. */
@@ -53,6 +52,9 @@ function isConfigBlock(block: Uint8Array): boolean {
   );
 }
 
+/** Of all feeds, by the ID of the feed and the number of the block. */
+export type ResponseCache = LRUCache<`${number}/${number}`, BlockResponse>;
+
 export class BlockFeed {
   readonly channel: ChannelView;
   /** True after the channel was removed. */
@@ -60,15 +62,15 @@ export class BlockFeed {
   /** Called at the next block, or change of the channel. The callback removes itself. */
   readonly waiting = new Set<() => void>();
   readonly #unsubscribe: () => void;
-  readonly #cache = new LRUCache<number, BlockResponse>({
-    maxSize: cachedBytesMax,
-    sizeCalculation: ({ full }) => full.length,
-  });
+  readonly #cache: ResponseCache;
+  readonly #id: number;
   readonly #reads = new Map<number, Promise<readonly BlockResponse[]>>();
   readonly #limit = pLimit(readsMax);
 
-  constructor(channel: ChannelView) {
+  constructor(channel: ChannelView, cache: ResponseCache, id: number) {
     this.channel = channel;
+    this.#cache = cache;
+    this.#id = id;
     this.#unsubscribe = channel.onHeight(() => this.wake());
   }
 
@@ -84,7 +86,7 @@ export class BlockFeed {
 
   /** This block and possibly some that follow it. Empty if the channel cannot read the block. */
   async read(number: number): Promise<readonly BlockResponse[]> {
-    const cached = this.#cache.get(number);
+    const cached = this.#cache.get(`${this.#id}/${number}`);
     if (cached !== undefined) return [cached];
     let read = this.#reads.get(number);
     if (read === undefined) {
@@ -97,7 +99,8 @@ export class BlockFeed {
   async #load(from: number): Promise<readonly BlockResponse[]> {
     const blocks = await this.channel.blocks(from, readBlocksMax, readBytesMax);
     const responses = blocks.map((block) => new BlockResponse(block));
-    for (const [index, response] of responses.entries()) this.#cache.set(from + index, response);
+    for (const [index, response] of responses.entries())
+      this.#cache.set(`${this.#id}/${from + index}`, response);
     return responses;
   }
 }

@@ -1,15 +1,23 @@
-/** The feeds of all channels that are served. */
+/** The feeds of all channels that are served, and the cache that they share. */
+import { LRUCache } from 'lru-cache';
 import type { ChannelView, RegistrarView } from '../channels/channel.ts';
 import { isServed } from '../channels/channel.ts';
-import { BlockFeed } from './block-feed.ts';
+import { BlockFeed, type ResponseCache } from './block-feed.ts';
 
 export class BlockFeeds {
   readonly #registrar: RegistrarView;
   readonly #feeds = new Map<ChannelView, BlockFeed>();
   readonly #unsubscribe: () => void;
+  readonly #cache: ResponseCache;
+  /** A name would not do as an ID: a channel that is joined again can have other blocks. */
+  #nextId = 0;
 
-  constructor(registrar: RegistrarView) {
+  constructor(registrar: RegistrarView, cachedBytesMax: number) {
     this.#registrar = registrar;
+    this.#cache = new LRUCache({
+      maxSize: cachedBytesMax,
+      sizeCalculation: ({ full }) => full.length,
+    });
     this.#unsubscribe = registrar.onChange(() => this.#update());
   }
 
@@ -19,7 +27,7 @@ export class BlockFeeds {
     if (channel === undefined || !isServed(channel)) return undefined;
     let feed = this.#feeds.get(channel);
     if (feed === undefined) {
-      feed = new BlockFeed(channel);
+      feed = new BlockFeed(channel, this.#cache, this.#nextId++);
       this.#feeds.set(channel, feed);
     }
     return feed;

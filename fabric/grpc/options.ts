@@ -16,6 +16,8 @@ export type GrpcLimits = CallCounts & {
   readonly streamsPerConnectionMax: number;
   /** Bytes of blocks that all clients together have requested and not read. */
   readonly unreadBytesMax: number;
+  /** Bytes of blocks that Deliver keeps for further clients, of all channels together. */
+  readonly cachedBytesMax: number;
   /** Bytes of messages that all clients with credentials together have not sent completely. */
   readonly incompleteBytesMax: number;
   /** Time for the first message of a call, if the client has shown no credentials yet. */
@@ -30,6 +32,7 @@ export const defaultLimits: GrpcLimits = {
   callsMax: 100_000,
   anonymousCallsMax: 10_000,
   unreadBytesMax: 256 << 20,
+  cachedBytesMax: 64 << 20,
   incompleteBytesMax: 256 << 20,
   firstMessageMs: 20_000,
   firstEnvelopeMs: 360_000,

@@ -53,6 +53,9 @@ export function openGrpcService(options: GrpcServiceOptions): GrpcService {
   };
 }
 
+/** A block that does not fit into the cache of a worker can be read once for each of its clients. */
+const cachedBytesMin = 16 << 20;
+
 /** Divides the limits on what all calls hold together. Each worker keeps room for the largest message. */
 function shareOfLimits({ workers = 0, settings, limits: given }: GrpcServiceOptions): GrpcLimits {
   const limits = { ...defaultLimits, ...given };
@@ -63,6 +66,7 @@ function shareOfLimits({ workers = 0, settings, limits: given }: GrpcServiceOpti
     callsMax: share(limits.callsMax),
     anonymousCallsMax: share(limits.anonymousCallsMax),
     unreadBytesMax: share(limits.unreadBytesMax, settings.sendBytesMax),
+    cachedBytesMax: share(limits.cachedBytesMax, cachedBytesMin),
     incompleteBytesMax: share(limits.incompleteBytesMax, settings.receiveBytesMax + heldBytesExtra),
   };
 }
