@@ -7,6 +7,7 @@ import type { Call, CallHandler } from './http2/call.ts';
 import { encodeBroadcastResponse, malformedMessage } from './responses.ts';
 import {
   type BroadcastResult,
+  isFromWriter,
   notAnEnvelope,
   type SubmissionDependencies,
   submit,
@@ -45,7 +46,7 @@ export class BroadcastCall implements CallHandler {
   onMessage(envelope: Buffer): void {
     if (this.#isComplete) return;
     // Any client can make up certificates, and each would reduce the share of the others.
-    if (this.#limitRate === undefined || this.#call.port.isAnonymous) {
+    if (this.#limitRate === undefined || !this.#authenticate(envelope)) {
       this.#accept(envelope);
       return;
     }
@@ -69,6 +70,13 @@ export class BroadcastCall implements CallHandler {
   onClose(): void {
     this.#isComplete = true;
     this.#pending.length = 0;
+  }
+
+  /** True if the client has shown credentials, with this envelope at the latest. */
+  #authenticate(envelope: Buffer): boolean {
+    const { port } = this.#call;
+    if (port.isAnonymous && isFromWriter(this.#dependencies, envelope)) port.onAuthenticated();
+    return !port.isAnonymous;
   }
 
   #accept(envelope: Buffer): void {

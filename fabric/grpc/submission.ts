@@ -3,6 +3,7 @@
  * compare some of the texts.
  */
 
+import { attempt } from '../../ledger/attempt.ts';
 import { headerTypes } from '../../ledger/envelope.ts';
 import { type ChannelView, isLeaderless, isServed } from '../channels/channel.ts';
 import {
@@ -83,6 +84,25 @@ export function submit(
     dependencies.log({ level: 'error', message: 'envelope not ordered', why: message, stack });
     return finish({ status: 503, info: 'internal error of the orderer' });
   });
+}
+
+/** True if the message is an envelope, of any type, that a writer of its channel has signed. */
+export function isFromWriter(
+  { registrar, hasExpirationChecks, now }: SubmissionDependencies,
+  message: Uint8Array,
+): boolean {
+  const envelope = readEnvelope(message);
+  if (envelope === undefined || envelope.signature.length === 0) return false;
+  const headers = readHeaders(envelope.payload);
+  if (typeof headers === 'string') return false;
+  const [channel, { creator }] = [registrar.find(headers.channel), headers];
+  if (channel === undefined || !isServed(channel) || creator === undefined) return false;
+  const { config } = channel;
+  const passes = (): boolean =>
+    checkEnvelope(config, envelope, creator, { nowMs: now(), hasExpirationChecks }) === undefined &&
+    checkWriter(config, envelope, creator) === undefined;
+  // `submit` meets the same error, and reports it.
+  return attempt(passes) === true;
 }
 
 function withSigner(result: SubmissionResult, { creator }: EnvelopeHeaders): BroadcastResult {

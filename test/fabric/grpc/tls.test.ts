@@ -4,7 +4,10 @@ import { connect as connectTcp } from 'node:net';
 import { ChannelCredentials } from '@grpc/grpc-js';
 import { common, orderer } from '@hyperledger/fabric-protos';
 import t, { type Test } from 'tap';
+import { RateLimiter } from '../../../fabric/grpc/rate-limiter.ts';
 import type { TlsFiles } from '../../../fabric/settings/tls-files.ts';
+import { headerTypes } from '../../../ledger/envelope.ts';
+import { until } from '../../deployment/tools.ts';
 import { TestAuthority, type TestCertificate } from '../support/certificates.ts';
 import {
   connect,
@@ -45,10 +48,11 @@ async function broadcast(
   t: Test,
   { address }: Fixture,
   channelCredentials: ChannelCredentials,
+  envelope = signedEnvelope(),
 ): Promise<number | Ended> {
   const call = connect(t, address, channelCredentials).broadcast();
   const responses = new Responses(call);
-  call.write(signedEnvelope());
+  call.write(envelope);
   call.end();
   const ended = await responses.ended;
   return responses.messages[0]?.getStatus() ?? ended;
@@ -128,6 +132,14 @@ t.test('TLS: Deliver requests name the client certificate with mutual TLS', asyn
 });
 
 t.test('TLS: a client above its rate gets its responses later', async (t) => {
+  const { startInterval, wait } = RateLimiter.prototype;
+  const limiters = new Set<RateLimiter>();
+  // The test starts the intervals, and not their timer.
+  t.capture(RateLimiter.prototype, 'startInterval');
+  t.capture(RateLimiter.prototype, 'wait', function (this: RateLimiter, name, isCancelled) {
+    limiters.add(this);
+    return wait.call(this, name, isCancelled);
+  });
   const throttling = { rate: 1, inactivityTimeoutMs: 5_000 };
   const fixture = await startServer(t, { tls: tlsFiles(false), settings: { throttling } });
   const client = peerOrganisation.tlsAuthority.issue({ name: 'client', hosts });
@@ -135,12 +147,40 @@ t.test('TLS: a client above its rate gets its responses later', async (t) => {
   const responses = new Responses(call);
   for (let count = 0; count < 3; count++) call.write(signedEnvelope());
   call.end();
+  for (let count = 1; count <= 3; count++) {
+    await until(() => responses.messages.length >= count);
+    t.equal(responses.messages.length, count);
+    for (const limiter of limiters) startInterval.call(limiter);
+  }
   t.match(await responses.ended, { code: 0 });
   t.same(
     responses.messages.map((response) => response.getStatus()),
     [200, 200, 200],
   );
 });
+
+t.test(
+  'TLS: the first envelope of a connection counts towards the rate if a writer signed it',
+  async (t) => {
+    const throttling = { rate: 1, inactivityTimeoutMs: 5_000 };
+    const fixture = await startServer(t, { tls: tlsFiles(false), settings: { throttling } });
+    const client = peerOrganisation.tlsAuthority.issue({ name: 'client', hosts });
+    const takeWaits = t.capture(RateLimiter.prototype, 'wait');
+    const stranger = new TestOrganisation('Org2MSP').identity('user');
+    const expired = peerOrganisation.identity('old', { notAfterMs: Date.now() - 1_000 });
+    const cases = [
+      ['stranger', signedEnvelope({}, stranger), false],
+      ['expired writer', signedEnvelope({}, expired), false],
+      ['unknown channel', signedEnvelope({ channel: 'other' }), false],
+      ['config update', signedEnvelope({ type: headerTypes.configUpdate }), true],
+      ['transaction', signedEnvelope(), true],
+    ] as const;
+    for (const [name, envelope, isCounted] of cases) {
+      t.type(await broadcast(t, fixture, credentials(client), envelope), 'number', name);
+      t.equal(takeWaits().length > 0, isCounted, name);
+    }
+  },
+);
 
 t.test('TLS: closes a connection without a handshake', async (t) => {
   const fixture = await startServer(t, {
