@@ -5,10 +5,11 @@ import { fastestCrypto } from '../ledger/crypto/sodium.ts';
 import { buildApiServer } from '../orderer/host/api-server.ts';
 import { Host } from '../orderer/host/host.ts';
 import { listen } from '../orderer/host/listen.ts';
-import { channelMetrics } from '../orderer/host/operations/host-metrics.ts';
+import { channelMetrics, workerMetrics } from '../orderer/host/operations/host-metrics.ts';
 import { closeHttpServer } from '../orderer/host/operations/management-server.ts';
 import { MetricRegistry } from '../orderer/host/operations/metric-registry.ts';
 import type { RunningOrderer } from '../orderer/host/process.ts';
+import { createRestWorkers } from '../orderer/host/workers/rest-workers.ts';
 import type { Log } from '../orderer/observability/log.ts';
 import { type HostSettings, isLoopback } from '../orderer/settings/host-settings.ts';
 import type { Channel, Registrar } from './channels/channel.ts';
@@ -158,7 +159,14 @@ async function open(
     return server;
   };
   const grpc = openGrpc('general', metrics);
-  host.expectWorkers(grpc.started);
+  const workerSets: Pick<GrpcService, 'workers' | 'started'>[] = [grpc];
+  // One source for all sets, because the registry does not add up gauges.
+  metrics.add(() =>
+    workerMetrics({
+      connectionCounts: workerSets.flatMap(({ workers }) => workers.connectionCounts),
+      failures: workerSets.reduce((sum, { workers }) => sum + workers.failures, 0),
+    }),
+  );
   // The metrics count the calls of clients, and not those at a port for other orderers.
   const clusterGrpc = credentials.filesOf('cluster')
     ? openGrpc('cluster', new MetricRegistry())
@@ -191,9 +199,19 @@ async function open(
     const { listen: address } = settings.rest;
     const restLog = logs('orderer.rest');
     const getTls = credentials.ofHttpServer('rest', restLog);
-    const rest = buildApiServer(registrar.port, [address.host], { host, getTls, log: restLog });
+    const names = [address.host];
+    const { workers, distribute } = createRestWorkers(registrar.port, names, {
+      count: settings.host.workers,
+      program: new URL('./workers/rest-worker-main.js', import.meta.url),
+      host,
+      getTls: credentials.filesOf('rest'),
+      onChannelChange: (listener) => closers.push(registrar.onChange(listener)),
+      log: restLog,
+    });
+    const rest = buildApiServer(registrar.port, names, { host, getTls, distribute, log: restLog });
     // fastify ends the streams and waits, but closes only a server that it has made listen.
-    closers.push(() => rest.close().then(() => closeHttpServer(rest.server)));
+    closers.push(() => workers.close(() => rest.close().then(() => closeHttpServer(rest.server))));
+    workerSets.push({ workers, started: workers.start() });
     await rest.ready();
     restAddress = await listenAt(rest.server, address, 'Verbatim.ListenAddress');
     if (getTls === undefined && host.clients !== undefined && !isLoopback(address.host)) {
@@ -201,6 +219,7 @@ async function open(
       log({ level: 'warn', message: 'the API is not encrypted', why });
     }
   }
+  host.expectWorkers(Promise.all(workerSets.map(({ started }) => started)).then(() => {}));
 
   const openPort = (address: Address, key: string, server: GrpcService): Promise<AddressInfo> => {
     const port = registrar.createPort(

@@ -3,7 +3,7 @@
 import type { Server, Socket } from 'node:net';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { ParticipationError, type Port } from '../../api/port.ts';
+import { ParticipationError } from '../../api/port.ts';
 import { findJoinHazard } from '../../ledger/config/proposed-update.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
@@ -11,6 +11,7 @@ import { checkJoinedRaftConfig } from '../../ledger/fabric/raft-rules.ts';
 import { deleteChannelFolder } from '../../orderer/host/channels/channel-folders.ts';
 import { ChannelRegistry } from '../../orderer/host/channels/channel-registry.ts';
 import { ChannelThreads } from '../../orderer/host/channels/channel-threads.ts';
+import type { HostPort } from '../../orderer/host/workers/host-calls.ts';
 import { version } from '../../orderer/runtime/version.ts';
 import type { HostSettings } from '../../orderer/settings/host-settings.ts';
 import type { SharedPorts } from '../../orderer/transport/shared-port.ts';
@@ -52,7 +53,7 @@ export class FabricRegistrar implements Registrar {
   readonly #threads: ChannelThreads;
   #setup: FabricSetup;
   /** For the REST interface. */
-  readonly port: Port;
+  readonly port: HostPort;
 
   constructor(options: RegistrarOptions) {
     const { settings, honoursBatchTimeout = false, hasExpirationChecks = true } = options;

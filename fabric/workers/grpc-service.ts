@@ -4,7 +4,6 @@
  * envelopes to the main thread, and answers only with their results from there.
  */
 import type { Socket } from 'node:net';
-import { workerMetrics } from '../../orderer/host/operations/host-metrics.ts';
 import { ApiWorkers, stopReading } from '../../orderer/host/workers/api-workers.ts';
 import { defaultLimits, type GrpcLimits, type GrpcServerOptions } from '../grpc/options.ts';
 import { type OrderingOptions, SharedOrdering } from '../grpc/ordering.ts';
@@ -19,6 +18,7 @@ export type GrpcServiceOptions = Omit<GrpcServerOptions, 'ordering' | 'registrar
 export type GrpcService = {
   /** Resolves when each worker takes connections, or has failed. */
   readonly started: Promise<void>;
+  readonly workers: Pick<ApiWorkers, 'connectionCounts' | 'failures'>;
   accept(socket: Socket): void;
   close(): Promise<void>;
 };
@@ -36,10 +36,10 @@ export function openGrpcService(options: GrpcServiceOptions): GrpcService {
       createBlockingCalls({ registrar, ordering, getTls, metricsOfWorkers }),
     log,
   });
-  metrics.add(() => workerMetrics(workers));
   metrics.add(() => metricsOfWorkers.read());
   return {
     started: workers.start(),
+    workers,
     accept(reading) {
       const stopped = workerCount > 0 ? stopReading(reading) : undefined;
       if (stopped === undefined) return server.accept(reading);

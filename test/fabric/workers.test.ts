@@ -1,35 +1,55 @@
-/** The gRPC service with two workers behind a shared port, with mutual TLS and a channel in memory. */
+/**
+ * The gRPC service with two workers behind a shared port, with mutual TLS and a channel in memory, and the
+ * REST port of a whole orderer with one worker.
+ */
 import { createHash, X509Certificate } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { Agent } from 'node:https';
 import { join } from 'node:path';
 import type { Worker } from 'node:worker_threads';
 import { ChannelCredentials } from '@grpc/grpc-js';
 import { common, type orderer } from '@hyperledger/fabric-protos';
 import t, { type Test } from 'tap';
+import { hashToken } from '../../api/access/client-list.ts';
 import { createFabricNetwork } from '../../cli/fabric/create-network.ts';
-import { blockFile, ordererFolder, ordererMsp, ordererTlsRoot } from '../../cli/fabric/home.ts';
+import {
+  blockFile,
+  ordererFolder,
+  ordererMsp,
+  ordererTlsRoot,
+  settingsFile,
+} from '../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../cli/fabric/options.ts';
+import { portsOf } from '../../cli/fabric/orderers.ts';
+import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { signEnvelope } from '../../fabric/channels/own-envelope.ts';
+import { type FabricRegistrar, openRegistrar } from '../../fabric/channels/registrar.ts';
 import { encodeSeekRange } from '../../fabric/channels/seek-info.ts';
 import { RateLimiter } from '../../fabric/grpc/rate-limiter.ts';
+import { LogLevels } from '../../fabric/operations/log-levels.ts';
+import { startOrderer } from '../../fabric/orderer.ts';
 import { loadLocalMsp } from '../../fabric/settings/local-msp.ts';
+import { readOrdererSettings } from '../../fabric/settings/orderer-settings.ts';
 import { openGrpcService } from '../../fabric/workers/grpc-service.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { headerTypes } from '../../ledger/envelope.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { listen } from '../../orderer/host/listen.ts';
+import { workerMetrics } from '../../orderer/host/operations/host-metrics.ts';
 import { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import { ownConnectionsMax } from '../../orderer/host/workers/api-workers.ts';
 import { SharedPorts } from '../../orderer/transport/shared-port.ts';
 import { until } from '../deployment/tools.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
+import { TestAuthority } from './support/certificates.ts';
 import { connect, Responses, settings, signedEnvelope } from './support/grpc-fixture.ts';
+import { createHttpClient } from './support/http.ts';
 import { MemoryRegistrar } from './support/memory-channels.ts';
 
 const network = await createFabricNetwork(join(await makeTempFolder(t), 'network'), {
   channel: 'mychannel',
   peers: '3',
-  basePort: 7050,
+  basePort: await findFreeBasePort(4, undefined, portsOf),
   orderers: [1, 2, 3, 4],
   organisations: parseOrganisations(['Org1']),
 });
@@ -85,6 +105,7 @@ async function start(t: Test, rate = 0) {
     metrics,
     log: ({ level, message }) => void (level === 'error' && errors.push(message)),
   });
+  metrics.add(() => workerMetrics(service.workers));
   await service.started;
   const listener = new SharedPorts().createServer(service.accept, 5_000);
   const { port } = await listen(listener, { host: '127.0.0.1', port: 0 }, 'test', () => {});
@@ -189,5 +210,89 @@ t.test(
     t.match(`${await counts()}`, /^[45]$/);
     t.match(await metrics.text(), /^verbatim_worker_failures_total 1$/m);
     await until(async () => (await open()) && threads.length === 3);
+  },
+);
+
+t.test(
+  'REST workers: answer as the main thread does, and follow channels, clients and TLS files',
+  async (t) => {
+    const write = (name: string, text: string): string => {
+      writeFileSync(join(folder, name), text);
+      return join(folder, name);
+    };
+    const writeClients = (token: string) => {
+      const client = { roles: ['administrator'], tokenSha256: hashToken(token) };
+      return write('clients.json', JSON.stringify({ client }));
+    };
+    const [known, other] = [new TestAuthority('known'), new TestAuthority('other')];
+    const hosts = ['127.0.0.1'];
+    const server = known.issue({ name: 'orderer', hosts });
+    const [metrics, messages] = [new MetricRegistry(), [] as string[]];
+    let registrar!: FabricRegistrar;
+    const { addresses, close } = await startOrderer({
+      settings: readOrdererSettings(settingsFile(network.home, 1), {
+        ORDERER_VERBATIM_WORKERS: '1',
+        ORDERER_VERBATIM_LISTENADDRESS: '127.0.0.1:0',
+        ORDERER_VERBATIM_ACCESS: 'clients',
+        ORDERER_VERBATIM_CLIENTSFILE: writeClients('first'),
+        ORDERER_VERBATIM_TLS_ENABLED: 'true',
+        ORDERER_VERBATIM_TLS_CERTIFICATE: write('rest.crt', server.certificate),
+        ORDERER_VERBATIM_TLS_PRIVATEKEY: write('rest.key', server.privateKeyPem),
+        ORDERER_VERBATIM_TLS_CLIENTAUTHREQUIRED: 'true',
+        ORDERER_VERBATIM_TLS_CLIENTROOTCAS: `[${write('rest-ca.crt', known.certificate)}]`,
+      }),
+      openChannels: async (options) =>
+        (registrar = await openRegistrar({ ...options, ports: new SharedPorts() })),
+      logs:
+        () =>
+        ({ message }) =>
+          void messages.push(message),
+      levels: new LogLevels(),
+      metrics,
+      version: { version: '1.2.3', commit: 'abc' },
+    });
+    t.teardown(close);
+    const headers = { authorization: 'Bearer first', 'x-request-id': 'test' };
+    const operations = createHttpClient(addresses.operations.port);
+    await until(
+      async () => !(await operations('GET', '/readyz', { headers })).text.includes('"workers"'),
+    );
+
+    /** A client with a connection of its own. */
+    const open = async (authority = known) => {
+      const { certificate: cert, privateKeyPem: key } = authority.issue({ name: 'client', hosts });
+      const tls = { ca: known.certificate, cert, key, agent: new Agent({ keepAlive: true }) };
+      t.teardown(() => tls.agent.destroy());
+      const request = createHttpClient(addresses.rest!.port);
+      const send = async (path: string, method = 'GET') => {
+        const { status, text } = await request(method, path, { headers, tls });
+        return { status, text };
+      };
+      await send('/livez');
+      return send;
+    };
+    for (let count = 1; count < ownConnectionsMax; count++) await open();
+    const [main, worker] = [await open(), await open()];
+    t.match(await metrics.text(), /^verbatim_workers 2$/m);
+    t.match(await metrics.text(), /^verbatim_worker_connections 1$/m);
+    const compare = async (status: number, path: string, method?: string) =>
+      t.strictSame(await worker(path, method), { ...(await main(path, method)), status }, path);
+
+    await compare(404, '/v1/blocks/0');
+    await registrar.join(firstBlock);
+    await compare(200, '/v1/blocks/0');
+    await compare(200, '/channels/mychannel/v1/blocks/0');
+    await compare(404, '/v1/channels/mychannel', 'DELETE');
+    await registrar.remove('mychannel');
+    await compare(404, '/v1/blocks/0');
+
+    await t.rejects(open(other));
+    await until(() => messages.includes('client certificate refused'));
+    write('rest-ca.crt', known.certificate + other.certificate);
+    writeClients('second');
+    await until(() => open(other).then(Boolean, () => false));
+    t.match(await metrics.text(), /^verbatim_worker_connections 2$/m);
+    await until(async () => (await worker('/v1/channels')).status === 401);
+    await compare(401, '/v1/channels');
   },
 );

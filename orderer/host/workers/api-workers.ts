@@ -1,7 +1,7 @@
 /**
  * Spreads the connections of an interface over *workers*: threads that each run the same server as the main
  * thread, and reach the channels through proxies. They do TLS, HTTP, access control and decoding, which is
- * most of the work for a single request. `worker-main.ts` is the one of REST, and `fabric/workers/` has gRPC's.
+ * most of the work for a single request. `rest-thread.ts` is the one of REST, and `fabric/workers/` has gRPC's.
  *
  * A worker only passes on what a channel has answered, so it holds no acknowledged transaction. If it
  * crashes or hangs, its connections are closed, and another one starts.

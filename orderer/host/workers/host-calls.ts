@@ -3,14 +3,15 @@ import type { MessagePort } from 'node:worker_threads';
 import type { AccessCounts } from '../../../api/access/access-control.ts';
 import type { BrowserAccessOptions } from '../../../api/http/browser-access.ts';
 import type { Limits } from '../../../api/http/limits.ts';
-import type { TlsCredentials } from '../../../api/http/tls-handshakes.ts';
 import { ParticipationError, type Port } from '../../../api/port.ts';
 import type { MirroredPort } from '../../api-adapter/api-adapter.ts';
 import { ChannelMirror } from '../channels/channel-mirror.ts';
 import type { Host } from '../host.ts';
 
 export type WorkerSetup = {
-  readonly defaultChannel: string | undefined;
+  /** In shared memory: counts the changes after which the default channel may be another one. */
+  readonly channelChanges: Int32Array;
+  readonly hasParticipation: boolean;
   /** The key of this orderer, if it signs for clients. */
   readonly clientKeyFile: string | undefined;
   readonly browsers: BrowserAccessOptions;
@@ -27,7 +28,7 @@ type HostParts = {
   readonly host: Pick<Host, 'clients' | 'isDraining'> & {
     readonly settings: Pick<Host['settings'], 'get'>;
   };
-  readonly getTls?: (() => TlsCredentials) | undefined;
+  readonly getTls?: (() => object) | undefined;
 };
 
 export type BlockingHostCalls = ReturnType<typeof createBlockingHostCalls>;
@@ -38,6 +39,7 @@ export function createBlockingHostCalls({ port, host, getTls }: HostParts) {
   return {
     checks: (channel?: string) => port.checks(channel),
     channels: () => port.channels(),
+    defaultChannel: () => port.defaultChannel,
     localStatus: () => port.localStatus!(),
 
     /** What a server follows while it runs. Undefined if nothing has changed since the last call. */

@@ -2,7 +2,6 @@
 import { MessageChannel, type MessagePort, receiveMessageOnPort } from 'node:worker_threads';
 import type { AccessPolicy } from '../../../api/access/access-control.ts';
 import { ClientList } from '../../../api/access/client-list.ts';
-import type { TlsCredentials } from '../../../api/http/tls-handshakes.ts';
 import {
   ChannelStoppedError,
   type Participation,
@@ -20,7 +19,7 @@ type Main = MainThread<WorkerSetup, BlockingHostCalls>;
 
 type Rules = {
   readonly policy: AccessPolicy;
-  readonly tls: TlsCredentials | undefined;
+  readonly tls: object | undefined;
   readonly isDraining: boolean;
 };
 
@@ -28,18 +27,25 @@ type ProxiedChannel = { readonly proxy: ChannelProxy; readonly messages: Message
 
 export class HostProxy implements Port {
   readonly version = version;
-  readonly defaultChannel: Port['defaultChannel'];
-  readonly participation: Participation;
+  readonly participation: Participation | undefined;
   readonly #ask: Main['ask'];
   readonly #proxyOptions: ProxyOptions;
   readonly #channels = new Map<string, ProxiedChannel>();
+  readonly #channelChanges: Int32Array;
+  #default: { readonly changes: number; readonly name: Port['defaultChannel'] } | undefined;
   #rules: Rules | undefined;
   #rulesAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor({ setup: { defaultChannel, clientKeyFile }, ask, caller, log }: Main) {
-    this.defaultChannel = defaultChannel;
+  constructor({
+    setup: { channelChanges, hasParticipation, clientKeyFile },
+    ask,
+    caller,
+    log,
+  }: Main) {
+    this.#channelChanges = channelChanges;
     this.#ask = ask;
     this.#proxyOptions = { clientKeyFile, log };
+    if (!hasParticipation) return;
     const participate = async <Value>(
       name: keyof Participation,
       argument: unknown,
@@ -57,6 +63,13 @@ export class HostProxy implements Port {
   readonly checks = (channel?: string) => this.#ask('checks', channel);
   readonly channels = () => this.#ask('channels');
   readonly localStatus = () => this.#ask('localStatus');
+
+  get defaultChannel(): Port['defaultChannel'] {
+    const changes = Atomics.load(this.#channelChanges, 0);
+    if (this.#default?.changes !== changes)
+      this.#default = { changes, name: this.#ask('defaultChannel') };
+    return this.#default.name;
+  }
 
   get rules(): Rules {
     const nowMs = performance.now();

@@ -1,5 +1,5 @@
 /** Channels in memory: the interfaces of `fabric/channels/channel.ts` without consensus and disk. */
-import { ParticipationError, type Port } from '../../../api/port.ts';
+import { ParticipationError } from '../../../api/port.ts';
 import type {
   Channel,
   ConsenterStatus,
@@ -19,6 +19,7 @@ import type { FabricConfig } from '../../../ledger/fabric/config.ts';
 import { empty } from '../../../ledger/protobuf.ts';
 import { toHex } from '../../../ledger/text.ts';
 import type { ChannelHealth } from '../../../orderer/host/channels/channel-health.ts';
+import type { HostPort } from '../../../orderer/host/workers/host-calls.ts';
 
 const { sha256 } = nodeCrypto;
 const emptyMetadata = Array.from({ length: 5 }, () => empty);
@@ -174,7 +175,7 @@ export class MemoryRegistrar implements Registrar {
   }
 
   /** No channel runs for the REST interface. */
-  readonly port: Port = {
+  readonly port: HostPort = {
     version: '',
     defaultChannel: undefined,
     channel: () => undefined,
