@@ -5,7 +5,6 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { isIP } from 'node:net';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { CounterEntry } from '../../ledger/counters.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
@@ -14,17 +13,10 @@ import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { makeDurable } from '../../ledger/io/durable-folder.ts';
 import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
-import {
-  admitOrderer,
-  changeEntry,
-  inEach,
-  keepOldFolder,
-  type MemberChannel,
-} from '../members/procedure.ts';
+import { admitOrderer, inEach, keepOldFolder, type MemberChannel } from '../members/procedure.ts';
 import { provideCounter } from '../network/counters.ts';
 import { fetchCluster } from '../network/health.ts';
 import { requireVersions } from '../network/versions.ts';
-import { describeState, isReady } from '../supervisor/orderer-state.ts';
 import { Failure } from '../terminal/failure.ts';
 import {
   addConsenter,
@@ -54,9 +46,7 @@ import {
 } from './home.ts';
 import { type ChannelAccess, fetchConfig } from './orderer-client.ts';
 import { fetchFabricState, participationClient, superviseFabric } from './orderers.ts';
-
-/** After a config block or the loss of the primary, no orderer is ready for a moment. */
-const settleTimeoutMs = 10_000;
+import { findReadyOrderer, requireOthers, requireQuorumWithout } from './ready-orderers.ts';
 
 /** Orderers are numbered from 1. */
 const noOrderer = 0;
@@ -107,7 +97,11 @@ function nextOrderer(
 
 /** Removes an orderer from the channels and stops it. Its folder is kept as `.old`. */
 export async function removeOrderer(network: FabricNetwork, id: number): Promise<void> {
-  await changeEntry(await openChannels(network, id), undefined);
+  requireOthers(network, 'removed');
+  const channels = await openChannels(network, id);
+  await inEach(channels, (each) => each.check(undefined));
+  await inEach(channels, ({ access }) => requireQuorumWithout(network, id, access, 'removed'));
+  await inEach(channels, (each) => each.change(undefined));
   await save({ ...network, orderers: network.orderers.filter((other) => other !== id) });
   await retire(network, id);
 }
@@ -117,13 +111,17 @@ export async function removeOrderer(network: FabricNetwork, id: number): Promise
  * old one is kept as `.old`.
  */
 export async function replaceOrderer(network: FabricNetwork, id: number): Promise<void> {
+  requireOthers(network, 'replaced');
   const channels = await openChannels(network, id);
   const listed = findEntry(network, id, await fetchConfig(channels.at(-1)!.access));
   // After an interruption, the folder has certificates that the channel does not list yet.
   const isNew =
     existsSync(settingsFile(network.home, id)) &&
     readOrderer(network.home, network, id).identity !== listed?.identity;
-  if (!isNew) await retire(network, id);
+  if (!isNew) {
+    await inEach(channels, ({ access }) => requireQuorumWithout(network, id, access, 'replaced'));
+    await retire(network, id);
+  }
   await admit(network, id, channels);
 }
 
@@ -301,18 +299,4 @@ async function prepareOrderer(network: FabricNetwork, id: number): Promise<Fabri
   const consenter = await createOrderer(network.home, network, id);
   await makeDurable(folder);
   return consenter;
-}
-
-/** One of these orderers that is ready. Throws a Failure with the states if there is none. */
-async function findReadyOrderer(network: FabricNetwork, ids: readonly number[]): Promise<number> {
-  for (const deadline = performance.now() + settleTimeoutMs; ; await sleep(100)) {
-    const states = await Promise.all(ids.map((id) => superviseFabric(network).state(id)));
-    if (states.some(isReady)) return ids[states.findIndex(isReady)]!;
-    const running = states.flatMap((state, index) =>
-      state.height === undefined ? [] : describeState(ids[index]!, state),
-    );
-    if (running.length > 0 && performance.now() < deadline) continue;
-    const advice = 'No orderer is ready. Start them with `verbatim fabric network`.';
-    throw new Failure('failed', [advice, ...running].join('\n'));
-  }
 }

@@ -19,6 +19,10 @@ t.test(
     });
     await fabric('kill', '1');
     t.match(await submit(2), /^block \d+$/);
+    t.match(await run('fabric', 'orderer', 'replace', '2'), {
+      code: 1,
+      stderr: /2 was not replaced: 1 of the other orderers can vote.*Orderer 1 is unreachable/s,
+    });
     t.match(await fabric('status'), {
       stdout: /Fault model: hybrid.*user of their orderer.*2, 3/s,
     });

@@ -3,7 +3,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { listSmallFiles } from '../../../cli/backup/small-files.ts';
-import { addOrderer } from '../../../cli/fabric/change-orderers.ts';
+import { addOrderer, removeOrderer, replaceOrderer } from '../../../cli/fabric/change-orderers.ts';
 import {
   createFabricNetwork,
   type FabricNetworkOptions,
@@ -180,4 +180,10 @@ t.test('fabric network: five hybrid orderers get a Raft channel, and counters', 
     saved.some((path) => path.includes('/counter/')),
     'a backup has no counter',
   );
+});
+
+t.test('fabric network: the only orderer is neither replaced nor removed', async (t) => {
+  const { network } = await create(t, { orderers: [1] });
+  await t.rejects(replaceOrderer(network, 1), { message: /only orderer .* cannot be replaced/ });
+  await t.rejects(removeOrderer(network, 1), { message: /only orderer .* cannot be removed/ });
 });
