@@ -21,12 +21,12 @@ import { createModelChange, stateFaultModel } from '../fabric/change-fault-model
 import {
   addOrderer,
   changeFastPath,
-  changeFaultModel,
   removeOrderer,
   replaceOrderer,
 } from '../fabric/change-orderers.ts';
 import { readCertificates } from '../fabric/create-network.ts';
 import { type FabricNetwork, fabricHome, openFabricNetwork } from '../fabric/home.ts';
+import { changeFaultModel } from '../fabric/network-fault-model.ts';
 import { parseMspFolder } from '../fabric/options.ts';
 import { type ChannelAccess, fetchConfig } from '../fabric/orderer-client.ts';
 import { connectToAdminPorts } from '../fabric/participation.ts';
@@ -86,12 +86,14 @@ function runChange(
   changes: {
     /** Changes a network made here. Returns what was done. */
     readonly local: (network: FabricNetwork) => Promise<string>;
+    /** The options that `local` takes. */
+    readonly localFlags?: readonly string[];
     readonly other: CreateChange;
   },
 ): Promise<void> {
   const home = fabricHome();
   return withLock(`change ${home}`, async () => {
-    if (Object.keys(flags).length === 0) {
+    if (Object.keys(flags).every((flag) => changes.localFlags?.includes(flag))) {
       console.log(await changes.local(openFabricNetwork(home)));
     } else if (flags.output === undefined) {
       await changeConsenters(openChannel(flags), changes.other);
@@ -237,14 +239,16 @@ const faultModel = changeCommand('fault-model')
     'after',
     exampleHelp(
       'verbatim fabric orderer fault-model hybrid',
+      'verbatim fabric orderer fault-model hybrid --channel trade',
       'verbatim fabric orderer fault-model crash \\',
       '  --admin OrdererMSP=admin/msp --channel trade --orderer 10.0.0.1:7050 --tls-root tlsca.pem',
     ),
   )
   .action((name, flags) =>
     runChange(flags, {
+      localFlags: ['channel'],
       local: async (network) => {
-        await changeFaultModel(network, name);
+        await changeFaultModel(network, name, flags);
         return describeFaultModel(faultModelIn({ ...network, faultModel: name }));
       },
       other: (config) => {

@@ -5,22 +5,18 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { isIP } from 'node:net';
-import type { CounterEntry } from '../../ledger/counters.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
-import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { makeDurable } from '../../ledger/io/durable-folder.ts';
 import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
 import { admitOrderer, inEach, keepOldFolder, type MemberChannel } from '../members/procedure.ts';
-import { provideCounter } from '../network/counters.ts';
 import { fetchCluster } from '../network/health.ts';
 import { requireVersions } from '../network/versions.ts';
 import { Failure } from '../terminal/failure.ts';
 import {
   addConsenter,
-  type CreateChange,
   changeConsenters,
   checkChange,
   loadAdministrator,
@@ -28,7 +24,6 @@ import {
   replaceConsenter,
   switchFastPath,
 } from './change-consenters.ts';
-import { createModelChange, stateFaultModel } from './change-fault-model.ts';
 import { counterAdvice, prepareCounter } from './counters.ts';
 import { createOrderer, readOrderer, writeFabricNetwork } from './create-network.ts';
 import {
@@ -134,45 +129,9 @@ export async function changeFastPath(network: FabricNetwork, fastPath: boolean):
     );
     requireVersions((await Promise.all(reports)).flat(), 'fastPath');
   }
-  await inEach(await openChannels(network, noOrderer), ({ access }) =>
+  await inEach(await openChannels(network), ({ access }) =>
     changeConsenters(access, (config) => switchFastPath(config, fastPath)),
   );
-}
-
-/**
- * Changes the fault model of the channels that have all orderers of the network. For `hybrid` it
- * creates the counters that are missing.
- */
-export async function changeFaultModel(
-  network: FabricNetwork,
-  name: FaultModelName,
-): Promise<void> {
-  const channels = await openChannels(network, noOrderer);
-  const clients = network.orderers.map((id) => participationClient(network, id));
-  const change: CreateChange = async (config) => {
-    const named = name === 'hybrid' ? await provideCounters(network, config) : undefined;
-    return createModelChange(config, clients, stateFaultModel(config, name, named));
-  };
-  await inEach(channels, ({ access }) => checkChange(access, change)).catch((error) => {
-    if (network.hosts && name === 'hybrid') error.message += counterAdvice(network);
-    throw error;
-  });
-  await inEach(channels, ({ access }) => changeConsenters(access, change));
-  await save({ ...network, faultModel: name });
-}
-
-/** Creates the counters that are missing, and starts those on this machine. */
-async function provideCounters(network: FabricNetwork, config: FabricConfig) {
-  const counters = new Map<number, CounterEntry>();
-  for (const id of network.orderers) {
-    const [folder, { channel }] = [counterFolder(network.home, id), config];
-    const counter = await (network.hosts
-      ? prepareCounter(folder, channel, network)
-      : provideCounter(folder, id, channel));
-    const entry = findEntry(network, id, config);
-    if (entry !== undefined) counters.set(entry.id, counter);
-  }
-  return counters;
 }
 
 async function retire(network: FabricNetwork, id: number): Promise<void> {
@@ -216,7 +175,7 @@ async function admit(
  * The channels of all orderers of the network, as its administrator sees them at an orderer other than
  * `id`. Those with other orderer organisations or other consenters are left to `--admin`.
  */
-async function openChannels(network: FabricNetwork, id: number): Promise<Channel[]> {
+export async function openChannels(network: FabricNetwork, id = noOrderer): Promise<Channel[]> {
   const ready = await findReadyOrderer(
     network,
     network.orderers.filter((other) => other !== id),
@@ -273,7 +232,7 @@ function openChannel(
  * The entry of an orderer in the channel config, found by its address: in Raft channels, the id of a
  * consenter is its position in the list.
  */
-function findEntry(
+export function findEntry(
   network: FabricNetwork,
   id: number,
   { consenters }: FabricConfig,

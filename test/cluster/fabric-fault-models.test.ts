@@ -4,7 +4,7 @@ import { renameSync, rmSync } from 'node:fs';
 import t from 'tap';
 import { counterFolder, ordererFolder } from '../../cli/fabric/home.ts';
 import { createCounter } from '../../counter/process/folder.ts';
-import { startNetwork } from '../fabric/support/cli-network.ts';
+import { joinSecondChannel, startNetwork } from '../fabric/support/cli-network.ts';
 
 t.test(
   'fabric network: continues with a majority, and outlasts the loss of counters',
@@ -45,5 +45,18 @@ t.test(
     await fabric('kill', '1');
     t.match(await submit(3), /^block \d+$/);
     t.strictSame(findRejections(await fetchChain(3), 'v3'), []);
+
+    await fabric('up');
+    await joinSecondChannel(home);
+    const toHybrid = (...args: string[]) =>
+      run('fabric', 'orderer', 'fault-model', 'hybrid', ...args);
+    t.match(await toHybrid(), {
+      code: 0,
+      stdout: /"second" was byzantine, and stays so.*"mychannel" was hybrid, and is hybrid/s,
+    });
+    t.match(await toHybrid('--channel', 'second'), {
+      code: 0,
+      stdout: /^Channel "second" was byzantine, and is hybrid.\nFault model/,
+    });
   },
 );

@@ -7,23 +7,19 @@ import { signers } from '@hyperledger/fabric-gateway';
 import { common, orderer } from '@hyperledger/fabric-protos';
 import t, { type Test } from 'tap';
 import { loadAdministrator } from '../../cli/fabric/change-consenters.ts';
-import { createConfigBlock } from '../../cli/fabric/config-block.ts';
-import { readOrderer } from '../../cli/fabric/create-network.ts';
 import {
   administratorMspFolder,
   openFabricNetwork,
   operationsPort,
   ordererAddress,
-  ordererMspFolder,
   ordererTlsRoot,
 } from '../../cli/fabric/home.ts';
 import { fetchConfig } from '../../cli/fabric/orderer-client.ts';
-import { fetchFabricState, participationClient, portsOf } from '../../cli/fabric/orderers.ts';
+import { portsOf } from '../../cli/fabric/orderers.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
-import { waitForState } from '../../cli/supervisor/orderer-state.ts';
-import { readMspFolder } from '../../fabric/settings/msp-folder.ts';
 import { headerTypes, serializedIdentity } from '../../ledger/envelope.ts';
 import { hasFastPath } from '../../ledger/fabric/fast-path-field.ts';
+import { joinSecondChannel } from '../fabric/support/cli-network.ts';
 import { connect, Responses, signedEnvelope } from '../fabric/support/grpc-fixture.ts';
 import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
@@ -74,24 +70,6 @@ async function orderTransaction(t: Test, home: string, from: number, to: number)
     if (isDelivered) break;
   }
   t.ok(isDelivered, 'the block arrived');
-}
-
-/** Joins a second channel on all orderers, as an operator does with `osnadmin`. */
-async function joinSecondChannel(home: string): Promise<void> {
-  const network = openFabricNetwork(home);
-  const msp = readMspFolder(ordererMspFolder(home), 'OrdererMSP');
-  const block = createConfigBlock({
-    channel: 'second',
-    peers: '3',
-    ordererOrganisation: { name: 'OrdererOrg', mspId: 'OrdererMSP', msp },
-    consenters: network.orderers.map((id) => readOrderer(home, network, id)),
-    peerOrganisations: [],
-    timestampMs: Date.now(),
-    nonce: new Uint8Array(24),
-  });
-  for (const id of network.orderers) await participationClient(network, id).join(block);
-  for (const id of network.orderers)
-    await waitForState(id, () => fetchFabricState(network, id, 'second'));
 }
 
 t.test('fabric network: starts, continues after a crash, and changes its orderers', async (t) => {

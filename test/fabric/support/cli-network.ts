@@ -2,17 +2,22 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Test } from 'tap';
 import { loadAdministrator } from '../../../cli/fabric/change-consenters.ts';
+import { createConfigBlock } from '../../../cli/fabric/config-block.ts';
+import { readOrderer } from '../../../cli/fabric/create-network.ts';
 import {
   administratorFolder,
   blockFile,
   openFabricNetwork,
   ordererAddress,
+  ordererMspFolder,
   restUrl,
 } from '../../../cli/fabric/home.ts';
-import { portsOf } from '../../../cli/fabric/orderers.ts';
+import { fetchFabricState, participationClient, portsOf } from '../../../cli/fabric/orderers.ts';
 import { readAdminTls } from '../../../cli/fabric/participation.ts';
 import { findFreeBasePort } from '../../../cli/machine/ports.ts';
+import { waitForState } from '../../../cli/supervisor/orderer-state.ts';
 import { DeliverClient } from '../../../fabric/channels/deliver-client.ts';
+import { readMspFolder } from '../../../fabric/settings/msp-folder.ts';
 import { parseBlock } from '../../../ledger/block.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { verifyBlockSignatures } from '../../../ledger/fabric/block-signatures.ts';
@@ -64,4 +69,22 @@ export async function startNetwork(t: Test, ...options: string[]) {
       .flatMap((block) => verifyBlockSignatures(config, parseBlock(block)!, peers) ?? []);
   };
   return { folder, home, network, run, fabric, submit, fetchChain, findRejections };
+}
+
+/** Joins a second channel on all orderers, as an operator does with `osnadmin`. */
+export async function joinSecondChannel(home: string): Promise<void> {
+  const network = openFabricNetwork(home);
+  const msp = readMspFolder(ordererMspFolder(home), 'OrdererMSP');
+  const block = createConfigBlock({
+    channel: 'second',
+    peers: '3',
+    ordererOrganisation: { name: 'OrdererOrg', mspId: 'OrdererMSP', msp },
+    consenters: network.orderers.map((id) => readOrderer(home, network, id)),
+    peerOrganisations: [],
+    timestampMs: Date.now(),
+    nonce: new Uint8Array(24),
+  });
+  for (const id of network.orderers) await participationClient(network, id).join(block);
+  for (const id of network.orderers)
+    await waitForState(id, () => fetchFabricState(network, id, 'second'));
 }
