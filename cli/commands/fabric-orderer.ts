@@ -2,8 +2,6 @@
 import { readFileSync } from 'node:fs';
 import { Argument, Command } from 'commander';
 import type { CounterEntry } from '../../ledger/counters.ts';
-import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { faultModelNames } from '../../ledger/fault-model.ts';
 import { findConsenter } from '../channel/administration.ts';
 import {
@@ -15,9 +13,12 @@ import {
   replaceConsenter,
   signChange,
   switchFastPath,
-  switchFaultModel,
 } from '../fabric/change-consenters.ts';
-import { createModelChange, stateFaultModel } from '../fabric/change-fault-model.ts';
+import {
+  createModelChange,
+  createUncheckedChange,
+  stateFaultModel,
+} from '../fabric/change-fault-model.ts';
 import {
   addOrderer,
   changeFastPath,
@@ -28,7 +29,12 @@ import { readCertificates } from '../fabric/create-network.ts';
 import { type FabricNetwork, fabricHome, openFabricNetwork } from '../fabric/home.ts';
 import { changeFaultModel } from '../fabric/network-fault-model.ts';
 import { parseMspFolder } from '../fabric/options.ts';
-import { type ChannelAccess, fetchConfig } from '../fabric/orderer-client.ts';
+import {
+  type ChannelAccess,
+  type ConfigInForce,
+  fetchConfig,
+  readConfigInForce,
+} from '../fabric/orderer-client.ts';
 import { connectToAdminPorts } from '../fabric/participation.ts';
 import { formatAddress, parseAddress } from '../machine/addresses.ts';
 import { writeDurably } from '../machine/durable-files.ts';
@@ -132,11 +138,11 @@ function openChannel(flags: ChannelFlags): ChannelAccess {
   return { address, tlsRoot: readFileSync(tlsRoot), channel, administrators };
 }
 
-async function readConfig(flags: ChannelFlags): Promise<FabricConfig> {
+async function readConfig(flags: ChannelFlags): Promise<ConfigInForce> {
   const { configBlock: file } = flags;
   if (file === undefined) return fetchConfig(openChannel(flags));
   try {
-    return fabricConfigOfBlock(nodeCrypto, readFileSync(file));
+    return readConfigInForce(readFileSync(file));
   } catch (error) {
     throw new Failure('configuration', `${file}: ${(error as Error).message}`);
   }
@@ -256,7 +262,7 @@ const faultModel = changeCommand('fault-model')
         const model = stateFaultModel(config, name, named);
         if (check)
           return createModelChange(config, connectToAdminPorts(check, flags).orderers, model);
-        if (name !== 'hybrid' || output !== undefined) return switchFaultModel(config, model);
+        if (name !== 'hybrid' || output !== undefined) return createUncheckedChange(config, model);
         throw new Failure(
           'usage',
           'Wrong counters would stop the channel. Name the admin ports of all consenters with --check, or write the update with --output, and let each operator check it.',

@@ -12,7 +12,12 @@ import { requireRemovable } from '../machine/orderer-ids.ts';
 import { Failure } from '../terminal/failure.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { type ConsenterChange, createConsenterUpdate, signConfigUpdate } from './config-update.ts';
-import { broadcast, type ChannelAccess, fetchConfig } from './orderer-client.ts';
+import {
+  broadcast,
+  type ChannelAccess,
+  type ConfigInForce,
+  fetchConfig,
+} from './orderer-client.ts';
 
 /** Time for a config update to be ordered. */
 const updateTimeoutMs = 60_000;
@@ -26,7 +31,7 @@ export function loadAdministrator(id: string, folder: string): LocalIdentity {
   }
 }
 
-export type CreateChange = (config: FabricConfig) => ConsenterChange | Promise<ConsenterChange>;
+export type CreateChange = (config: ConfigInForce) => ConsenterChange | Promise<ConsenterChange>;
 
 /** Signs the update, if the config needs one. Throws a Failure if the orderers would reject it. */
 export async function checkChange(access: ChannelAccess, change: CreateChange) {

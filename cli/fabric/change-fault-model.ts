@@ -3,8 +3,7 @@
  * counter than the config lists, cannot vote afterwards. If the others are no quorum, the channel cannot
  * even order the update that would undo the change. So each orderer is asked first.
  */
-import { type CounterEntry, parseCounter } from '../../ledger/counters.ts';
-import type { FabricConfig } from '../../ledger/fabric/config.ts';
+import { type CounterEntry, isSameCounter, parseCounter } from '../../ledger/counters.ts';
 import type { StatedFaultModel } from '../../ledger/fabric/fault-model-policy.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
@@ -14,6 +13,7 @@ import { Failure } from '../terminal/failure.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { switchFaultModel } from './change-consenters.ts';
 import type { ConsenterChange } from './config-update.ts';
+import type { ConfigInForce } from './orderer-client.ts';
 import type { ChannelState, ParticipationClient } from './participation.ts';
 
 /** By the number of the consenter. */
@@ -26,9 +26,9 @@ const connectTimeoutMs = 5_000;
 export const runningCounter = ({ counter }: ChannelState): CounterEntry | undefined =>
   counter && parseCounter(`${counter.key}:${counter.instance}`);
 
-/** The model with a counter for each consenter, if it needs them: a named one, or else the listed one. */
+/** The model with a counter for each consenter, if it needs them: a named one, or else that in force. */
 export function stateFaultModel(
-  { consenters }: FabricConfig,
+  { consenters, countersInForce }: ConfigInForce,
   name: FaultModelName,
   named: NamedCounters = new Map(),
 ): StatedFaultModel {
@@ -37,8 +37,8 @@ export function stateFaultModel(
     throw new Failure('usage', `The fault model ${name} has no counters. Leave out --counter.`);
   }
   for (const id of named.keys()) findConsenter({ consenters }, id);
-  const counters = consenters.map(({ id, host, port, counter }) => {
-    const chosen = named.get(id) ?? counter;
+  const counters = consenters.map(({ id, host, port }, position) => {
+    const chosen = named.get(id) ?? countersInForce[position];
     if (chosen !== undefined) return chosen;
     throw new Failure(
       'usage',
@@ -54,7 +54,7 @@ export function stateFaultModel(
  * because a wrong one harms only that orderer. Throws a Failure that names each problem.
  */
 export async function createModelChange(
-  config: FabricConfig,
+  config: ConfigInForce,
   orderers: readonly ParticipationClient[],
   model: StatedFaultModel,
   timeoutMs = model.name === 'hybrid' ? connectTimeoutMs : 0,
@@ -76,11 +76,33 @@ export async function createModelChange(
   if (problem !== undefined)
     throw new Failure('failed', `The fault model was not changed to ${model.name}:\n  ${problem}`);
   const counters = model.counters.map((named, position) => {
-    // A listed counter gets its present instance in force by itself.
-    const listed = config.consenters[position]?.counter;
-    if (listed !== undefined && equalBytes(listed.key, named.key)) return listed;
+    // A counter in force gets its present instance in force by itself.
+    const inForce = config.countersInForce[position];
+    if (inForce !== undefined && equalBytes(inForce.key, named.key)) return inForce;
     const state = states[position];
     return (state && runningCounter(state)) ?? named;
+  });
+  return createUncheckedChange(config, { name: model.name, counters });
+}
+
+/**
+ * The change that puts the counters of `model` in force. One that is in force keeps its entry in the
+ * policy, even if that has another key: orderers count each changed entry as a consenter that cannot vote.
+ */
+export function createUncheckedChange(
+  config: ConfigInForce,
+  model: StatedFaultModel,
+): ConsenterChange {
+  const counters = model.counters.map((wanted, position) => {
+    const { id, counter: listed } = config.consenters[position]!;
+    const inForce = config.countersInForce[position];
+    if (listed === undefined || inForce === undefined) return wanted;
+    if (isSameCounter(wanted, inForce)) return listed;
+    if (!isSameCounter(wanted, listed) || equalBytes(wanted.key, inForce.key)) return wanted;
+    throw new Failure(
+      'failed',
+      `A restart has replaced this counter of consenter ${id}. To use it again, first give it another instance with \`verbatim counter renew --channel ${config.channel}\`.`,
+    );
   });
   return switchFaultModel(config, { name: model.name, counters });
 }

@@ -6,9 +6,14 @@ import { signEnvelope } from '../../fabric/channels/own-envelope.ts';
 import { encodeSeekRange, type SeekBound } from '../../fabric/channels/seek-info.ts';
 import { lastConfigOf } from '../../fabric/participation/block-lookup.ts';
 import type { LocalIdentity } from '../../fabric/settings/local-msp.ts';
+import type { CounterEntry } from '../../ledger/counters.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { headerTypes } from '../../ledger/envelope.ts';
-import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
+import {
+  countersOfBlock,
+  type FabricConfig,
+  fabricConfigOfBlock,
+} from '../../ledger/fabric/config.ts';
 import { fromUtf8, getBytes, getUint } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import { Failure } from '../terminal/failure.ts';
@@ -26,10 +31,20 @@ export type ChannelAccess = {
   readonly administrators: readonly [LocalIdentity, ...LocalIdentity[]];
 };
 
+export type ConfigInForce = FabricConfig & {
+  /** In the order of the consenters. After a restart they differ from those that the policy lists. */
+  readonly countersInForce: readonly CounterEntry[];
+};
+
+export function readConfigInForce(configBlock: Uint8Array): ConfigInForce {
+  const config = fabricConfigOfBlock(nodeCrypto, configBlock);
+  return Object.assign(config, { countersInForce: countersOfBlock(config, configBlock) });
+}
+
 /** The config of the channel in force after its newest block. */
-export async function fetchConfig(access: ChannelAccess): Promise<FabricConfig> {
+export async function fetchConfig(access: ChannelAccess): Promise<ConfigInForce> {
   const number = lastConfigOf(await fetchBlock(access, 'newest'));
-  return fabricConfigOfBlock(nodeCrypto, await fetchBlock(access, number));
+  return readConfigInForce(await fetchBlock(access, number));
 }
 
 async function fetchBlock(access: ChannelAccess, position: SeekBound): Promise<Uint8Array> {

@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { renameSync, rmSync } from 'node:fs';
 import t from 'tap';
 import { counterFolder, ordererFolder } from '../../cli/fabric/home.ts';
+import { stopCounter } from '../../cli/supervisor/counters.ts';
 import { createCounter } from '../../counter/process/folder.ts';
 import { joinSecondChannel, startNetwork } from '../fabric/support/cli-network.ts';
 
@@ -48,6 +49,9 @@ t.test(
 
     await fabric('up');
     await joinSecondChannel(home);
+    // Counter 2 is lost while the policy still lists the first key of counter 3.
+    await stopCounter(counterFolder(home, 2));
+    rmSync(counterFolder(home, 2), { recursive: true });
     const toHybrid = (...args: string[]) =>
       run('fabric', 'orderer', 'fault-model', 'hybrid', ...args);
     t.match(await toHybrid(), {

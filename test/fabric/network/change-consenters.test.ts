@@ -20,6 +20,7 @@ import { administratorMspFolder, blockFile } from '../../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../../cli/fabric/options.ts';
 import type { ChannelState, ParticipationClient } from '../../../cli/fabric/participation.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
+import type { CounterEntry } from '../../../ledger/counters.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { blockValidationPolicy } from '../../../ledger/fabric/block-validation.ts';
 import { type FabricConfig, fabricConfigOfBlock } from '../../../ledger/fabric/config.ts';
@@ -57,7 +58,9 @@ async function createChannel(
   const folder = administratorMspFolder(home);
   const administrator = loadLocalMsp({ id: 'OrdererMSP', folder }).identity;
   return {
-    config: fabricConfigOfBlock(nodeCrypto, readFileSync(blockFile(network))),
+    config: Object.assign(fabricConfigOfBlock(nodeCrypto, readFileSync(blockFile(network))), {
+      countersInForce: [] as CounterEntry[],
+    }),
     createOrderer: (id: number): Promise<FabricConsenter> => createOrderer(home, network, id),
     createCounter: (id: number) => prepareCounter(join(home, `counter${id}`), 'mychannel', network),
     /** The config that orderers and peers compute. */
@@ -238,4 +241,24 @@ t.test('fault model: each orderer is asked before a change', async (t) => {
   await t.rejects(change([first!], stateFaultModel(config, 'crash')), /6051 has not reported/);
   t.throws(() => stateFaultModel(config, 'hybrid'), /127.0.0.1:6050 with --counter 1=/);
   t.throws(() => stateFaultModel(config, 'crash', named), /crash has no counters/);
+});
+
+t.test('fault model: a counter that a restart has put in force keeps its entry', async (t) => {
+  const { config: first, createCounter } = await createChannel(t, '3', 'hybrid');
+  const listed = countersOf(first);
+  const config = Object.assign(first, { countersInForce: listed.with(2, await createCounter(3)) });
+  const replace = (id: number, counter: CounterEntry) => {
+    const clients = config.countersInForce.with(id - 1, counter).map(({ key, instance }, at) => ({
+      state: async () => ({
+        consenter: at + 1,
+        faultModel: config.faultModel,
+        counter: { key: toHex(key), instance: toHex(instance) },
+      }),
+    }));
+    const model = stateFaultModel(config, 'hybrid', new Map([[id, counter]]));
+    return createModelChange(config, clients as unknown as ParticipationClient[], model, 0);
+  };
+  const second = await createCounter(2);
+  t.same((await replace(2, second)).faultModel?.counters, listed.with(1, second));
+  await t.rejects(replace(3, listed[2]!), { message: /verbatim counter renew/ });
 });
