@@ -252,7 +252,7 @@ const faultModel = changeCommand('fault-model')
   )
   .action((name, flags) =>
     runChange(flags, {
-      localFlags: ['channel'],
+      localFlags: ['channel', 'counter'],
       local: async (network) => {
         await changeFaultModel(network, name, flags);
         return describeFaultModel(faultModelIn({ ...network, faultModel: name }));

@@ -157,7 +157,7 @@ async function admit(
       if (network.hosts && (await supervisor.state(id)).state === 'unreachable')
         throw new Failure(
           'failed',
-          `Copy ${supervisor.folder(id)} to ${ordererHost(network, id)}, start \`orderer\` there with FABRIC_CFG_PATH set to the folder, and run the same command again.${counterAdvice(network)}`,
+          `Copy ${supervisor.folder(id)} to ${ordererHost(network, id)}, start \`orderer\` there with FABRIC_CFG_PATH set to the folder, and run the same command again.${counterAdvice(network, [id])}`,
         );
       await supervisor.startListening([id]);
       await inEach(channels, (channel) => channel.join());

@@ -1,17 +1,48 @@
 /** The trusted counters of a network that `verbatim fabric network` made. */
+
+import { existsSync, readFileSync } from 'node:fs';
 import { createCounter, hasCounter, readCounter } from '../../counter/process/folder.ts';
-import type { CounterEntry } from '../../ledger/counters.ts';
+import { type CounterEntry, formatCounter, parseCounter } from '../../ledger/counters.ts';
+import { writeDurably } from '../machine/durable-files.ts';
 import { toCounterEntry } from '../network/counters.ts';
 import { Failure } from '../terminal/failure.ts';
 import { counterFolder, type FabricNetwork } from './home.ts';
 
-/** What the config of a channel must list for the counter in a folder. Creates one if there is none. */
+/** Has the public `<key>:<instance>` of a counter that a command created. It stays when the folder is moved. */
+const entryFile = (folder: string): string => `${folder}.entry`;
+
+function readEntry(folder: string): CounterEntry | undefined {
+  const file = entryFile(folder);
+  if (!existsSync(file)) return undefined;
+  const entry = parseCounter(readFileSync(file, 'utf8').trim());
+  if (entry !== undefined) return entry;
+  throw new Failure(
+    'configuration',
+    `${file} is damaged. Write into it what \`verbatim counter show\` prints for that counter.`,
+  );
+}
+
+/**
+ * What the config of a channel must list for the counter in a folder. Creates one, unless it is there or
+ * was moved to its machine.
+ */
 export async function prepareCounter(
   folder: string,
   channel: string,
   { hosts }: Pick<FabricNetwork, 'hosts'>,
 ): Promise<CounterEntry> {
-  if (!hasCounter(folder)) await createCounter(folder, { isMovable: hosts !== undefined });
+  const isNew = !hasCounter(folder);
+  if (isNew) {
+    const moved = hosts && readEntry(folder);
+    if (moved) return moved;
+    await createCounter(folder, { isMovable: hosts !== undefined });
+  }
+  if (isNew || hosts)
+    await writeDurably(entryFile(folder), `${formatCounter(readFolder(folder))}\n`);
+  return readFolder(folder, channel);
+}
+
+function readFolder(folder: string, channel?: string): CounterEntry {
   try {
     return toCounterEntry(readCounter(folder, channel));
   } catch (error) {
@@ -20,7 +51,7 @@ export async function prepareCounter(
 }
 
 /** For orderers on other machines: a line that follows the advice to start them, if they have counters. */
-export function counterAdvice({ home, orderers }: FabricNetwork): string {
-  if (!orderers.some((id) => hasCounter(counterFolder(home, id)))) return '';
-  return '\nThe subfolder `counter` of an orderer has its trusted counter. Copy it, too, and start it there with `verbatim counter run --home`, as another user (docs/counter.md). Never start a second copy of it.';
+export function counterAdvice({ home, orderers }: FabricNetwork, ids = orderers): string {
+  if (!ids.some((id) => hasCounter(counterFolder(home, id)))) return '';
+  return '\nThe subfolder `counter` of an orderer has its trusted counter. Move it to that machine, so that no copy stays here, and start it there with `verbatim counter run --home`, as another user (docs/counter.md). Never start a second copy of it.';
 }

@@ -1,24 +1,31 @@
 /** Changes the fault model, or replaces lost counters, in a network that `verbatim fabric network` made. */
 
-import type { CounterEntry } from '../../ledger/counters.ts';
-import type { FabricConfig } from '../../ledger/fabric/config.ts';
+import { type CounterEntry, formatCounter } from '../../ledger/counters.ts';
+import { countersOf } from '../../ledger/fabric/counters-in-force.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
+import { requireMember } from '../machine/orderer-ids.ts';
 import { inEach } from '../members/procedure.ts';
 import { provideCounter } from '../network/counters.ts';
 import { Failure } from '../terminal/failure.ts';
 import { type CreateChange, changeConsenters, checkChange } from './change-consenters.ts';
-import { createModelChange, stateFaultModel } from './change-fault-model.ts';
+import { createModelChange, type NamedCounters, stateFaultModel } from './change-fault-model.ts';
 import { findEntry, openChannels } from './change-orderers.ts';
 import { counterAdvice, prepareCounter } from './counters.ts';
 import { writeFabricNetwork } from './create-network.ts';
 import { counterFolder, type FabricNetwork } from './home.ts';
-import { fetchConfig } from './orderer-client.ts';
+import { type ConfigInForce, fetchConfig, readConfigInForce } from './orderer-client.ts';
 import { participationClient } from './orderers.ts';
+import type { ParticipationClient } from './participation.ts';
 
 export type ModelOptions = {
   /** The only channel to change. */
   readonly channel?: string | undefined;
+  /** Counters that were created on other machines, by the number of the orderer. */
+  readonly counter?: NamedCounters | undefined;
 };
+
+const namingAdvice =
+  '\nIf a counter is lost, create and start a new one on its machine (docs/counter.md). Name each counter that was created there with --counter <orderer>=<key>:<instance>.';
 
 /**
  * Changes the channels that have all orderers of the network, and prints a line for each. The first
@@ -28,19 +35,23 @@ export type ModelOptions = {
 export async function changeFaultModel(
   network: FabricNetwork,
   name: FaultModelName,
-  { channel: only }: ModelOptions,
+  { channel: only, counter: typed = new Map() }: ModelOptions,
 ): Promise<void> {
+  checkTypedCounters(network, typed);
   const channels = await findChannels(network, only);
   const keepsModels = name === 'hybrid' && channels.at(-1)!.before === name;
   const kept = channels.filter(({ before }) => keepsModels && before !== name);
   const changed = channels.filter((channel) => !kept.includes(channel));
   const clients = network.orderers.map((id) => participationClient(network, id));
   const change: CreateChange = async (config) => {
-    const named = name === 'hybrid' ? await provideCounters(network, config) : undefined;
-    return createModelChange(config, clients, stateFaultModel(config, name, named));
+    const named = name === 'hybrid' ? await provideCounters(network, config, typed) : typed;
+    const checked = await createModelChange(config, clients, stateFaultModel(config, name, named));
+    if (name === 'hybrid') await requireSameCounters(config, clients);
+    return checked;
   };
   await inEach(changed, ({ access }) => checkChange(access, change)).catch((error) => {
-    if (network.hosts && name === 'hybrid') error.message += counterAdvice(network);
+    if (network.hosts && name === 'hybrid')
+      error.message += (keepsModels ? '' : counterAdvice(network)) + namingAdvice;
     throw error;
   });
   for (const { name: channel, before } of kept)
@@ -71,16 +82,46 @@ async function findChannels(network: FabricNetwork, only: string | undefined) {
   );
 }
 
-/** Creates the counters that are missing, and starts those on this machine. */
-async function provideCounters(network: FabricNetwork, config: FabricConfig) {
+function checkTypedCounters(network: FabricNetwork, typed: NamedCounters): void {
+  for (const id of typed.keys()) requireMember(network, id);
+  if (typed.size === 0 || network.hosts) return;
+  throw new Failure(
+    'usage',
+    '--counter is for orderers on other machines. This network runs on this one, and creates its counters itself.',
+  );
+}
+
+/**
+ * On this machine, creates the counters that are missing, and starts all. On others, a counter in force
+ * stays unless another one is typed: a missing folder here does not mean that it is lost.
+ */
+async function provideCounters(
+  network: FabricNetwork,
+  config: ConfigInForce,
+  typed: NamedCounters,
+) {
   const counters = new Map<number, CounterEntry>();
   for (const id of network.orderers) {
     const [folder, { channel }] = [counterFolder(network.home, id), config];
-    const counter = await (network.hosts
-      ? prepareCounter(folder, channel, network)
-      : provideCounter(folder, id, channel));
     const entry = findEntry(network, id, config);
-    if (entry !== undefined) counters.set(entry.id, counter);
+    if (entry === undefined) continue;
+    if (!network.hosts) counters.set(entry.id, await provideCounter(folder, id, channel));
+    else if (typed.has(id) || entry.counter === undefined)
+      counters.set(entry.id, typed.get(id) ?? (await prepareCounter(folder, channel, network)));
   }
   return counters;
+}
+
+/** The orderer that has delivered the config could have put a key of its own among its counters. */
+async function requireSameCounters(config: ConfigInForce, clients: readonly ParticipationClient[]) {
+  const describe = (each: ConfigInForce): string =>
+    [...countersOf(each), ...each.countersInForce].map(formatCounter).join();
+  for (const client of clients) {
+    const other = readConfigInForce(await client.configBlock(config.channel));
+    if (describe(other) === describe(config)) continue;
+    throw new Failure(
+      'failed',
+      `The orderers disagree on the counters of the channel, as seen at ${client.address}. Run the same command again when all have the newest config.`,
+    );
+  }
 }

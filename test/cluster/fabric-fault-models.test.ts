@@ -1,11 +1,25 @@
 /** Fabric networks in the fault models `crash` and `hybrid` make blocks that peers accept. */
 import { execFileSync } from 'node:child_process';
-import { renameSync, rmSync } from 'node:fs';
+import { existsSync, renameSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import t from 'tap';
-import { counterFolder, ordererFolder } from '../../cli/fabric/home.ts';
+import {
+  adminAddress,
+  counterFolder,
+  openFabricNetwork,
+  operationsPort,
+  ordererFolder,
+} from '../../cli/fabric/home.ts';
+import { ordererProgram, portsOf, superviseFabric } from '../../cli/fabric/orderers.ts';
+import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { provideCounter } from '../../cli/network/counters.ts';
 import { stopCounter } from '../../cli/supervisor/counters.ts';
+import { Supervisor } from '../../cli/supervisor/supervisor.ts';
 import { createCounter } from '../../counter/process/folder.ts';
+import { formatCounter } from '../../ledger/counters.ts';
 import { joinSecondChannel, startNetwork } from '../fabric/support/cli-network.ts';
+import { verbatim } from '../support/command-line.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
 
 t.test(
   'fabric network: continues with a majority, and outlasts the loss of counters',
@@ -64,3 +78,46 @@ t.test(
     });
   },
 );
+
+t.test('fabric network: on other machines, only the lost counter is replaced', async (t) => {
+  const folder = await makeTempFolder(t);
+  const home = join(folder, 'home');
+  const basePort = await findFreeBasePort(3, undefined, portsOf);
+  const environment = { VERBATIM_HOME: home, VERBATIM_BASE_PORT: String(basePort) };
+  const run = (args: string) => verbatim(['fabric', ...args.split(' ')], environment);
+  const created = await run('network --fault-model hybrid --hosts 127.0.0.1 127.0.0.2 127.0.0.3');
+  t.match(created.stdout, /Move it to that machine/);
+  const network = openFabricNetwork(home);
+  const moved = (id: number): string => join(folder, `counter${id}`);
+  const { hosts, ...local } = superviseFabric(network).network;
+  const machines = new Supervisor({
+    ...local,
+    counters: { folder: moved, lostAdvice: '' },
+    program: (id) => ({
+      args: [ordererProgram, 'start'],
+      environment: {
+        ...process.env,
+        FABRIC_CFG_PATH: ordererFolder(home, id),
+        ORDERER_GENERAL_LISTENADDRESS: hosts![id - 1],
+        ORDERER_ADMIN_LISTENADDRESS: adminAddress(network, id),
+        ORDERER_OPERATIONS_LISTENADDRESS: `127.0.0.1:${operationsPort({ basePort }, id)}`,
+        ORDERER_VERBATIM_COUNTER_SOCKET: join(moved(id), 'socket'),
+      },
+    }),
+  });
+  t.teardown(() => machines.stop());
+  for (const id of network.orderers) renameSync(counterFolder(home, id), moved(id));
+  // The config is enough to keep the counters.
+  rmSync(`${counterFolder(home, 1)}.entry`, { force: true });
+  t.strictSame([...(await machines.start()).failures], []);
+  await stopCounter(moved(2));
+  rmSync(moved(2), { recursive: true });
+  t.match(await run('orderer replace 3'), { code: 1, stderr: /3 was not replaced/ });
+  const counter = formatCounter(await provideCounter(moved(2), 2, 'mychannel'));
+  t.match(await run(`orderer fault-model hybrid --counter 2=${counter}`), {
+    code: 0,
+    stderr: /^$/,
+  });
+  t.notOk(network.orderers.some((id) => existsSync(counterFolder(home, id))));
+  await machines.waitUntilReady();
+});

@@ -4,12 +4,14 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { listSmallFiles } from '../../../cli/backup/small-files.ts';
 import { addOrderer, removeOrderer, replaceOrderer } from '../../../cli/fabric/change-orderers.ts';
+import { prepareCounter } from '../../../cli/fabric/counters.ts';
 import {
   createFabricNetwork,
   type FabricNetworkOptions,
 } from '../../../cli/fabric/create-network.ts';
 import {
   blockFile,
+  counterFolder,
   networkFile,
   openFabricNetwork,
   ordererFolder,
@@ -186,4 +188,16 @@ t.test('fabric network: the only orderer is neither replaced nor removed', async
   const { network } = await create(t, { orderers: [1] });
   await t.rejects(replaceOrderer(network, 1), { message: /only orderer .* cannot be replaced/ });
   await t.rejects(removeOrderer(network, 1), { message: /only orderer .* cannot be removed/ });
+});
+
+t.test('fabric network: a counter that was moved is not created again', async (t) => {
+  const { home, network, config } = await create(t, {
+    orderers: [1],
+    hosts: ['127.0.0.1'],
+    faultModel: 'hybrid',
+  });
+  const folder = counterFolder(home, 1);
+  rmSync(folder, { recursive: true });
+  t.same(await prepareCounter(folder, 'mychannel', network), config.consenters[0]?.counter);
+  t.notOk(existsSync(folder));
 });
