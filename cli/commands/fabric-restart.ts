@@ -9,6 +9,7 @@ import { connectToAdminPorts, readAdminTls } from '../fabric/participation.ts';
 import type { PeerAccess } from '../fabric/peer-blocks.ts';
 import { createdOrganisations, peerEnvironment } from '../fabric/peer-environment.ts';
 import { type RestartOptions, restartChannel } from '../fabric/restart.ts';
+import { provideRestartCounters } from '../fabric/restart-counters.ts';
 import { formatAddress, parseAddress } from '../machine/addresses.ts';
 import { withLock } from '../machine/processes.ts';
 import { requireChannelName } from '../network/channels.ts';
@@ -16,7 +17,10 @@ import { Failure, throwFailures } from '../terminal/failure.ts';
 import { countersOption, exampleHelp, type FlagsOf } from '../terminal/output.ts';
 
 type Flags = FlagsOf<typeof command>;
-type Access = Pick<RestartOptions, 'orderers' | 'tls' | 'peers'>;
+type Access = Pick<RestartOptions, 'orderers' | 'tls' | 'peers'> & {
+  /** Only for a network on this machine. */
+  readonly provideCounters?: (channel: string) => Promise<RestartOptions['counters']>;
+};
 
 const command = new Command('restart')
   .description('continue after the orderers were restored or moved; says first what that risks')
@@ -54,7 +58,6 @@ export const restart = command.action((flags) =>
 async function restartChannels(flags: Flags): Promise<void> {
   if (flags.channel !== undefined) requireChannelName(flags.channel);
   else if (flags.block !== undefined) throw new Failure('usage', '--block needs --channel.');
-  const counters = flags.counter ?? new Map();
   const access = flags.orderer ? accessFromFlags(flags) : await accessToOwnNetwork(flags);
   const joined = await Promise.all(access.orderers.map((client) => client.list()));
   const channels = flags.channel === undefined ? new Set(joined.flat()) : [flags.channel];
@@ -65,6 +68,8 @@ async function restartChannels(flags: Flags): Promise<void> {
     if (orderers.length === 0) throw new Failure('failed', `No orderer has joined "${channel}".`);
     const confirm = (risks: string) => askOperator(risks, flags);
     try {
+      const provided = (await access.provideCounters?.(channel)) ?? [];
+      const counters = new Map([...provided, ...(flags.counter ?? [])]);
       const own = { channel, orderers, blockFile: flags.block, counters, confirm };
       const result = await restartChannel({ ...access, ...own });
       isNeeded ||= result !== undefined;
@@ -115,7 +120,9 @@ async function accessToOwnNetwork(flags: Flags): Promise<Access> {
     throwFailures([...failures.values(), new Failure('failed', advice)]);
   }
   const tls = readAdminTls(join(administratorFolder(network.home), 'tls'));
-  return { orderers: ids.map((id) => participationClient(network, id)), tls, peers };
+  const access = { orderers: ids.map((id) => participationClient(network, id)), tls, peers };
+  if (network.hosts) return access;
+  return { ...access, provideCounters: (channel) => provideRestartCounters(network, ids, channel) };
 }
 
 function namedPeers({ peer = [], reader: text }: Flags, fallback?: PeerAccess['reader']) {

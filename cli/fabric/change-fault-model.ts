@@ -20,7 +20,7 @@ import type { ChannelState, ParticipationClient } from './participation.ts';
 export type NamedCounters = ReadonlyMap<number, CounterEntry>;
 
 /** Time for an orderer to connect to a counter that was started just now. */
-const connectTimeoutMs = 5_000;
+export const connectTimeoutMs = 5_000;
 
 /** The counter that an orderer has for a channel at present; undefined if it reaches none. */
 export const runningCounter = ({ counter }: ChannelState): CounterEntry | undefined =>

@@ -3,8 +3,10 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { createCounter, hasCounter, readCounter } from '../../counter/process/folder.ts';
 import { type CounterEntry, formatCounter, parseCounter } from '../../ledger/counters.ts';
+import { hasSameKey } from '../channel/counters.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { toCounterEntry } from '../network/counters.ts';
+import { provideCounter, toCounterEntry } from '../network/counters.ts';
+import { stopCounter } from '../supervisor/counters.ts';
 import { Failure } from '../terminal/failure.ts';
 import { counterFolder, type FabricNetwork } from './home.ts';
 
@@ -40,6 +42,18 @@ export async function prepareCounter(
   if (isNew || hosts)
     await writeDurably(entryFile(folder), `${formatCounter(readFolder(folder))}\n`);
   return readFolder(folder, channel);
+}
+
+/** As `provideCounter`. `isOwn`: true if a command created it, so that no operator needs to name it. */
+export async function provideLocalCounter(network: FabricNetwork, id: number, channel: string) {
+  const folder = counterFolder(network.home, id);
+  if (!hasCounter(folder)) {
+    await stopCounter(folder);
+    await prepareCounter(folder, channel, network);
+    console.error(`Created counter ${id} in ${folder}.`);
+  }
+  const counter = await provideCounter(folder, id, channel);
+  return { counter, isOwn: hasSameKey(counter, readEntry(folder)) };
 }
 
 function readFolder(folder: string, channel?: string): CounterEntry {

@@ -5,12 +5,11 @@ import { countersOf } from '../../ledger/fabric/counters-in-force.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { requireMember } from '../machine/orderer-ids.ts';
 import { inEach } from '../members/procedure.ts';
-import { provideCounter } from '../network/counters.ts';
 import { Failure } from '../terminal/failure.ts';
 import { type CreateChange, changeConsenters, checkChange } from './change-consenters.ts';
 import { createModelChange, type NamedCounters, stateFaultModel } from './change-fault-model.ts';
 import { findEntry, openChannels } from './change-orderers.ts';
-import { counterAdvice, prepareCounter } from './counters.ts';
+import { counterAdvice, prepareCounter, provideLocalCounter } from './counters.ts';
 import { writeFabricNetwork } from './create-network.ts';
 import { counterFolder, type FabricNetwork } from './home.ts';
 import { type ConfigInForce, fetchConfig, readConfigInForce } from './orderer-client.ts';
@@ -105,7 +104,8 @@ async function provideCounters(
     const [folder, { channel }] = [counterFolder(network.home, id), config];
     const entry = findEntry(network, id, config);
     if (entry === undefined) continue;
-    if (!network.hosts) counters.set(entry.id, await provideCounter(folder, id, channel));
+    if (!network.hosts)
+      counters.set(entry.id, (await provideLocalCounter(network, id, channel)).counter);
     else if (typed.has(id) || entry.counter === undefined)
       counters.set(entry.id, typed.get(id) ?? (await prepareCounter(folder, channel, network)));
   }

@@ -41,7 +41,8 @@ export function superviseFabric(network: FabricNetwork): Supervisor {
     folder: (id) => ordererFolder(network.home, id),
     counters: {
       folder: (id) => counterFolder(network.home, id),
-      lostAdvice: '`verbatim fabric orderer fault-model hybrid` lists a new counter in its place.',
+      lostAdvice:
+        '`verbatim fabric orderer fault-model hybrid` lists a new counter in its place. If too few orderers are left to vote on that, as after a restore, `verbatim fabric network restart` does.',
     },
     ports: portsOf,
     program: (id, environment) => ({

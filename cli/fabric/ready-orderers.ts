@@ -24,7 +24,8 @@ export async function findReadyOrderer(
       state.height === undefined ? [] : describeState(ids[index]!, state),
     );
     if (running.length > 0 && performance.now() < deadline) continue;
-    const advice = 'No orderer is ready. Start them with `verbatim fabric network`.';
+    const advice =
+      'No orderer is ready. Start them with `verbatim fabric network`. If too many have lost their votes or their counters, continue with `verbatim fabric network restart`.';
     throw new Failure('failed', [advice, ...running].join('\n'));
   }
 }

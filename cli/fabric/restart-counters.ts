@@ -1,15 +1,46 @@
 /**
  * The counters that the restart block of a `hybrid` channel lists. Instances are taken from the
- * orderers. Another key counts only if the operator names it: a subverted orderer would report a key
- * that it holds itself, and could then vote twice.
+ * orderers. Another key counts only if the operator names it, or a command has created it here: a
+ * subverted orderer would report a key that it holds itself, and could then vote twice.
  */
 import { channelConfig } from '../../ledger/config/config.ts';
 import { type CounterEntry, formatCounter } from '../../ledger/counters.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import { toHex } from '../../ledger/text.ts';
 import { Failure } from '../terminal/failure.ts';
-import { type NamedCounters, runningCounter } from './change-fault-model.ts';
+import { waitOut } from '../terminal/progress.ts';
+import { connectTimeoutMs, type NamedCounters, runningCounter } from './change-fault-model.ts';
+import { provideLocalCounter } from './counters.ts';
+import type { FabricNetwork } from './home.ts';
+import { participationClient } from './orderers.ts';
 import type { ChannelState } from './participation.ts';
+
+/**
+ * Creates and starts the counters that these orderers on this machine lack in a `hybrid` channel. Returns
+ * all that a command has created, because an earlier run may have ended before its restart.
+ */
+export async function provideRestartCounters(
+  network: FabricNetwork,
+  ids: readonly number[],
+  channel: string,
+): Promise<NamedCounters> {
+  const named = new Map<number, CounterEntry>();
+  const provide = async (id: number): Promise<void> => {
+    const client = participationClient(network, id);
+    const state = await client.state(channel);
+    if (state?.faultModel?.name !== 'hybrid' || state.consenter === 0) return;
+    const { counter, isOwn } = await provideLocalCounter(network, id, channel);
+    if (isOwn) named.set(state.consenter, counter);
+    // `chooseCounters` reports a counter that stays out of reach.
+    await waitOut(connectTimeoutMs, async () => {
+      const { key, isPending } = (await client.state(channel))?.counter ?? {};
+      return key === toHex(counter.key) && !isPending ? undefined : 'It is not connected.';
+    });
+  };
+  await Promise.all(ids.map(provide));
+  return named;
+}
 
 /** One for each consenter under this config block. Empty unless the fault model is `hybrid`. */
 export function chooseCounters(
@@ -29,7 +60,10 @@ export function chooseCounters(
       );
     const running = runningCounter(state);
     if (running === undefined)
-      throw new Failure('failed', `Consenter ${id} cannot vote: ${state.counter?.problem}.`);
+      throw new Failure(
+        'failed',
+        `Consenter ${id} cannot vote: ${state.counter?.problem}. Start its counter. If that is lost, create and start a new one on its machine (docs/counter.md), and add --counter ${id}=<key>:<instance>.`,
+      );
     if (!equalBytes(running.key, expected.key)) throw otherKey(id, running);
     return running;
   });

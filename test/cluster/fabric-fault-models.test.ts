@@ -24,7 +24,7 @@ import { makeTempFolder } from '../support/temp-folder.ts';
 t.test(
   'fabric network: continues with a majority, and outlasts the loss of counters',
   async (t) => {
-    const { home, run, fabric, submit, fetchChain, findRejections } = await startNetwork(
+    const { folder, home, run, fabric, submit, fetchChain, findRejections } = await startNetwork(
       t,
       ...['--fault-model', 'crash'],
     );
@@ -76,6 +76,20 @@ t.test(
       code: 0,
       stdout: /^Channel "second" was byzantine, and is hybrid.\nFault model/,
     });
+
+    const backup = join(folder, 'backup');
+    t.match(await run('backup', backup), { code: 0 });
+    await fabric('down');
+    rmSync(home, { recursive: true });
+    t.match(await run('restore', backup), { code: 0 });
+    t.match(await fabric(), { code: 1, stderr: /verbatim fabric network restart/ });
+    t.match(await fabric('restart', '--dry-run'), { code: 0, stderr: /Created counter 3/ });
+    t.match(await fabric('restart'), {
+      code: 0,
+      stdout: /orders again.*orders again/s,
+      stderr: /^$/,
+    });
+    t.match(await submit(2), /^block \d+$/);
   },
 );
 
