@@ -8,7 +8,7 @@ import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { empty, equalBytes } from '../../ledger/protobuf.ts';
 import { findConsenter } from '../channel/administration.ts';
 import { formatAddress } from '../machine/addresses.ts';
-import { requireRemovable } from '../machine/orderer-ids.ts';
+import { requireRemovable, requireRoom } from '../machine/orderer-ids.ts';
 import { Failure } from '../terminal/failure.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { type ConsenterChange, createConsenterUpdate, signConfigUpdate } from './config-update.ts';
@@ -85,6 +85,7 @@ export function addConsenter(
     );
   }
   if (present !== undefined) return noChange(config);
+  requireRoom(config.consenters.length, 'rejected');
   requireCounter(config, consenter);
   const id = consenter.id ?? Math.max(0, ...config.consenters.map((each) => each.id)) + 1;
   return {

@@ -35,6 +35,12 @@ export function requireRemovable(
   );
 }
 
+/** Throws a Failure if a channel with `count` orderers cannot take another one. */
+export function requireRoom(count: number, kind: 'failed' | 'rejected' = 'failed'): void {
+  if (count < orderersMax) return;
+  throw new Failure(kind, `A channel has at most ${orderersMax} orderers. Remove one first.`);
+}
+
 export function requireMember(
   { orderers }: { readonly orderers: readonly number[] },
   id: number,

@@ -11,7 +11,7 @@ import {
   fetchFurtherChannels,
   readChannelFile,
 } from '../channel/network-channels.ts';
-import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
+import { idsUpTo, orderersMax, requireRoom } from '../machine/orderer-ids.ts';
 import { unitName } from '../machine/unit.ts';
 import { joinChannel } from '../network/channels.ts';
 import { provideCounter } from '../network/counters.ts';
@@ -132,6 +132,7 @@ async function requireFittingVersion(
 
 /** The lowest number that is neither that of a member nor that of a folder. */
 function findFreeId({ home, config, local }: Survey): number {
+  requireRoom(config.consenters.length);
   const used = new Set([...config.consenters.map(({ id }) => id), ...findOrdererFolders(home)]);
   const id = idsUpTo(used.size + 1).find((id) => !used.has(id))!;
   if (local === undefined || id <= orderersMax) return id;

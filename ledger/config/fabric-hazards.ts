@@ -14,6 +14,7 @@ import { hasConsenterIdentities } from '../fabric/raft.ts';
 import type { FabricConsenter } from '../fabric/values.ts';
 import type { Identity } from '../msp/msp.ts';
 import { publicKeyId } from '../public-key.ts';
+import { consentersMax } from './membership.ts';
 import { fabricSettings } from './settings.ts';
 
 /** A name that is equal in all configs with this hazard, and its description. */
@@ -49,7 +50,7 @@ function findHazards(crypto: Crypto, config: FabricConfig, creator: Uint8Array):
 
 const nameOf = ({ host, port }: FabricConsenter): string => `consenter ${host}:${port}`;
 
-/** The consenters that could not vote because of their keys or addresses. */
+/** The consenters that could not vote because of their number, keys or addresses. */
 export function consenterHazards(
   crypto: Crypto,
   config: Pick<FabricConfig, 'consensus' | 'consenters'>,
@@ -58,6 +59,8 @@ export function consenterHazards(
   const certificate = hasConsenterIdentities(config) ? 'identity' : 'client TLS certificate';
   const [addresses, keyIds] = [new Set<string>(), new Set<string | undefined>()];
   const hazards: Hazard[] = [];
+  if (consenters.length > consentersMax)
+    hazards.push(['count', `a channel has at most ${consentersMax} consenters`]);
   for (const consenter of consenters) {
     const { host, port, identity } = consenter;
     const keyId = publicKeyId(identity);

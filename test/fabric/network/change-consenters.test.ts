@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import type { Survey } from '../../../cli/channel/administration.ts';
 import {
   addConsenter,
   removeConsenter,
@@ -19,6 +20,8 @@ import { createFabricNetwork, createOrderer } from '../../../cli/fabric/create-n
 import { administratorMspFolder, blockFile } from '../../../cli/fabric/home.ts';
 import { parseOrganisations } from '../../../cli/fabric/options.ts';
 import type { ChannelState, ParticipationClient } from '../../../cli/fabric/participation.ts';
+import { idsUpTo } from '../../../cli/machine/orderer-ids.ts';
+import { joinOrderer } from '../../../cli/members/members.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
 import type { CounterEntry } from '../../../ledger/counters.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
@@ -261,4 +264,15 @@ t.test('fault model: a counter that a restart has put in force keeps its entry',
   const second = await createCounter(2);
   t.same((await replace(2, second)).faultModel?.counters, listed.with(1, second));
   await t.rejects(replace(3, listed[2]!), { message: /verbatim counter renew/ });
+});
+
+t.test('add: a 65th orderer is refused, for Fabric and for REST', async (t) => {
+  const { config: first, createOrderer } = await createChannel(t);
+  const config = Object.assign(first, {
+    consenters: idsUpTo(64).map((id) => ({ ...first.consenters[0]!, id })),
+  });
+  const [entry, message] = [await createOrderer(5), /at most 64 orderers. Remove one/];
+  t.throws(() => addConsenter(config, entry), { message });
+  const survey = { home: await makeTempFolder(t), config, local: { orderers: idsUpTo(64) } };
+  await t.rejects(joinOrderer(survey as unknown as Survey, {}), { message });
 });

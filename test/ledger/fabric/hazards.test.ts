@@ -135,3 +135,14 @@ t.test('hazards: a join block needs consenters that can vote', async (t) => {
     /a unique key/,
   );
 });
+
+t.test('hazards: a 65th consenter is one, also beside an unsupported key', async (t) => {
+  const more = Array.from({ length: 62 }, (_, index) => createMachine(4 + index).entry);
+  const consenters = [...broken.consenters, ...more];
+  const withCount = (count: number) => ({ ...broken, consenters: consenters.slice(0, count) });
+  t.equal(judge(withCount(63), withCount(64)).proposed, undefined);
+  t.match(judge(withCount(64), withCount(65)), {
+    ordered: 'update',
+    proposed: { isHazard: true, why: /at most 64 consenters/ },
+  });
+});
