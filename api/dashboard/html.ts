@@ -35,7 +35,7 @@ export function writePage(assets: Assets | undefined, { title, root, head, body 
 }
 
 /** The page at `/`. It has the frame, so that the first paint does not wait for the script. */
-export function writeDashboard(assets: Assets | undefined): string {
+export function writeDashboard(assets: Assets | undefined, isFabric = false): string {
   const page = { title: 'Verbatim', root: '' };
   if (assets === undefined) {
     const remedy = 'Run `npm run build` in the folder of Verbatim, and reload this page.';
@@ -43,6 +43,7 @@ export function writeDashboard(assets: Assets | undefined): string {
     return writePage(assets, { ...page, body: h('main', content, link('docs', 'API reference')) });
   }
   const head = [
+    isFabric && element('meta', { name: 'fabric-orderer', content: 'true' }),
     element('script', { type: 'module', src: `assets/${assets.script}` }),
     assets.chunks.map((name) => element('link', { rel: 'modulepreload', href: `assets/${name}` })),
   ];

@@ -7,6 +7,10 @@ import { createTabOpener, findBarriers, see, skipReason } from './browser.ts';
 
 const openTab = createTabOpener(t);
 const { url, port } = await startTestApi(t);
+/** Only a REST orderer has `participation`. */
+const setKind = (kind: 'rest' | 'fabric') =>
+  Object.assign(port, { participation: kind === 'rest' ? {} : undefined });
+setKind('rest');
 const { members } = await port.main.cluster();
 const working: readonly MemberJson['role'][] = ['primary', 'backup', 'backup', 'backup'];
 
@@ -141,5 +145,22 @@ t.test(
     t.equal(await page.locator(green).count(), 0);
     t.strictSame(await findBarriers(page), []);
     t.strictSame(errors, []);
+  },
+);
+
+t.test(
+  'dashboard: advises the command for its kind of orderer',
+  { skip: skipReason() },
+  async (t) => {
+    const { page } = await openTab(t);
+    setState(['primary', 'backup', 'recovering', 'recovering'], 'quorum');
+    for (const [kind, path, command] of [
+      ['fabric', '', 'verbatim fabric network restart'],
+      ['rest', `channels/${port.defaultChannel}/`, 'verbatim network restart'],
+    ] as const) {
+      setKind(kind);
+      await page.goto(`${url}/${path}`);
+      t.match(await page.locator('.stopped').textContent(), command);
+    }
   },
 );

@@ -8,6 +8,10 @@ export const baseUrl = new URL('.', location.origin + location.pathname);
 /** The base URL without the name of a channel. */
 export const ordererUrl = new URL(baseUrl.href.replace(/\/channels\/[^/]+\/$/, '/'));
 
+/** True if an orderer for Fabric served the page. Its URLs are the same as those of a REST orderer. */
+export const isFabric = document.querySelector('meta[name="fabric-orderer"]') !== null;
+export const networkCommand = `verbatim ${isFabric ? 'fabric ' : ''}network`;
+
 /** The time until an orderer counts as silent, and the time for a body of many megabytes. */
 const headersTimeoutMs = 8_000;
 const bodyTimeoutMs = 120_000;

@@ -1,6 +1,6 @@
 /** Decides whether transactions are being ordered, and names cause and remedy if they are not. */
 import type { ClusterJson, HealthJson, MemberJson } from '../../json-types.ts';
-import { baseUrl } from './api.ts';
+import { isFabric, networkCommand } from './api.ts';
 
 export type Ordering =
   /** `unknown`: the orderer is no consenter, or the page is out of date. */
@@ -17,8 +17,7 @@ export type Ordering =
 /** A view change takes a fraction of a second, unless the next primaries have failed, too. */
 const viewChangeMsMax = 5000;
 
-const isFabric = /\/channels\/[^/]+\/$/.test(baseUrl.pathname);
-const restartCommand = `verbatim ${isFabric ? 'fabric ' : ''}network restart`;
+const restartCommand = `${networkCommand} restart`;
 const list = new Intl.ListFormat('en-GB');
 
 const namesOf = (members: readonly MemberJson[]): string =>

@@ -25,7 +25,8 @@ export async function guideRoutes(app: App): Promise<void> {
     config: { role: 'none' },
     handler({ client, location: { name, prefix }, accept }) {
       const { port } = app.api;
-      if (accept === htmlType) return pageResponse(writeDashboard);
+      const isFabric = port.participation === undefined;
+      if (accept === htmlType) return pageResponse((assets) => writeDashboard(assets, isFabric));
       const unknown = checkJoined(port, name, client);
       if (unknown !== undefined) return unknown;
       const links = {

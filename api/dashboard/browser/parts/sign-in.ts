@@ -1,7 +1,7 @@
 /** The form for a bearer token, shown if the orderer requires the role `reader`. */
 import { card, command } from '../../layout.ts';
 import { type Child, element, h, prose } from '../../markup.ts';
-import { getToken, type RequestError } from '../api.ts';
+import { getToken, networkCommand, type RequestError } from '../api.ts';
 import { onSubmitted } from '../dom.ts';
 
 export function drawSignIn(problem: RequestError, onToken: (token: string) => void): Child {
@@ -36,7 +36,7 @@ export function drawSignIn(problem: RequestError, onToken: (token: string) => vo
         { id: 'token-help' },
         'This tab keeps it until you sign out or close the tab. An operator creates one with:',
       ),
-      command('verbatim network clients add viewer --role reader'),
+      command(`${networkCommand} clients add viewer --role reader`),
       location.protocol === 'http:' &&
         !isLoopback &&
         h(
