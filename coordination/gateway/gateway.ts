@@ -147,6 +147,7 @@ export class Gateway {
       enclosedTotal: { bytes: 0 },
       answerWord: (word, address) => answerWord(this.view, word, address),
       onSession: (connection) => this.#bySession.set(connection.session, connection),
+      disconnect: (session) => this.#bySession.get(session)?.close(undefined),
       serveSoon: (connection) => this.#serveSoon(connection),
       waitForLease: (connection) => this.#held.add(connection),
       onClose: (connection, reason) => this.#onClose(connection, reason),

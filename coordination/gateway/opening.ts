@@ -14,11 +14,16 @@ import type { Admission } from './admission.ts';
 import { connectionIdentities } from './identities.ts';
 import type { ServedClient } from './served-client.ts';
 
-export type OpeningPort = { readonly follower: Follower; readonly admission: Admission };
+export type OpeningPort = {
+  readonly follower: Follower;
+  readonly admission: Admission;
+  /** Closes the connection that the session has at this gateway, if any. */
+  disconnect(session: number): void;
+};
 
 /** Ends with `onOpened`, or closes the connection. */
 export function openSession(
-  { follower, admission }: OpeningPort,
+  { follower, admission, disconnect }: OpeningPort,
   connection: ServedClient,
   lane: Lane,
   request: ConnectRequest,
@@ -27,6 +32,10 @@ export function openSession(
   const { timeoutMs, socket, network } = connection;
   const isNew = request.session === 0;
   const password = isNew ? randomBytes(passwordBytes) : request.password;
+  const passwordHash = createHash('sha256').update(password).digest().toString('latin1');
+  const { state } = follower.appliedChain;
+  const hasPassword = (): boolean =>
+    state.sessions.get(request.session)?.passwordHash === passwordHash;
   const expire = (): void =>
     connection.end(encodeConnectResponse(expiredResponse, hasReadOnlyFlag));
 
@@ -46,7 +55,8 @@ export function openSession(
   };
 
   const submit = (): void => {
-    const passwordHash = createHash('sha256').update(password).digest().toString('latin1');
+    // `connect` resets the identities, so no write of the old connection may be ordered after it.
+    if (hasPassword()) disconnect(request.session);
     const identities = connectionIdentities(socket);
     const { session } = request;
     const operation = { kind: 'connect', session, passwordHash, timeoutMs, identities } as const;
