@@ -21,6 +21,9 @@ export type OpeningPort = {
   disconnect(session: number): void;
 };
 
+/** No session has the ID 0, so this has no effect. Its result follows all earlier writes. */
+const emptyOperation = { kind: 'request', session: 0, bytes: new Uint8Array() } as const;
+
 /** Ends with `onOpened`, or closes the connection. */
 export function openSession(
   { follower, admission, disconnect }: OpeningPort,
@@ -46,8 +49,6 @@ export function openSession(
     else if (code === codes.sessionExpired) expire();
     else if (code !== codes.ok)
       connection.closeAtLimit(code === codes.quotaExceeded ? 'sessions' : 'identities');
-    else if (request.lastZxid > follower.appliedChain.state.zxid)
-      connection.close('the client has seen writes that this chain does not have');
     else {
       const response = { session, password, timeoutMs };
       connection.onOpened(session, encodeConnectResponse(response, hasReadOnlyFlag));
@@ -63,13 +64,24 @@ export function openSession(
     follower.sequencer.submit(lane, operation, onResult);
   };
 
+  const onCaughtUp = (): void => {
+    if (connection.isClosed) return;
+    if (follower.obstacle !== undefined) connection.close(follower.obstacle);
+    else if (request.lastZxid <= state.zxid) submit();
+    else if (isNew || hasPassword())
+      connection.close('the client has seen writes that this chain does not have');
+    else expire();
+  };
+
   // A gateway that is catching up passes through states that the end of the chain no longer has.
-  const obstacle = follower.sequencer.confirmedAtMs > 0 ? follower.obstacle : undefined;
+  const hasCaughtUp = follower.sequencer.confirmedAtMs > 0;
+  const obstacle = hasCaughtUp ? follower.obstacle : undefined;
   if (obstacle !== undefined) connection.close(obstacle);
   else if (!Number.isSafeInteger(request.session)) expire();
   else {
     const limit = admission.admit(connection, isNew);
-    if (limit === undefined) submit();
-    else connection.closeAtLimit(limit);
+    if (limit !== undefined) connection.closeAtLimit(limit);
+    else if (hasCaughtUp && request.lastZxid <= state.zxid) submit();
+    else follower.sequencer.submit(lane, emptyOperation, onCaughtUp);
   }
 }

@@ -36,3 +36,32 @@ t.test('connections: queued writes keep their rights when the client reconnects'
   await client.request(opcodes.auth, authBody('digest'), xids.auth);
   for (const write of writes) t.equal((await client.request(opcodes.once, write)).code, codes.ok);
 });
+
+t.test('connections: one that is refused for its zxid opens and moves no session', async (t) => {
+  const { port, gateway } = await startGateway(t);
+  const { sessions } = gateway.follower.appliedChain.state;
+  const client = await RawClient.connect(port);
+  const { session, password } = client.response!;
+  const lastZxid = 1_000;
+  t.equal(await new RawClient(port).handshake({ lastZxid }), undefined);
+  t.equal(sessions.size, 1);
+  t.equal(await new RawClient(port).handshake({ lastZxid, session, password }), undefined);
+  t.equal(sessions.get(session)?.connections, 1);
+  await t.resolves(client.request(opcodes.whoAmI));
+  const unknown = await RawClient.connect(port, { lastZxid, session: 999, password });
+  t.equal(unknown.response?.timeoutMs, 0, 'an unknown session is reported as expired');
+});
+
+t.test('connections: a gateway that is behind the client catches up, and serves it', async (t) => {
+  const { port, chain } = await startGateway(t);
+  let isCutOff = false;
+  const behind = await startGateway(t, chain, { orderers: [chain.connect('own', () => isCutOff)] });
+  isCutOff = true;
+  const client = await RawClient.connect(port);
+  const { session, password } = client.response!;
+  const { zxid: lastZxid } = await client.request(opcodes.create, createBody('/a'));
+  isCutOff = false;
+  t.ok(behind.gateway.follower.appliedChain.state.zxid < lastZxid);
+  const moved = await RawClient.connect(behind.port, { session, password, lastZxid });
+  t.equal(moved.response?.session, session);
+});
