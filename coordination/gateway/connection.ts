@@ -49,6 +49,8 @@ export class Connection implements QueueOwner {
   timeoutMs = 0;
   heardAtMs = performance.now();
   isClosed = false;
+  /** True while the connection is closed for requests, and its last replies wait for the lease. */
+  #isEnding = false;
   readonly #port: ConnectionPort;
   readonly #socket: ClientSocket;
   readonly #queue: RequestQueue;
@@ -86,6 +88,7 @@ export class Connection implements QueueOwner {
 
   /** Handles the frames that have arrived, and sends what is due. */
   serve(): void {
+    if (this.#isEnding) this.#sendLast();
     if (this.isClosed) return;
     const [socket, { turns, buffers }] = [this.#socket, this.#port];
     const turn = turns.begin(this);
@@ -213,8 +216,25 @@ export class Connection implements QueueOwner {
   end(last?: Uint8Array): void {
     if (this.isClosed) return;
     if (last !== undefined) this.#socket.output.raw(last);
-    this.#release(undefined);
-    this.#socket.end();
+    this.isClosed = true;
+    this.#isEnding = true;
+    this.#queue.close();
+    const { state, follower } = this.#port;
+    // Replies need no lease if they end with the news that this gateway does not have the session.
+    const hasSession = state.sessions.get(this.session)?.gateway === follower.sequencer.gateway;
+    this.#sendLast(hasSession);
+  }
+
+  #sendLast(isLeaseNeeded = true): void {
+    const { follower, buffers } = this.#port;
+    if (isLeaseNeeded && !renewLease(follower.sequencer, this.timeoutMs)) {
+      this.#socket.setPaused(true);
+      this.#port.waitForLease(this);
+      buffers.update(this);
+    } else {
+      this.#release(undefined);
+      this.#socket.end();
+    }
   }
 
   closeAtLimit(limit: LimitName): void {
@@ -224,17 +244,18 @@ export class Connection implements QueueOwner {
 
   /** No effect on a connection that still sends its last replies. */
   close(reason: string | undefined): void {
-    if (!this.isClosed || this.socket.destroyed) this.#destroy(reason);
+    if (!this.isClosed || this.#isEnding || this.socket.destroyed) this.#destroy(reason);
   }
 
   #destroy(reason: string | undefined): void {
-    if (!this.isClosed) this.#release(reason);
+    if (!this.isClosed || this.#isEnding) this.#release(reason);
     this.#port.buffers.remove(this);
     this.#socket.destroy();
   }
 
   #release(reason: string | undefined): void {
     this.isClosed = true;
+    this.#isEnding = false;
     this.#queue.close();
     this.#port.onClose(this, reason);
   }

@@ -65,3 +65,29 @@ t.test('connections: a gateway that is behind the client catches up, and serves 
   const moved = await RawClient.connect(behind.port, { session, password, lastZxid });
   t.equal(moved.response?.session, session);
 });
+
+for (const isCutOff of [false, true]) {
+  const outcome = isCutOff ? 'are dropped at the cut-off' : 'wait for the lease';
+  t.test(`connections: the replies up to a failed authentication ${outcome}`, async (t) => {
+    let nowMs = performance.now();
+    t.capture(performance, 'now', () => nowMs);
+    const { port, chain, gateway } = await startGateway(t);
+    const client = await RawClient.connect(port, { timeoutMs: 40_000 });
+    const { socket } = [...gateway.view.connections][0]!;
+    const { bytesWritten } = socket;
+    const resume = chain.pause();
+    nowMs += 11_000;
+    client.send(opcodes.ping, jute(), xids.ping);
+    client.send(opcodes.auth, authBody('unknown'), xids.auth);
+    await until(() => gateway.view.totals.authenticationFailures === 1);
+    t.equal(socket.bytesWritten, bytesWritten);
+    if (isCutOff) nowMs += 15_000;
+    else {
+      resume();
+      t.equal((await client.reply()).xid, xids.ping);
+      t.equal((await client.reply()).code, codes.authFailed);
+    }
+    t.equal(await client.nextFrame(), undefined);
+    t.equal(gateway.view.connections.size, 0);
+  });
+}
