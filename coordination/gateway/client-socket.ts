@@ -5,6 +5,8 @@ import { JuteWriter } from '../wire/jute.ts';
 
 /** No further requests are served while the client has this much to read. */
 const unreadBytesPause = 1 << 20;
+/** This much is still received meanwhile, so that the pings of a slow reader keep its session. */
+const waitingBytesMax = 1 << 20;
 const outputBytesMin = 512;
 /** Time for a client to read the last reply. */
 const endTimeoutMs = 5_000;
@@ -12,6 +14,8 @@ const endTimeoutMs = 5_000;
 export type SocketListener = {
   /** Bytes have arrived, or the client has read its replies. */
   onReady(): void;
+  /** Bytes have arrived that are served only when the client has read its replies. */
+  onHeard(): void;
   onClose(): void;
 };
 
@@ -20,6 +24,7 @@ export class ClientSocket {
   input = new FrameReader();
   #output: JuteWriter | undefined;
   #isPaused = false;
+  #isReceiving = true;
   readonly #onWritten: (error?: Error | null) => void;
 
   constructor(socket: Socket, listener: SocketListener) {
@@ -31,6 +36,7 @@ export class ClientSocket {
     socket.on('data', (chunk: Buffer) => {
       if (socket.writableEnded) return;
       this.input.push(chunk);
+      if (this.isCongested) listener.onHeard();
       listener.onReady();
     });
     socket.on('close', () => listener.onClose());
@@ -77,12 +83,15 @@ export class ClientSocket {
     this.socket.write(isSparse ? Buffer.from(output.finish()) : output.finish(), this.#onWritten);
   }
 
-  /** While it is paused, further requests wait in the kernel. */
+  /** While it is paused, further requests wait in the kernel; in a congestion, first in `input`. */
   setPaused(isPaused: boolean): void {
-    if (isPaused === this.#isPaused) return;
     this.#isPaused = isPaused;
-    if (isPaused) this.socket.pause();
-    else this.socket.resume();
+    const isReceiving =
+      !isPaused || (this.isCongested && this.input.pendingBytes < waitingBytesMax);
+    if (isReceiving === this.#isReceiving) return;
+    this.#isReceiving = isReceiving;
+    if (isReceiving) this.socket.resume();
+    else this.socket.pause();
   }
 
   /** Closes the connection after the collected bytes. */

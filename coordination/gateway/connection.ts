@@ -67,6 +67,9 @@ export class Connection implements QueueOwner {
     this.#port = port;
     this.#socket = new ClientSocket(socket, {
       onReady: () => this.serve(),
+      onHeard: () => {
+        this.heardAtMs = performance.now();
+      },
       onClose: () => this.close(undefined),
     });
     this.#queue = new RequestQueue(port, this, this.#socket);

@@ -91,3 +91,33 @@ for (const isCutOff of [false, true]) {
     t.equal(gateway.view.connections.size, 0);
   });
 }
+
+t.test('connections: a client with unread events is heard, in bounded memory', async (t) => {
+  let nowMs = performance.now();
+  t.capture(performance, 'now', () => nowMs);
+  const { port, gateway } = await startGateway(t);
+  const client = await RawClient.connect(port);
+  const connection = [...gateway.view.connections][0]!;
+  const { socket } = connection;
+  client.socket.pause();
+  const event = jute()
+    .int(xids.event)
+    .long(0)
+    .int(0)
+    .raw(Buffer.alloc(16 << 20));
+  connection.sendEvent(jute().buffer(event.finish()).finish());
+  await until(() => socket.writableLength > 0);
+  const { bytesRead } = socket;
+  nowMs += 100;
+  client.send(opcodes.ping, jute(), xids.ping);
+  await until(() => socket.bytesRead > bytesRead);
+  t.equal(connection.heardAtMs, nowMs);
+
+  const { bufferedBytes } = connection;
+  for (let i = 0; i < 16; i++) client.send(opcodes.whoAmI, jute().raw(Buffer.alloc(1 << 19)));
+  await until(() => socket.isPaused());
+  t.ok(connection.bufferedBytes < bufferedBytes + (2 << 20));
+  client.socket.resume();
+  t.equal((await client.reply()).xid, xids.ping);
+  for (let i = 0; i < 16; i++) await client.reply();
+});
