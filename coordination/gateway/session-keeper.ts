@@ -14,6 +14,9 @@
  *   gateway ends it T after the client's last request.
  * - These times begin again after a bundle has taken longer than T/8: the orderers may have paused. To
  *   notice that, every gateway sends a bundle each T/8 while a session has been silent for T/2.
+ * - Delays below T/4 cut no client off, and must not keep the locks of a dead one. Only the first in a
+ *   period of silence restarts the timeout. Later ones add their part above T/8, so that the timeout
+ *   runs even if every bundle is slow.
  */
 import type { Lane, Sequencer } from '../chain/sequencer.ts';
 import { isDue } from '../state/execute.ts';
@@ -55,6 +58,8 @@ export class SessionKeeper {
   readonly #reapLane: Lane = [];
   /** By session: the time from which its timeout runs, as far as it is known at the last sweep. */
   readonly #aliveAtMs = new Map<number, number>();
+  /** By session: when a delay restarted its timeout, if it has been silent since. */
+  readonly #restartedAtMs = new Map<number, number>();
   /** By gateway: the last bundle that a sweep has found, and when. */
   #bundles = new Map<number, { readonly number: number; readonly seenAtMs: number }>();
   readonly #expiring = new Set<number>();
@@ -69,20 +74,30 @@ export class SessionKeeper {
 
   /** The client of this session was heard at this time, or the session has got a connection. */
   markAlive(session: number, atMs: number): void {
-    if (this.#state.sessions.has(session))
-      this.#aliveAtMs.set(session, Math.max(atMs, this.#aliveAtMs.get(session) ?? atMs));
+    if (!this.#state.sessions.has(session)) return;
+    this.#aliveAtMs.set(session, Math.max(atMs, this.#aliveAtMs.get(session) ?? atMs));
+    if (atMs > (this.#restartedAtMs.get(session) ?? atMs)) this.#restartedAtMs.delete(session);
   }
 
   onSessionEnd(session: number): void {
     this.#aliveAtMs.delete(session);
+    this.#restartedAtMs.delete(session);
   }
 
   /** The orderers, or this process, have paused for this long. */
   onDelay(delayMs: number): void {
     if (delayMs < sweepIntervalMs) return;
     const now = performance.now();
-    for (const { id, timeoutMs } of this.#state.sessions.values())
-      if (delayMs > timeoutShares.pause * timeoutMs) this.markAlive(id, now);
+    for (const { id, timeoutMs } of this.#state.sessions.values()) {
+      const excessMs = delayMs - timeoutShares.pause * timeoutMs;
+      if (excessMs <= 0) continue;
+      if (delayMs < timeoutShares.lease * timeoutMs && this.#restartedAtMs.has(id))
+        this.#aliveAtMs.set(id, Math.min(now, this.#aliveAtMs.get(id)! + excessMs));
+      else {
+        this.#aliveAtMs.set(id, now);
+        this.#restartedAtMs.set(id, now);
+      }
+    }
   }
 
   /** Call every `sweepIntervalMs`. */
@@ -105,7 +120,7 @@ export class SessionKeeper {
       const heardAtMs = isOwn
         ? this.#connections.get(id)?.heardAtMs
         : this.#bundles.get(gateway)!.seenAtMs;
-      this.markAlive(id, heardAtMs ?? this.#aliveAtMs.get(id) ?? now);
+      if (heardAtMs !== undefined || !this.#aliveAtMs.has(id)) this.markAlive(id, heardAtMs ?? now);
       const silentMs = now - this.#aliveAtMs.get(id)!;
       const pauseMs = timeoutShares.pause * timeoutMs;
       if (silentMs >= timeoutMs && waitingMs <= pauseMs) this.#expire(session);
