@@ -4,8 +4,9 @@
  * every core's cache has to hold all orderers, instead of its share of them.
  *
  * A new thread inherits the core. That suits the journal's thread, because the main thread waits for it.
- * All other threads are started through `withAllCores`.
+ * Other lasting threads are started through `withAllCores`.
  */
+import { access } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { attempt } from '../../ledger/attempt.ts';
 import { loadAddon } from '../../ledger/bulk/native.ts';
@@ -35,7 +36,10 @@ export function bindToCore(id: number, localIds: readonly number[]): number | un
   if (cores === undefined) return undefined;
   // Not `coreCount`, which a quota of CPU time lowers while it leaves all cores to choose from.
   const index = chooseCore(id, localIds, cores.count());
-  if (index !== undefined && cores.bind(index)) boundIndex = index;
+  if (index === undefined) return undefined;
+  // libuv starts the threads of its pool at the first job, which Node 24 has not given it yet.
+  access('/', () => {});
+  if (cores.bind(index)) boundIndex = index;
   return boundIndex;
 }
 

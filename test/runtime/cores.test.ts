@@ -59,6 +59,21 @@ t.test(
 );
 
 t.test(
+  "cores: libuv's pool is not bound if its first job comes later",
+  needsTwoCores,
+  async (t) => {
+    // `require` loads modules without the pool, as `import` does in Node 24.
+    const program = `
+    const { bindToCore } = require(url.fileURLToPath(${moduleOf('orderer/runtime/cores')}));
+    const { allowedCores } = require(url.fileURLToPath(${moduleOf('test/support/allowed-cores')}));
+    bindToCore(1, [...Array(${2 * cores.length}).keys()]);
+    fs.access('.', () => {});
+    fs.readdirSync('/proc/self/task').filter((id) => allowedCores(id).length === 1).length`;
+    t.equal(execFileSync(process.execPath, ['-p', program], { encoding: 'utf8' }), '1\n');
+  },
+);
+
+t.test(
   'cores: no code of an orderer starts a worker or counts cores as a bound thread',
   async (t) => {
     const unaware = /(?<!withAllCores\(\s*\(\) =>\s*)new Worker\(|availableParallelism\(/;
