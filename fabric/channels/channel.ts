@@ -42,6 +42,8 @@ export type ConsenterStatus = {
   readonly isEvicted: boolean;
   /** By position in the config: true for this orderer, and for those that it reaches. */
   readonly active: readonly boolean[];
+  /** The positions of those that cannot use their trusted counters. */
+  readonly withoutCounter?: readonly number[];
 };
 
 export interface Channel {

@@ -19,6 +19,7 @@ export class ClusterWatch {
   /** True if there has been no leader for seconds. */
   hasLostLeader = false;
   isEvicted = false;
+  withoutCounter: readonly number[] = [];
   readonly #log: ClusterLog;
   readonly #onChange: () => void;
   readonly #now: () => number;
@@ -60,6 +61,7 @@ export class ClusterWatch {
     this.#setConnected([]);
     this.#lastConnectedMs = new Map([...this.#lastConnectedMs].filter(([id]) => ids.includes(id)));
     this.#ids = ids;
+    this.withoutCounter = [];
     this.#view = undefined;
     this.#isConnecting = true;
     if (self === 0) this.stop();
@@ -69,8 +71,15 @@ export class ClusterWatch {
     if (isEvicted) this.#log.onEviction();
   }
 
-  onClusterReport({ view, primaryOfView, primary, connected }: ClusterReport): void {
+  onClusterReport({
+    view,
+    primaryOfView,
+    primary,
+    connected,
+    withoutCounter = [],
+  }: ClusterReport): void {
     if (this.self === 0) return;
+    this.withoutCounter = withoutCounter;
     const before = { leader: this.leader, connected: String(this.#connected) };
     const leader = this.#ids[primary ?? -1] ?? 0;
     const designated = this.#ids[primaryOfView] ?? 0;

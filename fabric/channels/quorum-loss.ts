@@ -36,8 +36,16 @@ export async function findQuorumLoss(
       (change) => change.kind === 'kept' && (!isKnown || consenters.active[change.position]),
     ),
   );
+  const lacksCounter = (change: ConsenterChange): boolean =>
+    next.faultModel.name === 'hybrid' &&
+    change.kind === 'kept' &&
+    consenters.withoutCounter?.includes(change.position) === true;
   const isLost = (): boolean =>
-    losesQuorum(changes, next.faultModel, (change) => available.has(change));
+    losesQuorum(
+      changes,
+      next.faultModel,
+      (change) => available.has(change) && !lacksCounter(change),
+    );
   if (!isLost()) return undefined;
   // Fabric's BFT orderers accept several new consenters at once. Its Raft orderers do not count one.
   const candidates = changes.filter(
@@ -53,11 +61,15 @@ export async function findQuorumLoss(
   const fabricText = `consensus metadata update for channel config update is invalid: ${alive}, configuration will result in quorum loss`;
   // Fabric's Raft orderers refuse the loss of a majority, with this text.
   if (isRaft(channel) && 2 * available.size <= changes.length) return fabricText;
-  const missing = changes
-    .filter((change) => !available.has(change))
-    .map(({ consenter: { host, port } }) => `${host}:${port}`);
+  const describe = (cause: string, hasCause: (change: ConsenterChange) => boolean): string => {
+    const found = changes
+      .filter(hasCause)
+      .map(({ consenter: { host, port } }) => `${host}:${port}`);
+    return found.length === 0 ? '' : `, and these ${cause}: ${found.join(', ')}`;
+  };
+  const missing = describe('are down, new or changed', (change) => !available.has(change));
   const needed = `${next.faultModel.quorum} of the ${changes.length} consenters must vote`;
-  return `${fabricText}: ${needed}, and these are down, new or changed: ${missing.join(', ')}`;
+  return `${fabricText}: ${needed}${missing}${describe('cannot use their counters', lacksCounter)}`;
 }
 
 /**

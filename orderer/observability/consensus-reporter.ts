@@ -17,6 +17,8 @@ export type ClusterReport = {
   readonly primary: ReplicaId | undefined;
   /** This replica included. */
   readonly connected: readonly boolean[];
+  /** The replicas that cannot use their trusted counters, if there are any. */
+  readonly withoutCounter?: readonly ReplicaId[];
 };
 
 export type ReporterDependencies = {
@@ -96,10 +98,16 @@ export class ConsensusReporter {
     const isActive = view === requestedView && !isAwaitingPeerHistory;
     const isConnected = isQuorumConnected && peers[primaryOfView]?.connected === true;
     const primary = isActive && isConnected ? primaryOfView : undefined;
+    const withoutCounter = [...peers.keys()].filter((replica) =>
+      replica === this.#status.self
+        ? this.#status.lacksCounter
+        : peers[replica]!.status?.lacksCounter,
+    );
     const last = this.#cluster;
     const isSame =
       last?.view === view &&
       last.primary === primary &&
+      String(last.withoutCounter ?? []) === String(withoutCounter) &&
       peers.every(({ connected }, replica) => connected === last.connected[replica]);
     if (isSame) return;
     this.#cluster = {
@@ -107,6 +115,7 @@ export class ConsensusReporter {
       primaryOfView,
       primary,
       connected: peers.map(({ connected }) => connected),
+      ...(withoutCounter.length > 0 && { withoutCounter }),
     };
     this.#onClusterReport?.(this.#cluster);
   }

@@ -1,5 +1,5 @@
 import t from 'tap';
-import type { ConsensusStatus } from '../../orderer/consensus/status.ts';
+import type { ConsensusStatus, PeerStatus } from '../../orderer/consensus/status.ts';
 import {
   type ClusterReport,
   ConsensusReporter,
@@ -86,6 +86,24 @@ t.test('reporter: the primary is known in a view that a quorum takes part in', a
     { view: 1, primaryOfView: 1, primary: undefined, connected: [true, false, true, true] },
   ]);
 });
+
+t.test(
+  'reporter: names the replicas that cannot use their counters, once for each change',
+  async (t) => {
+    const { clusters, report } = createReports();
+    const peers = [false, false, true, false].map((lacksCounter) => ({
+      connected: true,
+      status: { lacksCounter } as PeerStatus,
+    }));
+    const withPeer = { ...normal, self: 0, peers };
+    for (const state of [normal, withPeer, withPeer, { ...withPeer, lacksCounter: true }])
+      report(state);
+    t.strictSame(
+      clusters.map(({ withoutCounter }) => withoutCounter),
+      [undefined, [2], [0, 2]],
+    );
+  },
+);
 
 t.test('reporter: a slow primary is logged once per view, and counted', async (t) => {
   const { lines, metrics, report } = createReports();

@@ -1,9 +1,11 @@
 import t from 'tap';
 import { submitConfigUpdate } from '../../../fabric/channels/config-update.ts';
+import { findQuorumLoss } from '../../../fabric/channels/quorum-loss.ts';
 import { parseBlock } from '../../../ledger/block.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { metaPolicy } from '../../../ledger/fabric/encode-policy.ts';
 import { validateWrappedConfig } from '../../../ledger/fabric/update.ts';
+import { type FaultModelName, faultModelOf } from '../../../ledger/fault-model.ts';
 import {
   batchSize,
   changed,
@@ -117,6 +119,33 @@ t.test('config update: a Raft channel refuses to lose its quorum', async (t) => 
   t.match(await submit([a], [true], [a, b]), { status: 200 });
   t.same(await submit([a, b], [false, false], [a]), { status: 503, info: 'no Raft leader' });
 });
+
+t.test(
+  'config update: the quorum of hybrid does not count a consenter without its counter',
+  async (t) => {
+    const all = read(channelGroup);
+    const configOf = (name: FaultModelName, ...positions: number[]) =>
+      Object.assign(read(channelGroup), {
+        consenters: positions.map((position) => all.consenters[position]!),
+        faultModel: faultModelOf(name, positions.length),
+      });
+    const channel = {
+      config: configOf('hybrid', 0, 1, 2),
+      consenters: {
+        ...createChannel().consenters,
+        active: [true, true, true],
+        withoutCounter: [2],
+      },
+    };
+    const { host, port } = all.consenters[2]!;
+    t.match(
+      await findQuorumLoss(channel, configOf('hybrid', 0, 2)),
+      `quorum loss: 2 of the 2 consenters must vote, and these cannot use their counters: ${host}:${port}`,
+    );
+    t.equal(await findQuorumLoss(channel, configOf('hybrid', 0, 1)), undefined);
+    t.equal(await findQuorumLoss(channel, configOf('crash', 0, 2)), undefined);
+  },
+);
 
 t.test('config update: refuses what Fabric refused, with its answers', async (t) => {
   const channel = new MemoryChannel({ config: genesisConfig });
