@@ -43,6 +43,7 @@ export class ChannelRegistry<Channel extends JoinedChannel> {
   async open(channel: Channel): Promise<void> {
     if (this.#isClosed) throw new ParticipationError('failed', 'the orderer is stopping');
     this.#channels.set(channel.hosted.name, channel);
+    this.notify();
     await channel.hosted.open();
   }
 
