@@ -54,7 +54,7 @@ export function openGrpcService(options: GrpcServiceOptions): GrpcService {
 }
 
 /** A block that does not fit into the cache of a worker can be read once for each of its clients. */
-const cachedBytesMin = 16 << 20;
+const cachedBytesMin = 32 << 20;
 
 /** Divides the limits on what all calls hold together. Each worker keeps room for the largest message. */
 function shareOfLimits({ workers = 0, settings, limits: given }: GrpcServiceOptions): GrpcLimits {
