@@ -30,11 +30,11 @@ import {
   administratorMspFolder,
   counterFolder,
   type FabricNetwork,
+  findEntry,
   ordererAddress,
   ordererFolder,
   ordererHost,
   ordererMsp,
-  ordererPort,
   ordererTlsRoot,
   restUrl,
   settingsFile,
@@ -226,19 +226,6 @@ function openChannel(
     fetchHeight: async () => (await other.find(channel))?.height ?? 0,
     join: async () => (await own.find(channel)) ?? own.join(await other.configBlock(channel)),
   };
-}
-
-/**
- * The entry of an orderer in the channel config, found by its address: in Raft channels, the id of a
- * consenter is its position in the list.
- */
-export function findEntry(
-  network: FabricNetwork,
-  id: number,
-  { consenters }: FabricConfig,
-): FabricConsenter | undefined {
-  const [host, port] = [ordererHost(network, id), ordererPort(network, id)];
-  return consenters.find((each) => each.host === host && each.port === port);
 }
 
 const save = ({ home, ...options }: FabricNetwork): Promise<void> =>

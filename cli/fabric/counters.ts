@@ -10,8 +10,11 @@ import { stopCounter } from '../supervisor/counters.ts';
 import { Failure } from '../terminal/failure.ts';
 import { counterFolder, type FabricNetwork } from './home.ts';
 
-/** Has the public `<key>:<instance>` of a counter that a command created. It stays when the folder is moved. */
+/** Has the public `<key>:<instance>` of a counter that a command created or was given. It stays when the folder is moved. */
 const entryFile = (folder: string): string => `${folder}.entry`;
+
+export const writeEntry = (folder: string, counter: CounterEntry): Promise<void> =>
+  writeDurably(entryFile(folder), `${formatCounter(counter)}\n`);
 
 function readEntry(folder: string): CounterEntry | undefined {
   const file = entryFile(folder);
@@ -39,8 +42,7 @@ export async function prepareCounter(
     if (moved) return moved;
     await createCounter(folder, { isMovable: hosts !== undefined });
   }
-  if (isNew || hosts)
-    await writeDurably(entryFile(folder), `${formatCounter(readFolder(folder))}\n`);
+  if (isNew || hosts) await writeEntry(folder, readFolder(folder));
   return readFolder(folder, channel);
 }
 

@@ -4,6 +4,8 @@
  */
 
 import { join } from 'node:path';
+import type { FabricConfig } from '../../ledger/fabric/config.ts';
+import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { formatAddress, withoutBrackets } from '../machine/addresses.ts';
 import { type NetworkBase, readNetworkFile } from '../machine/network-file.ts';
 import { type Access, apiHost, apiPort, networkHome, type Provider } from '../network/home.ts';
@@ -115,4 +117,17 @@ export function openFabricNetwork(home: string): FabricNetwork {
     'configuration',
     `There is no network of Fabric orderers in ${home}. Create one with \`verbatim fabric network\`.`,
   );
+}
+
+/**
+ * The entry of an orderer in the channel config, found by its address: in Raft channels, the id of a
+ * consenter is its position in the list.
+ */
+export function findEntry(
+  network: FabricNetwork,
+  id: number,
+  { consenters }: FabricConfig,
+): FabricConsenter | undefined {
+  const [host, port] = [ordererHost(network, id), ordererPort(network, id)];
+  return consenters.find((each) => each.host === host && each.port === port);
 }

@@ -1,20 +1,21 @@
 /** Changes the fault model, or replaces lost counters, in a network that `verbatim fabric network` made. */
 
-import { type CounterEntry, formatCounter } from '../../ledger/counters.ts';
+import { existsSync } from 'node:fs';
+import type { CounterEntry } from '../../ledger/counters.ts';
 import { countersOf } from '../../ledger/fabric/counters-in-force.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
+import { toHex } from '../../ledger/text.ts';
 import { requireMember } from '../machine/orderer-ids.ts';
 import { inEach } from '../members/procedure.ts';
 import { Failure } from '../terminal/failure.ts';
 import { type CreateChange, changeConsenters, checkChange } from './change-consenters.ts';
 import { createModelChange, type NamedCounters, stateFaultModel } from './change-fault-model.ts';
-import { findEntry, openChannels } from './change-orderers.ts';
-import { counterAdvice, prepareCounter, provideLocalCounter } from './counters.ts';
+import { openChannels } from './change-orderers.ts';
+import { counterAdvice, prepareCounter, provideLocalCounter, writeEntry } from './counters.ts';
 import { writeFabricNetwork } from './create-network.ts';
-import { counterFolder, type FabricNetwork } from './home.ts';
+import { counterFolder, type FabricNetwork, findEntry, ordererFolder } from './home.ts';
 import { type ConfigInForce, fetchConfig, readConfigInForce } from './orderer-client.ts';
 import { participationClient } from './orderers.ts';
-import type { ParticipationClient } from './participation.ts';
 
 export type ModelOptions = {
   /** The only channel to change. */
@@ -45,7 +46,7 @@ export async function changeFaultModel(
   const change: CreateChange = async (config) => {
     const named = name === 'hybrid' ? await provideCounters(network, config, typed) : typed;
     const checked = await createModelChange(config, clients, stateFaultModel(config, name, named));
-    if (name === 'hybrid') await requireSameCounters(config, clients);
+    if (name === 'hybrid') await requireSameCounters(network, config);
     return checked;
   };
   await inEach(changed, ({ access }) => checkChange(access, change)).catch((error) => {
@@ -62,6 +63,8 @@ export async function changeFaultModel(
     console.log(`Channel "${access.channel}" was ${before}, and is ${name}.`);
   });
   const { home, ...options } = network;
+  for (const [id, counter] of typed)
+    if (existsSync(ordererFolder(home, id))) await writeEntry(counterFolder(home, id), counter);
   if (only === undefined || only === network.channel)
     await writeFabricNetwork(home, { ...options, faultModel: name });
 }
@@ -113,10 +116,11 @@ async function provideCounters(
 }
 
 /** The orderer that has delivered the config could have put a key of its own among its counters. */
-async function requireSameCounters(config: ConfigInForce, clients: readonly ParticipationClient[]) {
+async function requireSameCounters(network: FabricNetwork, config: ConfigInForce) {
   const describe = (each: ConfigInForce): string =>
-    [...countersOf(each), ...each.countersInForce].map(formatCounter).join();
-  for (const client of clients) {
+    [...countersOf(each), ...each.countersInForce].map(({ key }) => toHex(key)).join();
+  for (const id of network.orderers.filter((id) => findEntry(network, id, config))) {
+    const client = participationClient(network, id);
     const other = readConfigInForce(await client.configBlock(config.channel));
     if (describe(other) === describe(config)) continue;
     throw new Failure(

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { faultModelOf } from '../../ledger/fault-model.ts';
 import { describeState, isReady } from '../supervisor/orderer-state.ts';
 import { Failure } from '../terminal/failure.ts';
-import type { FabricNetwork } from './home.ts';
+import { type FabricNetwork, findEntry } from './home.ts';
 import { type ChannelAccess, fetchConfig } from './orderer-client.ts';
 import { fetchFabricState, superviseFabric } from './orderers.ts';
 
@@ -45,10 +45,15 @@ export async function requireQuorumWithout(
   access: ChannelAccess,
   change: Change,
 ): Promise<void> {
-  const { faultModel } = await fetchConfig(access);
+  const config = await fetchConfig(access);
+  const { faultModel, consenters } = config;
   const others = network.orderers.filter((other) => other !== id);
+  // Consenters that the network does not know cannot be asked here, and are taken to vote.
+  const unknownCount =
+    consenters.length - network.orderers.filter((each) => findEntry(network, each, config)).length;
   const { quorum } =
-    change === 'removed' ? faultModelOf(faultModel.name, others.length) : faultModel;
+    change === 'removed' ? faultModelOf(faultModel.name, others.length + unknownCount) : faultModel;
+  const needed = quorum - unknownCount;
   for (const deadline = performance.now() + settleTimeoutMs; ; await sleep(100)) {
     const states = await Promise.all(
       others.map((other) => fetchFabricState(network, other, access.channel)),
@@ -57,13 +62,13 @@ export async function requireQuorumWithout(
       ({ height, lacksCounter }) => height !== undefined && !lacksCounter,
     );
     const voting = running.filter(isReady);
-    if (voting.length >= quorum) return;
-    if (running.length >= quorum && performance.now() < deadline) continue;
+    if (voting.length >= needed) return;
+    if (running.length >= needed && performance.now() < deadline) continue;
     const advice =
-      others.length < quorum
+      others.length < needed
         ? 'Run `verbatim fabric orderer add` first.'
         : 'Start the others first, with their counters if they have any.';
-    const problem = `Orderer ${id} was not ${change}: ${voting.length} of the other orderers can vote, and the quorum is ${quorum}. ${advice}`;
+    const problem = `Orderer ${id} was not ${change}: ${voting.length + unknownCount} of the other orderers can vote, and the quorum is ${quorum}. ${advice}`;
     const causes = states.flatMap((state, index) =>
       isReady(state) ? [] : describeState(others[index]!, state),
     );

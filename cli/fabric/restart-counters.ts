@@ -3,6 +3,7 @@
  * orderers. Another key counts only if the operator names it, or a command has created it here: a
  * subverted orderer would report a key that it holds itself, and could then vote twice.
  */
+import { hasCounter } from '../../counter/process/folder.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
 import { type CounterEntry, formatCounter } from '../../ledger/counters.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -12,7 +13,7 @@ import { Failure } from '../terminal/failure.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { connectTimeoutMs, type NamedCounters, runningCounter } from './change-fault-model.ts';
 import { provideLocalCounter } from './counters.ts';
-import type { FabricNetwork } from './home.ts';
+import { counterFolder, type FabricNetwork } from './home.ts';
 import { participationClient } from './orderers.ts';
 import type { ChannelState } from './participation.ts';
 
@@ -30,6 +31,10 @@ export async function provideRestartCounters(
     const client = participationClient(network, id);
     const state = await client.state(channel);
     if (state?.faultModel?.name !== 'hybrid' || state.consenter === 0) return;
+    // The operator runs this counter from another folder, for example under another user.
+    const folder = counterFolder(network.home, id);
+    if (state.counter?.isReachable && state.counter.problem === undefined && !hasCounter(folder))
+      return;
     const { counter, isOwn } = await provideLocalCounter(network, id, channel);
     if (isOwn) named.set(state.consenter, counter);
     // `chooseCounters` reports a counter that stays out of reach.

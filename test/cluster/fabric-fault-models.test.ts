@@ -1,6 +1,6 @@
 /** Fabric networks in the fault models `crash` and `hybrid` make blocks that peers accept. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import {
@@ -132,6 +132,7 @@ t.test('fabric network: on other machines, only the lost counter is replaced', a
     code: 0,
     stderr: /^$/,
   });
+  t.equal(readFileSync(`${counterFolder(home, 2)}.entry`, 'utf8'), `${counter}\n`);
   t.notOk(network.orderers.some((id) => existsSync(counterFolder(home, id))));
   await machines.waitUntilReady();
 });
