@@ -117,7 +117,6 @@ const longTests = [
   'simulation/catch-up',
   'simulation/costs',
   'simulation/crash',
-  'simulation/payload',
   'simulation/reconfigure',
   'simulation/regression-case',
   'simulation/simulate',
