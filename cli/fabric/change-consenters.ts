@@ -156,7 +156,7 @@ const noChange = ({ consenters, ordererEndpoints }: FabricConfig): ConsenterChan
 
 const hasSameAddress = (a: Place, b: Place): boolean => a.host === b.host && a.port === b.port;
 
-/** `present`: an entry of the config. In some Raft channels it has TLS certificates only. */
+/** `present`: a consenter of the config. In some Raft channels it has TLS certificates only. */
 function hasSameCertificates(
   present: FabricConsenter,
   consenter: Omit<FabricConsenter, 'id'>,

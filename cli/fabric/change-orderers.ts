@@ -30,7 +30,7 @@ import {
   administratorMspFolder,
   counterFolder,
   type FabricNetwork,
-  findEntry,
+  findConsenterOf,
   ordererAddress,
   ordererFolder,
   ordererHost,
@@ -108,7 +108,7 @@ export async function removeOrderer(network: FabricNetwork, id: number): Promise
 export async function replaceOrderer(network: FabricNetwork, id: number): Promise<void> {
   requireOthers(network, 'replaced');
   const channels = await openChannels(network, id);
-  const listed = findEntry(network, id, await fetchConfig(channels.at(-1)!.access));
+  const listed = findConsenterOf(network, id, await fetchConfig(channels.at(-1)!.access));
   // After an interruption, the folder has certificates that the channel does not list yet.
   const isNew =
     existsSync(settingsFile(network.home, id)) &&
@@ -186,7 +186,7 @@ export async function openChannels(network: FabricNetwork, id = noOrderer): Prom
     const config = fabricConfigOfBlock(nodeCrypto, await client.configBlock(name));
     const isOwn =
       config.ordererEndpoints.every(({ mspId }) => mspId === ordererMsp) &&
-      network.orderers.every((member) => findEntry(network, member, config));
+      network.orderers.every((member) => findConsenterOf(network, member, config));
     if (isOwn) further.push(openChannel(network, id, ready, name));
     else
       console.error(`Channel "${name}" has other orderers than this network, and is not changed.`);
@@ -207,22 +207,22 @@ function openChannel(
     channel,
     administrators: [loadAdministrator(ordererMsp, administratorMspFolder(network.home))],
   };
-  const createChange = (entry: FabricConsenter | undefined) => async (config: FabricConfig) => {
-    const present = findEntry(network, id, config);
-    if (entry === undefined) return removeConsenter(config, present?.id ?? 0);
+  const createChange = (consenter: FabricConsenter | undefined) => async (config: FabricConfig) => {
+    const present = findConsenterOf(network, id, config);
+    if (consenter === undefined) return removeConsenter(config, present?.id ?? 0);
     const counter =
       config.faultModel.name === 'hybrid'
         ? await prepareCounter(counterFolder(network.home, id), channel, network)
         : undefined;
-    const listed = { ...entry, counter };
+    const listed = { ...consenter, counter };
     return present ? replaceConsenter(config, present.id, listed) : addConsenter(config, listed);
   };
   const [own, other] = [participationClient(network, id), participationClient(network, ready)];
   return {
     name,
     access,
-    check: (entry) => checkChange(access, createChange(entry)),
-    change: (entry) => changeConsenters(access, createChange(entry)),
+    check: (consenter) => checkChange(access, createChange(consenter)),
+    change: (consenter) => changeConsenters(access, createChange(consenter)),
     fetchHeight: async () => (await other.find(channel))?.height ?? 0,
     join: async () => (await own.find(channel)) ?? own.join(await other.configBlock(channel)),
   };

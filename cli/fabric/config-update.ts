@@ -108,7 +108,7 @@ function changedPolicies(
   return new Map(changed);
 }
 
-/** The values that list the consenters and have `fastPath`. The entries of those that stay are copied. */
+/** The values that list the consenters and have `fastPath`. Consenters that stay are copied. */
 function consensusValues(
   config: FabricConfig,
   orderer: ConfigGroup,

@@ -120,10 +120,10 @@ export function openFabricNetwork(home: string): FabricNetwork {
 }
 
 /**
- * The entry of an orderer in the channel config, found by its address: in Raft channels, the id of a
+ * The consenter that an orderer is in the channel config, found by its address: in Raft channels, the id of a
  * consenter is its position in the list.
  */
-export function findEntry(
+export function findConsenterOf(
   network: FabricNetwork,
   id: number,
   { consenters }: FabricConfig,

@@ -13,7 +13,7 @@ import { createModelChange, type NamedCounters, stateFaultModel } from './change
 import { openChannels } from './change-orderers.ts';
 import { counterAdvice, prepareCounter, provideLocalCounter, writeEntry } from './counters.ts';
 import { writeFabricNetwork } from './create-network.ts';
-import { counterFolder, type FabricNetwork, findEntry, ordererFolder } from './home.ts';
+import { counterFolder, type FabricNetwork, findConsenterOf, ordererFolder } from './home.ts';
 import { type ConfigInForce, fetchConfig, readConfigInForce } from './orderer-client.ts';
 import { participationClient } from './orderers.ts';
 
@@ -105,12 +105,12 @@ async function provideCounters(
   const counters = new Map<number, CounterEntry>();
   for (const id of network.orderers) {
     const [folder, { channel }] = [counterFolder(network.home, id), config];
-    const entry = findEntry(network, id, config);
-    if (entry === undefined) continue;
+    const consenter = findConsenterOf(network, id, config);
+    if (consenter === undefined) continue;
     if (!network.hosts)
-      counters.set(entry.id, (await provideLocalCounter(network, id, channel)).counter);
-    else if (typed.has(id) || entry.counter === undefined)
-      counters.set(entry.id, typed.get(id) ?? (await prepareCounter(folder, channel, network)));
+      counters.set(consenter.id, (await provideLocalCounter(network, id, channel)).counter);
+    else if (typed.has(id) || consenter.counter === undefined)
+      counters.set(consenter.id, typed.get(id) ?? (await prepareCounter(folder, channel, network)));
   }
   return counters;
 }
@@ -119,7 +119,7 @@ async function provideCounters(
 async function requireSameCounters(network: FabricNetwork, config: ConfigInForce) {
   const describe = (each: ConfigInForce): string =>
     [...countersOf(each), ...each.countersInForce].map(({ key }) => toHex(key)).join();
-  for (const id of network.orderers.filter((id) => findEntry(network, id, config))) {
+  for (const id of network.orderers.filter((id) => findConsenterOf(network, id, config))) {
     const client = participationClient(network, id);
     const other = readConfigInForce(await client.configBlock(config.channel));
     if (describe(other) === describe(config)) continue;

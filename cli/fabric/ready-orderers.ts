@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { faultModelOf } from '../../ledger/fault-model.ts';
 import { describeState, isReady } from '../supervisor/orderer-state.ts';
 import { Failure } from '../terminal/failure.ts';
-import { type FabricNetwork, findEntry } from './home.ts';
+import { type FabricNetwork, findConsenterOf } from './home.ts';
 import { type ChannelAccess, fetchConfig } from './orderer-client.ts';
 import { fetchFabricState, superviseFabric } from './orderers.ts';
 
@@ -50,7 +50,8 @@ export async function requireQuorumWithout(
   const others = network.orderers.filter((other) => other !== id);
   // Consenters that the network does not know cannot be asked here, and are taken to vote.
   const unknownCount =
-    consenters.length - network.orderers.filter((each) => findEntry(network, each, config)).length;
+    consenters.length -
+    network.orderers.filter((each) => findConsenterOf(network, each, config)).length;
   const { quorum } =
     change === 'removed' ? faultModelOf(faultModel.name, others.length + unknownCount) : faultModel;
   const needed = quorum - unknownCount;
