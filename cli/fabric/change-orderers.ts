@@ -11,7 +11,13 @@ import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { makeDurable } from '../../ledger/io/durable-folder.ts';
 import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
-import { admitOrderer, inEach, keepOldFolder, type MemberChannel } from '../members/procedure.ts';
+import {
+  admitOrderer,
+  changeEntry,
+  inEach,
+  keepOldFolder,
+  type MemberChannel,
+} from '../members/procedure.ts';
 import { fetchCluster } from '../network/health.ts';
 import { requireVersions } from '../network/versions.ts';
 import { Failure } from '../terminal/failure.ts';
@@ -94,9 +100,8 @@ function nextOrderer(
 export async function removeOrderer(network: FabricNetwork, id: number): Promise<void> {
   requireOthers(network, 'removed');
   const channels = await openChannels(network, id);
-  await inEach(channels, (each) => each.check(undefined));
   await inEach(channels, ({ access }) => requireQuorumWithout(network, id, access, 'removed'));
-  await inEach(channels, (each) => each.change(undefined));
+  await changeEntry(channels, undefined);
   await save({ ...network, orderers: network.orderers.filter((other) => other !== id) });
   await retire(network, id);
 }
