@@ -20,6 +20,12 @@ export function withHostStatus<OwnPort extends Port>(port: OwnPort, host: Host):
   });
 }
 
+/** The host names under which browsers may reach a port. */
+export const browserHosts = (names: readonly string[], host: Host) => ({
+  names: [hostname(), ...names],
+  hosts: host.settings.get().api.hosts,
+});
+
 /** `names`: those under which the orderers are known. The caller calls `listen`. */
 export function buildApiServer(
   port: Port,
@@ -28,7 +34,7 @@ export function buildApiServer(
 ): ReturnType<typeof buildServer> {
   return buildServer(withHostStatus(port, host), {
     crypto: fastestCrypto,
-    browsers: { names: [hostname(), ...names], hosts: host.settings.get().api.hosts },
+    browsers: browserHosts(names, host),
     access: host.access,
     getTls,
     distribute,

@@ -1,10 +1,9 @@
 /** Opens the two ports of a REST orderer: its API, and its operations port. */
-import { hostname } from 'node:os';
 import { passesAll } from '../../../api/port.ts';
 import type { Log } from '../../observability/log.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
 import { isLoopback } from '../../settings/host-settings.ts';
-import { type ApiServerOptions, buildApiServer } from '../api-server.ts';
+import { type ApiServerOptions, browserHosts, buildApiServer } from '../api-server.ts';
 import { listen } from '../listen.ts';
 import { workerMetrics } from '../operations/host-metrics.ts';
 import { closeHttpServer } from '../operations/management-server.ts';
@@ -20,7 +19,7 @@ export async function openApiServers(
 ) {
   const { host, getTls, log } = options;
   const names = ownHostNames(config);
-  const browsers = { names: [hostname(), ...names], hosts: config.api.hosts };
+  const browsers = browserHosts(names, host);
   const { workers, distribute } = createRestWorkers(port, names, {
     ...options,
     count: config.workers,

@@ -1,8 +1,7 @@
 /** The workers of the REST interface, for an orderer of either kind. */
-import { hostname } from 'node:os';
 import { shareOfLimits } from '../../../api/http/limits.ts';
 import type { Log } from '../../observability/log.ts';
-import { withHostStatus } from '../api-server.ts';
+import { browserHosts, withHostStatus } from '../api-server.ts';
 import type { Host } from '../host.ts';
 import { ApiWorkers } from './api-workers.ts';
 import {
@@ -40,7 +39,7 @@ export function createRestWorkers(
       channelChanges,
       hasParticipation: port.participation !== undefined,
       clientKeyFile,
-      browsers: { names: [hostname(), ...names], hosts: host.settings.get().api.hosts },
+      browsers: browserHosts(names, host),
       limits: shareOfLimits(count),
       accessCounts: host.access.counts,
     } satisfies WorkerSetup,
