@@ -1,6 +1,6 @@
 /** `verbatim fabric orderer …`: changes the orderers of a channel while they run. */
 import { readFileSync } from 'node:fs';
-import { Argument, Command } from 'commander';
+import { Argument, Command, Option } from 'commander';
 import type { CounterEntry } from '../../ledger/counters.ts';
 import { faultModelNames } from '../../ledger/fault-model.ts';
 import { findConsenter } from '../channel/administration.ts';
@@ -36,7 +36,7 @@ import {
   readConfigInForce,
 } from '../fabric/orderer-client.ts';
 import { connectToAdminPorts } from '../fabric/participation.ts';
-import { formatAddress, parseAddress } from '../machine/addresses.ts';
+import { normaliseAddress, parseAddress } from '../machine/addresses.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { faultModelIn } from '../machine/network-file.ts';
 import { requireMember } from '../machine/orderer-ids.ts';
@@ -68,6 +68,12 @@ function changeCommand(name: string) {
     .option(
       '--config-block <file>',
       'instead of these three: the config block that `peer channel fetch config` wrote',
+    )
+    .addOption(
+      new Option(
+        '--witness <host:port...>',
+        'other orderers, which must all have the same config as --orderer',
+      ).conflicts('configBlock'),
     )
     .option(
       '--output <file>',
@@ -125,7 +131,7 @@ function readAdministrators({ admin = [] }: ChannelFlags): ChannelAccess['admini
 }
 
 function openChannel(flags: ChannelFlags): ChannelAccess {
-  const { orderer, tlsRoot, channel } = flags;
+  const { orderer, tlsRoot, channel, witness = [] } = flags;
   const administrators = readAdministrators(flags);
   if (!orderer || !tlsRoot || !channel) {
     throw new Failure(
@@ -133,9 +139,16 @@ function openChannel(flags: ChannelFlags): ChannelAccess {
       'Use --channel, --orderer and --tls-root together, or --config-block with --output.',
     );
   }
-  const { host, port } = parseAddress(orderer);
-  const address = formatAddress(host, port);
-  return { address, tlsRoot: readFileSync(tlsRoot), channel, administrators };
+  const address = normaliseAddress(orderer);
+  const addresses = witness.map(normaliseAddress);
+  if (new Set([address, ...addresses]).size <= addresses.length)
+    throw new Failure('usage', '--orderer and --witness name an orderer twice.');
+  if (addresses.length === 0)
+    console.error(
+      `The config of the orderer at ${address} is trusted. To let other orderers confirm it, name them with --witness.`,
+    );
+  const witnesses = { addresses, needed: addresses.length };
+  return { address, witnesses, tlsRoot: readFileSync(tlsRoot), channel, administrators };
 }
 
 async function readConfig(flags: ChannelFlags): Promise<ConfigInForce> {

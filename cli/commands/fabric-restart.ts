@@ -10,7 +10,7 @@ import type { PeerAccess } from '../fabric/peer-blocks.ts';
 import { createdOrganisations, peerEnvironment } from '../fabric/peer-environment.ts';
 import { type RestartOptions, restartChannel } from '../fabric/restart.ts';
 import { provideRestartCounters } from '../fabric/restart-counters.ts';
-import { formatAddress, parseAddress } from '../machine/addresses.ts';
+import { normaliseAddress } from '../machine/addresses.ts';
 import { withLock } from '../machine/processes.ts';
 import { requireChannelName } from '../network/channels.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
@@ -129,12 +129,7 @@ function namedPeers({ peer = [], reader: text }: Flags, fallback?: PeerAccess['r
   const reader = text === undefined ? fallback : parseMspFolder('--reader', text);
   if (peer.length === 0) return [];
   if (reader === undefined) throw new Failure('usage', '--peer needs --reader.');
-  return peer.map((address) => ({ address: toAddress(address), reader, isNamed: true }));
-}
-
-function toAddress(text: string): string {
-  const { host, port } = parseAddress(text);
-  return formatAddress(host, port);
+  return peer.map((address) => ({ address: normaliseAddress(address), reader, isNamed: true }));
 }
 
 /** Without a terminal, the command itself is the consent. */

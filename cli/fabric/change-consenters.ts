@@ -2,6 +2,7 @@
 import { type LocalIdentity, loadLocalMsp } from '../../fabric/settings/local-msp.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
+import { emptyGroup } from '../../ledger/fabric/config-tree.ts';
 import type { StatedFaultModel } from '../../ledger/fabric/fault-model-policy.ts';
 import { proposeUpdate } from '../../ledger/fabric/update.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
@@ -39,7 +40,7 @@ export async function checkChange(access: ChannelAccess, change: CreateChange) {
   const envelope = signChange(config, await change(config), access.administrators);
   const proposal = envelope && proposeUpdate(nodeCrypto, config, envelope);
   if (proposal?.kind === 'rejected') throw new Failure('rejected', proposal.why);
-  return { config, envelope };
+  return envelope && proposal && { config, envelope, next: proposal.next };
 }
 
 /**
@@ -47,15 +48,36 @@ export async function checkChange(access: ChannelAccess, change: CreateChange) {
  * them already.
  */
 export async function changeConsenters(access: ChannelAccess, change: CreateChange): Promise<void> {
-  const { config, envelope } = await checkChange(access, change);
-  if (envelope === undefined) return;
+  const update = await checkChange(access, change);
+  if (update === undefined) return;
+  const { config, envelope, next } = update;
   await broadcast(access, envelope);
   const problem = await waitOut(updateTimeoutMs, async () =>
-    (await fetchConfig(access)).sequence > config.sequence
+    hasChanges(await fetchConfig(access), config, next)
       ? undefined
       : `The config update was accepted, and is not in force after ${updateTimeoutMs / 1000} s. Run the same command again to continue.`,
   );
   if (problem !== undefined) throw new Failure('timeout', problem);
+}
+
+/**
+ * True if `present` has the orderers' values and policies that differ from `before` to `after`. A later
+ * sequence does not show that: an orderer can drop the update, and cause a config that changes nothing.
+ */
+function hasChanges(present: FabricConfig, before: FabricConfig, after: FabricConfig): boolean {
+  const [found, old] = [ordererItems(present), ordererItems(before)];
+  const isApplied = [...ordererItems(after)].every(([name, bytes]) =>
+    [old, found].some((items) => equalBytes(items.get(name) ?? empty, bytes)),
+  );
+  return isApplied && present.sequence > before.sequence;
+}
+
+function ordererItems({ channelGroup }: FabricConfig): ReadonlyMap<string, Uint8Array> {
+  const { values, policies } = channelGroup.groups.get('Orderer') ?? emptyGroup;
+  const items = new Map<string, Uint8Array>();
+  for (const [name, { value }] of values) items.set(`value ${name}`, value);
+  for (const [name, { policy }] of policies) items.set(`policy ${name}`, policy?.value ?? empty);
+  return items;
 }
 
 /**

@@ -45,9 +45,10 @@ import {
   restUrl,
   settingsFile,
 } from './home.ts';
-import { type ChannelAccess, fetchConfig } from './orderer-client.ts';
+import { type ChannelAccess, fetchConfig, fetchConfigBlock } from './orderer-client.ts';
 import { fetchFabricState, participationClient, superviseFabric } from './orderers.ts';
 import { findReadyOrderer, requireOthers, requireQuorumWithout } from './ready-orderers.ts';
+import { witnessesOf } from './witnesses.ts';
 
 /** Orderers are numbered from 1. */
 const noOrderer = 0;
@@ -208,6 +209,7 @@ function openChannel(
   const channel = name ?? network.channel;
   const access: ChannelAccess = {
     address: ordererAddress(network, ready),
+    witnesses: witnessesOf(network, ready),
     tlsRoot: readFileSync(ordererTlsRoot(network.home)),
     channel,
     administrators: [loadAdministrator(ordererMsp, administratorMspFolder(network.home))],
@@ -229,7 +231,7 @@ function openChannel(
     check: (consenter) => checkChange(access, createChange(consenter)),
     change: (consenter) => changeConsenters(access, createChange(consenter)),
     fetchHeight: async () => (await other.find(channel))?.height ?? 0,
-    join: async () => (await own.find(channel)) ?? own.join(await other.configBlock(channel)),
+    join: async () => (await own.find(channel)) ?? own.join(await fetchConfigBlock(access)),
   };
 }
 

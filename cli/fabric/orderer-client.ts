@@ -1,4 +1,4 @@
-/** A client of one orderer: fetches the config of a channel, and submits a config update. */
+/** A client of orderers: fetches the config of a channel, and submits a config update. */
 
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import { connectToOrderer } from '../../fabric/channels/orderer-connection.ts';
@@ -17,6 +17,7 @@ import {
 import { fromUtf8, getBytes, getUint } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import { Failure } from '../terminal/failure.ts';
+import { fetchConfirmedBlock, type Witnesses } from './witnesses.ts';
 
 const requestTimeoutMs = 30_000;
 const success = 200;
@@ -24,7 +25,9 @@ const success = 200;
 export type ChannelAccess = {
   /** `host:port` */
   readonly address: string;
-  /** PEM of the authority behind its TLS certificate. */
+  /** Without them, the orderer at `address` is trusted. */
+  readonly witnesses?: Witnesses;
+  /** PEM of the authorities behind their TLS certificates. */
   readonly tlsRoot: Uint8Array;
   readonly channel: string;
   /** They sign the update. The first one sends it. */
@@ -43,16 +46,30 @@ export function readConfigInForce(configBlock: Uint8Array): ConfigInForce {
 
 /** The config of the channel in force after its newest block. */
 export async function fetchConfig(access: ChannelAccess): Promise<ConfigInForce> {
-  const number = lastConfigOf(await fetchBlock(access, 'newest'));
-  return readConfigInForce(await fetchBlock(access, number));
+  return readConfigInForce(await fetchConfigBlock(access));
 }
 
-async function fetchBlock(access: ChannelAccess, position: SeekBound): Promise<Uint8Array> {
+/** The block with that config. Throws a Failure unless the witnesses confirm it in time. */
+export function fetchConfigBlock(
+  access: ChannelAccess,
+  timeoutMs = requestTimeoutMs,
+): Promise<Uint8Array> {
+  return fetchConfirmedBlock(access, timeoutMs, async (address, signal) => {
+    const orderer = { ...access, address };
+    return fetchBlock(orderer, lastConfigOf(await fetchBlock(orderer, 'newest', signal)), signal);
+  });
+}
+
+async function fetchBlock(
+  access: ChannelAccess,
+  position: SeekBound,
+  signal: AbortSignal | undefined,
+): Promise<Uint8Array> {
   const { channel, administrators } = access;
   const type = headerTypes.deliverSeekInfo;
   const data = encodeSeekRange(position, position);
   const request = signEnvelope(administrators[0], { type, channel, data });
-  const response = await call(access, 'Deliver', request);
+  const response = await call(access, 'Deliver', request, signal);
   const block = getBytes(response, proto.DeliverResponse.block);
   if (block.length > 0) return block;
   const reasons: Record<number, string> = {
@@ -81,7 +98,9 @@ async function call(
   { address, tlsRoot }: ChannelAccess,
   method: 'Broadcast' | 'Deliver',
   envelope: Uint8Array,
+  signal?: AbortSignal,
 ): Promise<Uint8Array> {
+  signal?.throwIfAborted();
   const client = connectToOrderer(address, { roots: [fromUtf8(tlsRoot)] });
   try {
     return await new Promise<Uint8Array>((resolve, reject) => {
@@ -94,6 +113,7 @@ async function call(
       stream.on('data', resolve);
       stream.on('end', () => reject(new Error('the connection ended')));
       stream.on('error', reject);
+      signal?.addEventListener('abort', () => stream.cancel());
       stream.write(envelope);
     });
   } catch (error) {

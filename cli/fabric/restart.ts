@@ -24,6 +24,7 @@ import {
 } from './participation.ts';
 import { connectToPeer, type PeerAccess, readPeerBlocks } from './peer-blocks.ts';
 import { chooseCounters, requireChosenKeys } from './restart-counters.ts';
+import { isSameBlock } from './witnesses.ts';
 
 export type RestartOptions = {
   readonly channel: string;
@@ -118,8 +119,9 @@ const describe = ({ client, state }: Orderer): string =>
   `  ${client.address}: ${state.height} blocks; ${describeFailedChecks(state) || 'ready'}`;
 
 /** The peers that answer, and a note about each of the others. */
-async function openPeers({ channel, orderers, tls, peers: wanted }: RestartOptions) {
-  const config = fabricConfigOfBlock(nodeCrypto, await orderers[0]!.configBlock(channel));
+async function openPeers(options: RestartOptions) {
+  const { channel, tls, peers: wanted } = options;
+  const config = fabricConfigOfBlock(nodeCrypto, await fetchCommonConfig(options));
   const [peers, notes]: [Peer[], string[]] = [[], []];
   for (const access of wanted) {
     const chain = connectToPeer(access, config, tls);
@@ -185,9 +187,22 @@ async function copyFromPeer(
 }
 
 /** Throws a Failure if an orderer has no counter that the restart block could list. */
-async function fetchCounters({ channel, counters }: RestartOptions, orderers: readonly Orderer[]) {
+async function fetchCounters(options: RestartOptions, orderers: readonly Orderer[]) {
   const states = orderers.map(({ state }) => state);
-  return chooseCounters(await orderers[0]!.client.configBlock(channel), states, counters);
+  return chooseCounters(await fetchCommonConfig(options), states, options.counters);
+}
+
+/** The config block of all orderers. A single one could list a key of its own as that of its counter. */
+async function fetchCommonConfig({ channel, orderers }: RestartOptions): Promise<Uint8Array> {
+  const [first = empty, ...others] = await Promise.all(
+    orderers.map((client) => client.configBlock(channel)),
+  );
+  const differing = orderers.slice(1).filter((_, index) => !isSameBlock(first, others[index]!));
+  if (differing.length === 0) return first;
+  throw new Failure(
+    'unverified',
+    `The orderer at ${orderers[0]!.address} has another config of "${channel}" than ${differing.map(({ address }) => address).join(', ')}. Restart the channel without the faulty orderer.`,
+  );
 }
 
 async function signAndAppend(options: RestartOptions, orderers: readonly Orderer[]) {

@@ -47,3 +47,9 @@ const isHostName = (text: string): boolean =>
     .replace(/\.$/, '')
     .split('.')
     .every((label) => /^[\w-]{1,63}$/i.test(label) && !/^-|-$/.test(label));
+
+/** Checks a `host:port` that an operator has typed, and returns its usual form. */
+export function normaliseAddress(text: string): string {
+  const { host, port } = parseAddress(text);
+  return formatAddress(host, port);
+}

@@ -127,6 +127,23 @@ t.test('fabric network: starts, continues after a crash, and changes its orderer
   await joinSecondChannel(home);
   await run('orderer fast-path false');
   t.notOk(hasFastPath((await configAt(1)).consensus.metadata));
+  const [one, two] = [1, 2].map((id) => ordererAddress({ basePort }, id));
+  const asAdministrator = (args: string) =>
+    verbatim(
+      [
+        ...`fabric orderer fast-path --channel mychannel --orderer ${one} ${args}`.split(' '),
+        ...[
+          '--admin',
+          `OrdererMSP=${administratorMspFolder(home)}`,
+          '--tls-root',
+          ordererTlsRoot(home),
+        ],
+      ],
+      environment,
+    );
+  t.match(await asAdministrator('false'), { code: 0, stderr: /is trusted.*--witness/ });
+  t.match(await asAdministrator(`false --witness ${two}`), { code: 0, stderr: /^$/ });
+  t.match(await asAdministrator(`false --witness ${one}`), { code: 2, stderr: /twice/ });
   await run('orderer fast-path true');
   t.ok(hasFastPath((await configAt(1, 'second')).consensus.metadata));
   t.match(await run('orderer add'), /Orderer 5 was added/);

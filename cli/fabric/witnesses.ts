@@ -1,0 +1,87 @@
+/**
+ * Lets other orderers confirm the config block that one orderer delivers. An update of Fabric names only
+ * the versions of what it replaces, so one that was built on a forged config is valid in the real channel,
+ * with the forger's keys in it. Verifying the chain would not do: the commands have no block 0 of further
+ * channels, and a certificate does not show that a config is the newest.
+ */
+import { setMaxListeners } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { encodeBlock, parseBlock } from '../../ledger/block.ts';
+import { faultModelOf } from '../../ledger/fault-model.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import { Failure } from '../terminal/failure.ts';
+import { type FabricNetwork, ordererAddress } from './home.ts';
+
+/** Other orderers, of which `needed` must have the same config. Neither may come from an orderer. */
+export type Witnesses = { readonly addresses: readonly string[]; readonly needed: number };
+
+type Source = { readonly address: string; readonly witnesses?: Witnesses };
+
+const pollIntervalMs = 200;
+
+/**
+ * The witnesses for orderer `id`. Only the config names the fault model, so this assumes the one with the
+ * most liars. One orderer more than those is at most a quorum in any model, and an update needs that anyway.
+ */
+export function witnessesOf(network: FabricNetwork, id: number): Witnesses {
+  const others = network.orderers.filter((other) => other !== id);
+  return {
+    addresses: others.map((other) => ordererAddress(network, other)),
+    needed: faultModelOf('hybrid', network.orderers.length).b,
+  };
+}
+
+/** True if both have the same header and data. Each orderer may have collected other signatures. */
+export function isSameBlock(a: Uint8Array, b: Uint8Array): boolean {
+  const [first, second] = [a, b].map((bytes) => {
+    const block = parseBlock(bytes);
+    return block && encodeBlock({ ...block, metadata: [] });
+  });
+  return first !== undefined && second !== undefined && equalBytes(first, second);
+}
+
+/**
+ * The newest config block of the source, as soon as it is the newest of enough witnesses. Any of them may
+ * lag or hang, so each is asked again at its own pace.
+ */
+export async function fetchConfirmedBlock(
+  { address: source, witnesses: { addresses, needed } = { addresses: [], needed: 0 } }: Source,
+  timeoutMs: number,
+  fetchNewest: (address: string, signal?: AbortSignal) => Promise<Uint8Array>,
+): Promise<Uint8Array> {
+  let block = await fetchNewest(source);
+  if (needed === 0) return block;
+  const answers = new Map<string, Uint8Array | Error>();
+  const findProblems = () =>
+    addresses.flatMap((address) => findProblem(address, answers.get(address), block) ?? []);
+  const isConfirmed = () => addresses.length - findProblems().length >= needed;
+  const end = new AbortController();
+  const { signal } = end;
+  setMaxListeners(0, signal);
+  const pause = () => sleep(pollIntervalMs, undefined, { signal }).catch(() => {});
+  const poll = async (address: string): Promise<void> => {
+    for (; !signal.aborted; await pause()) {
+      const answer = await fetchNewest(address, signal).catch((error: Error) => error);
+      if (signal.aborted) return;
+      if (address !== source) answers.set(address, answer);
+      else if (answer instanceof Uint8Array) block = answer;
+      if (isConfirmed()) end.abort();
+    }
+  };
+  const timer = setTimeout(() => end.abort(), timeoutMs);
+  await Promise.all([...addresses.map(poll), pause().then(() => poll(source))]);
+  clearTimeout(timer);
+  if (isConfirmed()) return block;
+  const problem = `The config of the orderer at ${source} is not confirmed: ${needed} of the others must have the same. Start those that are down, and stop or replace one that keeps differing from the rest.`;
+  throw new Failure('unverified', [problem, ...findProblems()].join('\n  '));
+}
+
+function findProblem(
+  address: string,
+  answer: Uint8Array | Error | undefined,
+  block: Uint8Array,
+): string | undefined {
+  if (answer === undefined) return `The orderer at ${address} does not answer.`;
+  if (!(answer instanceof Uint8Array)) return answer.message;
+  return isSameBlock(answer, block) ? undefined : `The orderer at ${address} has another config.`;
+}

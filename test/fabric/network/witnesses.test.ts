@@ -1,0 +1,134 @@
+/** The commands for Fabric do not take the word of one orderer for the config. */
+import { join } from 'node:path';
+import t from 'tap';
+import {
+  changeConsenters,
+  checkChange,
+  switchFaultModel,
+} from '../../../cli/fabric/change-consenters.ts';
+import { openChannels } from '../../../cli/fabric/change-orderers.ts';
+import { prepareCounter } from '../../../cli/fabric/counters.ts';
+import {
+  type ConfigInForce,
+  fetchConfig,
+  fetchConfigBlock,
+} from '../../../cli/fabric/orderer-client.ts';
+import { participationClient } from '../../../cli/fabric/orderers.ts';
+import { ParticipationClient } from '../../../cli/fabric/participation.ts';
+import { restartChannel } from '../../../cli/fabric/restart.ts';
+import { witnessesOf } from '../../../cli/fabric/witnesses.ts';
+import { idsUpTo, orderersMax } from '../../../cli/machine/orderer-ids.ts';
+import { encodeBlock, parseBlock } from '../../../ledger/block.ts';
+import type { FabricConfig } from '../../../ledger/fabric/config.ts';
+import { encodeGroup } from '../../../ledger/fabric/config-tree.ts';
+import { wrapConfig } from '../../../ledger/fabric/update.ts';
+import { faultModelNames, faultModelOf } from '../../../ledger/fault-model.ts';
+import { empty, equalBytes } from '../../../ledger/protobuf.ts';
+import { encodeMessage } from '../../../ledger/protobuf-messages.ts';
+import { toHex } from '../../../ledger/text.ts';
+import { createScriptedNetwork } from '../support/scripted-network.ts';
+
+const { network, genuine, config, play, forge } = await createScriptedNetwork(t);
+const { key } = await prepareCounter(join(network.home, 'other'), 'mychannel', network);
+const forged = forge('key', key);
+const channel = (await openChannels(network, 3))[0]!;
+const { access } = channel;
+
+/** A config block after block 0. */
+function blockOf({ channelGroup }: FabricConfig, sequence: number): Uint8Array {
+  const envelope = wrapConfig({
+    channel: 'mychannel',
+    config: encodeMessage('Config', { sequence, channelGroup: encodeGroup(channelGroup) }),
+    ...{ lastUpdate: empty, timestampMs: 0, nonce: empty, creator: empty, counters: [] },
+    signer: access.administrators[0].signer,
+  });
+  const { header, metadata } = parseBlock(genuine)!;
+  return encodeBlock({
+    header: { ...header, number: sequence, previousHash: header.dataHash },
+    data: [envelope],
+    metadata,
+  });
+}
+
+t.test(
+  'witnesses: outnumber the liars of each model, and need no more than its quorum',
+  async (t) => {
+    const { hosts: _, ...local } = network;
+    const unfit = idsUpTo(orderersMax).flatMap((n) => {
+      const { needed } = witnessesOf({ ...local, orderers: idsUpTo(n) }, 1);
+      return faultModelNames
+        .map((name) => faultModelOf(name, n))
+        .filter(({ b, quorum }) => needed < b || needed >= quorum);
+    });
+    t.strictSame(unfit, []);
+  },
+);
+
+t.test('witnesses: a forged config is refused', async (t) => {
+  play({ block: (id) => (id === 1 ? forged : genuine) });
+  await t.rejects(fetchConfigBlock(access, 200), {
+    kind: 'unverified',
+    message: /127.0.0.1:\d+ is not confirmed/,
+  });
+});
+
+t.test('witnesses: an orderer that lags is asked again while another hangs', async (t) => {
+  const newer = blockOf(config, 1);
+  for (const lagging of [1, 2]) {
+    let count = 0;
+    play({
+      block: (id) => (id === 3 ? undefined : id === lagging && count++ < 2 ? genuine : newer),
+    });
+    t.equal((await fetchConfig(access)).sequence, 1);
+  }
+});
+
+t.test('witnesses: a new orderer joins with a confirmed block', async (t) => {
+  let count = 0;
+  play({ block: (id) => (id === 1 && count++ < 2 ? forged : genuine) });
+  t.capture(ParticipationClient.prototype, 'find', async () => undefined);
+  t.capture(ParticipationClient.prototype, 'join', async (block: Uint8Array) =>
+    equalBytes(block, genuine),
+  );
+  t.equal(await channel.join(), true);
+});
+
+t.test('config update: a later config without the change does not end the wait', async (t) => {
+  const change = (present: ConfigInForce) =>
+    switchFaultModel(present, { name: 'crash', counters: [] });
+  let blocks: Uint8Array[] = [];
+  play({
+    block: () => blocks.shift() ?? genuine,
+    onBroadcast() {
+      blocks = [unchanged, unchanged, changed, changed];
+    },
+  });
+  const { witnesses: _, ...single } = access;
+  const [unchanged, changed] = [
+    blockOf(config, 1),
+    blockOf((await checkChange(single, change))!.next, 2),
+  ];
+  await changeConsenters(single, change);
+  t.equal(blocks.length, 0);
+});
+
+t.test('restart: the first orderer cannot pass off a key as the one in force', async (t) => {
+  play({
+    block: (id) => (id === 1 ? forged : genuine),
+    state(id) {
+      const own = config.countersInForce[id - 1]!;
+      const counter = { key: toHex(id === 1 ? key : own.key), instance: toHex(own.instance) };
+      const chain = { height: 1, tip: '00', isConfigInForce: true, quorum: 2 };
+      return { ...chain, consenter: id, isRecovering: true, checks: [], counter };
+    },
+  });
+  const restart = restartChannel({
+    channel: 'mychannel',
+    orderers: network.orderers.map((id) => participationClient(network, id)),
+    tls: undefined,
+    peers: [],
+    counters: new Map(),
+    confirm: async () => false,
+  });
+  await t.rejects(restart, { kind: 'unverified', message: /has another config/ });
+});
