@@ -9,7 +9,7 @@ import { connectToAdminPorts, readAdminTls } from '../fabric/participation.ts';
 import type { PeerAccess } from '../fabric/peer-blocks.ts';
 import { createdOrganisations, peerEnvironment } from '../fabric/peer-environment.ts';
 import { type RestartOptions, restartChannel } from '../fabric/restart.ts';
-import { provideRestartCounters } from '../fabric/restart-counters.ts';
+import { provideRestartCounters, recordRestartCounters } from '../fabric/restart-counters.ts';
 import { normaliseAddress } from '../machine/addresses.ts';
 import { withLock } from '../machine/processes.ts';
 import { requireChannelName } from '../network/channels.ts';
@@ -17,7 +17,7 @@ import { Failure, throwFailures } from '../terminal/failure.ts';
 import { countersOption, exampleHelp, type FlagsOf } from '../terminal/output.ts';
 
 type Flags = FlagsOf<typeof command>;
-type Access = Pick<RestartOptions, 'orderers' | 'tls' | 'peers'> & {
+type Access = Pick<RestartOptions, 'orderers' | 'tls' | 'peers' | 'onSigned'> & {
   /** Only for a network on this machine. */
   readonly provideCounters?: (channel: string) => Promise<RestartOptions['counters']>;
 };
@@ -120,7 +120,12 @@ async function accessToOwnNetwork(flags: Flags): Promise<Access> {
     throwFailures([...failures.values(), new Failure('failed', advice)]);
   }
   const tls = readAdminTls(join(administratorFolder(network.home), 'tls'));
-  const access = { orderers: ids.map((id) => participationClient(network, id)), tls, peers };
+  const access: Access = {
+    orderers: ids.map((id) => participationClient(network, id)),
+    tls,
+    peers,
+    onSigned: (configBlock) => recordRestartCounters(network, configBlock, flags.counter),
+  };
   if (network.hosts) return access;
   return { ...access, provideCounters: (channel) => provideRestartCounters(network, ids, channel) };
 }

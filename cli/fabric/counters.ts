@@ -8,13 +8,22 @@ import { writeDurably } from '../machine/durable-files.ts';
 import { provideCounter, toCounterEntry } from '../network/counters.ts';
 import { stopCounter } from '../supervisor/counters.ts';
 import { Failure } from '../terminal/failure.ts';
-import { counterFolder, type FabricNetwork } from './home.ts';
+import { counterFolder, type FabricNetwork, ordererFolder } from './home.ts';
 
 /** Has the public `<key>:<instance>` of a counter that a command created or was given. It stays when the folder is moved. */
 const entryFile = (folder: string): string => `${folder}.entry`;
 
-export const writeEntry = (folder: string, counter: CounterEntry): Promise<void> =>
+const writeEntry = (folder: string, counter: CounterEntry): Promise<void> =>
   writeDurably(entryFile(folder), `${formatCounter(counter)}\n`);
+
+/** Keeps a counter that the operator has named for later commands, unless the orderer's folder was moved. */
+export async function recordCounter(
+  { home }: FabricNetwork,
+  id: number,
+  counter: CounterEntry,
+): Promise<void> {
+  if (existsSync(ordererFolder(home, id))) await writeEntry(counterFolder(home, id), counter);
+}
 
 function readEntry(folder: string): CounterEntry | undefined {
   const file = entryFile(folder);

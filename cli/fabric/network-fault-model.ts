@@ -1,6 +1,5 @@
 /** Changes the fault model, or replaces lost counters, in a network that `verbatim fabric network` made. */
 
-import { existsSync } from 'node:fs';
 import type { CounterEntry } from '../../ledger/counters.ts';
 import { countersOf } from '../../ledger/fabric/counters-in-force.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
@@ -11,9 +10,9 @@ import { Failure } from '../terminal/failure.ts';
 import { type CreateChange, changeConsenters, checkChange } from './change-consenters.ts';
 import { createModelChange, type NamedCounters, stateFaultModel } from './change-fault-model.ts';
 import { openChannels } from './change-orderers.ts';
-import { counterAdvice, prepareCounter, provideLocalCounter, writeEntry } from './counters.ts';
+import { counterAdvice, prepareCounter, provideLocalCounter, recordCounter } from './counters.ts';
 import { writeFabricNetwork } from './create-network.ts';
-import { counterFolder, type FabricNetwork, findConsenterOf, ordererFolder } from './home.ts';
+import { counterFolder, type FabricNetwork, findConsenterOf } from './home.ts';
 import { type ConfigInForce, fetchConfig, readConfigInForce } from './orderer-client.ts';
 import { participationClient } from './orderers.ts';
 
@@ -63,8 +62,7 @@ export async function changeFaultModel(
     console.log(`Channel "${access.channel}" was ${before}, and is ${name}.`);
   });
   const { home, ...options } = network;
-  for (const [id, counter] of typed)
-    if (existsSync(ordererFolder(home, id))) await writeEntry(counterFolder(home, id), counter);
+  for (const [id, counter] of typed) await recordCounter(network, id, counter);
   if (only === undefined || only === network.channel)
     await writeFabricNetwork(home, { ...options, faultModel: name });
 }

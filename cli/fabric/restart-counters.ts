@@ -7,13 +7,14 @@ import { hasCounter } from '../../counter/process/folder.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
 import { type CounterEntry, formatCounter } from '../../ledger/counters.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { toHex } from '../../ledger/text.ts';
 import { Failure } from '../terminal/failure.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { connectTimeoutMs, type NamedCounters, runningCounter } from './change-fault-model.ts';
-import { provideLocalCounter } from './counters.ts';
-import { counterFolder, type FabricNetwork } from './home.ts';
+import { provideLocalCounter, recordCounter } from './counters.ts';
+import { counterFolder, type FabricNetwork, findConsenterOf } from './home.ts';
 import { participationClient } from './orderers.ts';
 import type { ChannelState } from './participation.ts';
 
@@ -45,6 +46,20 @@ export async function provideRestartCounters(
   };
   await Promise.all(ids.map(provide));
   return named;
+}
+
+/** Records the named counters of this network's orderers, whose numbers as consenters may be others. */
+export async function recordRestartCounters(
+  network: FabricNetwork,
+  configBlock: Uint8Array,
+  named: NamedCounters = new Map(),
+): Promise<void> {
+  const config = fabricConfigOfBlock(nodeCrypto, configBlock);
+  for (const id of network.orderers) {
+    const consenter = findConsenterOf(network, id, config);
+    const counter = consenter?.counter && named.get(consenter.id);
+    if (counter) await recordCounter(network, id, counter);
+  }
 }
 
 /** One for each consenter under this config block. Empty unless the fault model is `hybrid`. */

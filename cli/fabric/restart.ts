@@ -37,6 +37,8 @@ export type RestartOptions = {
   readonly counters: NamedCounters;
   /** Shows what the restart risks. Nothing is changed if it resolves to false. */
   readonly confirm: (risks: string) => Promise<boolean>;
+  /** Called when the orderers have signed the restart, with the config block before it. */
+  readonly onSigned?: (configBlock: Uint8Array) => Promise<void>;
 };
 
 type Orderer = { readonly client: ParticipationClient; readonly state: ChannelState };
@@ -216,6 +218,7 @@ async function signAndAppend(options: RestartOptions, orderers: readonly Orderer
     block = await client.signRestart(channel, block, counters);
   }
   if (blockFile !== undefined) await writeDurably(blockFile, block);
+  await options.onSigned?.(await fetchCommonConfig(options));
   const count = countSignatures(block);
   if (count < quorum)
     return `${blockFile} has ${count} of the ${quorum} signatures that "${channel}" needs. The operator of the next orderer runs this command with that file.`;

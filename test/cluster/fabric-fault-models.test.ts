@@ -57,6 +57,7 @@ t.test(
     const option = `--counter 3=${key}:${instance}`;
     t.match(await fabric('restart'), { code: 1, stderr: `add ${option}` });
     t.match(await fabric('restart', ...option.split(' ')), { code: 0, stdout: /orders again/ });
+    t.equal(readFileSync(`${counterFolder(home, 3)}.entry`, 'utf8'), `${key}:${instance}\n`);
     await fabric('kill', '1');
     t.match(await submit(3), /^block \d+$/);
     t.strictSame(findRejections(await fetchChain(3), 'v3'), []);
