@@ -98,6 +98,7 @@ const longTests = [
   'fabric/main',
   'fabric/network/change-consenters',
   'fabric/network/create-network',
+  'fabric/network/orderer-checks',
   'fabric/rest/rest-server',
   'fabric/workers',
   'fuzz/fuzz',

@@ -113,8 +113,8 @@ async function provideCounters(
   return counters;
 }
 
-/** The orderer that has delivered the config could have put a key of its own among its counters. */
-async function requireSameCounters(network: FabricNetwork, config: ConfigInForce) {
+/** All orderers answer for this change, so each must have the keys, and not only enough witnesses. */
+export async function requireSameCounters(network: FabricNetwork, config: ConfigInForce) {
   const describe = (each: ConfigInForce): string =>
     [...countersOf(each), ...each.countersInForce].map(({ key }) => toHex(key)).join();
   for (const id of network.orderers.filter((id) => findConsenterOf(network, id, config))) {

@@ -57,7 +57,11 @@ export function openGrpcService(options: GrpcServiceOptions): GrpcService {
 const cachedBytesMin = 32 << 20;
 
 /** Divides the limits on what all calls hold together. Each worker keeps room for the largest message. */
-function shareOfLimits({ workers = 0, settings, limits: given }: GrpcServiceOptions): GrpcLimits {
+export function shareOfLimits({
+  workers = 0,
+  settings,
+  limits: given,
+}: Pick<GrpcServiceOptions, 'workers' | 'settings' | 'limits'>): GrpcLimits {
   const limits = { ...defaultLimits, ...given };
   const share = (whole: number, least = 1) =>
     Math.min(whole, Math.max(least, Math.ceil(whole / workers)));

@@ -11,11 +11,14 @@ import { ChannelCredentials } from '@grpc/grpc-js';
 import { common, type orderer } from '@hyperledger/fabric-protos';
 import t, { type Test } from 'tap';
 import { hashToken } from '../../api/access/client-list.ts';
-import { createFabricNetwork } from '../../cli/fabric/create-network.ts';
+import { createEnvelope } from '../../api/client/create-envelope.ts';
+import { createConfigBlock } from '../../cli/fabric/config-block.ts';
+import { createFabricNetwork, readOrderer } from '../../cli/fabric/create-network.ts';
 import {
   blockFile,
   ordererFolder,
   ordererMsp,
+  ordererMspFolder,
   ordererTlsRoot,
   settingsFile,
 } from '../../cli/fabric/home.ts';
@@ -29,8 +32,9 @@ import { RateLimiter } from '../../fabric/grpc/rate-limiter.ts';
 import { LogLevels } from '../../fabric/operations/log-levels.ts';
 import { startOrderer } from '../../fabric/orderer.ts';
 import { loadLocalMsp } from '../../fabric/settings/local-msp.ts';
+import { readMspFolder } from '../../fabric/settings/msp-folder.ts';
 import { readOrdererSettings } from '../../fabric/settings/orderer-settings.ts';
-import { openGrpcService } from '../../fabric/workers/grpc-service.ts';
+import { openGrpcService, shareOfLimits } from '../../fabric/workers/grpc-service.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { headerTypes } from '../../ledger/envelope.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
@@ -173,6 +177,16 @@ t.test('gRPC workers: answer as the main thread does, and follow its channels', 
   t.strictSame(errors, []);
 });
 
+t.test('gRPC workers: divide the cache of blocks, and each keeps at least 32 MiB', async (t) => {
+  const mebibytes = (workers: number, limits = {}) =>
+    shareOfLimits({ workers, settings, limits }).cachedBytesMax >> 20;
+  t.strictSame(
+    [1, 2, 3, 16].map((workers) => mebibytes(workers)),
+    [64, 32, 32, 32],
+  );
+  t.equal(mebibytes(4, { cachedBytesMax: 8 << 20 }), 8, 'but not more than the whole');
+});
+
 t.test('gRPC workers: share one rate limit, from which a cancelled call is removed', async (t) => {
   const { clients } = await start(t, 1_000);
   const waits: { limiter: RateLimiter; name: string; isCancelled: () => boolean }[] = [];
@@ -264,8 +278,12 @@ t.test(
       const tls = { ca: known.certificate, cert, key, agent: new Agent({ keepAlive: true }) };
       t.teardown(() => tls.agent.destroy());
       const request = createHttpClient(addresses.rest!.port);
-      const send = async (path: string, method = 'GET') => {
-        const { status, text } = await request(method, path, { headers, tls });
+      const send = async (path: string, method = 'GET', body?: Buffer) => {
+        const content = body && {
+          body,
+          headers: { ...headers, 'content-type': 'application/octet-stream' },
+        };
+        const { status, text } = await request(method, path, { headers, tls, ...content });
         return { status, text };
       };
       await send('/livez');
@@ -285,6 +303,45 @@ t.test(
     await compare(404, '/v1/channels/mychannel', 'DELETE');
     await registrar.remove('mychannel');
     await compare(404, '/v1/blocks/0');
+
+    const msp = readMspFolder(ordererMspFolder(network.home), ordererMsp);
+    await registrar.join(
+      createConfigBlock({
+        channel: 'single',
+        peers: '3',
+        ordererOrganisation: { name: 'OrdererOrg', mspId: ordererMsp, msp },
+        consenters: [readOrderer(network.home, network, 1)],
+        peerOrganisations: [{ name: ordererMsp, mspId: ordererMsp, msp, anchorPeers: [] }],
+        timestampMs: Date.now(),
+        nonce: new Uint8Array(24),
+      }),
+    );
+    await until(async () => (await worker('/readyz')).status === 200);
+    const submit = async ({
+      certificate,
+      signer,
+    }: Pick<typeof identity, 'certificate' | 'signer'>) => {
+      const signed = createEnvelope({
+        channel: 'single',
+        msp: ordererMsp,
+        certificate,
+        signer,
+        data: Buffer.from('data'),
+      });
+      return JSON.parse(
+        (
+          await worker(
+            '/channels/single/v1/transactions?wait=certified',
+            'POST',
+            Buffer.from(signed),
+          )
+        ).text,
+      );
+    };
+    const answer = await submit(identity);
+    t.match(answer, { status: 'certified' });
+    await compare(200, `/channels/single/v1/transactions/${answer.id}/receipt`);
+    t.match(await submit(server), { code: 'not-a-writer' });
 
     await t.rejects(open(other));
     await until(() => messages.includes('client certificate refused'));
