@@ -16,15 +16,19 @@ export async function* readEvents(
   const decoder = new TextDecoder();
   const reader = body.getReader();
   let text = '';
+  let lastCharacter = '';
   try {
     for (;;) {
       const { done, value } = await waitFor(reader.read());
       if (done) return;
-      const searchFrom = Math.max(0, text.length - 1);
-      text += decoder.decode(value, { stream: true });
+      const chunk = decoder.decode(value, { stream: true });
+      text += chunk;
       if (text.length > eventLengthMax)
         throw new Error(`an event is longer than ${eventLengthMax} characters`);
-      if (!text.includes('\n\n', searchFrom)) continue;
+      // A search in `text` would copy all of it for each chunk.
+      const tail = lastCharacter + chunk;
+      lastCharacter = tail.slice(-1);
+      if (!tail.includes('\n\n')) continue;
       const eventTexts = text.split('\n\n');
       text = eventTexts.pop() ?? '';
       for (const eventText of eventTexts) {
