@@ -12,6 +12,7 @@ type StreamOptions = {
     /**
      * Time without a single byte from an orderer, in ms, after which the next one is used. Default
      * 40,000. Orderers send a comment every 15 s, so a smaller value than that drops healthy streams.
+     * It also limits the time for a block that another orderer has; that limit doubles when it is hit.
      */
     readonly stallMs?: number;
     /**
@@ -44,11 +45,11 @@ type TransactionStage = 'admitted' | 'decided' | 'certified';
 declare class Client {
     #private;
     constructor({ orderers, channel, silenceMs, retryMs, firstRetryMs, token, fetch, trust, }: ClientOptions);
-    /** Submits one signed envelope (common.Envelope). */
+    /** Submits one signed envelope (common.Envelope). Only its `receipt` proves the result. */
     submit(envelope: Uint8Array, options?: SubmitOptions): Promise<TransactionJson>;
     /**
-     * Submits signed envelopes in one request. The results are in the same order. Envelopes for which
-     * the orderer has no capacity are submitted again.
+     * Submits signed envelopes in one request. The results are in the same order. Envelopes that an
+     * orderer refuses go to the next one, as with `submit`.
      */
     submitList(envelopes: readonly Uint8Array[], options?: SubmitOptions): Promise<readonly ItemJson[]>;
     /**
@@ -69,8 +70,8 @@ declare class Client {
     /** With `trust`, an invalid receipt counts as a failed request, and the next orderer is tried. */
     receipt(id: string): Promise<Receipt>;
     /**
-     * Proof of orderers that signed contradictory messages, as known to one orderer. Check each item
-     * with `verifyEvidence`.
+     * Proof of orderers that signed contradictory messages, from all orderers that respond. A faulty
+     * one can add false items: check each with `verbatim verify evidence`.
      */
     evidence(): Promise<Evidence[]>;
     /** With `none`, the orderer does not read the block. */

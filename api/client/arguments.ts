@@ -22,3 +22,9 @@ export type BlockName = number | string | Date;
 
 export const encodeBlockName = (name: BlockName): string =>
   encodeURIComponent(name instanceof Date ? name.toISOString() : name);
+
+/** The URLs below which the orderers serve a channel, each once. */
+export function channelBases(orderers: readonly string[], channel: string | undefined): string[] {
+  const base = channel === undefined ? 'v1' : `v1/channels/${encodeURIComponent(channel)}`;
+  return [...new Set(orderers.map((orderer) => `${orderer.replace(/\/$/, '')}/${base}`))];
+}

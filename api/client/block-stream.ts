@@ -20,6 +20,7 @@ export type StreamOptions = {
   /**
    * Time without a single byte from an orderer, in ms, after which the next one is used. Default
    * 40,000. Orderers send a comment every 15 s, so a smaller value than that drops healthy streams.
+   * It also limits the time for a block that another orderer has; that limit doubles when it is hit.
    */
   readonly stallMs?: number;
   /**
@@ -54,6 +55,9 @@ export async function* followChain<T extends HeaderJson>(
   const getRetryMs = (): number =>
     options.retryMs ?? (ranking.hasResponded ? defaultRetryMs : firstRetryMs);
   const attempts = new StreamAttempts(ranking, getRetryMs, signal);
+  const pace = { blockMs: stallMs };
+  /** The orderers for which the first block comes after `until`. */
+  const emptyAt = new Set<string>();
   let next = first;
   while (typeof next !== 'number' || next <= until) {
     const orderer = await attempts.next();
@@ -61,18 +65,19 @@ export async function* followChain<T extends HeaderJson>(
     const query = `from=${encodeBlockName(next)}${detail}${until === Infinity ? '' : `&until=${until}`}`;
     const isBehind = async (signal: AbortSignal): Promise<boolean> => {
       const awaited = next;
-      if (typeof awaited !== 'number') return false;
       return (await isBlockElsewhere(ranking, fetch, orderer, awaited, signal)) && next === awaited;
     };
     const firstByteMs = Math.min(stallMs, attempts.firstByteTimeoutMs);
-    const timeouts = { firstByteMs, silenceMs: ranking.defaultSilenceMs, stallMs };
+    const timeouts = { firstByteMs, silenceMs: ranking.defaultSilenceMs, stallMs, pace };
     try {
       const url = `${orderer}/${kind}/stream?${query}`;
       for await (const event of readStream(fetch, url, timeouts, isBehind, signal)) {
         if (event === 'open') ranking.hasResponded = true;
-        else if (event === 'end' && typeof next !== 'number') return;
-        else if (event === 'end') throw new ResponseError('the stream ended before its last block');
-        else if (event === 'idle') attempts.onResponse(orderer);
+        else if (event === 'end') {
+          const mayBeEmpty = typeof next !== 'number' && until !== Infinity;
+          if (mayBeEmpty && emptyAt.add(orderer).size >= ranking.witnessCount) return;
+          throw new ResponseError('the stream ended before its last block');
+        } else if (event === 'idle') attempts.onResponse(orderer);
         else {
           next = followingNumber(event, next);
           attempts.onResponse(orderer);
@@ -104,6 +109,11 @@ type Timeouts = {
   /** Time without data after which `isBehind` is called. */
   readonly silenceMs: number;
   readonly stallMs: number;
+  /**
+   * Time with data but no event after which `isBehind` is called. It doubles for the following streams
+   * when it ends one, because the client's own link may be slow.
+   */
+  readonly pace: { blockMs: number };
 };
 
 /**
@@ -114,13 +124,25 @@ type Timeouts = {
 async function* readStream(
   fetch: Fetch,
   url: string,
-  { firstByteMs, silenceMs, stallMs }: Timeouts,
+  { firstByteMs, silenceMs, stallMs, pace }: Timeouts,
   isBehind: (signal: AbortSignal) => Promise<boolean>,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<HeaderJson | 'open' | 'idle' | 'end', void, void> {
   const stall = new StallTimer(signal);
   const abortIfBehind = async (signal: AbortSignal): Promise<void> => {
     if (await isBehind(signal)) stall.abort('another orderer has newer blocks');
+  };
+  let eventAt = performance.now();
+  let isChecking = false;
+  /** One check runs at a time, so that a flood of data causes no flood of requests. */
+  const checkProgress = async (isSlow: boolean): Promise<void> => {
+    if (isChecking) return;
+    isChecking = true;
+    if (await isBehind(stall.signal)) {
+      if (isSlow) pace.blockMs *= 2;
+      stall.abort('another orderer has newer blocks');
+    }
+    isChecking = false;
   };
   let timeoutMs = firstByteMs;
   const waitFor = async <T>(data: Promise<T>): Promise<T> => {
@@ -140,6 +162,7 @@ async function* readStream(
     }
   };
   const readChunk = async <T>(data: Promise<T>): Promise<T> => {
+    if (performance.now() - eventAt > pace.blockMs) void checkProgress(true);
     const chunk = await waitFor(data);
     timeoutMs = stallMs;
     return chunk;
@@ -151,19 +174,26 @@ async function* readStream(
     if (body === null) throw new ResponseError('the response has no body');
     yield 'open';
     for await (const { event, data } of readEvents(body, readChunk)) {
-      if (event === 'block' || event === 'header') yield JSON.parse(data) as HeaderJson;
+      if (event === 'block' || event === 'header') yield parseHeader(data);
       else if (event === 'end') yield 'end';
       else if (event === 'comment') {
-        void abortIfBehind(stall.signal);
+        void checkProgress(false);
         yield 'idle';
       } else {
         const { reason } = JSON.parse(data) as { readonly reason?: string };
         if (reason === 'restart' || reason === 'slow') return;
         throw new ResponseError(`the orderer ended the stream: ${reason}`, true);
       }
+      eventAt = performance.now();
     }
     throw new ResponseError('the stream was interrupted', true);
   } finally {
     stall.abort('the stream is closed');
   }
+}
+
+function parseHeader(data: string): HeaderJson {
+  const header = JSON.parse(data) as HeaderJson | null;
+  if (typeof header?.number === 'string') return header;
+  throw new ResponseError('an event has no block number');
 }

@@ -3,7 +3,6 @@
  * respond, rejects it or returns an invalid response, the next one is tried. While no orderer
  * responds, the request is repeated. Resubmitting an envelope is safe: it is ordered only once.
  */
-import { encodeList } from '../../ledger/envelope.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
 import { type Receipt, verifyReceipt } from '../../ledger/verify/receipt.ts';
 import type {
@@ -17,23 +16,30 @@ import type {
   TransactionJson,
   TransactionStage,
 } from '../json-types.ts';
-import { type BlockName, encodeBlockName, requireBytes, requireUrls } from './arguments.ts';
+import {
+  type BlockName,
+  channelBases,
+  encodeBlockName,
+  requireBytes,
+  requireUrls,
+} from './arguments.ts';
+import { askAll, askMedian } from './ask-all.ts';
 import { followChain, isBlockNumber, type StreamOptions } from './block-stream.ts';
 import { submitToOne } from './data-submission.ts';
-import { type Attempt, hedgedRequest } from './hedged-request.ts';
+import { type Submission, submitEnvelope, submitEnvelopes } from './envelope-submission.ts';
+import { mergeEvidence, readEvidence } from './evidence-lists.ts';
+import { type Attempt, hedgedRequest, slowResponseMsMax } from './hedged-request.ts';
 import type { ClientOptions } from './options.ts';
 import { OrdererRanking } from './orderer-ranking.ts';
 import {
   type Fetch,
   fetchBody,
-  isTemporaryProblem,
   parseJson,
   type RequestOptions,
   type ResponseContent,
   ResponseError,
   withToken,
 } from './request.ts';
-import { pause, retryPauseMs } from './retry-pause.ts';
 import { fetchStoredBlocks } from './stored-blocks.ts';
 import { type PageStart, pagePath, readPage, type TransactionQuery } from './transaction-pages.ts';
 
@@ -50,12 +56,6 @@ export type DataOptions = SubmitOptions & {
 };
 
 type RequestContent = Pick<RequestOptions, 'accept' | 'type' | 'body'>;
-type RequestLimits = {
-  readonly signal?: AbortSignal | undefined;
-  readonly retryMs?: number | undefined;
-  /** Time that the orderer itself may wait before it responds. */
-  readonly waitMs?: number;
-};
 
 const octetStreamType = 'application/octet-stream';
 /** A block with all envelopes in base64 is the largest response. */
@@ -87,9 +87,7 @@ export class Client {
     trust,
   }: ClientOptions) {
     requireUrls(orderers);
-    const base = channel === undefined ? 'v1' : `v1/channels/${encodeURIComponent(channel)}`;
-    const urls = orderers.map((orderer) => `${orderer.replace(/\/$/, '')}/${base}`);
-    this.#ranking = new OrdererRanking([...new Set(urls)], silenceMs);
+    this.#ranking = new OrdererRanking(channelBases(orderers, channel), silenceMs);
     this.#limits = { retryMs, firstRetryMs };
     this.#fetch = withToken(token, fetch);
     this.#trust = trust;
@@ -100,38 +98,20 @@ export class Client {
     return this.#ranking.hasResponded ? retryMs : firstRetryMs;
   }
 
-  /** Submits one signed envelope (common.Envelope). */
+  /** Submits one signed envelope (common.Envelope). Only its `receipt` proves the result. */
   submit(envelope: Uint8Array, options: SubmitOptions = {}): Promise<TransactionJson> {
-    return this.#submitContent({ type: octetStreamType, body: envelope }, options);
+    return submitEnvelope(this.#submission(options), envelope);
   }
 
   /**
-   * Submits signed envelopes in one request. The results are in the same order. Envelopes for which
-   * the orderer has no capacity are submitted again.
+   * Submits signed envelopes in one request. The results are in the same order. Envelopes that an
+   * orderer refuses go to the next one, as with `submit`.
    */
-  async submitList(
+  submitList(
     envelopes: readonly Uint8Array[],
     options: SubmitOptions = {},
   ): Promise<readonly ItemJson[]> {
-    const retryUntil = performance.now() + this.#retryMs;
-    const submit = (items: readonly Uint8Array[]): Promise<readonly ItemJson[]> => {
-      const content = { type: 'application/vnd.verbatim.envelopes', body: encodeList(items) };
-      return this.#submitContent(content, options, Math.max(0, retryUntil - performance.now()));
-    };
-    const results = [...(await submit(envelopes))];
-    for (let attempt = 1; ; attempt++) {
-      const refused = results.flatMap((item, index) => (isTemporaryItem(item) ? [index] : []));
-      if (refused.length === 0 || performance.now() >= retryUntil) return results;
-      await pause(retryPauseMs(attempt), options.signal);
-      const retried = await submit(refused.map((index) => envelopes[index] as Uint8Array)).catch(
-        () => [],
-      );
-      options.signal?.throwIfAborted();
-      for (const [at, item] of retried.entries()) {
-        const index = refused[at] as number;
-        results[index] = { ...item, index };
-      }
-    }
+    return submitEnvelopes(this.#submission(options), envelopes);
   }
 
   /**
@@ -145,7 +125,7 @@ export class Client {
     if (typeof data === 'object' && !((data as unknown) instanceof ArrayBuffer)) requireBytes(data);
     const { timeoutSeconds = 30, signal, idempotencyKey } = options;
     const path = `transactions?sign=orderer&${submitQuery(options)}`;
-    const request = { fetch: this.#fetch, signal, bytesMax: responseBytesMax };
+    const request = { fetch: this.#fetch, signal };
     const submission = { path, data, idempotencyKey, waitMs: 1000 * timeoutSeconds };
     return submitToOne(this.#ranking, request, submission, this.#retryMs);
   }
@@ -166,7 +146,7 @@ export class Client {
     while (next !== undefined) {
       const start: PageStart = next;
       const read = (response: ResponseContent) => readPage(response, start);
-      const page = await this.#request(pagePath(query, start), {}, read, { signal: query.signal });
+      const page = await this.#request(pagePath(query, start), {}, read, query.signal);
       yield* page.items;
       next = page.next;
     }
@@ -190,11 +170,13 @@ export class Client {
   }
 
   /**
-   * Proof of orderers that signed contradictory messages, as known to one orderer. Check each item
-   * with `verifyEvidence`.
+   * Proof of orderers that signed contradictory messages, from all orderers that respond. A faulty
+   * one can add false items: check each with `verbatim verify evidence`.
    */
-  evidence(): Promise<Evidence[]> {
-    return this.#getJson('evidence');
+  async evidence(): Promise<Evidence[]> {
+    const limits = { retryMs: this.#retryMs, othersMs: slowResponseMsMax };
+    const lists = await askAll(this.#ranking, this.#attempt('evidence', {}, readEvidence), limits);
+    return mergeEvidence(lists.values());
   }
 
   /** With `none`, the orderer does not read the block. */
@@ -250,13 +232,14 @@ export class Client {
     );
   }
 
-  #latestNumber({ signal, retryMs }: StreamOptions): Promise<number> {
+  #latestNumber({ signal, retryMs = this.#retryMs }: StreamOptions): Promise<number> {
     const read = ({ body }: ResponseContent): number => {
       const { number } = parseJson<Partial<HeaderJson>>(body);
       if (isBlockNumber(number)) return Number(number);
       throw new ResponseError('the response has no valid block number');
     };
-    return this.#request('blocks/latest/header', {}, read, { signal, retryMs });
+    const attempt = this.#attempt('blocks/latest/header', {}, read);
+    return askMedian(this.#ranking, attempt, retryMs, signal);
   }
 
   chain(): Promise<ChainJson> {
@@ -267,40 +250,21 @@ export class Client {
     return this.#getJson('cluster');
   }
 
-  /**
-   * Tries the next orderer in two cases that look like success: an orderer that shuts down responds
-   * 202 before the timeout, and one that accepts nothing (status 5xx) responds 200 to a list and
-   * rejects each item.
-   */
-  #submitContent<T extends TransactionJson | readonly ItemJson[]>(
-    content: RequestContent,
-    options: SubmitOptions,
-    retryMs = this.#retryMs,
-  ): Promise<T> {
+  /** An orderer that shuts down responds 202 before the timeout. Then the next one is tried. */
+  #submission(options: SubmitOptions): Submission {
     const { wait, timeoutSeconds = 30, signal } = options;
     // 50 ms of tolerance: the orderer's timer may fire slightly early.
     const deadline = performance.now() + 1000 * timeoutSeconds - 50;
-    let rejectedResult: T | undefined;
-    const read = ({ status, body }: ResponseContent): T => {
+    const read = ({ status, body }: ResponseContent): unknown => {
       if (status === 202 && wait !== 'admitted' && performance.now() < deadline) {
         throw new ResponseError('the orderer responded before the timeout', true);
       }
-      const result = parseJson<T>(body);
-      const items = Array.isArray(result) ? (result as readonly ItemJson[]) : [];
-      if (items[0] !== undefined && items.every(({ status }) => status >= 500)) {
-        rejectedResult = result;
-        const isTemporary = items.some(isTemporaryItem);
-        throw new ResponseError('the orderer rejected every transaction in the list', isTemporary);
-      }
-      return result;
+      return parseJson(body);
     };
-    const limits = { signal, retryMs, waitMs: 1000 * timeoutSeconds };
-    return this.#request(`transactions?${submitQuery(options)}`, content, read, limits).catch(
-      (error) => {
-        if (rejectedResult === undefined || signal?.aborted) throw error;
-        return rejectedResult;
-      },
-    );
+    const path = `transactions?${submitQuery(options)}`;
+    const post: Submission['post'] = (type, body) =>
+      this.#attempt(path, { type, body }, read, 1000 * timeoutSeconds);
+    return { ranking: this.#ranking, post, retryMs: this.#retryMs, signal };
   }
 
   #getJson<T>(path: string): Promise<T> {
@@ -311,14 +275,23 @@ export class Client {
     return this.#request(path, { accept: octetStreamType }, ({ body }) => body);
   }
 
-  /** `read` throws if the response is invalid. */
   #request<T>(
     path: string,
     content: RequestContent,
     read: (response: ResponseContent) => T,
-    { signal, retryMs = this.#retryMs, waitMs = 0 }: RequestLimits = {},
+    signal?: AbortSignal,
   ): Promise<T> {
-    const attempt: Attempt<T> = async (orderer, signal, failedAttempts) => {
+    return hedgedRequest(this.#ranking, this.#attempt(path, content, read), this.#retryMs, signal);
+  }
+
+  /** `read` throws if the response is invalid. The orderer may wait for `waitMs` before it responds. */
+  #attempt<T>(
+    path: string,
+    content: RequestContent,
+    read: (response: ResponseContent) => T,
+    waitMs = 0,
+  ): Attempt<T> {
+    return async (orderer, signal, failedAttempts) => {
       const timeoutMs = waitMs + responseTimeoutMs * 2 ** failedAttempts;
       const options = {
         ...content,
@@ -329,12 +302,8 @@ export class Client {
       };
       return read(await fetchBody(`${orderer}/${path}`, options));
     };
-    return hedgedRequest(this.#ranking, attempt, retryMs, signal);
   }
 }
-
-const isTemporaryItem = ({ status, problem }: ItemJson): boolean =>
-  isTemporaryProblem(status, problem?.code);
 
 function submitQuery({ wait = 'certified', timeoutSeconds = 30 }: SubmitOptions): string {
   return `wait=${wait}&timeout=${timeoutSeconds}`;

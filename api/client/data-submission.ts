@@ -3,12 +3,11 @@ import type { TransactionJson } from '../json-types.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
 import {
   type FetchOptions,
-  fetchBody,
+  fetchSmallJson,
   isRejection,
   isSafeToRetry,
   isTemporary,
   ProblemError,
-  parseJson,
   ResponseError,
   totalFailure,
 } from './request.ts';
@@ -28,7 +27,7 @@ export type DataSubmission = {
  */
 export async function submitToOne(
   ranking: OrdererRanking,
-  request: Pick<FetchOptions, 'fetch' | 'signal' | 'bytesMax'>,
+  request: Pick<FetchOptions, 'fetch' | 'signal'>,
   { path, data, idempotencyKey, waitMs }: DataSubmission,
   retryMs: number,
 ): Promise<TransactionJson> {
@@ -47,29 +46,36 @@ export async function submitToOne(
     for (const orderer of unconfirmed ? [unconfirmed.orderer] : ranking.list()) {
       let isSent = false;
       try {
-        await fetchBody(`${orderer}/chain`, {
+        await fetchSmallJson(`${orderer}/chain`, {
           ...request,
           timeoutMs: silenceMs * 2 ** (round - 1),
         });
         isSent = true;
-        const { body } = await fetchBody(`${orderer}/${path}`, {
+        const result = await fetchSmallJson<TransactionJson>(`${orderer}/${path}`, {
           ...content,
           timeoutMs: waitMs + silenceMs,
         });
         ranking.onResponse(orderer);
-        return parseJson(body);
+        return result;
       } catch (error) {
         signal?.throwIfAborted();
-        if (isRejection(error)) throw error;
         errors.push(error);
+        if (isRejection(error)) {
+          // Another orderer may not know the key yet, and would order the data.
+          const isKeyUsed = idempotencyKey !== undefined && isSent && error.problem.status === 409;
+          if (unconfirmed || isKeyUsed) throw error;
+          continue;
+        }
+        ranking.onFailure(orderer);
         if (isSent && !isSafeToRetry(error)) {
           if (idempotencyKey === undefined) throw unconfirmedError(error);
           unconfirmed = { orderer, error };
           break;
         }
-        ranking.onFailure(orderer);
       }
     }
+    const rejections = errors.filter(isRejection);
+    if (!unconfirmed && rejections.length > ranking.byzantineMax) throw rejections.at(-1);
     if (!errors.some(isTemporary) || performance.now() >= retryUntil) {
       throw unconfirmed
         ? unconfirmedError(unconfirmed.error)

@@ -3,7 +3,6 @@
  * response. Some orderers may be Byzantine: not respond, reject without a reason or return an invalid
  * response.
  */
-import { faultModelOf } from '../../ledger/fault-model.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
 import { isRejection, isTemporary, type ProblemError, totalFailure } from './request.ts';
 import { pause, retryPauseMs } from './retry-pause.ts';
@@ -18,6 +17,9 @@ export type Attempt<T> = (
   failedAttempts: number,
 ) => Promise<T>;
 
+/** Time for a response that only one orderer may have. A faulty one could send it without end. */
+export const slowResponseMsMax = 120_000;
+
 type Settled<T> = { readonly orderer: string; readonly value?: T; readonly error?: unknown };
 /** The last failure at one orderer. `retryAt` is Infinity if the request is not repeated there. */
 type Failure = { readonly error: unknown; readonly count: number; readonly retryAt: number };
@@ -29,8 +31,8 @@ type Failure = { readonly error: unknown; readonly count: number; readonly retry
  *
  * Throws the ProblemError when at least half of the orderers reject the request (status 4xx but 429),
  * because then one of them is correct. A 404 or 410 is final only when all orderers were tried:
- * others may be further ahead, or keep older blocks. Throws an AggregateError when all orderers fail in
- * another way.
+ * others may be further ahead, or keep older blocks. So is the rejection by one of two. Throws an
+ * AggregateError when all orderers fail in another way.
  */
 export async function hedgedRequest<T>(
   ranking: OrdererRanking,
@@ -47,9 +49,11 @@ export async function hedgedRequest<T>(
   const failures = new Map<string, Failure>();
   /** End of the time that the pending orderers have before the next one is asked. */
   let silentAt = 0;
-  // A client does not know the fault model in force. `hybrid` allows the most Byzantine orderers.
-  const byzantineMax = faultModelOf('hybrid', ranking.orderers.length).b;
   let rejectionCount = 0;
+  /** Rejections that do not depend on the blocks that an orderer has. */
+  let finalCount = 0;
+  /** Pending orderers have until then to refute a rejection. A 404 is too common to wait so long. */
+  let refuteUntil = 0;
   let rejection: ProblemError | undefined;
 
   const start = (orderer: string): void => {
@@ -75,8 +79,9 @@ export async function hedgedRequest<T>(
         continue;
       }
       const mayEnd = untried.length === 0 && (rejection || retry === undefined);
-      if (mayEnd && (pending.size === 0 || (rejection && now >= silentAt))) break;
-      const hedgeAt = untried.length > 0 || rejection ? silentAt : Infinity;
+      const endAt = rejection ? Math.max(silentAt, refuteUntil) : Infinity;
+      if (mayEnd && (pending.size === 0 || now >= endAt)) break;
+      const hedgeAt = untried.length > 0 ? silentAt : endAt;
       const wakeAt = Math.min(hedgeAt, retry?.at ?? Infinity);
       const settled = await waitForSettled(pending.values(), wakeAt - now, signals);
       if (settled === undefined) continue;
@@ -91,8 +96,10 @@ export async function hedgedRequest<T>(
       if (untried.length > 0) silentAt = 0;
       const count = 1 + (failures.get(orderer)?.count ?? 0);
       if (isRejection(error)) {
-        if (++rejectionCount > byzantineMax) rejection = error;
-        if (rejection !== undefined && ![404, 410].includes(error.problem.status)) throw rejection;
+        const { status } = error.problem;
+        if (status !== 404 && status !== 410 && ++finalCount >= ranking.witnessCount) throw error;
+        if (++rejectionCount > ranking.byzantineMax) rejection = error;
+        if (status !== 404) refuteUntil = performance.now() + slowResponseMsMax;
       } else ranking.onFailure(orderer);
       const failedAt = performance.now();
       const retryAt =

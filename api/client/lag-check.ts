@@ -1,10 +1,8 @@
 /** Detects an orderer that lags behind or is partitioned, by the heights of the others. */
 import type { ChainJson } from '../json-types.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
-import { type Fetch, fetchBody, parseJson } from './request.ts';
+import { type Fetch, fetchSmallJson } from './request.ts';
 import { pause } from './retry-pause.ts';
-
-const chainBytesMax = 1 << 12;
 
 /**
  * True if another orderer has the block, and still is the only one after a moment. The first other
@@ -14,16 +12,16 @@ export async function isBlockElsewhere(
   ranking: OrdererRanking,
   fetch: Fetch,
   orderer: string,
-  number: number,
+  block: number | Date | 'oldest',
   signal: AbortSignal,
 ): Promise<boolean> {
   const others = ranking.orderers.filter((other) => other !== orderer);
   while (others.length > 0) {
     const [other] = others.splice(Math.floor(Math.random() * others.length), 1);
-    const options = { fetch, bytesMax: chainBytesMax, timeoutMs: ranking.defaultSilenceMs, signal };
+    const options = { fetch, timeoutMs: ranking.defaultSilenceMs, signal };
     try {
-      const { body } = await fetchBody(`${other}/chain`, options);
-      if (Number(parseJson<ChainJson>(body).height) <= number) return false;
+      if (!hasBlock(await fetchSmallJson<ChainJson>(`${other}/chain`, options), block))
+        return false;
       await pause(ranking.shortSilenceMs, signal);
       return true;
     } catch {
@@ -31,4 +29,9 @@ export async function isBlockElsewhere(
     }
   }
   return false;
+}
+
+function hasBlock({ height, time }: ChainJson, block: number | Date | 'oldest'): boolean {
+  if (block instanceof Date) return Date.parse(time ?? '') >= block.getTime();
+  return Number(height) > (block === 'oldest' ? 0 : block);
 }

@@ -2,6 +2,7 @@
  * Remembers which orderers did not respond, so that later requests begin with another one. The
  * requests and streams of one client share it.
  */
+import { faultModelOf } from '../../ledger/fault-model.ts';
 
 /** How long an orderer comes last after its first failure. Doubles with each further one. */
 const demotionMs = 15_000;
@@ -22,6 +23,16 @@ export class OrdererRanking {
   constructor(orderers: readonly string[], silenceMs: number) {
     this.orderers = orderers;
     this.defaultSilenceMs = silenceMs;
+  }
+
+  /** A client does not know the fault model in force. `hybrid` allows the most Byzantine orderers. */
+  get byzantineMax(): number {
+    return faultModelOf('hybrid', this.orderers.length).b;
+  }
+
+  /** So many orderers include a correct one. Two URLs may be a part of a larger network. */
+  get witnessCount(): number {
+    return this.orderers.length === 2 ? 2 : this.byzantineMax + 1;
   }
 
   /** All orderers; those that failed lately come last. */

@@ -3,8 +3,8 @@ import { concat, fromUtf8 } from '../../ledger/protobuf.ts';
 import type { ProblemJson } from '../json-types.ts';
 import { StallTimer } from './stall-timer.ts';
 
-/** Maximum size of a problem response. */
-const problemBytesMax = 1 << 16;
+/** Maximum size of a problem, and of other responses without blocks or lists. */
+const smallBytesMax = 1 << 16;
 
 /** The orderer rejected the request. `/problems/{code}` on any orderer explains the code. */
 export class ProblemError extends Error {
@@ -96,7 +96,7 @@ export async function request(
 /** Undefined if the response is not a problem document. */
 export async function readProblem(response: Response): Promise<ProblemJson | undefined> {
   try {
-    const problem = JSON.parse(fromUtf8(await readBody(response, problemBytesMax)));
+    const problem = JSON.parse(fromUtf8(await readBody(response, smallBytesMax)));
     const isProblem = typeof problem?.code === 'string' && typeof problem.status === 'number';
     return isProblem ? problem : undefined;
   } catch (error) {
@@ -168,6 +168,18 @@ export async function fetchBody(
   return { status: response.status, headers: response.headers, body };
 }
 
+/** Fetches a small object. `timeoutMs` limits the whole request, however its bytes arrive. */
+export async function fetchSmallJson<T extends object>(
+  url: string,
+  options: Omit<FetchOptions, 'bytesMax'>,
+): Promise<T> {
+  const stall = new StallTimer(options.signal);
+  const response = fetchBody(url, { ...options, bytesMax: smallBytesMax, signal: stall.signal });
+  const value = parseJson<T | null>((await stall.waitFor(response, options.timeoutMs)).body);
+  if (typeof value === 'object' && value !== null) return value;
+  throw new ResponseError('the response is not a JSON object');
+}
+
 export function parseJson<T>(body: Uint8Array): T {
   try {
     return JSON.parse(fromUtf8(body)) as T;
@@ -221,7 +233,9 @@ export const isTemporaryProblem = (status: number, code: string | undefined): bo
 
 /** True if the orderer would reject the same request again. */
 export const isRejection = (error: unknown): error is ProblemError =>
-  error instanceof ProblemError && error.problem.status < 500 && error.problem.status !== 429;
+  error instanceof ProblemError && isRejectionStatus(error.problem.status);
+
+export const isRejectionStatus = (status: number): boolean => status < 500 && status !== 429;
 
 /**
  * True if the orderer has certainly not accepted the request, so that sending it elsewhere is safe.

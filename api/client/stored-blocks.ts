@@ -38,3 +38,14 @@ export async function fetchStoredBlocks(
     throw new ResponseError(`the response is not a list of 1 to ${countMax} blocks`);
   return blocks;
 }
+
+/** Returns one encoded common.Block. A pruned chain serves the config blocks that it keeps this way. */
+export async function fetchStoredBlock(
+  base: string,
+  number: number,
+  signal: AbortSignal,
+): Promise<Uint8Array> {
+  const accept = 'application/octet-stream';
+  const options = { accept, signal, bytesMax: responseBytesMax, timeoutMs: responseTimeoutMs };
+  return (await fetchBody(`${base}/blocks/${number}`, options)).body;
+}

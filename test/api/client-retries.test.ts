@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
 import { Client } from '../../api/client/client.ts';
 import type { BlockJson } from '../../api/json-types.ts';
-import { FakePort, Writer } from '../support/fake-port.ts';
+import { FakePort, transactionIdOf, Writer } from '../support/fake-port.ts';
 import { createTestApi, startTestApi, until } from '../support/test-api.ts';
 
 const writer = new Writer();
@@ -249,6 +249,8 @@ t.test('client: an orderer without capacity gets the transaction later', async (
 });
 
 t.test('submitList: submits again what was refused for lack of capacity', async (t) => {
+  const list = ['a', 'b', 'c'].map((text) => writer.envelope(text));
+  const [a, b, c] = list.map(transactionIdOf);
   let requests = 0;
   const url = await startFake(t, (request, response) => {
     request.resume().on('end', () => {
@@ -256,22 +258,21 @@ t.test('submitList: submits again what was refused for lack of capacity', async 
       const items =
         requests++ === 0
           ? [
-              { index: 0, status: 200, id: 'a' },
+              { index: 0, status: 200, id: a },
               { index: 1, ...full },
               { index: 2, ...full },
             ]
           : [
-              { index: 0, status: 200, id: 'b' },
-              { index: 1, status: 200, id: 'c' },
+              { index: 0, status: 200, id: b },
+              { index: 1, status: 200, id: c },
             ];
       response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(items));
     });
   });
-  const list = ['a', 'b', 'c'].map((text) => writer.envelope(text));
   t.same(await new Client({ orderers: [url] }).submitList(list), [
-    { index: 0, status: 200, id: 'a' },
-    { index: 1, status: 200, id: 'b' },
-    { index: 2, status: 200, id: 'c' },
+    { index: 0, status: 200, id: a },
+    { index: 1, status: 200, id: b },
+    { index: 2, status: 200, id: c },
   ]);
 });
 

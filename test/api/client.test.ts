@@ -77,12 +77,7 @@ t.test('client: one correct orderer is enough', async (t) => {
 t.test(
   'client: throws the rejection when more orderers reject than may be Byzantine',
   async (t) => {
-    for (const counts of [
-      [1, 0],
-      [1, 1, 0],
-      [1, 1, 0, 0],
-      [1, 1, 1, 0, 0],
-    ]) {
+    for (const counts of [[1], [1, 1], [1, 1, 0], [1, 1, 0, 0], [1, 1, 1, 0, 0]]) {
       const orderers = await Promise.all(
         counts.map((count) => startFakeOrderer(t, count > 0 ? rejecting : silent)),
       );
