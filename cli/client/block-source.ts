@@ -1,7 +1,7 @@
 /** Reads and verifies a chain, from a folder or from orderers, for `verbatim verify chain`. */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Client } from '../../api/client/client.ts';
+import { fetchStoredBlock, fetchStoredBlocks } from '../../api/client/stored-blocks.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
@@ -9,47 +9,59 @@ import { auditNextBlock, type ChainHead, readGenesis } from '../../ledger/verify
 import { type ReadBlock, verifyChainStart } from '../../orderer/epoch/chain-start.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import { Failure } from '../terminal/failure.ts';
-import { createClient, parseUrl } from './connection.ts';
+import { parseUrl, routeBases } from './connection.ts';
+import { OrdererBlocks } from './orderer-blocks.ts';
 
-/** The stored blocks from `oldest` on. `start`: the verified chain before them, if it was pruned. */
-type StoredChain = { readonly blocks: AsyncIterable<Uint8Array>; readonly start?: ChainHead };
+/** The blocks from `oldest` up to `head` are valid. `next` is the number of the block to read. */
+type Audit = {
+  readonly genesis: Uint8Array;
+  readonly onBlock: (bytes: Uint8Array, number: number) => void;
+  head: ChainHead;
+  oldest: number;
+  next: number;
+};
 
 /**
  * `source`: a folder with one block per file, or an orderer's address. Default: the local network.
- * Calls `onBlock` with each valid block after block 0. Returns the first error as a string.
+ * Calls `onBlock` with each valid block after block 0. Returns the errors as a string.
  */
 export async function verifyChain(
   source: string | undefined,
   genesis: Uint8Array,
   onBlock: (bytes: Uint8Array, number: number) => void,
 ): Promise<{ readonly head: ChainHead; readonly oldest: number } | string> {
-  let { head } = readGenesis(nodeCrypto, genesis);
-  const { blocks, start } = await openChain(source, head);
-  head = start ?? head;
-  let count = 0;
-  for await (const bytes of blocks) {
-    if (count++ === 0 && equalBytes(bytes, genesis)) continue;
-    const audited = auditNextBlock(nodeCrypto, head, bytes);
-    if (typeof audited === 'string') return audited;
-    onBlock(bytes, head.height);
-    head = audited.head;
-  }
-  return { head, oldest: start?.height ?? 0 };
+  const { head } = readGenesis(nodeCrypto, genesis);
+  const audit: Audit = { genesis, onBlock, head, oldest: 0, next: 0 };
+  return (await auditSource(audit, source)) ?? { head: audit.head, oldest: audit.oldest };
 }
 
-async function openChain(source: string | undefined, genesis: ChainHead): Promise<StoredChain> {
-  if (source === undefined) return openOrderers(createClient(), genesis);
+/** Advances the audit up to the first invalid block, and returns its error. */
+function advance(audit: Audit, blocks: Iterable<Uint8Array>): string | undefined {
+  for (const bytes of blocks) {
+    if (audit.next > 0 || !equalBytes(bytes, audit.genesis)) {
+      const audited = auditNextBlock(nodeCrypto, audit.head, bytes);
+      if (typeof audited === 'string') return audited;
+      audit.onBlock(bytes, audit.head.height);
+      audit.head = audited.head;
+    }
+    audit.next = audit.head.height;
+  }
+  return undefined;
+}
+
+async function auditSource(audit: Audit, source: string | undefined): Promise<string | undefined> {
+  if (source === undefined) return auditOrderers(audit, routeBases());
   const stats = statSync(source, { throwIfNoEntry: false });
-  if (stats?.isDirectory()) return { blocks: readFolder(source) };
+  if (stats?.isDirectory()) return advance(audit, readFolder(source));
   if (stats)
     throw new Failure(
       'usage',
       `${source} is a file, not a folder. Use \`verbatim verify block\` for a single block.`,
     );
-  return openOrderers(createClient([parseUrl(source)]), genesis);
+  return auditOrderers(audit, routeBases([parseUrl(source)]));
 }
 
-async function* readFolder(folder: string): AsyncGenerator<Uint8Array> {
+function* readFolder(folder: string): Generator<Uint8Array> {
   const files = readdirSync(folder, { withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map(({ name }) => {
@@ -61,20 +73,37 @@ async function* readFolder(folder: string): AsyncGenerator<Uint8Array> {
   for (const { name } of files) yield readStoredFile(join(folder, name));
 }
 
-async function openOrderers(client: Client, genesis: ChainHead): Promise<StoredChain> {
-  const chain = await client.chain();
-  const oldest = Number(chain.oldest);
-  const blocks = readOrderers(client, oldest, Number(chain.height));
-  if (!(oldest > 0)) return { blocks };
-  return { blocks, start: await verifyStart(genesis.config, oldest, (n) => client.blockBytes(n)) };
+/** Continues at the other orderers after a fault of one, and returns all faults at the end. */
+async function auditOrderers(audit: Audit, urls: readonly string[]): Promise<string | undefined> {
+  const orderers = await OrdererBlocks.open(urls);
+  for (;;) {
+    const number = orderers.findNext(audit.next);
+    if (number === undefined) break;
+    if (number > audit.next) await skipPruned(audit, orderers, number);
+    else await readBlocks(audit, orderers);
+  }
+  if (orderers.faults.length === 0) return undefined;
+  return `${orderers.faults.join('; ')}; the chain is valid up to block ${audit.head.height - 1}`;
 }
 
-async function* readOrderers(client: Client, oldest: number, height: number) {
-  for (let number = oldest; number < height; ) {
-    const blocks = await client.storedBlocks(number);
-    yield* blocks.slice(0, height - number);
-    number += blocks.length;
-  }
+async function readBlocks(audit: Audit, orderers: OrdererBlocks): Promise<void> {
+  const response = await orderers.request(audit.next, (orderer, signal) =>
+    fetchStoredBlocks(orderer, audit.next, { countMax: 1000, signal }),
+  );
+  if (response === undefined) return;
+  const error = advance(audit, response.value);
+  if (error !== undefined) orderers.exclude(response.orderer, error);
+}
+
+async function skipPruned(audit: Audit, orderers: OrdererBlocks, oldest: number): Promise<void> {
+  const { config, height } = audit.head;
+  const response = await orderers.request(oldest, (orderer, signal) => {
+    const read: ReadBlock = (number) => fetchStoredBlock(orderer, number, signal);
+    return verifyChainStart({ crypto: nodeCrypto, config }, height, oldest, read);
+  });
+  if (response === undefined) return;
+  if (typeof response.value === 'string') orderers.exclude(response.orderer, response.value);
+  else Object.assign(audit, { head: response.value.head, oldest, next: oldest });
 }
 
 /** Verifies block `number` by the config blocks before it. Returns the chain before that block. */

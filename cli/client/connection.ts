@@ -3,6 +3,7 @@
  */
 import { existsSync } from 'node:fs';
 import { type CommandUnknownOpts, Option } from 'commander';
+import { channelBases } from '../../api/client/arguments.ts';
 import { Client } from '../../api/client/client.ts';
 import { isTlsFailure, ProblemError, ResponseError } from '../../api/client/request.ts';
 import { attempt, succeeds } from '../../ledger/attempt.ts';
@@ -69,6 +70,14 @@ export function channelInUrls(): string | undefined {
   return /\/channels\/([^/,]+)/.exec(process.env['VERBATIM_API'] ?? '')?.[1];
 }
 
+/** The selected channel, unless the URLs name it already. */
+function channelToAppend(): string | undefined {
+  return selectedChannel === channelInUrls() ? undefined : selectedChannel;
+}
+
+/** The URLs below which these orderers have the routes of the selected channel. */
+export const routeBases = (urls = networkUrls()): string[] => channelBases(urls, channelToAppend());
+
 /** `https` if the environment or the network has settings for TLS. */
 function defaultScheme(): string {
   const { VERBATIM_CA, VERBATIM_CERTIFICATE } = process.env;
@@ -94,12 +103,13 @@ export function parseUrl(text: string): string {
  * Creates a client. It verifies receipts if the local network has a block 0 and no URL names another
  * channel. It fails at once if no orderer is running, but waits for orderers that restart later.
  */
-export function createClient(urls = networkUrls()): Client {
+export function createClient(): Client {
+  const urls = networkUrls();
   const genesis = channelInUrls() === undefined ? findLocalGenesis() : undefined;
+  const channel = channelToAppend();
   return new Client({
     orderers: urls,
-    ...(selectedChannel !== undefined &&
-      selectedChannel !== channelInUrls() && { channel: selectedChannel }),
+    ...(channel !== undefined && { channel }),
     firstRetryMs: 0,
     ...(genesis && { trust: { crypto: nodeCrypto, genesis } }),
   });

@@ -16,8 +16,10 @@ import {
   createClient,
   ordererUrls,
   readTrustedGenesis,
+  routeBases,
   withChannelOption,
 } from '../client/connection.ts';
+import { fetchMedianHeight } from '../client/orderer-blocks.ts';
 import { faultModelNotes, isOrdering, statusNotes, statusRows } from '../client/status-report.ts';
 import { fetchOrdererStates } from '../network/health.ts';
 import { exitCodes, Failure } from '../terminal/failure.ts';
@@ -147,7 +149,7 @@ const tail = new Command('tail')
   .addHelpText('after', exampleHelp('verbatim tail --follow'))
   .action(async ({ number, from, follow, json }) => {
     const client = createClient();
-    const height = Number((await client.chain()).height);
+    const height = await fetchMedianHeight(routeBases());
     const first = from ?? Math.max(0, height - number);
     if (first >= height && !follow) return;
     const until = follow ? {} : { until: height - 1, retryMs: 30_000 };

@@ -65,9 +65,13 @@ const evidence = verifyCommand('evidence')
   .addHelpText('after', exampleHelp('verbatim get evidence | verbatim verify evidence'))
   .action(async (file, { genesis }) => {
     const items = [await readJson(file)].flat();
+    let firstError: string | undefined;
     for (const item of items) {
       const verdict = verifyEvidence(nodeCrypto, item, readTrustedGenesis(genesis));
-      if (!verdict.ok) throw verificationFailure(verdict.why);
+      if (!verdict.ok) {
+        firstError ??= verdict.why;
+        continue;
+      }
       const { consenter, kind } = verdict;
       console.log(
         kind === 'report'
@@ -75,6 +79,7 @@ const evidence = verifyCommand('evidence')
           : `consenter ${consenter} signed two contradictory messages (${kind})`,
       );
     }
+    if (firstError !== undefined) throw verificationFailure(firstError);
     if (items.length === 0) console.log('no evidence');
   });
 
