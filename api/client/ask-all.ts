@@ -39,7 +39,7 @@ export async function askAll<T>(
   return responses;
 }
 
-/** The median of several responses. If too few arrive in time, it errs towards the lower ones. */
+/** The median of several responses. Of fewer than three, that of the preferred orderer counts. */
 export async function askMedian(
   ranking: OrdererRanking,
   attempt: Attempt<number>,
@@ -49,5 +49,6 @@ export async function askMedian(
   const { witnessCount, defaultSilenceMs } = ranking;
   const limits = { retryMs, othersMs: defaultSilenceMs, count: 2 * witnessCount - 1, signal };
   const numbers = [...(await askAll(ranking, attempt, limits)).values()];
-  return Math.min(...numbers.sort((a, b) => b - a).slice(0, witnessCount));
+  if (numbers.length < 3) return numbers[0] as number;
+  return numbers.sort((a, b) => b - a)[Math.floor(numbers.length / 2)] as number;
 }

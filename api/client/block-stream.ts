@@ -58,7 +58,14 @@ export async function* followChain<T extends HeaderJson>(
   const pace = { blockMs: stallMs };
   /** The orderers for which the first block comes after `until`. */
   const emptyAt = new Set<string>();
+  const failedAt = new Set<string>();
   let next = first;
+  /** True if enough orderers report an empty range, or all that respond. */
+  const isEmpty = (): boolean =>
+    typeof next !== 'number' &&
+    emptyAt.size > 0 &&
+    (emptyAt.size >= ranking.witnessCount ||
+      ranking.orderers.every((each) => emptyAt.has(each) || failedAt.has(each)));
   while (typeof next !== 'number' || next <= until) {
     const orderer = await attempts.next();
     const detail = kind === 'blocks' ? `&transactions=${transactions}` : '';
@@ -74,9 +81,11 @@ export async function* followChain<T extends HeaderJson>(
       for await (const event of readStream(fetch, url, timeouts, isBehind, signal)) {
         if (event === 'open') ranking.hasResponded = true;
         else if (event === 'end') {
-          const mayBeEmpty = typeof next !== 'number' && until !== Infinity;
-          if (mayBeEmpty && emptyAt.add(orderer).size >= ranking.witnessCount) return;
-          throw new ResponseError('the stream ended before its last block');
+          if (typeof next === 'number' || until === Infinity)
+            throw new ResponseError('the stream ended before its last block');
+          emptyAt.add(orderer);
+          if (isEmpty()) return;
+          break;
         } else if (event === 'idle') attempts.onResponse(orderer);
         else {
           next = followingNumber(event, next);
@@ -87,6 +96,8 @@ export async function* followChain<T extends HeaderJson>(
       }
     } catch (error) {
       signal?.throwIfAborted();
+      failedAt.add(orderer);
+      if (isEmpty()) return;
       attempts.onFailure(orderer, error);
     }
   }
@@ -94,7 +105,7 @@ export async function* followChain<T extends HeaderJson>(
 
 /** A decimal string that is exact as a number. */
 export const isBlockNumber = (number: string | undefined): boolean =>
-  number !== undefined && /^\d{1,15}$/.test(number);
+  typeof number === 'string' && /^\d{1,15}$/.test(number);
 
 /** The number after this block. Throws if the block is not the expected one. */
 function followingNumber({ number }: HeaderJson, expected: BlockName): number {

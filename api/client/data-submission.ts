@@ -43,7 +43,9 @@ export async function submitToOne(
   let unconfirmed: { readonly orderer: string; readonly error: unknown } | undefined;
   for (let round = 1; ; round++) {
     const errors: unknown[] = [];
-    for (const orderer of unconfirmed ? [unconfirmed.orderer] : ranking.list()) {
+    for (const orderer of unconfirmed
+      ? [unconfirmed.orderer]
+      : ranking.listForKey(idempotencyKey)) {
       let isSent = false;
       try {
         await fetchSmallJson(`${orderer}/chain`, {
@@ -56,8 +58,13 @@ export async function submitToOne(
           timeoutMs: waitMs + silenceMs,
         });
         ranking.onResponse(orderer);
+        if (idempotencyKey && result.status !== 'certified')
+          ranking.onKeyHeld(idempotencyKey, orderer);
         return result;
       } catch (error) {
+        const mayBeAccepted =
+          isSent && (signal?.aborted || !(isRejection(error) || isSafeToRetry(error)));
+        if (idempotencyKey && mayBeAccepted) ranking.onKeyHeld(idempotencyKey, orderer);
         signal?.throwIfAborted();
         errors.push(error);
         if (isRejection(error)) {
@@ -67,7 +74,7 @@ export async function submitToOne(
           continue;
         }
         ranking.onFailure(orderer);
-        if (isSent && !isSafeToRetry(error)) {
+        if (mayBeAccepted) {
           if (idempotencyKey === undefined) throw unconfirmedError(error);
           unconfirmed = { orderer, error };
           break;

@@ -52,6 +52,7 @@ export async function submitEnvelopes(
     const items = await post('application/vnd.verbatim.envelopes', body)(orderer, ...rest);
     if (!areResultsOf(items, sent))
       throw new ResponseError('the response does not have a result for each transaction');
+    ranking.hasResponded = true;
     for (const [at, item] of items.entries()) {
       const index = indexes[at] as number;
       if (!open.has(index)) continue;

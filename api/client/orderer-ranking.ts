@@ -8,6 +8,7 @@ import { faultModelOf } from '../../ledger/fault-model.ts';
 const demotionMs = 15_000;
 const demotionMsMax = 600_000;
 const shortSilenceDivisor = 10;
+const keyCountMax = 10_000;
 
 type Failures = { readonly count: number; readonly demotedUntil: number };
 
@@ -17,6 +18,8 @@ export class OrdererRanking {
   /** Time without a response after which another orderer is asked as well. */
   readonly defaultSilenceMs: number;
   readonly #failures = new Map<string, Failures>();
+  /** By idempotency key, the orderer that may be the only one to know it. */
+  readonly #keyHolders = new Map<string, string>();
   /** True once an orderer has responded, so that the URLs are not all wrong. */
   hasResponded = false;
 
@@ -41,6 +44,18 @@ export class OrdererRanking {
     const demotedUntil = (orderer: string): number =>
       Math.max(0, (this.#failures.get(orderer)?.demotedUntil ?? 0) - now);
     return [...this.orderers].sort((a, b) => demotedUntil(a) - demotedUntil(b));
+  }
+
+  /** Like `list`, but an orderer that may have accepted data with this key comes first. */
+  listForKey(key: string | undefined): string[] {
+    const holder = key && this.#keyHolders.get(key);
+    return holder ? [...new Set([holder, ...this.list()])] : this.list();
+  }
+
+  /** The orderer may have accepted data with this key, which another one would order again. */
+  onKeyHeld(key: string, orderer: string): void {
+    const [oldest = key] = this.#keyHolders.set(key, orderer).keys();
+    if (this.#keyHolders.size > keyCountMax) this.#keyHolders.delete(oldest);
   }
 
   /** Shorter for an orderer that did not respond last time. */

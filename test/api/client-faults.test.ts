@@ -150,6 +150,55 @@ t.test('blocks: one orderer does not decide which block is the latest', async (t
   }
 });
 
+t.test('submitData: a repeated key goes to the orderer that may have its data', async (t) => {
+  const responses = [json({ status: 'admitted' }), rejecting(500), rejecting(500)];
+  const first: Orderer = (_, { body }) => (body ? (responses.shift() ?? accepting)() : json({})());
+  const client = clientOf(first, json({ id: 'second' }));
+  const submit = (idempotencyKey: string) => client.submitData(other, { idempotencyKey });
+  await submit('admitted');
+  await t.rejects(submit('failed'));
+  await t.rejects(submit('failed'));
+  t.match(await submit('new'), { id: 'second' });
+  t.match(await submit('admitted'), { id });
+});
+
+t.test('submitList: a partial refusal counts as the first response', async (t) => {
+  const statuses = [200, 429, 429];
+  const orderer = listing(() => statuses.shift() ?? 200);
+  const fetch = async (url: string, init: FetchInit) => orderer(new URL(url), init);
+  const client = new Client({ orderers: ['http://127.0.0.1'], firstRetryMs: 0, fetch });
+  await client.submitList([envelope, other]);
+  t.match(await client.submitList([other]), [{ status: 200 }]);
+});
+
+t.test('blocks: an empty range ends while orderers are down, and demotes no other', async (t) => {
+  const [down, empty] = [rejecting(503), withBlock(ending)];
+  const second: Orderer = (url, init) => (url.search ? ending(url, init) : accepting());
+  for (const orderers of [
+    [empty, second],
+    [empty, down, down],
+    [down, down, empty],
+  ]) {
+    const client = clientOf(...orderers);
+    await t.resolveMatch(client.blocks({ from: 'oldest', until: 1, ...soon() }).next(), {
+      done: true,
+    });
+    t.match(await client.chain(), { height: '6' });
+  }
+});
+
+t.test('blocks: an orderer that catches up does not decide among few responses', async (t) => {
+  const [down, behind, ahead] = [rejecting(503), json({ number: '0' }), withBlock()];
+  for (const orderers of [
+    [ahead, behind],
+    [behind, ahead, ahead, down, down],
+  ]) {
+    const blocks = clientOf(...orderers).blocks({ retryMs: 0 });
+    await t.resolveMatch(blocks.next(), { value: { number: '5' } });
+    await blocks.return();
+  }
+});
+
 t.test('event reader: reads events in chunks of any size, and searches each once', async (t) => {
   const data = 'é'.repeat(200);
   const bytes = toUtf8(`data: ${data}\n\n:\n\n\ndata: b\n\n`);
