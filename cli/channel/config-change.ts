@@ -4,8 +4,13 @@
  */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { channelBases } from '../../api/client/arguments.ts';
+import { isBlockNumber } from '../../api/client/block-stream.ts';
 import { Client } from '../../api/client/client.ts';
+import { type Attempt, hedgedRequest } from '../../api/client/hedged-request.ts';
+import { OrdererRanking } from '../../api/client/orderer-ranking.ts';
 import { ProblemError } from '../../api/client/request.ts';
+import { fetchStoredBlock } from '../../api/client/stored-blocks.ts';
 import { hashData, parseBlock } from '../../ledger/block.ts';
 import { identityPem } from '../../ledger/config/approval.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
@@ -25,6 +30,7 @@ import { requireQuorum } from './quorum-check.ts';
 const activationTimeoutMs = 60_000;
 /** How often an update is created again because another change was ordered first. */
 const attemptsMax = 5;
+const silenceMs = 2_000;
 
 /** The orderers that a change is submitted to, and the file with the administrator's key. */
 export type ChannelAccess = {
@@ -44,13 +50,36 @@ export type CreateChange = (
  * update is signed for the header of one config block, and has no effect on another chain.
  */
 export async function fetchConfigBlock(urls: readonly string[]): Promise<Uint8Array> {
-  const client = new Client({ orderers: urls, firstRetryMs: 0 });
+  const ranking = new OrdererRanking(channelBases(urls, undefined), silenceMs);
   const chains = await Promise.all(urls.map((url) => fetchChain(url).catch(() => undefined)));
-  const numbers = chains.flatMap((chain) => (chain ? [Number(chain.lastConfigBlock)] : []));
-  const newest = numbers.length > 0 ? Math.max(...numbers) : (await client.chain()).lastConfigBlock;
-  const bytes = await client.blockBytes(newest);
-  if (hasDataOfHeader(bytes)) return bytes;
-  throw new Failure('unverified', `The data of config block ${newest} does not match its header.`);
+  if (!chains.some(Boolean))
+    chains.push(await new Client({ orderers: urls, firstRetryMs: 0 }).chain());
+  const claims = chains.map((chain) => chain?.lastConfigBlock).filter(isBlockNumber);
+  const numbers = claims.map(Number).sort((a, b) => b - a);
+  let failure: unknown = new Failure('unverified', 'No orderer names its config block.');
+  // One of these numbers is from a correct orderer, so a lower one is outdated.
+  for (const number of new Set(numbers.slice(0, ranking.witnessCount))) {
+    try {
+      return await hedgedRequest(ranking, configBlockAttempt(number), 0);
+    } catch (error) {
+      const errors = error instanceof AggregateError ? error.errors : [];
+      failure = errors.find((each) => each instanceof Failure) ?? error;
+    }
+  }
+  throw failure;
+}
+
+function configBlockAttempt(number: number): Attempt<Uint8Array> {
+  return async (orderer, signal) => {
+    const bytes = await fetchStoredBlock(orderer, number, signal);
+    if (!hasDataOfHeader(bytes))
+      throw new Failure(
+        'unverified',
+        `The data of config block ${number} does not match its header.`,
+      );
+    if (channelConfig(nodeCrypto, bytes).block === number) return bytes;
+    throw new Failure('unverified', `${orderer} served another block than config block ${number}.`);
+  };
 }
 
 export function hasDataOfHeader(blockBytes: Uint8Array): boolean {

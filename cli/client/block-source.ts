@@ -76,11 +76,16 @@ function* readFolder(folder: string): Generator<Uint8Array> {
 /** Continues at the other orderers after a fault of one, and returns all faults at the end. */
 async function auditOrderers(audit: Audit, urls: readonly string[]): Promise<string | undefined> {
   const orderers = await OrdererBlocks.open(urls);
+  let provenTip = 0;
   for (;;) {
     const number = orderers.findNext(audit.next);
     if (number === undefined) break;
     if (number > audit.next) await skipPruned(audit, orderers, number);
     else await readBlocks(audit, orderers);
+    // With a false height, an orderer could serve each new block of a growing chain without end.
+    const tip = orderers.findDoubtfulTip(number) ?? 0;
+    if (tip > Math.max(provenTip, audit.next) && (await verifyAhead(audit, orderers, tip)))
+      provenTip = tip;
   }
   if (orderers.faults.length === 0) return undefined;
   return `${orderers.faults.join('; ')}; the chain is valid up to block ${audit.head.height - 1}`;
@@ -96,14 +101,26 @@ async function readBlocks(audit: Audit, orderers: OrdererBlocks): Promise<void> 
 }
 
 async function skipPruned(audit: Audit, orderers: OrdererBlocks, oldest: number): Promise<void> {
+  const head = await verifyAhead(audit, orderers, oldest);
+  // The chain has reached `oldest`, so other orderers may have the missing blocks by now.
+  if (head && !(await orderers.refresh(audit.next)))
+    Object.assign(audit, { head, oldest, next: oldest });
+}
+
+/** Verifies a block that the audit has not reached. Returns the chain before it, if it is valid. */
+async function verifyAhead(
+  audit: Audit,
+  orderers: OrdererBlocks,
+  block: number,
+): Promise<ChainHead | undefined> {
   const { config, height } = audit.head;
-  const response = await orderers.request(oldest, (orderer, signal) => {
+  const response = await orderers.request(block, (orderer, signal) => {
     const read: ReadBlock = (number) => fetchStoredBlock(orderer, number, signal);
-    return verifyChainStart({ crypto: nodeCrypto, config }, height, oldest, read);
+    return verifyChainStart({ crypto: nodeCrypto, config }, height, block, read);
   });
-  if (response === undefined) return;
-  if (typeof response.value === 'string') orderers.exclude(response.orderer, response.value);
-  else Object.assign(audit, { head: response.value.head, oldest, next: oldest });
+  if (typeof response?.value !== 'string') return response?.value.head;
+  orderers.exclude(response.orderer, response.value);
+  return undefined;
 }
 
 /** Verifies block `number` by the config blocks before it. Returns the chain before that block. */

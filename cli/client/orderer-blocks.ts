@@ -3,7 +3,7 @@ import { askAll, askMedian } from '../../api/client/ask-all.ts';
 import { isBlockNumber } from '../../api/client/block-stream.ts';
 import { type Attempt, hedgedRequest, slowResponseMsMax } from '../../api/client/hedged-request.ts';
 import { OrdererRanking } from '../../api/client/orderer-ranking.ts';
-import { fetchSmallJson, ResponseError, reasonOf } from '../../api/client/request.ts';
+import { fetchSmallJson, isRejection, ResponseError, reasonOf } from '../../api/client/request.ts';
 import type { ChainJson } from '../../api/json-types.ts';
 
 /** The blocks that an orderer claims to have. */
@@ -12,12 +12,18 @@ type Range = { readonly oldest: number; readonly height: number };
 const silenceMs = 2_000;
 const rangeTimeoutMs = 10_000;
 const retryMs = 30_000;
+/** How often an orderer may change its range. A faulty one could do so without end. */
+const changesMax = 10;
+
+const hasBlock = ({ oldest, height }: Range, number: number): boolean =>
+  oldest <= number && number < height;
 
 export class OrdererBlocks {
   /** What the excluded orderers did, with their URLs. */
   readonly faults: string[] = [];
   readonly #ranking: OrdererRanking;
   readonly #ranges: Map<string, Range>;
+  readonly #changeCounts = new Map<string, number>();
 
   constructor(ranking: OrdererRanking, ranges: Map<string, Range>) {
     this.#ranking = ranking;
@@ -38,25 +44,51 @@ export class OrdererBlocks {
     const ahead = [...this.#ranges.values()].filter(({ height }) => height > number);
     if (ahead.length === 0) return undefined;
     const next = Math.max(number, Math.min(...ahead.map(({ oldest }) => oldest)));
-    // A minority must not make the chain of the others look pruned.
-    const isComplete = 2 * (this.#ranges.size - ahead.length) > this.#ranking.orderers.length;
+    // A minority of those that respond must not make the chain of the others look pruned.
+    const isComplete = 2 * ahead.length < this.#ranges.size;
     return next > number && isComplete ? undefined : next;
   }
 
-  /** Asks the orderers that have the block. If all of them fail, it excludes them. */
+  /** The newest block that is claimed, if all orderers that claim to have reached `number` may lie. */
+  findDoubtfulTip(number: number): number | undefined {
+    const tips = [...this.#ranges.values()]
+      .map(({ height }) => height - 1)
+      .filter((tip) => tip >= number);
+    return tips.length > 0 && tips.length < this.#ranking.witnessCount
+      ? Math.max(...tips)
+      : undefined;
+  }
+
+  /** Reads the ranges again. True if an orderer has received or pruned the block meanwhile. */
+  async refresh(number: number): Promise<boolean> {
+    const changes = [...this.#ranges].map(async ([orderer, before]) => {
+      const count = this.#changeCounts.get(orderer) ?? 0;
+      if (count >= changesMax || before.oldest > number) return false;
+      const range = await fetchRange(orderer).catch(() => before);
+      if (hasBlock(range, number) === hasBlock(before, number)) return false;
+      this.#ranges.set(orderer, range);
+      this.#changeCounts.set(orderer, count + 1);
+      return true;
+    });
+    return (await Promise.all(changes)).includes(true);
+  }
+
+  /** Asks the orderers that have the block. If all fail, and not by pruning, it excludes them. */
   async request<T>(
     number: number,
     attempt: Attempt<T>,
   ): Promise<{ readonly orderer: string; readonly value: T } | undefined> {
     const holders = [...this.#ranges]
-      .filter(([, { oldest, height }]) => oldest <= number && number < height)
+      .filter(([, range]) => hasBlock(range, number))
       .map(([orderer]) => orderer);
     const reasons = new Map<string, string>();
+    let isPruned = false;
     const ask = async (orderer: string, signal: AbortSignal, failedAttempts: number) => {
       if (!holders.includes(orderer)) throw new ResponseError(`the orderer lacks block ${number}`);
       try {
         return { orderer, value: await attempt(orderer, signal, failedAttempts) };
       } catch (error) {
+        isPruned ||= isRejection(error) && error.problem.status === 410;
         reasons.set(orderer, reasonOf(error));
         throw error;
       }
@@ -66,6 +98,7 @@ export class OrdererBlocks {
     try {
       return await hedgedRequest(this.#ranking, ask, retryMs, deadline);
     } catch (error) {
+      if (isPruned && (await this.refresh(number))) return undefined;
       if (!mayAllLie && this.faults.length === 0) throw error;
       for (const orderer of holders) {
         this.exclude(
@@ -89,7 +122,7 @@ export function fetchMedianHeight(urls: readonly string[]): Promise<number> {
   return askMedian(new OrdererRanking(urls, silenceMs), attempt, 0);
 }
 
-async function fetchRange(orderer: string, signal: AbortSignal): Promise<Range> {
+async function fetchRange(orderer: string, signal?: AbortSignal): Promise<Range> {
   const options = { signal, timeoutMs: rangeTimeoutMs };
   const { oldest = '0', height } = await fetchSmallJson<Partial<ChainJson>>(
     `${orderer}/chain`,

@@ -1,8 +1,9 @@
-/** `verbatim verify` and `verbatim tail` with an orderer that lies. */
+/** Commands that read the chain, with an orderer that lies. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import t from 'tap';
+import t, { type Test } from 'tap';
 import { Client } from '../../api/client/client.ts';
+import { fetchConfigBlock } from '../../cli/channel/config-change.ts';
 import { verifyChain } from '../../cli/client/block-source.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeList } from '../../ledger/envelope.ts';
@@ -14,6 +15,79 @@ import { Writer } from '../support/fake-port.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { startTestApi } from '../support/test-api.ts';
 import { TestCluster } from '../support/test-cluster.ts';
+
+const realFetch = fetch;
+t.afterEach(() => {
+  globalThis.fetch = realFetch;
+});
+
+/** Returns the `/chain` of an orderer, given the number of its earlier requests. */
+type Claim = (requestCount: number) => {
+  oldest?: string;
+  height?: string;
+  lastConfigBlock?: string;
+};
+
+/** Mocks orderers that serve a chain of six blocks, one in each response. */
+async function mockOrderers(t: Test, claims: readonly Claim[]) {
+  globalThis.fetch = realFetch;
+  const { port, url } = await startTestApi(t);
+  for (const data of 'abcde') port.main.extend(new Writer().envelope(data));
+  const blocks = await new Client({ orderers: [url] }).storedBlocks(0);
+  const urls = claims.map((_, index) => `${url}/${index}`);
+  const counts = claims.map(() => 0);
+  process.env['VERBATIM_HOME'] = await makeTempFolder(t);
+  process.env['VERBATIM_API'] = urls.join();
+  globalThis.fetch = async (target, init) => {
+    const { pathname, searchParams } = new URL(String(target));
+    const index = Number(pathname.split('/')[1]);
+    const chain = claims[index]!(counts[index]!++);
+    if (pathname.endsWith('/chain')) return Response.json(chain);
+    const number = Number(searchParams.get('from') ?? pathname.split('/').at(-1));
+    const block = blocks[number];
+    const status = number < Number(chain.oldest) ? 410 : 404;
+    if (!block || status === 410) return Response.json({ status, code: 'no' }, { status });
+    const headers = { 'content-type': new Headers(init?.headers).get('accept') ?? '' };
+    return new Response(searchParams.has('from') ? encodeList([block]) : block, { headers });
+  };
+  return { urls, genesis: blocks[0]! };
+}
+
+const audit = async (t: Test, ...claims: Claim[]) =>
+  verifyChain(undefined, (await mockOrderers(t, claims)).genesis, () => {});
+const range = (oldest: number, height: number) => ({ oldest: `${oldest}`, height: `${height}` });
+const short = () => range(0, 2);
+const down = () => ({});
+
+t.test('config block: one orderer with a false number stops no command', async (t) => {
+  const correct = () => ({ lastConfigBlock: '0' });
+  for (const claim of [{ lastConfigBlock: '999999' }, { lastConfigBlock: '2' }, {}]) {
+    const { urls, genesis } = await mockOrderers(t, [() => claim, correct, correct]);
+    t.same(await fetchConfigBlock(urls), genesis);
+  }
+  const newer = () => ({ lastConfigBlock: '9' });
+  await t.rejects(fetchConfigBlock((await mockOrderers(t, [newer, newer, correct])).urls));
+});
+
+t.test('verify chain: an orderer may prune meanwhile, but not without end', async (t) => {
+  const pruning: Claim = (count) => range(count < 2 ? 0 : 4, 6);
+  for (const claims of [[pruning], [pruning, down], [pruning, pruning]]) {
+    t.match(await audit(t, ...claims), { head: { height: 6 }, oldest: 4 });
+  }
+  t.match(await audit(t, (count) => range(count, 999999), short), /0\/v1: .*not served/);
+});
+
+t.test('verify chain: follows one orderer only to a height that it proves', async (t) => {
+  t.match(await audit(t, () => range(0, 999999), short, short), /block 999998.*up to block 2$/);
+  t.match(await audit(t, () => range(0, 6), short, short), { head: { height: 6 } });
+});
+
+t.test('verify chain: one orderer does not make it look pruned while one is down', async (t) => {
+  const liar = () => range(4, 6);
+  t.match(await audit(t, liar, short, short, down), { head: { height: 2 }, oldest: 0 });
+  const growing: Claim = (count) => range(0, count === 0 ? 2 : 6);
+  t.match(await audit(t, liar, growing, down), { head: { height: 6 }, oldest: 0 });
+});
 
 t.test('verify chain: continues at other orderers, and names the faulty one', async (t) => {
   const { port, url } = await startTestApi(t);
