@@ -24,7 +24,7 @@ import { holderTimeoutMs, measureHandOver } from './hand-over.ts';
 import { measureTree } from './large-tree.ts';
 import { type LoadName, loadNames, loads, planLoad } from './loads.ts';
 import { measureLoneWrites } from './lone-writes.ts';
-import { measureWrites } from './writes.ts';
+import { measureWrites } from './turns.ts';
 import { findZooKeeper, startZooKeeper } from './zookeeper.ts';
 
 type Options = {
