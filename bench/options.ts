@@ -88,6 +88,13 @@ export const sizeOption = (about: string) =>
 export const roundsOption = (about: string) =>
   new Option('--rounds <number>', about).argParser(integerParser(1, 100));
 
+export const writersOption = () =>
+  new Option('--writers <policy>', 'anyone: signatures are not verified; listed: they are').choices(
+    ['anyone', 'listed'],
+  );
+
+export const defaultWarmupSeconds = 20;
+
 export const timingOptions = (defaults: TimingOptions): Option[] => [
   new Option('--duration <seconds>', 'length of a measurement')
     .argParser(durationSeconds)
@@ -115,9 +122,7 @@ const commonOptions: readonly Option[] = [
 
 export const networkOptions: readonly Option[] = [
   ...commonOptions,
-  new Option('--writers <policy>', 'anyone: signatures are not verified; listed: they are')
-    .choices(['anyone', 'listed'])
-    .default('anyone'),
+  writersOption().default('anyone'),
   durabilityOption(),
   providerOption(),
   fastPathOption().default(isFastPathDefault),
@@ -233,7 +238,7 @@ export const benchOptions: readonly Option[] = [
     '--rate <number>',
     'transactions offered per second (default: as many as the orderers accept; 2000 with --kill-primary or --stop-primary)',
   ).argParser(positiveInteger),
-  ...timingOptions({ duration: 10, warmup: 20 }),
+  ...timingOptions({ duration: 10, warmup: defaultWarmupSeconds }),
   ...variantOptions,
   new Option(
     '--one-in-flight',

@@ -5,8 +5,7 @@
 import type { CommandUnknownOpts } from 'commander';
 import { Failure } from '../../cli/terminal/failure.ts';
 import { faultModelOption, integerParser } from '../../cli/terminal/output.ts';
-import type { FaultModelName } from '../../ledger/fault-model.ts';
-import { figuresOf, type LoadFigures, measurePlans, type Timing } from '../harness/measure.ts';
+import type { LoadFigures } from '../harness/measure.ts';
 import {
   compareServices,
   type Line,
@@ -14,21 +13,20 @@ import {
   showProgress,
   type Text,
 } from '../harness/report.ts';
-import { measureInTurns } from '../harness/rounds.ts';
 import { givenOptions, subcommand } from '../harness/subcommand.ts';
 import { warnIfInMemory } from '../harness/temporary-home.ts';
+import { defaultWarmupSeconds, sizeOption, writersOption } from '../options.ts';
 import { ordererCountOf } from '../rest/network.ts';
 import { nodeData } from './frames.ts';
-import { type CoordinationService, type Service, startWithGateway } from './gateways.ts';
+import { type OrdererOptions, type Service, startWithGateway } from './gateways.ts';
 import { holderTimeoutMs, measureHandOver } from './hand-over.ts';
 import { measureTree } from './large-tree.ts';
-import { type LoadName, loadNames, loads, planLoad } from './loads.ts';
-import { measureLoneWrites } from './lone-writes.ts';
-import { measureWrites } from './turns.ts';
+import { type LoadName, loadNames, loads } from './loads.ts';
+import { measureRounds, type Run } from './turns.ts';
 import { findZooKeeper, startZooKeeper } from './zookeeper.ts';
 
-type Options = {
-  readonly faultModel: FaultModelName;
+type Options = OrdererOptions & {
+  readonly size: number;
   readonly compareZookeeper?: string;
   readonly duration: number;
   readonly warmup: number;
@@ -43,10 +41,15 @@ type Options = {
  */
 const heapMebibytesFor = (nodes: number): number => Math.max(1000, Math.ceil((1.5 * nodes) / 1024));
 
+/** Thousands of writes are in flight, and must fit into that heap. */
+const dataBytesMax = 65_536;
+
 async function measure(options: Options) {
-  const { faultModel, compareZookeeper, duration, warmup, rounds, nodes, writes } = options;
-  const timing = { warmupSeconds: warmup, seconds: duration };
-  const services: Service[] = [{ name: 'verbatim', start: () => startWithGateway(faultModel) }];
+  const { faultModel, writers, size: dataBytes, compareZookeeper, rounds, nodes } = options;
+  if (dataBytes > dataBytesMax)
+    throw new Failure('usage', `With \`bench coordination\`, --size is at most ${dataBytesMax}.`);
+  const timing = { warmupSeconds: options.warmup, seconds: options.duration };
+  const services: Service[] = [{ name: 'verbatim', start: () => startWithGateway(options) }];
   if (compareZookeeper !== undefined) {
     const program = await findZooKeeper('--compare-zookeeper', compareZookeeper);
     services.push({
@@ -56,22 +59,18 @@ async function measure(options: Options) {
     });
   }
   warnIfInMemory();
-  const run = { faultModel, dataBytes: nodeData.length, ...timing, rounds };
-  if (writes) return { ...run, results: await measureWrites(services, timing, rounds) };
-  const results = await measureAll(services, timing, rounds, nodes);
+  const run = { faultModel, writers, dataBytes, ...timing, rounds };
+  if (options.writes)
+    return { ...run, results: await measureRounds(services, ['writes'], run, async () => ({})) };
+  const results = await measureAll(services, run, nodes);
   const zooKeeperHeapMiB = services.length > 1 ? heapMebibytesFor(nodes) : undefined;
   return { ...run, nodes, zooKeeperHeapMiB, results };
 }
 
-async function measureAll(
-  services: readonly Service[],
-  timing: Timing,
-  rounds: number,
-  nodes: number,
-) {
-  const turns = await measureInTurns(services, rounds, async ({ name, start }) => {
-    const running = await start(0);
-    return measureRound(name, running, timing).finally(running.close);
+async function measureAll(services: readonly Service[], run: Run, nodes: number) {
+  const turns = await measureRounds(services, loadNames, run, async ({ ports }) => {
+    showProgress('Lock hand-over …');
+    return { handOver: await measureHandOver(ports) };
   });
   const results = [];
   for (const [index, { name, start }] of services.entries()) {
@@ -84,18 +83,6 @@ async function measureAll(
     });
   }
   return results;
-}
-
-async function measureRound(service: string, running: CoordinationService, timing: Timing) {
-  const { ports, pids } = running;
-  const figures = {} as Record<LoadName, LoadFigures>;
-  for (const name of loadNames) {
-    const options = { ...timing, name: `${service}, ${name}`, pids };
-    figures[name] = figuresOf(await measurePlans(planLoad(name, ports), options));
-  }
-  showProgress(`${service}: one write alone, and lock hand-over …`);
-  const loneWrite = await measureLoneWrites(running, timing);
-  return { ...figures, loneWrite, handOver: await measureHandOver(ports) };
 }
 
 type Report = Awaited<ReturnType<typeof measure>>;
@@ -128,7 +115,10 @@ function allRows(nodes: number, hasSnapshot: boolean): Row<AllFigures>[] {
     ...loneWriteRows,
     [`lock hand-over beyond ${holderTimeoutMs / 1000} s, p50, ms`, (each) => each.handOver.p50Ms],
     ['  at most, ms', ({ handOver }) => handOver.maxMs],
-    [`${nodes.toLocaleString('en')} nodes, MiB of one process`, ({ tree }) => tree.residentMiB],
+    [
+      `${nodes.toLocaleString('en')} nodes of ${nodeData.length} bytes, MiB of one process`,
+      ({ tree }) => tree.residentMiB,
+    ],
     ['  MiB of all processes', ({ tree }) => tree.totalResidentMiB],
     ['  created per second', ({ tree }) => tree.createdPerSecond],
     [
@@ -141,10 +131,10 @@ function allRows(nodes: number, hasSnapshot: boolean): Row<AllFigures>[] {
 
 function describe(report: Report): Text {
   const { dataBytes, warmupSeconds, seconds, rounds } = report;
-  const timing = `${seconds} s of each load after ${warmupSeconds} s, rounds: ${rounds}`;
+  const timing = `${seconds} s of each load after one warm-up of ${warmupSeconds} s, rounds: ${rounds}`;
   const orderers = `${ordererCountOf(report)} orderers, fault model ${report.faultModel}`;
   const lines: Line[] = [
-    ['run', `coordination, 1 gateway, ${orderers}, writers listed, sync`],
+    ['run', `coordination, 1 gateway, ${orderers}, writers ${report.writers}, sync`],
     ['load', `${dataBytes}-byte nodes, ${timing}`],
   ];
   if (!('nodes' in report))
@@ -182,14 +172,21 @@ export const coordinationCommand = subcommand('coordination', {
     'measure three servers of this `zkServer.sh` in turns with the gateway and its orderers',
   )
   .option('--duration <seconds>', 'length of each measurement', integerParser(1, 3600), 5)
-  .option('--warmup <seconds>', 'length of the load before each', integerParser(0, 3600), 10)
+  .option(
+    '--warmup <seconds>',
+    'length of each load before the first round',
+    integerParser(0, 3600),
+    defaultWarmupSeconds,
+  )
   .option('--rounds <number>', 'measure this often, and report medians', integerParser(1, 100), 3)
   .option(
     '--nodes <number>',
-    'nodes for the memory measurement, which runs once after the rounds',
+    `nodes of ${nodeData.length} bytes for the memory measurement, which runs once after the rounds`,
     integerParser(1, 10_000_000),
     1_000_000,
   )
-  .option('--writes', 'only setData by one client and by 64; the servers start and warm up once')
+  .option('--writes', 'only setData by one client and by 64')
   .addOption(faultModelOption().default('byzantine'))
+  .addOption(writersOption().default('listed'))
+  .addOption(sizeOption('size of the nodes that are read and written').default(nodeData.length))
   .hook('preAction', rejectOtherOptions);

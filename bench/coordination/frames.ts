@@ -11,8 +11,10 @@ import {
   xids,
 } from '../../coordination/wire/protocol.ts';
 
-/** The data of every node that `verbatim bench coordination` reads, writes or creates. */
-export const nodeData: Buffer = Buffer.alloc(100, 'verbatim ');
+export const createData = (bytes: number): Buffer => Buffer.alloc(bytes, 'verbatim ');
+
+/** The data of locks and of the large tree, and by default of all other nodes. */
+export const nodeData = createData(100);
 
 /** Where a frame has the number of its request. */
 export const xidOffset = 4;
@@ -25,8 +27,12 @@ function encodeRequest(opcode: number, writeBody?: (writer: JuteWriter) => unkno
   return writer.endSized(frame).finish();
 }
 
-const writeCreate = (writer: JuteWriter, path: string, flags: number): JuteWriter =>
-  writeAcl(writer.text(path).buffer(nodeData), openAcl).int(flags);
+const writeCreate = (
+  writer: JuteWriter,
+  path: string,
+  flags: number,
+  data = nodeData,
+): JuteWriter => writeAcl(writer.text(path).buffer(data), openAcl).int(flags);
 
 export const encodePing = (): Buffer => encodeRequest(opcodes.ping);
 
@@ -35,8 +41,11 @@ export const encodeCloseSession = (): Buffer => encodeRequest(opcodes.closeSessi
 export const encodeSync = (path: string): Buffer =>
   encodeRequest(opcodes.sync, (writer) => writer.text(path));
 
-export const encodeCreate = (path: string, flags: number = createFlags.persistent): Buffer =>
-  encodeRequest(opcodes.create, (writer) => writeCreate(writer, path, flags));
+export const encodeCreate = (
+  path: string,
+  flags: number = createFlags.persistent,
+  data = nodeData,
+): Buffer => encodeRequest(opcodes.create, (writer) => writeCreate(writer, path, flags, data));
 
 /** One `multi` that creates all these nodes. */
 export const encodeCreates = (paths: readonly string[]): Buffer =>
@@ -49,5 +58,5 @@ export const encodeCreates = (paths: readonly string[]): Buffer =>
 export const encodeGetData = (path: string, isWatched = false): Buffer =>
   encodeRequest(opcodes.getData, (writer) => writer.text(path).bool(isWatched));
 
-export const encodeSetData = (path: string, data: Uint8Array = nodeData): Buffer =>
+export const encodeSetData = (path: string, data: Uint8Array): Buffer =>
   encodeRequest(opcodes.setData, (writer) => writer.text(path).buffer(data).int(anyVersion));

@@ -22,9 +22,15 @@ export type Service = { readonly name: string; start(nodes: number): Promise<Coo
 /** All gateways of a network share it. */
 const snapshotFolderOf = ({ home }: BenchNetwork): string => join(home.path, 'snapshots');
 
-/** Durable orderers that verify signatures and tolerate one fault, and one gateway. */
-export async function startWithGateway(faultModel: FaultModelName): Promise<CoordinationService> {
-  const orderers = await startBenchNetwork({ faultModel, writers: 'listed', durability: 'sync' });
+export type OrdererOptions = {
+  readonly faultModel: FaultModelName;
+  readonly writers: 'anyone' | 'listed';
+};
+
+/** Durable orderers that tolerate one fault, and one gateway. */
+export async function startWithGateway(options: OrdererOptions): Promise<CoordinationService> {
+  const { faultModel, writers } = options;
+  const orderers = await startBenchNetwork({ faultModel, writers, durability: 'sync' });
   const { close } = orderers;
   try {
     const { port, pid } = await startGateway(orderers, 1);

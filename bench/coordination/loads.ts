@@ -4,9 +4,10 @@
  */
 
 import { randomBytes } from 'node:crypto';
+import { createFlags } from '../../coordination/wire/protocol.ts';
 import type { Load, Results } from '../harness/load.ts';
 import type { LoadPlans } from '../harness/load-processes.ts';
-import { encodeCreate, encodeGetData, encodeSetData } from './frames.ts';
+import { createData, encodeCreate, encodeGetData, encodeSetData } from './frames.ts';
 import { SessionConnection } from './session-connection.ts';
 
 /** In the order in which they run. `outstanding`: requests in flight of each client. */
@@ -19,21 +20,23 @@ export const loads = {
 export type LoadName = keyof typeof loads;
 export const loadNames = Object.keys(loads) as LoadName[];
 
-type Plan = { readonly name: LoadName; readonly ports: readonly number[] };
+type Plan = { readonly ports: readonly number[]; readonly dataBytes: number };
 
-export const planLoad = (name: LoadName, ports: readonly number[]): LoadPlans => ({
+export const planLoads = (ports: readonly number[], dataBytes: number): LoadPlans => ({
   module: import.meta.url,
-  plans: [{ name, ports } satisfies Plan],
+  plans: [{ ports, dataBytes } satisfies Plan],
 });
 
-export async function openLoad({ name, ports }: Plan, results: Results): Promise<Load> {
-  const { operation, clients: count, outstanding } = loads[name];
-  const encode = operation === 'getData' ? encodeGetData : encodeSetData;
-  const clients = await openClients(ports, count, name, encode);
+/** Sessions last from `start` to `stop`, so that a service at rest has none. */
+export function openLoad({ ports, dataBytes }: Plan, results: Results): Load {
   const state = { results, isStopping: false };
+  let clients: Client[] = [];
   let drained: Promise<unknown>;
   return {
-    start() {
+    async start(name: LoadName) {
+      const { operation, clients: count, outstanding } = loads[name];
+      clients = await openClients(ports, count, name, { operation, dataBytes });
+      state.isStopping = false;
       drained = Promise.all(clients.map((client) => sendRequests(client, outstanding, state)));
     },
     async stop() {
@@ -44,6 +47,7 @@ export async function openLoad({ name, ports }: Plan, results: Results): Promise
   };
 }
 
+type Request = { readonly operation: 'getData' | 'setData'; readonly dataBytes: number };
 type Client = { readonly connection: SessionConnection; readonly frame: Buffer };
 
 /** Opens sessions at the servers in turn. Each gets a new node, and a request for that node. */
@@ -51,15 +55,18 @@ export function openClients(
   ports: readonly number[],
   length: number,
   name: string,
-  encode: (path: string) => Buffer,
+  { operation, dataBytes }: Request,
 ): Promise<Client[]> {
+  const data = createData(dataBytes);
   // A service may get the same load several times.
   const prefix = `/${name}-${randomBytes(3).toString('hex')}`;
   return Promise.all(
     Array.from({ length }, async (_, index) => {
       const connection = await SessionConnection.open(ports[index % ports.length]!);
-      await connection.request(encodeCreate(`${prefix}-${index}`));
-      return { connection, frame: encode(`${prefix}-${index}`) };
+      const path = `${prefix}-${index}`;
+      await connection.request(encodeCreate(path, createFlags.persistent, data));
+      const frame = operation === 'getData' ? encodeGetData(path) : encodeSetData(path, data);
+      return { connection, frame };
     }),
   );
 }

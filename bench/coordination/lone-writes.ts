@@ -9,7 +9,6 @@ import { Histogram } from '../harness/histogram.ts';
 import type { Timing } from '../harness/measure.ts';
 import { clientEnvelopes } from '../rest/load.ts';
 import { createSubmissionSender, prepareSubmission } from '../rest/submissions.ts';
-import { encodeSetData } from './frames.ts';
 import type { CoordinationService } from './gateways.ts';
 import { openClients } from './loads.ts';
 
@@ -34,26 +33,28 @@ type Writer = {
 };
 
 const sliceMs = 50;
-/** About the size of the envelope in which a gateway submits one setData of the bench. */
-const envelopeBytes = 430;
+/** About what the envelope in which a gateway submits one setData adds to the data. */
+const envelopeOverheadBytes = 330;
 
 export async function measureLoneWrites(
   { ports, orderers }: CoordinationService,
   { warmupSeconds, seconds }: Timing,
+  dataBytes: number,
 ): Promise<LoneWriteFigures> {
   const network = orderers?.network;
-  const clients = (await openClients(ports, ports.length, 'lone', encodeSetData)).map(
+  const request = { operation: 'setData', dataBytes } as const;
+  const clients = (await openClients(ports, ports.length, 'lone', request)).map(
     ({ connection, frame }): Writer => ({
       latencies: new Histogram(),
       write: () => connection.request(frame),
       close: () => connection.close(),
     }),
   );
-  const submitters = network?.orderers.map((id) => openSubmitter(network, id)) ?? [];
+  const submitters = network?.orderers.map((id) => openSubmitter(network, id, dataBytes)) ?? [];
   const groups = [clients, submitters].filter((group) => group.length > 0);
   await writeInTurns(groups, warmupSeconds);
   for (const { latencies } of groups.flat()) latencies.counts.fill(0);
-  await writeInTurns(groups, seconds * groups.length);
+  await writeInTurns(groups, seconds);
   await Promise.all(groups.flat().map((writer) => writer.close()));
   const writes = combineLatencies(clients);
   const figures = { p50Ms: writes.percentile(0.5), p99Ms: writes.percentile(0.99) };
@@ -65,9 +66,9 @@ export async function measureLoneWrites(
   return { ...figures, orderingP50Ms, fastestOrdererP50Ms, addedP50Ms };
 }
 
-/** The groups alternate, and the writers of a group take turns in its slices. */
-async function writeInTurns(groups: readonly Writer[][], seconds: number): Promise<void> {
-  const endMs = performance.now() + 1000 * seconds;
+/** The groups alternate until each has had `seconds`. Its writers take turns in its slices. */
+export async function writeInTurns(groups: readonly Writer[][], seconds: number): Promise<void> {
+  const endMs = performance.now() + 1000 * seconds * groups.length;
   for (let turn = 0; performance.now() < endMs; turn++) {
     for (const group of groups) await writeSlice(group[turn % group.length]!);
   }
@@ -89,8 +90,8 @@ function combineLatencies(writers: readonly Writer[]): Histogram {
   return all;
 }
 
-function openSubmitter(network: Network, id: number): Writer {
-  const envelopes = clientEnvelopes(network, envelopeBytes);
+function openSubmitter(network: Network, id: number, dataBytes: number): Writer {
+  const envelopes = clientEnvelopes(network, dataBytes + envelopeOverheadBytes);
   const request = prepareSubmission(envelopes.createList());
   const sender = createSubmissionSender([apiPort(network, id)]);
   return {

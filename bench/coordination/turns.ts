@@ -1,37 +1,82 @@
 /**
- * `verbatim bench coordination --writes`: only the loads of clients that wait for each write. The
- * services start and warm up once, and one at a time has load.
+ * The rounds of `verbatim bench coordination`. Each service and its load process start and warm up
+ * once. Then all keep running, and one at a time has load.
  */
-import { figuresOf, measurePlans, type Timing } from '../harness/measure.ts';
+import { type LoadProcesses, startLoad } from '../harness/load-processes.ts';
+import {
+  figuresOf,
+  type LoadFigures,
+  measureLoad,
+  runLoad,
+  type Timing,
+} from '../harness/measure.ts';
 import { showProgress } from '../harness/report.ts';
 import { measureInTurns } from '../harness/rounds.ts';
 import type { CoordinationService, Service } from './gateways.ts';
-import { planLoad } from './loads.ts';
+import { type LoadName, planLoads } from './loads.ts';
 import { measureLoneWrites } from './lone-writes.ts';
 
-/** Load before each measurement, while the code of a new load process is compiled. */
-const leadInSeconds = 0.5;
+export type Run = Timing & { readonly dataBytes: number; readonly rounds: number };
 
-export async function measureWrites(services: readonly Service[], timing: Timing, rounds: number) {
-  const started: { readonly name: string; readonly running: CoordinationService }[] = [];
+type Contender = {
+  readonly name: string;
+  readonly running: CoordinationService;
+  readonly load: LoadProcesses;
+};
+
+/** Load before each measurement, while queues fill. */
+const leadInSeconds = 1;
+
+/** A turn has these loads, lone writes, and `measureMore`, which gets no warm-up. */
+export async function measureRounds<Name extends LoadName, More>(
+  services: readonly Service[],
+  names: readonly Name[],
+  run: Run,
+  measureMore: (running: CoordinationService) => Promise<More>,
+) {
+  const started: CoordinationService[] = [];
+  const contenders: Contender[] = [];
   try {
     for (const { name, start } of services) {
       showProgress(`Starting ${name} …`);
       const running = await start(0);
-      started.push({ name, running });
-      await measureTurn(name, running, { ...timing, seconds: leadInSeconds });
+      started.push(running);
+      const load = await startLoad(planLoads(running.ports, run.dataBytes));
+      contenders.push({ name, running, load });
     }
-    return await measureInTurns(started, rounds, ({ name, running }) =>
-      measureTurn(name, running, { ...timing, warmupSeconds: leadInSeconds }),
-    );
+    for (const contender of contenders) await warmUp(contender, names, run);
+    return await measureInTurns(contenders, run.rounds, async (contender) => ({
+      ...(await measureTurn(contender, names, run)),
+      ...(await measureMore(contender.running)),
+    }));
   } finally {
-    await Promise.all(started.map(({ running }) => running.close()));
+    await Promise.all(contenders.map(({ load }) => load.close()));
+    await Promise.all(started.map((running) => running.close()));
   }
 }
 
-async function measureTurn(service: string, running: CoordinationService, timing: Timing) {
-  const options = { ...timing, name: `${service}, writes`, pids: running.pids };
-  const writes = figuresOf(await measurePlans(planLoad('writes', running.ports), options));
-  showProgress(`${service}: one write alone …`);
-  return { writes, loneWrite: await measureLoneWrites(running, timing) };
+async function warmUp(
+  { name, running, load }: Contender,
+  names: readonly LoadName[],
+  { warmupSeconds, dataBytes }: Run,
+): Promise<void> {
+  for (const variant of names)
+    await runLoad(load, variant, warmupSeconds, `${name}, ${variant}: warming up`);
+  showProgress(`${name}, one write alone: warming up …`);
+  await measureLoneWrites(running, { warmupSeconds, seconds: 0 }, dataBytes);
+}
+
+async function measureTurn<Name extends LoadName>(
+  { name, running, load }: Contender,
+  names: readonly Name[],
+  { warmupSeconds, seconds, dataBytes }: Run,
+) {
+  const timing = { warmupSeconds: Math.min(leadInSeconds, warmupSeconds), seconds };
+  const figures = {} as Record<Name, LoadFigures>;
+  for (const variant of names) {
+    const options = { ...timing, name: `${name}, ${variant}`, pids: running.pids, variant };
+    figures[variant] = figuresOf(await measureLoad(load, options));
+  }
+  showProgress(`${name}: one write alone …`);
+  return { ...figures, loneWrite: await measureLoneWrites(running, timing, dataBytes) };
 }

@@ -33,6 +33,7 @@ t.test('bench coordination: measures a gateway, and ZooKeeper if it is installed
   t.equal(code, 0, stderr);
   const { results, ...report } = JSON.parse(stdout);
   t.match(report, { dataBytes: 100, warmupSeconds: 0, seconds: 1, rounds: 1, nodes: 1200 });
+  t.equal(report.writers, 'listed');
   t.equal(results.length, skipReason() ? 1 : 2);
   for (const result of results) t.match(result, { ...round, tree, rounds: [round] });
   t.match(results[0], {
@@ -50,10 +51,11 @@ t.test(
     const options = ['--writes', '--warmup', '0', '--duration', '1', '--rounds', '1', '--json'];
     const environment = { TMPDIR: await makeTempFolder(t) };
     const { code, stdout, stderr } = await verbatim(
-      ['bench', 'coordination', ...options],
+      ['bench', 'coordination', '--writers', 'anyone', '--size', '1024', ...options],
       environment,
     );
     t.equal(code, 0, stderr);
+    t.match(JSON.parse(stdout), { writers: 'anyone', dataBytes: 1024 });
     const [result] = JSON.parse(stdout).results;
     t.match(result, { writes: load, loneWrite: round.loneWrite, rounds: [{ writes: load }] });
     t.strictSame(Object.keys(result), ['service', 'writes', 'loneWrite', 'rounds']);
@@ -65,6 +67,7 @@ t.test('bench coordination: wrong options start nothing', async (t) => {
   for (const [args, message] of [
     [['coordination', '--compare-zookeeper', '/missing'], /\/missing: there is no such file/],
     [['--compare-zookeeper', '/bin/true', 'coordination'], /this is not the zkServer\.sh/],
+    [['--size', '70000', 'coordination'], /--size is at most 65536/],
     [['--idle', 'coordination'], /--idle is not an option of `bench coordination`/],
     [['--compare-zookeeper', '/bin/true', '--per-request', '2'], /cannot be used with/],
   ] as const) {
