@@ -8,15 +8,26 @@ export const setDataBytesMax = 1_000_000;
 
 export const setDataModule = import.meta.url;
 
-/** The data of each setData is as large as an envelope. */
+/**
+ * The data of each setData is as large as an envelope. Requests go to the servers in turn, as those
+ * of other services do. A server without an idle session is skipped, because opening one is a write.
+ */
 export async function openLoad(plan: Schedule, results: Results): Promise<Load> {
   const request = { operation: 'setData', dataBytes: plan.envelopeBytes } as const;
-  const clients = await openClients(plan.ports, plan.connections, `load-${plan.index}`, request);
+  const perServer = Math.ceil(plan.connections / plan.ports.length);
+  const idleByServer = await Promise.all(
+    plan.ports.map((port) => openClients([port], perServer, `load-${plan.index}`, request)),
+  );
+  let turn = 0;
   return createRequestLoad(plan, results, {
-    create: (index) => clients[index]!,
-    async send({ connection, frame }) {
+    create: () => undefined,
+    async send() {
+      while (idleByServer[turn % idleByServer.length]!.length === 0) turn++;
+      const idle = idleByServer[turn++ % idleByServer.length]!;
+      const client = idle.pop()!;
       const lastSentMs = performance.now();
-      await connection.request(frame);
+      await client.connection.request(client.frame);
+      idle.push(client);
       return { rejected: 0, lastSentMs };
     },
   });
