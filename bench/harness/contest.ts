@@ -78,14 +78,16 @@ export async function measureContest(services: readonly Service[], options: Cont
   }
 }
 
-/** With each number of clients, because few and many clients run different code. */
+/**
+ * With each number of clients, because few and many clients run different code. Contenders that
+ * share a service divide its time.
+ */
 async function warmUp(contender: Contender, { clients, warmupSeconds }: ContestOptions) {
+  const seconds = warmupSeconds / (clients.length * contender.service.loads.length);
   for (const count of clients.toReversed()) {
     const phase = `${contender.name}, ${count} clients: warming up`;
     const variant: Turn = { clients: count };
-    await inTurn(contender, () =>
-      runLoad(contender.load, variant, warmupSeconds / clients.length, phase),
-    );
+    await inTurn(contender, () => runLoad(contender.load, variant, seconds, phase));
   }
 }
 
