@@ -2,6 +2,7 @@
 import type { Network } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { Failure } from '../../cli/terminal/failure.ts';
+import type { Histogram } from '../harness/histogram.ts';
 import { type Measurement, measurePlans, type Timing } from '../harness/measure.ts';
 import { formatCount, type Line, showProgress, type Text } from '../harness/report.ts';
 import type { Turn } from '../harness/request-load.ts';
@@ -70,6 +71,11 @@ async function countOrdered(network: Network, fromHeight: number, toHeight: numb
   return { transactions, blocks: toHeight - fromHeight, sequences: lastSequence - firstSequence };
 }
 
+function percentilesOf(latencies: Histogram) {
+  const [p50, p99, p999] = [0.5, 0.99, 0.999].map((share) => latencies.percentile(share));
+  return { p50, p99, p999 };
+}
+
 /** CPU times are those of all orderers and counters together. Throws a Failure if no transaction was ordered. */
 export function createThroughputReport(
   run: Run,
@@ -88,7 +94,6 @@ export function createThroughputReport(
   // interval of the median latency.
   const corrected =
     run.rate === null ? latencies.correctedForOmission(latencies.percentile(0.5)) : latencies;
-  const [p50, p99, p999] = [0.5, 0.99, 0.999].map((share) => corrected.percentile(share));
   const stages = [...(profile?.stages ?? [])].sort(([, a], [, b]) => b - a);
   const isSingle = run.connections === 1 && run.perRequest === 1;
   return {
@@ -104,8 +109,10 @@ export function createThroughputReport(
     loadCpuMicrosPerTransaction: measurement.loadCpuMicros / transactions,
     ...baseline,
     floorMultiple: cpuMicrosPerTransaction / baseline.floorMicrosPerTransaction,
-    /** From the time at which a list was due until it was confirmed. */
-    latencyMs: { p50, p99, p999 },
+    /** From the time at which a list was due until it was confirmed. Corrected in a closed loop. */
+    latencyMs: percentilesOf(corrected),
+    /** The same without a correction, as in comparisons. */
+    measuredLatencyMs: percentilesOf(latencies),
     /** Of the largest orderer. */
     rssMiB: measurement.residentBytes / 2 ** 20,
     rssBytesPerTransaction: measurement.growthBytes / transactions,
@@ -126,10 +133,12 @@ export function describeThroughput(report: ReturnType<typeof createThroughputRep
   const cpu = `${report.cpuMicrosPerTransaction} µs per transaction for all orderers together`;
   const floor = `${report.floorMicrosPerTransaction} µs per transaction for hashing, copying and writing alone`;
   const growth = `grew by ${report.rssBytesPerTransaction} bytes per transaction`;
+  const label = report.rate === null ? '; corrected for coordinated omission:' : ',';
+  const tails = `p99 ${latencyMs.p99} ms, p99.9 ${latencyMs.p999} ms`;
   const lines: Line[] = [
     ...describeRun(report),
     ['ordered', `${formatCount(report.transactionsPerSecond)} tx/s in ${blocks}`],
-    [report.wait, `p50 ${latencyMs.p50} ms, p99 ${latencyMs.p99} ms, p99.9 ${latencyMs.p999} ms`],
+    [report.wait, `p50 ${report.measuredLatencyMs.p50} ms${label} ${tails}`],
     ['CPU', `${cpu}, ${report.loadCpuMicrosPerTransaction} µs for the load generator`],
     ['floor', `${floor}; the orderers used ${report.floorMultiple} times that`],
     ['memory', `${report.rssMiB} MiB in the largest orderer; ${growth}`],

@@ -162,6 +162,16 @@ t.test('report: latencies are corrected for omission in a closed loop only', asy
   assertClose(t, p99Of(5000), 10, 'open loop');
 });
 
+t.test('report: prints the measured median, and labels corrected tails', async (t) => {
+  const latencies = histogramOf([0.1, 0.1, 0.1, 10]);
+  const reportOf = (rate: number | null) =>
+    createThroughputReport({ ...run, rate }, floor, { ...measured, latencies });
+  const corrected = /certified p50 0.1 ms; corrected for coordinated omission: p99 /;
+  t.match(textOf(describeThroughput(reportOf(null))), corrected);
+  t.notMatch(textOf(describeThroughput(reportOf(5000))), /corrected/);
+  t.ok(reportOf(null).latencyMs.p50! > 4, 'latencyMs has the corrected median');
+});
+
 t.test('report: shows the profile by stage, the most expensive first', async (t) => {
   const stages = new Map(Object.entries({ blocks: 50_000, 'HTTP and REST': 500_000 }));
   const profile = { stages, kernelMicros: 100_000 };
