@@ -67,8 +67,13 @@ function benchOneNetwork(
   const run = { ...conditions, ...chooseLoad(options) };
   const times = killPrimary ?? stopPrimary;
   if (times !== undefined) {
-    const fault = { mode: killPrimary ? 'kill-primary' : 'stop-primary', times } as const;
-    return runAndPrint(options, () => measureFailovers(network, run, fault), describeFailovers);
+    const mode = killPrimary ? 'kill-primary' : 'stop-primary';
+    const fault = { mode, times, warmupSeconds: timing.warmupSeconds } as const;
+    return runAndPrint(
+      options,
+      () => measureFailovers(benchNetwork, run, fault),
+      describeFailovers,
+    );
   }
   if (idle) {
     const measure = () => measureIdleNetwork(benchNetwork, conditions, timing, channels);

@@ -18,7 +18,7 @@ import { auditNetwork } from './audit.ts';
 import { describeRun, type Run } from './conditions.ts';
 import { transactionIdsOf } from './envelope-generator.ts';
 import { clientEnvelopes, planSubmissions } from './load.ts';
-import { fetchClusters } from './network.ts';
+import { type BenchNetwork, fetchClusters } from './network.ts';
 import { createSubmissionSender, prepareSubmission } from './submissions.ts';
 
 /** Under load, heights differ by some blocks. An orderer that is further behind cannot vote yet. */
@@ -27,15 +27,22 @@ const heightDifferenceMax = 16;
 const faultDelayMsMax = 500;
 
 const signals = { 'kill-primary': 'SIGKILL', 'stop-primary': 'SIGSTOP' } as const;
-type Fault = { readonly mode: keyof typeof signals; readonly times: number };
+type Fault = {
+  readonly mode: keyof typeof signals;
+  readonly times: number;
+  readonly warmupSeconds: number;
+};
 
 /** Throws a Failure if the audit finds a problem. */
-export async function measureFailovers(network: Network, run: Run, fault: Fault) {
+export async function measureFailovers(benchNetwork: BenchNetwork, run: Run, fault: Fault) {
+  const { network } = benchNetwork;
   const durations = new Histogram();
   const plans = planSubmissions(network, { ...run, isAudited: true });
   const certifiedIds = await withLoad(plans, async (load) => {
     await load.start();
-    const ownIds = await failPrimaries(network, { ...run, ...fault }, durations);
+    showProgress('Warming up …');
+    await sleep(1000 * fault.warmupSeconds);
+    const ownIds = await failPrimaries(benchNetwork, { ...run, ...fault }, durations);
     return [...ownIds, ...((await load.stop()) as string[][][]).flat(2)];
   });
   showProgress('Auditing the blocks of all orderers …');
@@ -45,7 +52,7 @@ export async function measureFailovers(network: Network, run: Run, fault: Fault)
 
 /** Records the duration of each failover. Returns the IDs of the transactions that it has submitted. */
 async function failPrimaries(
-  network: Network,
+  { network, start }: BenchNetwork,
   { mode, times, wait, faultModel }: Run & Fault,
   durations: Histogram,
 ) {
@@ -71,7 +78,7 @@ async function failPrimaries(
     await sender.sendUntilConfirmed(submission);
     durations.record(performance.now() - startMs);
     sender.stop();
-    if (mode === 'kill-primary') await supervisor.launch(victims, { detached: false });
+    if (mode === 'kill-primary') await start(victims);
     else for (const id of victims) supervisor.signal(id, 'SIGCONT');
   }
   await waitUntilAllVote(network);

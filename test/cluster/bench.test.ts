@@ -1,6 +1,9 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { conditionsOf } from '../../bench/options.ts';
+import { measureFailovers } from '../../bench/rest/failover.ts';
+import { ordererPids, startBenchNetwork } from '../../bench/rest/network.ts';
 import { eventKinds } from '../../bench/rest/timeline/events.ts';
 import { serverScript } from '../coordination/installed-zookeeper.ts';
 import { verbatim } from '../support/command-line.ts';
@@ -83,6 +86,24 @@ t.test(
     t.match(readFileSync(plot, 'utf8'), /^<svg .*>verbatim wait=decided</s);
   },
 );
+
+t.test('bench --kill-primary: restarts an orderer with its settings', async (t) => {
+  const conditions = conditionsOf({
+    ...{ faultModel: 'crash', writers: 'anyone', durability: 'sync', fastPath: false },
+    ...{ pollUs: 1, workers: 0, bindToCore: false },
+  });
+  const own = await startBenchNetwork(conditions);
+  t.teardown(() => own.close());
+  const load = { envelopeBytes: 300, perRequest: 1, connections: 1, rate: 20 };
+  const run = { ...conditions, ...load, wait: 'certified' } as const;
+  const fault = { mode: 'kill-primary', times: 1, warmupSeconds: 0.1 } as const;
+  t.match(await measureFailovers(own, run, fault), fault);
+  for (const pid of ordererPids(own)) {
+    const variables = readFileSync(`/proc/${pid}/environ`, 'utf8').split('\0');
+    for (const setting of ['TRANSPORT_POLL_US=1', 'WORKERS=0', 'BIND_TO_CORE=false'])
+      t.ok(variables.includes(`VERBATIM_${setting}`), setting);
+  }
+});
 
 t.test('bench timeline: sees every step of a transaction', async (t) => {
   const { steps, criticalPath } = await bench(t, 'timeline', ...shortRun);
