@@ -16,10 +16,11 @@ import {
   runLoad,
   type Timing,
 } from '../harness/measure.ts';
-import { compareServices, type Row, type Text } from '../harness/report.ts';
+import { compareServices, formatCount, type Line, type Row, type Text } from '../harness/report.ts';
 import { measureInTurns, medianOf } from '../harness/rounds.ts';
 import { findExecutable } from '../harness/servers.ts';
 import { withHome } from '../harness/temporary-home.ts';
+import { sum } from '../harness/usage.ts';
 import { ordererCountOf } from '../rest/network.ts';
 import { type LoadKind, loadKindsOf, planBroadcasts, type Turn } from './load.ts';
 import { createNetwork, hostOrderers } from './network.ts';
@@ -80,7 +81,14 @@ export async function measureFabric(options: FabricOptions, timing: Timing) {
       const measure = (host: ChannelHost) => measureIdleChannels(host, channels, timing);
       const idle =
         channels > 0 ? await withOrderers(programs[index]!.executable, measure) : undefined;
-      results.push({ orderer: figures.service, ...figures, idleChannel: idle?.idleChannel });
+      // A median would hide a single round that had to sign.
+      const signedLate = sum(figures.rounds.map((round) => round.signedLate));
+      results.push({
+        orderer: figures.service,
+        ...figures,
+        signedLate,
+        idleChannel: idle?.idleChannel,
+      });
     }
     if (keep) console.error(`\nThe certificates, ledgers and logs are in ${home.path}.`);
     return { envelopeBytes: size, orderers, faultModel, rounds, channels, results };
@@ -99,7 +107,7 @@ async function measureLoads(
   };
   // All loads warm up first. Otherwise the earlier ones would pay for compiling the code that all use.
   for (const [index, kind] of kinds.entries()) {
-    const turn: Turn = { kind, isNewChain: index === 0 };
+    const turn: Turn = { kind, seconds: timing.warmupSeconds, isNewChain: index === 0 };
     await runLoad(load, turn, timing.warmupSeconds, `${name}, ${kind}: warming up`);
   }
   const warmupSeconds = Math.min(leadInSeconds, timing.warmupSeconds);
@@ -107,13 +115,16 @@ async function measureLoads(
   const seconds = timing.seconds / turnCount;
   const loads = kinds.map((kind) => ({
     name: `${name}, ${kind}`,
-    variant: { kind } satisfies Turn,
+    variant: { kind, seconds: warmupSeconds + seconds } satisfies Turn,
   }));
-  const results = await measureInTurns(loads, turnCount, async (each) =>
-    figuresOf(await measureLoad(load, { ...each, warmupSeconds, seconds, pids })),
-  );
+  let signedLate = 0;
+  const results = await measureInTurns(loads, turnCount, async (each) => {
+    const measurement = await measureLoad(load, { ...each, warmupSeconds, seconds, pids });
+    signedLate += measurement.signedLate;
+    return figuresOf(measurement);
+  });
   for (const [index, kind] of kinds.entries()) figures[kind] = medianOf(results[index]!.rounds);
-  return figures;
+  return { ...figures, signedLate };
 }
 
 type Report = Awaited<ReturnType<typeof measureFabric>>;
@@ -140,5 +151,13 @@ export function describeFabric({ channels, results }: Report): Text {
     [`  restart of one with ${channels} more, s`, ({ idleChannel }) => idleChannel!.restartSeconds],
     ['  of all at once, s', ({ idleChannel }) => idleChannel!.restartAllSeconds],
   ];
-  return { table: compareServices(channels > 0 ? [...rows, ...idle] : rows, results) };
+  const lines = results
+    .filter(({ signedLate }) => signedLate > 0)
+    .map(
+      ({ service, signedLate }): Line => [
+        'warning',
+        `The load signed ${formatCount(signedLate)} transactions while ${service} was measured, which lowers its rates. Use a longer --warmup.`,
+      ],
+    );
+  return { lines, table: compareServices(channels > 0 ? [...rows, ...idle] : rows, results) };
 }

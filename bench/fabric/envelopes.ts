@@ -6,6 +6,7 @@ import type { LocalIdentity } from '../../fabric/settings/local-msp.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { headerTypes, serializedIdentity } from '../../ledger/envelope.ts';
 import { toHex } from '../../ledger/text.ts';
+import { sum } from '../harness/usage.ts';
 import { encodeMessage } from './grpc-connection.ts';
 
 export type EnvelopeOptions = {
@@ -21,19 +22,30 @@ const nonceBytes = 24;
 /** Signatures have two bytes more or less. */
 const spareBytes = 8;
 
+/** The envelopes of a long run do not fit into one buffer. */
+const chunkBytesMax = 1 << 26;
+
+/** Presigned envelopes as gRPC messages, back to back, and where each ends. */
+type Chunk = { readonly messages: Buffer; readonly ends: Float64Array };
+
 export class Envelopes {
   readonly #channel: string;
   readonly #creator: Uint8Array;
   readonly #identity: LocalIdentity;
   readonly #data: Uint8Array;
-  /** Presigned envelopes as gRPC messages, back to back, and where each ends. */
-  #messages = Buffer.alloc(0);
-  #ends = new Float64Array(0);
+  readonly #onSignedLate: (count: number) => void;
+  readonly #chunks: Chunk[] = [];
+  /** The place of the next presigned envelope. */
+  #next = { chunk: 0, index: 0 };
   /** Number of transactions that were taken for this chain. */
   taken = 0;
 
   /** Throws an Error if `size` is less than the minimum size of an envelope. */
-  constructor({ channel, size, mspId, folder }: EnvelopeOptions) {
+  constructor(
+    { channel, size, mspId, folder }: EnvelopeOptions,
+    onSignedLate: (count: number) => void = () => {},
+  ) {
+    this.#onSignedLate = onSignedLate;
     this.#channel = channel;
     this.#identity = loadAdministrator(mspId, folder);
     this.#creator = serializedIdentity(mspId, this.#identity.certificate);
@@ -49,34 +61,50 @@ export class Envelopes {
     return signEnvelope(this.#identity, { type, channel: this.#channel, txId, nonce, data });
   }
 
-  /** Signs this many transactions in advance. Later ones are signed when they are taken. */
+  /** Signs the next `count` transactions, unless they are signed. Later ones are signed when taken. */
   presign(count: number): void {
-    const ends = new Float64Array(count);
-    let messages = Buffer.alloc(0);
-    let end = 0;
-    for (let index = 0; index < count; index++) {
-      const message = this.#createMessage();
-      if (index === 0) messages = Buffer.alloc(count * (message.length + spareBytes));
-      messages.set(message, end);
-      end += message.length;
-      ends[index] = end;
+    const lengths = this.#chunks.slice(this.#next.chunk).map(({ ends }) => ends.length);
+    for (let left = sum(lengths) - this.#next.index; left < count; ) {
+      const chunk = this.#createChunk(count - left);
+      this.#chunks.push(chunk);
+      left += chunk.ends.length;
     }
-    this.#messages = messages;
-    this.#ends = ends;
   }
 
   /** Begins again with the first one. For another chain. */
   restart(): void {
     this.taken = 0;
+    this.#next = { chunk: 0, index: 0 };
   }
 
   /** The next transactions, as consecutive gRPC messages. */
   take(count: number): Uint8Array {
-    const first = this.taken;
-    this.taken += count;
-    if (this.taken > this.#ends.length)
+    const { chunk, index } = this.#next;
+    if (chunk === this.#chunks.length) {
+      this.taken += count;
+      this.#onSignedLate(count);
       return Buffer.concat(Array.from({ length: count }, () => this.#createMessage()));
-    return this.#messages.subarray(this.#ends[first - 1] ?? 0, this.#ends[this.taken - 1]);
+    }
+    const { messages, ends } = this.#chunks[chunk]!;
+    const length = Math.min(count, ends.length - index);
+    this.taken += length;
+    this.#next.index += length;
+    if (this.#next.index === ends.length) this.#next = { chunk: chunk + 1, index: 0 };
+    const part = messages.subarray(ends[index - 1] ?? 0, ends[index + length - 1]);
+    return length === count ? part : Buffer.concat([part, this.take(count - length)]);
+  }
+
+  #createChunk(countMax: number): Chunk {
+    const messageBytes = this.#createMessage().length + spareBytes;
+    const ends = new Float64Array(Math.min(countMax, Math.floor(chunkBytesMax / messageBytes)));
+    const messages = Buffer.alloc(ends.length * messageBytes);
+    for (let index = 0, end = 0; index < ends.length; index++) {
+      const message = this.#createMessage();
+      messages.set(message, end);
+      end += message.length;
+      ends[index] = end;
+    }
+    return { messages, ends };
   }
 
   #createMessage(): Uint8Array {

@@ -21,8 +21,13 @@ export type LoadKind = (typeof loadKinds)[number];
 export const loadKindsOf = (network: FabricNetwork): readonly LoadKind[] =>
   isRaftNetwork(network) ? loadKinds.filter((kind) => kind !== 'gateway') : loadKinds;
 
-/** `isNewChain`: the orderers have just started, with empty ledgers. */
-export type Turn = { readonly kind: LoadKind; readonly isNewChain?: boolean };
+export type Turn = {
+  readonly kind: LoadKind;
+  /** The time for which transactions are signed in advance. */
+  readonly seconds: number;
+  /** True if the orderers have just started, with empty ledgers. */
+  readonly isNewChain?: boolean;
+};
 
 type Plan = {
   readonly network: FabricNetwork;
@@ -32,8 +37,10 @@ type Plan = {
   readonly presignedCount: number;
 };
 
-/** Transactions to sign in advance, for each second of all loads together. */
+/** Transactions to sign before any rate is known, for each second of all loads together. */
 const presignedPerSecond = 14_000;
+/** A turn may be this many times as fast as the fastest earlier one of its kind. */
+const presignedReserve = 2;
 /** Applications that submit through one gateway at the same time. */
 const gatewayClients = 64;
 /** Maximum time until a transaction is delivered. */
@@ -60,8 +67,13 @@ export function openLoad(
   { network, size, connectionCount, presignedCount }: Plan,
   results: Results,
 ): Load {
-  const envelopes = new Envelopes({ ...clientIdentity(network), channel: network.channel, size });
+  const options = { ...clientIdentity(network), channel: network.channel, size };
+  const envelopes = new Envelopes(options, (count) => {
+    results.signedLate += count;
+  });
   envelopes.presign(presignedCount);
+  const perSecondMax = { stream: 0, gateway: 0, 'gateway-one': 0, single: 0 };
+  let turn: { readonly kind: LoadKind; readonly startMs: number; readonly takenBefore: number };
   const tlsRoot = readFileSync(ordererTlsRoot(network.home));
   const connect = (id: number) => new GrpcConnection(ordererPort(network, id), tlsRoot);
   /** Those of Broadcast, and the last one for Deliver. */
@@ -100,7 +112,9 @@ export function openLoad(
   };
 
   return {
-    async start({ kind, isNewChain }: Turn) {
+    async start({ kind, seconds, isNewChain }: Turn) {
+      if (isNewChain) envelopes.restart();
+      envelopes.presign(Math.ceil(presignedReserve * perSecondMax[kind] * seconds));
       const peers = Array.from({ length: connectionCount }, () => network.orderers.map(connect));
       connections = [...peers.flat(), connect(1)];
       const onDelivery = (count: number): void => {
@@ -111,7 +125,6 @@ export function openLoad(
       const isOpen = () => deliver(connections.at(-1)!, envelopes, onDelivery);
       await waitUntil('Deliver is unavailable', isOpen, orderTimeoutMs);
       if (isNewChain) {
-        envelopes.restart();
         delivered = 0;
         // New orderers of Fabric reject transactions until they are connected to each other.
         const common = isRaftNetwork(network) ? undefined : envelopes.take(1);
@@ -124,12 +137,16 @@ export function openLoad(
         await waitForDelivery(envelopes.taken);
       }
       isStopping = false;
+      turn = { kind, startMs: performance.now(), takenBefore: envelopes.taken };
       clients = startClients(kind, peers);
     },
     // Blocks can be rare, so results are taken just after one. None follows the end of the load.
     settle: () => waitForDelivery(isStopping ? delivered : delivered + 1),
     async stop() {
       isStopping = true;
+      const { kind, startMs, takenBefore } = turn;
+      const perSecond = (1000 * (envelopes.taken - takenBefore)) / (performance.now() - startMs);
+      perSecondMax[kind] = Math.max(perSecondMax[kind], perSecond);
       await Promise.all(clients);
       await waitForDelivery(envelopes.taken);
       for (const connection of connections) connection.close();

@@ -24,6 +24,8 @@ export class Results {
   transactions = 0;
   /** Rejected transactions, counted once per attempt. */
   rejected = 0;
+  /** Transactions that were not signed in advance, if the driver counts them. */
+  signedLate = 0;
   /** From the time at which a request was due until it was confirmed. */
   latencies = new Histogram();
   /** From the last attempt to send a request until it was confirmed. */
@@ -39,6 +41,7 @@ export class Results {
   add(other: Counts): void {
     this.transactions += other.transactions;
     this.rejected += other.rejected;
+    this.signedLate += other.signedLate;
     this.latencies.add(other.latencies);
     this.lastAttempts.add(other.lastAttempts);
   }

@@ -124,6 +124,7 @@ const measured = {
   seconds: 10,
   transactions: 50_000,
   rejected: 0,
+  signedLate: 0,
   blocks: 100,
   sequences: 110,
   cpuMicros: 1_000_000,

@@ -3,6 +3,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { describeFabric } from '../../bench/fabric/bench.ts';
 import { Envelopes } from '../../bench/fabric/envelopes.ts';
 import { clientIdentity, createNetwork } from '../../bench/fabric/network.ts';
 import { blockFile } from '../../cli/fabric/home.ts';
@@ -41,6 +42,26 @@ t.test('fabric load: signs unique transactions that the channel accepts', async 
   t.throws(() => new Envelopes({ ...options, size: 100 }), /--size must be at least \d+/);
 });
 
+t.test('fabric load: tops up its transactions, and counts those signed late', async (t) => {
+  const network = await createNetwork(join(await makeTempFolder(t), 'home'));
+  const options = { ...clientIdentity(network), channel: network.channel, size: 1300 };
+  let signedLate = 0;
+  const envelopes = new Envelopes(options, (count) => (signedLate += count));
+  envelopes.presign(2);
+  const taken = [envelopes.take(1)];
+  envelopes.presign(3);
+  taken.push(envelopes.take(5));
+  t.equal(signedLate, 2);
+  envelopes.presign(2);
+  taken.push(envelopes.take(2));
+  const all = new Set<string>();
+  new MessageReader(2000).read(Buffer.concat(taken), (each) => all.add(each.toString('hex')));
+  t.strictSame([all.size, envelopes.taken, signedLate], [8, 8, 2]);
+  envelopes.restart();
+  envelopes.take(6);
+  t.equal(signedLate, 2, 'another chain gets all that were signed in advance');
+});
+
 t.test('bench --fabric: wrong options start nothing', async (t) => {
   const folder = await makeTempFolder(t);
   for (const [args, message] of [
@@ -76,6 +97,11 @@ t.test('bench --fabric: measures orderers of a temporary network and removes it'
   for (const kind of ['stream', 'gateway', 'gateway-one', 'single'])
     t.ok(result[kind].perSecond > 0 && result[kind].cpuMicros > 0, kind);
   t.ok(result.single.p50Ms > 0);
+  t.type(result.signedLate, 'number');
+  const linesOf = (signedLate: number) =>
+    describeFabric({ ...JSON.parse(stdout), results: [{ ...result, signedLate }] }).lines;
+  t.strictSame(linesOf(0), []);
+  t.match(linesOf(7), [['warning', /signed 7 transactions while verbatim was measured/]]);
   t.match(result.idleChannel, { cpuPercent: Number, mebibytes: Number, restartSeconds: Number });
   t.strictSame(readdirSync(tempFolder), []);
 });
