@@ -8,7 +8,7 @@ import type { Service } from './harness/contest.ts';
 import { planRequests } from './harness/request-load.ts';
 import type { RunningService } from './harness/servers.ts';
 import type { ContenderOptions, VariantOptions } from './options.ts';
-import { type Build, findBuild } from './rest/build.ts';
+import { type Build, findBuild, hasFaultModels } from './rest/build.ts';
 import type { Run as RestRun } from './rest/conditions.ts';
 import { applyFault, type Fault } from './rest/faults.ts';
 import { planSubmissions } from './rest/load.ts';
@@ -35,9 +35,11 @@ export async function findServices(run: Run, options: ContenderOptions): Promise
   );
   if (compare !== undefined) {
     const build = findBuild(compare);
-    services.push(
-      orderers([{ name: build.folder, run: vary({ faultModel: 'byzantine' }) }], build),
-    );
+    const isAlike = run.faultModel === 'byzantine' || (await hasFaultModels(build));
+    const other = isAlike ? run : vary({ faultModel: 'byzantine' });
+    const difference = isAlike ? '' : ` fault-model=byzantine,orderers=${other.orderers}`;
+    const counters = other.faultModel === 'hybrid' ? ' with our counters' : '';
+    services.push(orderers([{ name: build.folder + difference + counters, run: other }], build));
   }
   const requireSize = (option: string, bytesMax: number): string => {
     if (run.envelopeBytes <= bytesMax) return option;

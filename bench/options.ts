@@ -191,7 +191,7 @@ export const contenderOptions: readonly Option[] = [
     .conflicts(faultOptions),
   new Option(
     '--compare <path>',
-    'measure the orderers of another built checkout in this folder in turns with ours, with the same options except --fast-path and --fault-model; with `bench --fabric`, another executable `orderer`',
+    'measure the orderers of another built checkout in this folder in turns with ours, with the same options except --fast-path, and --fault-model if it has none; with `bench --fabric`, another executable `orderer`',
   ).conflicts(faultOptions),
   new Option(
     '--compare-etcd <path>',

@@ -33,13 +33,26 @@ export function findBuild(path: string): Build {
 
 /** Runs `verbatim network …` of a build for this network. */
 export async function runNetworkCommand(
-  { folder, commandLine }: Build,
+  build: Build,
   { home, basePort }: Pick<Network, 'home' | 'basePort'>,
   args: readonly string[],
 ): Promise<void> {
   const env = { ...process.env, VERBATIM_HOME: home, VERBATIM_BASE_PORT: String(basePort) };
+  await readNetworkCommand(build, args, env);
+}
+
+/** True if the build has other fault models than `byzantine`. */
+export const hasFaultModels = async (build: Build): Promise<boolean> =>
+  (await readNetworkCommand(build, ['init', '--help'])).includes('--fault-model');
+
+async function readNetworkCommand(
+  { folder, commandLine }: Build,
+  args: readonly string[],
+  env = process.env,
+): Promise<string> {
+  const command = [commandLine, 'network', ...args];
   try {
-    await promisify(execFile)(process.execPath, [commandLine, 'network', ...args], { env });
+    return (await promisify(execFile)(process.execPath, command, { env })).stdout;
   } catch (error) {
     const { stderr, message } = error as Error & { readonly stderr?: string };
     throw new Failure(

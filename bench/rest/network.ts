@@ -99,7 +99,10 @@ export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchN
           writerKeys: writerKeys.map(({ signer }) => signer.publicKeyPem),
           ...(fastPath !== undefined && { fastPath }),
         })
-      : initOtherNetwork(build, home.path, basePort, settings));
+      : initOtherNetwork(build, home.path, basePort, {
+          ...settings,
+          ...(faultModel !== 'byzantine' && { 'fault-model': faultModel }),
+        }));
     if (keys > 1) {
       const pems = writerKeys.map(({ privateKeyPem }) => privateKeyPem);
       writeFileSync(writerKeysFile(network), JSON.stringify(pems), { mode: 0o600 });

@@ -1,0 +1,119 @@
+/** Services in a comparison get the same warm-up, fault model and spread of requests. */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { dirname, join } from 'node:path';
+import timers from 'node:timers/promises';
+import t, { type Test } from 'tap';
+import { findServices, type Run } from '../../bench/contenders.ts';
+import { openLoad } from '../../bench/coordination/loads.ts';
+import { writeInTurns } from '../../bench/coordination/lone-writes.ts';
+import { SessionConnection } from '../../bench/coordination/session-connection.ts';
+import { openLoad as openSetData } from '../../bench/coordination/set-data.ts';
+import { measureContest, type Service } from '../../bench/harness/contest.ts';
+import { Histogram } from '../../bench/harness/histogram.ts';
+import { Results } from '../../bench/harness/load.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
+
+const run: Run = {
+  ...{ cores: 2, faultModel: 'crash', orderers: 3, writers: 'anyone', durability: 'sync' },
+  ...{ provider: 'shm', fastPath: true, pollUs: 0, fault: 'none', wait: 'certified' },
+  ...{ envelopeBytes: 300, perRequest: 1, connections: 1, rate: null },
+};
+
+/** During this test only sleeping advances the clock, and it returns at once. */
+function simulateClock(t: Test): void {
+  const [{ now }, { setTimeout }] = [performance, timers];
+  let nowMs = 0;
+  performance.now = () => nowMs;
+  Object.assign(timers, { setTimeout: async (ms: number) => (nowMs += ms) });
+  syncBuiltinESMExports();
+  t.teardown(() => {
+    performance.now = now;
+    timers.setTimeout = setTimeout;
+    syncBuiltinESMExports();
+  });
+}
+
+/** During this test sessions have no server. Returns their requests. */
+function simulateSessions(t: Test) {
+  const requests: { port: number; bytes: number }[] = [];
+  t.capture(SessionConnection, 'open', async (port: number) => {
+    const request = async ({ length }: Buffer) => requests.push({ port, bytes: length });
+    return { request, write: request, numberRequest() {} };
+  });
+  return requests;
+}
+
+t.test('contest: contenders that share a service divide its warm-up', async (t) => {
+  simulateClock(t);
+  const source =
+    'export const openLoad = (_, r) => ({ start() {}, settle() { r.transactions++ } })';
+  const plans = { module: `data:text/javascript,${source}`, plans: [{}] };
+  const loadedMs = [0, 0];
+  const services = [['a', 'b'], ['c']].map(
+    (names, index): Service => ({
+      name: names[0]!,
+      start: async () => ({
+        pids: [],
+        loads: names.map((name) => ({ name, plans })),
+        async runTurn(turn) {
+          const startMs = performance.now();
+          const result = await turn();
+          loadedMs[index]! += performance.now() - startMs;
+          return result;
+        },
+        async close() {},
+      }),
+    }),
+  );
+  await measureContest(services, { warmupSeconds: 8, seconds: 1, clients: [1, 4], rounds: 0 });
+  t.strictSame(loadedMs, [9000, 9000], 'the first second and the warm-up');
+});
+
+t.test('lone writes: each group writes for the whole time', async (t) => {
+  simulateClock(t);
+  for (const length of [1, 2]) {
+    const groups = Array.from({ length }, () => [
+      { latencies: new Histogram(), write: () => timers.setTimeout(10), close() {} },
+    ]);
+    await writeInTurns(groups, 1);
+    for (const { latencies } of groups.flat()) t.equal(latencies.count, 100);
+  }
+});
+
+t.test('coordination load: creates and writes nodes of the given size', async (t) => {
+  const requests = simulateSessions(t);
+  await openLoad({ ports: [1], dataBytes: 2000 }, new Results()).start('writes');
+  t.equal(requests.filter(({ bytes }) => bytes > 2000 && bytes < 2100).length, 2 * 64);
+});
+
+t.test('setData load: a lone client uses all servers in turn', async (t) => {
+  const requests = simulateSessions(t);
+  for (const connections of [1, 256]) {
+    const plan = { ...run, connections, index: 0, processes: 1, ports: [1, 2, 3] };
+    const load = await openSetData(plan, new Results());
+    requests.length = 0;
+    load.start({ clients: 1 });
+    while (requests.length < 6) await Promise.resolve();
+    await load.stop?.();
+    t.match(requests.map(({ port }) => port).join(''), /^123123/);
+  }
+});
+
+t.test('--compare: a build gets our fault model, or its name has the difference', async (t) => {
+  for (const [help, suffix, args] of [
+    ['--fault-model <name>', '', /--orderers 3 .*--fault-model crash$/],
+    ['--orderers <n>', ' fault-model=byzantine,orderers=4', /--orderers 4 (?!.*--fault-model)/],
+  ] as const) {
+    const compare = await makeTempFolder(t);
+    const source = `if (process.argv.includes('--help')) console.log('${help}');
+      else { console.error(process.argv.join(' ')); process.exitCode = 1; }`;
+    for (const file of ['out/deploy/cli.js', 'out/orderer/main.js']) {
+      mkdirSync(dirname(join(compare, file)), { recursive: true });
+      writeFileSync(join(compare, file), source);
+    }
+    const [, other] = await findServices(run, { compare });
+    t.equal(other!.name, compare + suffix);
+    await t.rejects(other!.start(), args);
+  }
+});
