@@ -14,6 +14,12 @@ import {
   providerOption,
 } from '../cli/terminal/output.ts';
 import type { FaultModelName } from '../ledger/fault-model.ts';
+import {
+  defaultWarmupSeconds,
+  positiveInteger,
+  sizeOption,
+  writersOption,
+} from './harness/common-options.ts';
 import { warnIfInMemory } from './harness/temporary-home.ts';
 import { type Fault, faults, slowCycleMs } from './rest/faults.ts';
 import { ordererCountOf } from './rest/network.ts';
@@ -68,7 +74,6 @@ export type BenchOptions = TimingOptions &
     readonly json?: true;
   };
 
-const positiveInteger = integerParser(1, 1_000_000);
 const [secondsMin, secondsMax] = [0.1, 24 * 3600];
 
 function durationSeconds(text: string): number {
@@ -82,18 +87,8 @@ const loadOptions = ['perRequest', 'rate', 'oneInFlight'];
 const otherServices = ['compareEtcd', 'compareZookeeper'];
 const namesOf = (options: readonly Option[]) => options.map((option) => option.attributeName());
 
-export const sizeOption = (about: string) =>
-  new Option('--size <bytes>', about).argParser(positiveInteger);
-
 export const roundsOption = (about: string) =>
   new Option('--rounds <number>', about).argParser(integerParser(1, 100));
-
-export const writersOption = () =>
-  new Option('--writers <policy>', 'anyone: signatures are not verified; listed: they are').choices(
-    ['anyone', 'listed'],
-  );
-
-export const defaultWarmupSeconds = 20;
 
 export const timingOptions = (defaults: TimingOptions): Option[] => [
   new Option('--duration <seconds>', 'length of a measurement')

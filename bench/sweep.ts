@@ -5,6 +5,7 @@ import { Option } from 'commander';
 import { Failure } from '../cli/terminal/failure.ts';
 import { integerParser } from '../cli/terminal/output.ts';
 import { findServices } from './contenders.ts';
+import { sizeOption } from './harness/common-options.ts';
 import { type Figures, measureContest } from './harness/contest.ts';
 import { drawPlot } from './harness/plot.ts';
 import { formatNumber, formatRatio, host, type Text } from './harness/report.ts';
@@ -14,7 +15,6 @@ import {
   conditionsOf,
   contenderOptions,
   roundsOption,
-  sizeOption,
   type TimingOptions,
   timingOptions,
   type VariantOptions,

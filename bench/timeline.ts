@@ -1,11 +1,11 @@
 /** The command `verbatim bench timeline`. `rest/timeline/` has the measurement. */
 import { Failure } from '../cli/terminal/failure.ts';
+import { sizeOption } from './harness/common-options.ts';
 import { subcommand } from './harness/subcommand.ts';
 import {
   conditionsOf,
   type NetworkOptions,
   networkOptions,
-  sizeOption,
   type TimingOptions,
   timingOptions,
   waitOption,

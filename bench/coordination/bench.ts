@@ -5,6 +5,7 @@
 import type { CommandUnknownOpts } from 'commander';
 import { Failure } from '../../cli/terminal/failure.ts';
 import { faultModelOption, integerParser } from '../../cli/terminal/output.ts';
+import { defaultWarmupSeconds, sizeOption, writersOption } from '../harness/common-options.ts';
 import type { LoadFigures } from '../harness/measure.ts';
 import {
   compareServices,
@@ -15,7 +16,6 @@ import {
 } from '../harness/report.ts';
 import { givenOptions, subcommand } from '../harness/subcommand.ts';
 import { warnIfInMemory } from '../harness/temporary-home.ts';
-import { defaultWarmupSeconds, sizeOption, writersOption } from '../options.ts';
 import { ordererCountOf } from '../rest/network.ts';
 import { nodeData } from './frames.ts';
 import { type OrdererOptions, type Service, startWithGateway } from './gateways.ts';
