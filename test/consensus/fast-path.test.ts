@@ -33,11 +33,11 @@ function order(player: TranscriptPlayer<Replica>, sequence: number, isLate = fal
 
 const sequences = (count: number): number[] => Array.from({ length: count }, (_, i) => i + 1);
 
-t.test('fast path: correct replicas commit only the first sequence and every 16th', async (t) => {
+t.test('fast path: correct replicas commit only the first sequence and every 64th', async (t) => {
   const player = startCluster();
-  const committed = sequences(40).filter((sequence) => order(player, sequence).commits > 0);
-  t.strictSame(committed, [1, 16, 32]);
-  t.equal(player.coreOf(0).fastPath.decisions, 40);
+  const committed = sequences(130).filter((sequence) => order(player, sequence).commits > 0);
+  t.strictSame(committed, [1, 64, 128]);
+  t.equal(player.coreOf(0).fastPath.decisions, 130);
 });
 
 t.test('fast path: nothing waits for a replica that is always late', async (t) => {
@@ -48,9 +48,9 @@ t.test('fast path: nothing waits for a replica that is always late', async (t) =
 t.test('fast path: a race reveals a replica that is late by less than a tick', async (t) => {
   const player = startCluster();
   order(player, 1);
-  const later = sequences(40).slice(1);
+  const later = sequences(80).slice(1);
   const held = later.filter((sequence) => order(player, sequence, true, 0).commits === 0);
-  t.strictSame(held, sequences(15).slice(1));
+  t.strictSame(held, sequences(63).slice(1));
 });
 
 for (const ticksMax of [1, 2]) {
@@ -60,7 +60,7 @@ for (const ticksMax of [1, 2]) {
       const player = startCluster();
       const delayed = sequences(400).filter((sequence) => {
         const { isFaster, pausedTo } = player.coreOf(0).fastPath;
-        const isHeld = isFaster && sequence > pausedTo && sequence % 16 !== 0;
+        const isHeld = isFaster && sequence > pausedTo && sequence % 64 !== 0;
         return order(player, sequence, isHeld, ticksMax).ticks > 0;
       });
       t.ok(delayed.length > 0 && delayed.length <= 12, `delayed: ${delayed}`);
@@ -72,7 +72,7 @@ t.test('fast path: holds resume within 128 sequences after a long time of delays
   const player = startCluster();
   for (const sequence of sequences(600)) {
     const { isFaster, pausedTo } = player.coreOf(0).fastPath;
-    order(player, sequence, isFaster && sequence > pausedTo && sequence % 16 !== 0, 2);
+    order(player, sequence, isFaster && sequence > pausedTo && sequence % 64 !== 0, 2);
   }
   t.ok(player.coreOf(0).fastPath.pausedTo <= 600 + 128);
 });
@@ -119,4 +119,8 @@ t.test('fast path: a race measures a slow round, although the fast path wins it'
   player.run('settle');
   for (const sequence of sequences(10).slice(1)) order(player, sequence);
   t.equal(player.coreOf(0).timers.voteRound, 9);
+  const later = sequences(64).slice(10);
+  const committed = later.filter((sequence) => order(player, sequence).commits > 0);
+  t.strictSame(committed, [16, 64], 'an early race finds that rounds are short again');
+  t.equal(player.coreOf(0).timers.voteRound, 0);
 });

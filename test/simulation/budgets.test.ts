@@ -27,13 +27,13 @@ const cases = [
 // biome-ignore format: the formatter would remove the alignment of the table's columns
 const budgets: Record<WorkKind | 'signedBeforeAnswer', readonly number[]> = {
   //                    certified  decided  fast path off  one down  hybrid  crash
-  turns:                [    28.0,    25.0,          42.7,     26.1,   19.5,  16.5],
+  turns:                [    27.4,    24.2,          42.7,     26.1,   19.5,  16.5],
   batches:              [     3.0,     3.0,           3.0,      2.0,    2.0,   2.0],
   proposals:            [     3.0,     3.0,           3.0,      2.0,    8.0,   8.0],
-  registers:            [    12.8,    12.8,          24.0,     12.0,    0.0,   0.0],
+  registers:            [    12.2,    12.2,          24.0,     12.0,    0.0,   0.0],
   frames:               [    12.6,    12.6,          12.6,      6.3,    6.3,   6.3],
-  wakeups:              [    21.2,    18.2,          32.9,     17.8,   11.5,  11.5],
-  fileWrites:           [     4.7,     4.7,           8.7,      6.6,    3.4,   3.4],
+  wakeups:              [    20.5,    17.5,          32.9,     17.8,   11.5,  11.5],
+  fileWrites:           [     4.5,     4.5,           8.7,      6.6,    3.4,   3.4],
   ledgerWrites:         [    0.13,    0.13,          0.13,      0.1,    0.1,   0.1],
   blockSignatures:      [     4.0,     4.0,           4.0,      3.0,    3.0,   3.0],
   otherSignatures:      [     1.1,     1.1,           1.1,      1.1,    1.1,   0.1],
@@ -42,7 +42,7 @@ const budgets: Record<WorkKind | 'signedBeforeAnswer', readonly number[]> = {
   counterWrites:        [     0.0,     0.0,           0.0,      0.0,    3.0,   0.0],
   counterSignatures:    [     0.0,     0.0,           0.0,      0.0,    3.0,   0.0],
   counterVerifications: [     0.0,     0.0,           0.0,      0.0,    2.0,   0.0],
-  signedBeforeAnswer:   [     4.0,     0.6,           4.0,      3.0,    3.0,   3.0],
+  signedBeforeAnswer:   [     4.0,     0.2,           4.0,      3.0,    3.0,   3.0],
 };
 
 /** One checkpoint interval. */
@@ -62,7 +62,9 @@ for (const [column, each] of cases.entries()) {
     const answers = await submitOneByOne(scenario, transactions, wait, running);
     await scenario.advance(settleMs);
     t.equal(checker.height - heightBefore, transactions, 'each has a certified block of its own');
-    const signedBeforeAnswer = answers.reduce((sum, answer) => sum + answer.blockSignatures, 0);
+    // A block gets n signatures. More are of earlier blocks, from a tick that fell into this transaction.
+    const signed = answers.map(({ blockSignatures }) => Math.min(n, blockSignatures));
+    const signedBeforeAnswer = signed.reduce((sum, count) => sum + count);
     for (const [row, total] of Object.entries({ ...work, signedBeforeAnswer })) {
       const [mean, budget] = [total / transactions, budgets[row as WorkKind][column]!];
       t.ok(mean <= budget, `${row}: ${mean.toFixed(2)} of ${budget}`);

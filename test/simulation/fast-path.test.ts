@@ -190,15 +190,15 @@ for (const [fault, inject, delayedMax] of [
   ['is suspended', (orderer) => orderer.freeze(60_000), 1],
   ['has a disk that takes 50 ms', ({ storage }) => Object.assign(storage, { syncMsMin: 50 }), 1],
   // No hold runs out. The next sequence in which both paths race reveals the slow orderer.
-  ['has a disk that takes 3 ms', ({ storage }) => Object.assign(storage, { syncMsMin: 3 }), 15],
+  ['has a disk that takes 3 ms', ({ storage }) => Object.assign(storage, { syncMsMin: 3 }), 63],
 ] as const satisfies readonly [string, (orderer: SimulatedOrderer) => unknown, number][]) {
   t.test(
-    `fast path: if an orderer ${fault}, at most ${delayedMax} of 64 transactions wait for it`,
+    `fast path: if an orderer ${fault}, at most ${delayedMax} of 128 transactions wait for it`,
     async (t) => {
       const scenario = await startWarm(true);
       t.ok(scenario.replicaOf(0).fastDecisions > 0);
       inject(scenario.orderers[3]!);
-      const answers = await submitOneByOne(scenario, 64, 'certified', [0, 1, 2]);
+      const answers = await submitOneByOne(scenario, 128, 'certified', [0, 1, 2]);
       t.strictSame(answers.slice(delayedMax).filter(isDelayed), []);
       t.equal(scenario.view, 0);
     },

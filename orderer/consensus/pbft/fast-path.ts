@@ -15,8 +15,14 @@ import type { Replica, Slot } from './state.ts';
 
 /** A hold runs out in its second tick: the first may follow at once. */
 const holdTicksMax = 2;
-/** No COMMIT is held at multiples of this sequence. Both paths race, which reveals a slow replica. */
-const raceInterval = 16;
+/**
+ * No COMMIT is held at multiples of this sequence. Both paths race, which reveals a slow replica and
+ * measures a round for the view timeout. A race costs each replica a second write, so it is rare, unless
+ * the last one has lengthened that timeout.
+ */
+const raceIntervals = { usual: 64, afterSlowRound: 16 } as const;
+/** A round of one tick may have been very short: the tick can follow at once. */
+const slowRoundTicksMin = 2;
 /**
  * The count of late ticks falls by one in each interval of this length, so a hold may last half a tick
  * on average. On a busy machine, holds of correct replicas last a fifth of a tick, and must not start
@@ -63,8 +69,10 @@ function isAskedToCommit({ view }: Replica, { sequence, board, isCommitWanted }:
   return isCommitWanted;
 }
 
-function expectsAllPrepares({ fastPath, ticks }: Replica, slot: Slot): boolean {
+function expectsAllPrepares({ fastPath, ticks, timers }: Replica, slot: Slot): boolean {
   const { sequence, heldAt = ticks } = slot;
+  const { usual, afterSlowRound } = raceIntervals;
+  const raceInterval = timers.lastVoteRound < slowRoundTicksMin ? usual : afterSlowRound;
   return (
     fastPath.isFaster &&
     ticks - heldAt < holdTicksMax &&
