@@ -41,7 +41,7 @@ export async function startWithGateway(options: OrdererOptions): Promise<Coordin
   }
 }
 
-/** Runs `verbatim coordination start`. Resolves when the gateway is ready. */
+/** Runs `verbatim coordination start` as the unit and the image do. Resolves when the gateway is ready. */
 export async function startGateway(orderers: BenchNetwork, id: number) {
   const { home } = orderers;
   const folder = join(home.path, `gateway${id}`);
@@ -51,7 +51,7 @@ export async function startGateway(orderers: BenchNetwork, id: number) {
     name: `Gateway ${id}`,
     folder,
     executable: process.execPath,
-    args: [ownBuild.commandLine, 'coordination', 'start', ...options],
+    args: ['--no-memory-reducer', ownBuild.commandLine, 'coordination', 'start', ...options],
     environment: { ...environmentWithout(/^VERBATIM_API/), VERBATIM_HOME: home.path },
     isReady: async () => readFileSync(logFileIn(folder), 'utf8').includes('Gateway ready'),
   };

@@ -27,13 +27,15 @@ t.test('unit and image: they start Node with the options of launch.ts', async (t
     t.match(readProjectFile('deploy/container/orderer.sh'), part);
 });
 
-t.test('deployments: orderers and counters start with --no-memory-reducer', async (t) => {
+t.test('deployments: orderers, counters and gateways start with --no-memory-reducer', async (t) => {
   t.ok(nodeOptions.includes('--no-memory-reducer'));
   for (const file of [
     'compose/compose.yaml',
     'helm/verbatim/templates/statefulset.yaml',
     'helm/verbatim/templates/_counter.tpl',
     'systemd/verbatim-counter@.service',
+    'systemd/verbatim-gateway.service',
+    'container/verbatim.sh',
   ])
     t.match(readProjectFile(`deploy/${file}`), '--no-memory-reducer', file);
 });
