@@ -5,11 +5,11 @@
  *
  * So after a decision an orderer waits until as many of its clients have returned as usually do, and
  * the primary until as many envelopes are ready as were just ordered or waiting. Neither waits longer
- * than three times the duration of the last sequence. Clients return together, so an orderer also stops
- * waiting when most are back and no more follow: the others have gone elsewhere. A single client never
- * waits.
+ * than three times the duration of the last sequence, except that the open batch may always wait 3 ms.
+ * Clients return together, so an orderer also stops waiting when most are back and no more follow: the
+ * others have gone elsewhere. A single client never waits.
  */
-import { recordShortfall, recordTurnout, type Turnout } from '../consensus/turnout.ts';
+import { isLimited, recordShortfall, type TurnoutLimit } from '../consensus/turnout.ts';
 import type { Reference, ReplicaId } from '../consensus/types.ts';
 import type { Services } from '../services/services.ts';
 
@@ -38,6 +38,12 @@ export type GatheringOptions = { readonly self: ReplicaId; readonly gatheringMsM
 const waitSequencesMax = 3;
 /** The longest wait for a further client once most have returned, in the same unit. */
 const gapSequencesMax = 0.5;
+/**
+ * For the open batch, a sequence counts as at least this long. A fast disk does not make clients return
+ * sooner, and a backup sees only the end of a sequence. If the wait ends before they are back, each gets
+ * a batch of its own, which every orderer has to check and journal.
+ */
+const sequenceMsMin = 1;
 const mostClientsShare = 0.75;
 /** Timers are no finer than this. The primary waits that much longer, for the batches sealed last. */
 const timerStepMs = 1;
@@ -53,7 +59,7 @@ export class Gathering {
   #lastOwnOrdered = 0;
   /** The open batch waits until it has this many envelopes. */
   #awaitedCount = 0;
-  readonly #turnout: Turnout = { largest: 0, limitedTo: 0 };
+  readonly #turnout: TurnoutLimit = { limitedTo: 0 };
   /** Envelopes in the open batch when it was last seen. */
   #seenCount = 0;
   /** When the wait of the open batch ends at the latest. Undefined while no clients are awaited. */
@@ -73,9 +79,13 @@ export class Gathering {
     this.#port = port;
   }
 
-  /** True while the primary may still wait, so that a further batch would join the next sequence. */
+  /**
+   * True while the primary may still wait, so that a further batch would join the next sequence. Its
+   * timer may be longer than that of this orderer, so this holds until that sequence begins, or until
+   * no primary can be waiting any more.
+   */
   get isOpen(): boolean {
-    return this.#endMs !== undefined && this.#timers.nowMs() < this.#endMs + timerStepMs;
+    return this.#endMs !== undefined && this.#timers.nowMs() < this.#endMs + this.#waitMsMax;
   }
 
   /** True if an open batch with this many envelopes is to wait for more. `onBatchDue` ends that. */
@@ -126,23 +136,30 @@ export class Gathering {
     // Clients may choose another orderer for each request: expect the smaller of the last two counts.
     const returning = Math.min(ownOrdered, this.#lastOwnOrdered);
     this.#lastOwnOrdered = ownOrdered;
-    const awaitedMax = recordTurnout(this.#turnout, sequence, ownOrdered);
     this.close();
     if (ordered + open <= 1 && !hasWaitingBatches) return;
-    const isPrimary = primary === this.#self;
     const nowMs = this.#timers.nowMs();
     const sequenceMs = nowMs - (startMs ?? nowMs);
-    const waitMs = Math.floor(Math.min(waitSequencesMax * sequenceMs, this.#waitMsMax));
-    if (waitMs < timerStepMs) {
-      if (isPrimary) this.#port.onProposalDue();
-      return;
-    }
-    this.#endMs = nowMs + waitMs;
-    this.#gapMsMax = Math.ceil(gapSequencesMax * sequenceMs);
-    this.#awaitedCount = Math.min(open + returning, awaitedMax);
+    // Clients in the open batch may be some of those that were just ordered (`consensus/turnout.ts`).
+    this.#awaitedCount = isLimited(this.#turnout, sequence) ? returning : open + returning;
     this.#seenCount = open;
-    if (isPrimary)
-      this.#cancelProposalTimer = this.#timers.after(waitMs + timerStepMs, this.#onProposalDue);
+    this.#limitBatchWait(nowMs, Math.max(sequenceMs, sequenceMsMin));
+    if (primary === this.#self) this.#limitProposalWait(sequenceMs);
+  }
+
+  #limitBatchWait(nowMs: number, sequenceMs: number): void {
+    this.#endMs = nowMs + this.#waitMsAfter(sequenceMs);
+    this.#gapMsMax = Math.ceil(gapSequencesMax * sequenceMs);
+  }
+
+  #limitProposalWait(sequenceMs: number): void {
+    const waitMs = this.#waitMsAfter(sequenceMs);
+    if (waitMs < timerStepMs) this.#port.onProposalDue();
+    else this.#cancelProposalTimer = this.#timers.after(waitMs + timerStepMs, this.#onProposalDue);
+  }
+
+  #waitMsAfter(sequenceMs: number): number {
+    return Math.floor(Math.min(waitSequencesMax * sequenceMs, this.#waitMsMax));
   }
 
   readonly #onProposalDue = (): void => {

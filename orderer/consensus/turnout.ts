@@ -3,16 +3,19 @@
  *
  * Those that were ordered plus those that already wait can be too many: a client that a faster orderer
  * has answered may be back before the decision is known here, and then counts twice. All clients would
- * wait for it until the time is up. So after a wait in vain, the estimate exceeds the largest recent
- * sequence only now and then, which still lets separate groups of clients merge.
+ * wait for it until the time is up. So after a wait in vain, the estimate is *limited*: it exceeds recent
+ * sequences only now and then, which still lets separate groups of clients merge.
  */
 import type { Sequence } from './types.ts';
 
-export type Turnout = {
+export type TurnoutLimit = {
+  /** The last sequence whose estimate is limited. */
+  limitedTo: Sequence;
+};
+
+export type Turnout = TurnoutLimit & {
   /** The most envelopes that were ordered in one of the recent sequences. */
   largest: number;
-  /** The last sequence whose estimate is limited by `largest`. */
-  limitedTo: Sequence;
 };
 
 /** At multiples of this sequence, a larger turnout is tried. */
@@ -23,11 +26,15 @@ const memoryInterval = 8 * trialInterval;
 /** Call at each decision. Returns the most envelopes for which the next sequence may wait. */
 export function recordTurnout(turnout: Turnout, sequence: Sequence, ordered: number): number {
   turnout.largest = sequence % memoryInterval === 0 ? ordered : Math.max(turnout.largest, ordered);
-  const isLimited = sequence <= turnout.limitedTo && sequence % trialInterval !== 0;
-  return isLimited ? turnout.largest : Number.POSITIVE_INFINITY;
+  return isLimited(turnout, sequence) ? turnout.largest : Number.POSITIVE_INFINITY;
+}
+
+/** True if the wait after this sequence is for no more envelopes than recent sequences had. */
+export function isLimited({ limitedTo }: TurnoutLimit, sequence: Sequence): boolean {
+  return sequence <= limitedTo && sequence % trialInterval !== 0;
 }
 
 /** Call when the wait after this sequence has ended with fewer envelopes than were awaited. */
-export function recordShortfall(turnout: Turnout, sequence: Sequence): void {
+export function recordShortfall(turnout: TurnoutLimit, sequence: Sequence): void {
   turnout.limitedTo = sequence + memoryInterval;
 }

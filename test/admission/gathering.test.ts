@@ -5,7 +5,7 @@ import { Gathering } from '../../orderer/admission/gathering.ts';
 const sequenceMs = 2;
 
 /** A backup that has ordered this many own envelopes in each sequence, and has `open` after the last. */
-function afterSequences(counts: readonly number[], open: number) {
+function afterSequences(counts: readonly number[], open: number, durationMs = sequenceMs) {
   let nowMs = 0;
   const timers = new Map<() => void, number>();
   const after = (ms: number, callback: () => void) => {
@@ -22,11 +22,14 @@ function afterSequences(counts: readonly number[], open: number) {
     gathering.holds(1);
     for (const expire of timers.keys()) expire();
     gathering.onSequence(sequence);
-    nowMs += sequenceMs;
+    nowMs += durationMs;
     const state = { open, hasWaitingBatches: false, primary: 0 };
     gathering.onAssembled({ sequence, effective: [batch], ...state });
   }
-  return { gathering, timers };
+  const passTime = (ms: number): void => {
+    nowMs += ms;
+  };
+  return { gathering, timers, passTime };
 }
 
 t.test('gathering: a client that is back before the decision is not awaited again', async (t) => {
@@ -50,4 +53,37 @@ t.test('gathering: the wait gets shorter when most clients are back', async (t) 
   t.same([...timers.values()], [sequenceMs / 2]);
   for (const expire of timers.keys()) expire();
   t.notOk(gathering.holds(6));
+});
+
+t.test(
+  'gathering: clients are awaited after a sequence that is shorter than a timer',
+  async (t) => {
+    for (const durationMs of [0, 0.2, 0.5]) {
+      const { gathering, timers, passTime } = afterSequences([8, 8, 8], 0, durationMs);
+      passTime(0.5);
+      t.ok(gathering.holds(1), `after a sequence of ${durationMs} ms`);
+      t.same([...timers.values()], [2]);
+    }
+  },
+);
+
+t.test('gathering: the largest of varying groups is not awaited each time', async (t) => {
+  const { gathering } = afterSequences([5, 6, 5], 2);
+  t.ok(gathering.holds(4));
+  t.notOk(gathering.holds(5));
+});
+
+t.test('gathering: a late client can join the next sequence until that begins', async (t) => {
+  const { gathering, passTime } = afterSequences([8, 8, 8], 0);
+  passTime(10 * sequenceMs);
+  t.notOk(gathering.holds(1), 'its batch does not wait');
+  t.ok(gathering.isOpen);
+  gathering.onSequence(4);
+  t.notOk(gathering.isOpen);
+});
+
+t.test('gathering: late clients share a batch again if no sequence begins', async (t) => {
+  const { gathering, passTime } = afterSequences([8, 8, 8], 0);
+  passTime(30);
+  t.notOk(gathering.isOpen);
 });
