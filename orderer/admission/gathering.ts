@@ -7,7 +7,7 @@
  * the primary until as many envelopes are ready as were just ordered or waiting. Neither waits longer
  * than three times the duration of the last sequence, except that the open batch may always wait 3 ms.
  * Clients return together, so an orderer also stops waiting when most are back and no more follow: the
- * others have gone elsewhere. A single client never waits.
+ * others have gone elsewhere. A single client waits only if its list is shorter than its last one.
  */
 import { isLimited, recordShortfall, type TurnoutLimit } from '../consensus/turnout.ts';
 import type { Reference, ReplicaId } from '../consensus/types.ts';
