@@ -6,10 +6,10 @@ import { readStoredFormat } from './files/stored-format.ts';
 import { readTextFile } from './files/text-file.ts';
 import { runProcess } from './host/process.ts';
 import { openOrderer } from './host/rest/orderer.ts';
-import { jsonLog } from './observability/log.ts';
+import { jsonLog, type Log } from './observability/log.ts';
 import { LogOutput } from './observability/log-output.ts';
 import { bindToCore } from './runtime/cores.ts';
-import { findLocalOrderers, loadConfig } from './settings/config.ts';
+import { findLocalOrderers, loadConfig, type OrdererConfig } from './settings/config.ts';
 import { settingsRemedy } from './settings/settings-reader.ts';
 
 function readConfig() {
@@ -28,6 +28,16 @@ function readConfig() {
   });
 }
 
+async function startOrderer(config: OrdererConfig, log: Log, onFatal: (error: Error) => void) {
+  const orderer = await openOrderer(config, log, onFatal, readConfig).catch((error) => {
+    throw explainStartError(error, config.home);
+  });
+  const localIds = findLocalOrderers(config, orderer.consenterIds);
+  const core = config.bindToCore ? bindToCore(config.id, localIds) : undefined;
+  if (core !== undefined) log({ level: 'info', message: 'main thread bound to a core', core });
+  return orderer;
+}
+
 const output = new LogOutput();
 
 await runProcess({
@@ -40,11 +50,6 @@ await runProcess({
     const config = readConfig();
     const log = jsonLog(config.logLevel, (line) => output.write(line));
     log({ level: 'info', message: 'starting', home: config.home });
-    const core = config.bindToCore ? bindToCore(config.id, findLocalOrderers(config)) : undefined;
-    if (core !== undefined) log({ level: 'info', message: 'main thread bound to a core', core });
-    const starting = openOrderer(config, log, onFatal, readConfig).catch((error) => {
-      throw explainStartError(error, config.home);
-    });
-    return { log, starting };
+    return { log, starting: startOrderer(config, log, onFatal) };
   },
 });

@@ -89,6 +89,8 @@ export type WriteThread = {
     bytes: Uint8Array,
     waitMicros: number,
   ): number | Promise<number> | undefined;
+  /** Gives the thread the cores that the caller may use now. */
+  shareCallersCores(): void;
 };
 
 /** For `orderer/runtime/memory-layout.ts`, in the main thread. See `native/address_space.h`. */

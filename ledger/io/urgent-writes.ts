@@ -70,6 +70,11 @@ export class UrgentWrites {
     return undefined;
   }
 
+  /** Call when the event loop was moved to other cores: it waits for the thread, and frees its core meanwhile. */
+  followEventLoop(): void {
+    this.#thread.shareCallersCores();
+  }
+
   async #measure(write: Promise<void>, startMs: number): Promise<void> {
     await write;
     this.#lastDurationMs = this.#clock.now() - startMs;

@@ -3,13 +3,13 @@
  * other several times for a decision, and Linux runs each on whichever core is free at that moment. So
  * every core's cache has to hold all orderers, instead of its share of them.
  *
- * A new thread inherits the core. That suits the journal's thread, because the main thread waits for it.
- * Other lasting threads are started through `withAllCores`.
+ * The journal's thread gets the same core, because the main thread waits for it. A new thread would inherit
+ * that core, so lasting ones are started through `withAllCores`.
  */
-import { access } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { attempt } from '../../ledger/attempt.ts';
 import { loadAddon } from '../../ledger/bulk/native.ts';
+import { sharedUrgentWrites } from '../../ledger/io/urgent-writes.ts';
 
 /** The cores of the process. Once a thread is bound, `availableParallelism` tells it of only one. */
 export const coreCount = availableParallelism();
@@ -30,17 +30,19 @@ export function chooseCore(
   return localIds.filter((other) => other < id).length % cores;
 }
 
-/** Call in the main thread, before a journal is opened. Returns the index of the core if it is bound. */
+/**
+ * Call in the main thread when the orderer has started, and with it the threads of libuv's pool. Returns
+ * the index of the core if the thread is bound.
+ */
 export function bindToCore(id: number, localIds: readonly number[]): number | undefined {
   const cores = attempt(() => loadAddon().cores);
   if (cores === undefined) return undefined;
   // Not `coreCount`, which a quota of CPU time lowers while it leaves all cores to choose from.
   const index = chooseCore(id, localIds, cores.count());
-  if (index === undefined) return undefined;
-  // libuv starts the threads of its pool at the first job, which Node 24 has not given it yet.
-  access('/', () => {});
-  if (cores.bind(index)) boundIndex = index;
-  return boundIndex;
+  if (index === undefined || !cores.bind(index)) return undefined;
+  boundIndex = index;
+  sharedUrgentWrites()?.followEventLoop();
+  return index;
 }
 
 /** The threads that `startThreads` starts may use all cores of the process. */

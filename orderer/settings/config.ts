@@ -121,11 +121,18 @@ export function loadConfig(sources: ConfigSources) {
   return config;
 }
 
-/** The orderers that must run on this machine, since their addresses reach no other. */
-export function findLocalOrderers({ transport }: OrdererConfig): number[] {
+/**
+ * The orderers that must run on this machine, since their addresses reach no other. Only this orderer and
+ * the consenters count: settings also have addresses for orderers that may be added later.
+ */
+export function findLocalOrderers(
+  { id: self, transport }: OrdererConfig,
+  consenterIds: readonly number[],
+): number[] {
   return Object.entries(transport.addresses)
     .filter(([, address]) => transport.provider === 'shm' || isLoopback(parseAddress(address).host))
-    .map(([id]) => Number(id));
+    .map(([id]) => Number(id))
+    .filter((id) => id === self || consenterIds.includes(id));
 }
 
 function checkAddresses({ id, transport }: OrdererConfig): void {

@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import t from 'tap';
@@ -77,6 +78,10 @@ t.test('network: the chain continues after a crash, and after a restart', async 
     [0, 1, 0, 1].map((index) => (cores.length === 2 ? [cores[index]] : cores)),
     'four orderers divide two cores among them, and leave other numbers of cores to Linux',
   );
+  const confinedThreads = readdirSync(`/proc/${pidOf(1)}/task`).filter(
+    (thread) => allowedCores(Number(thread)).length < cores.length,
+  );
+  t.equal(confinedThreads.length, cores.length === 2 ? 2 : 0, 'only the main and journal threads');
 
   const metrics = await metricsOf(Number(environment.VERBATIM_BASE_PORT) + 100);
   t.strictSame(

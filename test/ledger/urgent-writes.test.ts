@@ -15,6 +15,7 @@ function createWrites(threadResult: WriteThread['write'] = () => page.length) {
   let durationMs = 0;
   let place = '';
   const thread: WriteThread = {
+    shareCallersCores() {},
     write(...args) {
       place = 'thread';
       time.now += durationMs;
@@ -70,7 +71,7 @@ t.test('urgent writes: a quick write needs no promise, and rarely the idle time'
     return page.length;
   };
   const writes = new UrgentWrites(
-    { write },
+    { write, shareCallersCores() {} },
     { now: () => time.now, idle: () => 10 * ++time.idleReads },
   );
   const results = Array.from({ length: 64 }, () => writes.write(3, 0, page, Promise.reject));

@@ -53,12 +53,18 @@ t.test('settings: addresses can be given as a string', async (t) => {
 });
 
 t.test('settings: orderers on shm or on loopback share this machine', async (t) => {
-  t.strictSame(findLocalOrderers(load(minimal)), [1, 2]);
+  t.strictSame(findLocalOrderers(load(minimal), [1, 2]), [1, 2]);
   const addresses = { 1: '127.0.0.1:1', 2: '[::1]:2', 3: '192.0.2.3:1', 4: 'four.invalid:1' };
   t.strictSame(
-    findLocalOrderers(load({ id: 2, transport: { provider: 'tcp', addresses } })),
+    findLocalOrderers(load({ id: 2, transport: { provider: 'tcp', addresses } }), [1, 2, 3, 4]),
     [1, 2],
   );
+});
+
+t.test('settings: an address for a later orderer is no orderer on this machine', async (t) => {
+  const config = load({ id: 2 }, { flags: { 'transport.addresses': '1=/a,2=/b,3=/c,4=/d' } });
+  t.strictSame(findLocalOrderers(config, [2, 4]), [2, 4]);
+  t.strictSame(findLocalOrderers(config, [1, 4]), [1, 2, 4], 'an observer counts itself');
 });
 
 t.test('settings: the URL of an orderer may lack http://', async (t) => {

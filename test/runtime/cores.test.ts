@@ -27,17 +27,19 @@ t.test(
   async (t) => {
     const program = `
     import { readdirSync } from 'node:fs';
-    import { nativeWriteThread } from ${moduleOf('ledger/bulk/native')};
+    import { sharedUrgentWrites } from ${moduleOf('ledger/io/urgent-writes')};
     import { nativeJobs } from ${moduleOf('orderer/jobs/native-jobs')};
     import { bindToCore, withAllCores } from ${moduleOf('orderer/runtime/cores')};
     import { VerifierThread } from ${moduleOf('orderer/verification/verifier-thread')};
     import { allowedCores } from ${moduleOf('test/support/allowed-cores')};
     const threads = () => readdirSync('/proc/self/task');
-    function coresOfNewThreads(start) {
+    function newThreads(start) {
       const before = threads();
       start();
-      return threads().filter((id) => !before.includes(id)).map(allowedCores);
+      return threads().filter((id) => !before.includes(id));
     }
+    const coresOfNewThreads = (start) => newThreads(start).map(allowedCores);
+    const journalThreads = newThreads(sharedUrgentWrites);
     const index = bindToCore(1, [...Array(${2 * cores.length}).keys()]);
     const idle = new URL('data:text/javascript,setInterval(() => {}, 1000)');
     const verifier = coresOfNewThreads(() => new VerifierThread(idle, 1000));
@@ -45,7 +47,7 @@ t.test(
     try {
       withAllCores(() => { throw new Error('no thread to spare'); });
     } catch {}
-    const journal = coresOfNewThreads(() => (globalThis.kept = nativeWriteThread()));
+    const journal = journalThreads.map(allowedCores);
     console.log(JSON.stringify({ index, main: allowedCores('self'), journal, verifier, jobs }));`;
     const file = `${t.testdir({ 'program.mjs': program })}/program.mjs`;
     t.strictSame(JSON.parse(execFileSync(process.execPath, [file], { encoding: 'utf8' })), {
@@ -55,21 +57,6 @@ t.test(
       verifier: [cores],
       jobs: [cores],
     });
-  },
-);
-
-t.test(
-  "cores: libuv's pool is not bound if its first job comes later",
-  needsTwoCores,
-  async (t) => {
-    // `require` loads modules without the pool, as `import` does in Node 24.
-    const program = `
-    const { bindToCore } = require(url.fileURLToPath(${moduleOf('orderer/runtime/cores')}));
-    const { allowedCores } = require(url.fileURLToPath(${moduleOf('test/support/allowed-cores')}));
-    bindToCore(1, [...Array(${2 * cores.length}).keys()]);
-    fs.access('.', () => {});
-    fs.readdirSync('/proc/self/task').filter((id) => allowedCores(id).length === 1).length`;
-    t.equal(execFileSync(process.execPath, ['-p', program], { encoding: 'utf8' }), '1\n');
   },
 );
 

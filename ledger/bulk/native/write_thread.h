@@ -3,6 +3,7 @@
 #pragma once
 
 #include <pthread.h>
+#include <sched.h>
 #include <unistd.h>
 
 #include <atomic>
@@ -45,6 +46,13 @@ class WriteThread {
     isStopping_ = true;
     started_.send();
     if (thread_) pthread_join(*thread_, nullptr);
+  }
+
+  /// Gives the thread the cores that the caller may use now.
+  void shareCallersCores() {
+    cpu_set_t cores;
+    if (sched_getaffinity(0, sizeof cores, &cores) == 0)
+      pthread_setaffinity_np(*thread_, sizeof cores, &cores);
   }
 
   /// False if the result of the last write was not taken yet.

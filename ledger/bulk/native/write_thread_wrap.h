@@ -12,8 +12,10 @@ class WriteThreadWrap {
  public:
   static Napi::Function define(Napi::Env env) {
     using Class = addon::Class<WriteThreadWrap>;
-    return Class::DefineClass(env, "WriteThread",
-                              {Class::method<&WriteThreadWrap::write>("write")});
+    return Class::DefineClass(
+        env, "WriteThread",
+        {Class::method<&WriteThreadWrap::write>("write"),
+         Class::method<&WriteThreadWrap::shareCallersCores>("shareCallersCores")});
   }
   static std::unique_ptr<WriteThreadWrap> create() { return std::make_unique<WriteThreadWrap>(); }
 
@@ -56,6 +58,10 @@ class WriteThreadWrap {
       return toNumber(call.env(), thread_->wait());
     (new Waiter(call.info[2], deferred, thread_))->Queue();
     return {call.env(), promise};
+  }
+
+  void shareCallersCores() {
+    if (thread_) thread_->shareCallersCores();
   }
 
   std::shared_ptr<WriteThread> thread_ = WriteThread::create();

@@ -113,7 +113,9 @@ export async function openRestChannels(options: RestChannelsOptions) {
   /** False if the only channel does not allow pruning. Further channels may allow it. */
   const isPruningAllowed = (): boolean =>
     registry.size > 1 || firstRun?.epochs.channel.config.settings.pruning === 'allowed';
-  return { port, first, registry, isPruningAllowed, incarnation: firstRun?.incarnation };
+  const consenterIds = firstRun?.epochs.channel.config.consenters.map(({ id }) => id) ?? [];
+  const incarnation = firstRun?.incarnation;
+  return { port, first, registry, isPruningAllowed, incarnation, consenterIds };
 }
 
 /**

@@ -16,6 +16,8 @@ import { openApiServers } from './servers.ts';
 export interface Orderer extends RunningOrderer {
   /** Base URL of the REST API. */
   readonly url: string;
+  /** Of the first channel, at the start. */
+  readonly consenterIds: readonly number[];
 }
 
 /**
@@ -34,7 +36,7 @@ export async function openOrderer(
   // Before the channels open: an invalid file must not cost a restart of the consenter.
   const { host, getTls, peerFetch } = openOrdererFiles(config, reloadConfig, isPruningAllowed, log);
   channels = await openRestChannels({ config, host, firstChannel, peerFetch, log, onFatal });
-  const { port, first, registry, incarnation } = channels;
+  const { port, first, registry, incarnation, consenterIds } = channels;
   host.status(); // logs the settings without effect
   host.metrics.add(() =>
     channelMetrics(
@@ -54,6 +56,7 @@ export async function openOrderer(
 
   return {
     url,
+    consenterIds,
     drain: () => host.drain(),
     reload: () => host.reload(),
     async close() {
