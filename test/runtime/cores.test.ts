@@ -60,6 +60,22 @@ t.test(
   },
 );
 
+t.test('cores: jobs keep off the core of the thread that adds them', needsTwoCores, async (t) => {
+  const program = `
+    import { readdirSync, readFileSync } from 'node:fs';
+    import { nativeJobs } from ${moduleOf('orderer/jobs/native-jobs')};
+    import { allowedCores } from ${moduleOf('test/support/allowed-cores')};
+    await nativeJobs(2).sha256(new Uint8Array(1));
+    const isForJobs = (id) => readFileSync('/proc/self/task/' + id + '/comm', 'utf8') === 'jobs\\n';
+    const jobs = readdirSync('/proc/self/task').filter(isForJobs).map(allowedCores);
+    console.log(JSON.stringify({ main: allowedCores('self'), jobs }));`;
+  const file = `${t.testdir({ 'program.mjs': program })}/program.mjs`;
+  const { main, jobs } = JSON.parse(execFileSync(process.execPath, [file], { encoding: 'utf8' }));
+  t.strictSame(main, cores, 'that thread stays free to move');
+  t.equal(jobs[0].length, cores.length - 1);
+  t.strictSame(jobs, [jobs[0], jobs[0]]);
+});
+
 t.test(
   'cores: no code of an orderer starts a worker or counts cores as a bound thread',
   async (t) => {

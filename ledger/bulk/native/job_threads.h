@@ -2,12 +2,14 @@
 #pragma once
 
 #include <pthread.h>
+#include <sched.h>
 
 #include <chrono>
 #include <condition_variable>
 #include <deque>
 #include <functional>
 #include <mutex>
+#include <utility>
 #include <vector>
 
 namespace bulk {
@@ -42,6 +44,7 @@ class JobThreads {
   /// If no thread could be started, the job runs in this call.
   void add(Job job) {
     if (threads_.empty()) return job();
+    avoidCallersCore();
     {
       const std::lock_guard lock(mutex_);
       jobs_.push_back(std::move(job));
@@ -50,6 +53,18 @@ class JobThreads {
   }
 
  private:
+  /// Linux often wakes a thread on the core of its waker, even while another core is idle. A job would
+  /// then hold up the thread that it is meant to relieve. So these threads get all cores of the caller
+  /// except the one on which it runs. If the caller is confined to one core, they keep theirs.
+  void avoidCallersCore() {
+    const int core = sched_getcpu();
+    if (core < 0 || std::exchange(callersCore_, core) == core) return;
+    cpu_set_t cores;
+    if (sched_getaffinity(0, sizeof cores, &cores) != 0 || CPU_COUNT(&cores) < 2) return;
+    CPU_CLR(core, &cores);
+    for (const pthread_t thread : threads_) pthread_setaffinity_np(thread, sizeof cores, &cores);
+  }
+
   /// Empty if the thread must end.
   Job nextJob() {
     std::unique_lock lock(mutex_);
@@ -66,6 +81,8 @@ class JobThreads {
   std::deque<Job> jobs_;
   bool isStopping_ = false;
   std::vector<pthread_t> threads_;
+  /// At the last call of `add`.
+  int callersCore_ = -1;
 };
 
 }  // namespace bulk
