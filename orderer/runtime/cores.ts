@@ -17,16 +17,13 @@ export const coreCount = availableParallelism();
 /** Among the cores that the process may use. Undefined in a thread that is not bound. */
 let boundIndex: number | undefined;
 
-/**
- * The index of the core for the orderer `id`. Undefined if each orderer can have a core of its own, or if
- * the cores would get unequal shares: under full load, the orderers of the fullest would hold up the others.
- */
+/** The index of the core for the orderer `id`. Undefined if each orderer can have a core of its own. */
 export function chooseCore(
   id: number,
   localIds: readonly number[],
   cores: number,
 ): number | undefined {
-  if (cores < 2 || localIds.length <= cores || localIds.length % cores !== 0) return undefined;
+  if (cores < 2 || localIds.length <= cores) return undefined;
   return localIds.filter((other) => other < id).length % cores;
 }
 

@@ -1,9 +1,8 @@
 /** Five orderers under load: two crash, and the channel then changes between all three fault models. */
 import t from 'tap';
 import { waitUntilAllVote } from '../../bench/rest/failover.ts';
-import { clientOf, ordererPids } from '../../bench/rest/network.ts';
+import { clientOf } from '../../bench/rest/network.ts';
 import { openNetwork, ordererHome } from '../../cli/network/home.ts';
-import { allowedCores } from '../support/allowed-cores.ts';
 import { kill, startLoadedNetwork } from './loaded-network.ts';
 
 const { network, load, run, succeed, audit } = await startLoadedNetwork(
@@ -19,14 +18,6 @@ async function keepReceipt(model: string): Promise<void> {
   const { id } = await client.submitData(Buffer.from(model));
   receipts.push([model, JSON.stringify(await client.receipt(id))]);
 }
-
-t.test(
-  'cores: five orderers are not bound, although their settings have sixteen addresses',
-  async (t) => {
-    for (const pid of ordererPids({ network }))
-      t.strictSame(allowedCores(pid), allowedCores('self'));
-  },
-);
 
 t.test('crash: five orderers go on without two, which byzantine could not', async (t) => {
   t.equal(await waitUntilAllVote(network), 1);

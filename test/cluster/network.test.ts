@@ -71,17 +71,18 @@ t.test('network: the chain continues after a crash, and after a restart', async 
   t.match(await run('submit', 'one'), /block 1, index 0/);
 
   const cores = allowedCores('self');
+  const areBound = cores.length === 2 || cores.length === 3;
   const pidOf = (id: number) =>
     findRunningPid(pidFileIn(ordererHome(environment.VERBATIM_HOME, id)))!;
   t.strictSame(
     [1, 2, 3, 4].map(pidOf).map(allowedCores),
-    [0, 1, 0, 1].map((index) => (cores.length === 2 ? [cores[index]] : cores)),
-    'four orderers divide two cores among them, and leave other numbers of cores to Linux',
+    [0, 1, 2, 3].map((index) => (areBound ? [cores[index % cores.length]] : cores)),
+    'four orderers divide two or three cores among them, and leave more to Linux',
   );
   const confinedThreads = readdirSync(`/proc/${pidOf(1)}/task`).filter(
     (thread) => allowedCores(Number(thread)).length < cores.length,
   );
-  t.equal(confinedThreads.length, cores.length === 2 ? 2 : 0, 'only the main and journal threads');
+  t.equal(confinedThreads.length, areBound ? 2 : 0, 'only the main and journal threads');
 
   const metrics = await metricsOf(Number(environment.VERBATIM_BASE_PORT) + 100);
   t.strictSame(
@@ -113,4 +114,16 @@ t.test('network: the chain continues after a crash, and after a restart', async 
   t.equal(await terminal.close(), 0, 'all orderers stop when the terminal is closed');
   t.match(await verbatim(['network', 'status'], environment), { stdout: /^4 +stopped/m });
   t.match(await run('scrub'), /Orderer 4: 5 blocks, 0 damaged/);
+});
+
+t.test('network: a single orderer keeps all cores', async (t) => {
+  const environment = {
+    VERBATIM_HOME: join(await makeTempFolder(t), 'home'),
+    VERBATIM_BASE_PORT: String(await findFreeBasePort(1)),
+  };
+  t.teardown(() => verbatim(['network', 'down'], environment));
+  t.match(await verbatim(['network', 'up', '--orderers', '1'], environment), { code: 0 });
+  // Its settings have the addresses of sixteen orderers.
+  const pid = findRunningPid(pidFileIn(ordererHome(environment.VERBATIM_HOME, 1)))!;
+  t.strictSame(allowedCores(pid), allowedCores('self'));
 });

@@ -7,12 +7,12 @@ import { sources } from '../support/sources.ts';
 const coresOf = (ids: readonly number[], cores: number) =>
   ids.map((id) => chooseCore(id, ids, cores) ?? '-').join('');
 
-t.test('cores: orderers are bound only if each core gets several, and equally many', async (t) => {
+t.test('cores: orderers are bound only if they outnumber the cores', async (t) => {
   t.equal(coresOf([1, 2, 3, 4], 2), '0101');
   t.equal(coresOf([1, 3, 5, 9], 2), '0101', 'ids have gaps after replacements');
   t.equal(coresOf([1, 2, 3, 4, 5, 6], 3), '012012');
-  t.equal(coresOf([1, 2, 3], 2), '---');
-  for (const cores of [0, 1, 3, 4, 8]) t.equal(coresOf([1, 2, 3, 4], cores), '----');
+  t.equal(coresOf([1, 2, 3], 2), '010');
+  for (const cores of [0, 1, 4, 8]) t.equal(coresOf([1, 2, 3, 4], cores), '----');
   t.equal(chooseCore(1, [], 2), undefined);
 });
 
