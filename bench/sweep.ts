@@ -145,7 +145,8 @@ for (const option of [
     .default(defaultClients, defaultClients.join(',')),
   new Option('--plot <file>', 'write latency against throughput as SVG'),
   sizeOption('size of one envelope').default(300),
-  ...timingOptions({ duration: 1, warmup: 30 }),
+  // Four orderers on two cores are still compiling after 30 s, when that time is divided among many loads.
+  ...timingOptions({ duration: 1, warmup: 60 }),
   roundsOption('measure this often, and report medians').default(5),
   ...variantOptions,
   ...contenderOptions,
