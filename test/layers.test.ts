@@ -177,7 +177,9 @@ const layers: Readonly<Record<string, Rule>> = {
     imports: ['orderer/runtime/cores.ts', 'ledger', 'fastest-levenshtein', 'node:'],
   },
   'orderer/files/': { imports: ['ledger/', 'node:'] },
-  'orderer/runtime/': { imports: ['ledger', 'ledger/bulk/', 'node:'] },
+  'orderer/runtime/': {
+    imports: ['ledger', 'ledger/bulk/', 'ledger/io/urgent-writes.ts', 'node:'],
+  },
 
   'coordination/client/': { imports: ['coordination/wire/', 'node:'] },
   'coordination/gateway/': { imports: ['coordination/', 'api/limits/', 'api/metrics/', 'node:'] },
