@@ -70,7 +70,10 @@ export class UrgentWrites {
     return undefined;
   }
 
-  /** Call when the event loop was moved to other cores: it waits for the thread, and frees its core meanwhile. */
+  /**
+   * Gives the writing thread the cores of the event loop. The loop waits during a write, so its core is
+   * free for that thread. Call it after the loop was bound to a core.
+   */
   followEventLoop(): void {
     this.#thread.shareCallersCores();
   }
