@@ -28,7 +28,9 @@ class Link {
   bool pushRecord(uint32_t ringId, const RecordContent& content, bool isSilent = false) noexcept;
   /** Sends silent records, unless `flush` will. */
   void flushSilently() noexcept;
-  /** Wakes the peer if anything but silent records was written since the last flush. */
+  /** True if anything but silent records was written since the last flush. */
+  bool needsWake() const noexcept { return needsWake_; }
+  /** Wakes the peer if it `needsWake`. */
   void flush() noexcept;
 
   bool hasUnread() const noexcept;
