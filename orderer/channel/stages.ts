@@ -7,7 +7,7 @@
  *   2. `Admission.admit`                  admission/admission.ts         validates the envelopes
  *   3. `EnvelopePool.add`                 admission/envelope-pool.ts     adds them to the open batch
  *   4. `OwnBatches.sealOpenBatch`         admission/own-batches.ts       seals the batch when due
- *   5. `PayloadStage.publish`             payload/payload.ts             journals it, sends it to all
+ *   5. `PayloadStage.publish`             payload/payload.ts             sends it to all, journals it
  *
  * Every other orderer:
  *   6. `BatchReceiver.onPush`             payload/batch-receiver.ts      checks and journals it

@@ -105,13 +105,16 @@ export class PayloadStage {
     return this.#store.unordered.size > 0;
   }
 
-  /** Journals an own batch, and sends it to all orderers. */
+  /** Sends an own batch to all orderers, and journals it. */
   publish(batch: Batch): void {
-    this.#broadcast(this.receiver.storeBatch(batch));
+    const { transport, port } = this.#dependencies;
+    this.#broadcast(batch);
+    // The primary need not wait for the rest of this turn. Its own batch leaves with its proposal.
+    if (port.primary() !== this.#options.self) transport.flush();
+    this.#validator.markVerified(this.receiver.storeBatch(batch));
   }
 
-  #broadcast(stored: StoredBatch): void {
-    const { bytes, split, envelopesHash } = stored.batch;
+  #broadcast({ bytes, split, envelopesHash }: Batch): void {
     const { transport, port } = this.#dependencies;
     // The other orderers have nothing to do with such a batch before the proposal wakes them.
     const isQuiet = this.#options.verify === 'none' && bytes.length <= quietBatchBytesMax;
@@ -121,7 +124,6 @@ export class PayloadStage {
         ? [primary]
         : undefined;
     transport.broadcastPayload([bytes], split, envelopesHash, wake);
-    this.#validator.markVerified(stored);
   }
 
   /** Receives a request for a batch, or a response. False if no correct replica would send it. */
@@ -266,8 +268,10 @@ export class PayloadStage {
   /** Ends the replay: reports valid batches as ready, and sends own ones to all orderers again. */
   resume(): void {
     for (const stored of this.#store.waiting) {
-      if (stored.batch.reference.origin === this.#options.self) this.#broadcast(stored);
-      else this.#validator.updateValidity(stored);
+      if (stored.batch.reference.origin === this.#options.self) {
+        this.#broadcast(stored.batch);
+        this.#validator.markVerified(stored);
+      } else this.#validator.updateValidity(stored);
     }
     if (this.#store.waiting.size > 0) this.#dependencies.port.scheduleTurn();
   }

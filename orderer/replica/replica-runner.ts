@@ -192,9 +192,8 @@ export class ReplicaRunner {
       }
       case 'multicast': {
         const { message } = effect;
-        const sendMessage = (): void => this.#send('all', message);
-        if (effect.early === true) this.#durable.whenViewDurable(sendMessage);
-        else this.#durable.whenDurable(sendMessage);
+        if (effect.early === true) this.#durable.whenViewDurable(() => this.#sendAtOnce(message));
+        else this.#durable.whenDurable(() => this.#send('all', message));
         return;
       }
       case 'send': {
@@ -232,6 +231,12 @@ export class ReplicaRunner {
       this.input({ kind: 'counter-answered', answer });
       port.turn();
     });
+  }
+
+  /** The other replicas begin their work while this one ends its turn. */
+  #sendAtOnce(message: Tagged): void {
+    this.#send('all', message);
+    this.#dependencies.transport.flush();
   }
 
   #send(to: ReplicaId | 'all', message: Tagged): void {

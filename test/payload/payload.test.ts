@@ -62,13 +62,16 @@ function createReplica({
     onWithdrawn: ({ digest }) => withdrawn.push(digest),
     ban: (origin) => banned.push(origin),
   };
+  /** The calls of transport and journal for a batch, in their order. */
+  const steps: string[] = [];
   const transport: Partial<Transport> = {
     isConnected: () => true,
-    broadcastPayload: () => undefined,
+    broadcastPayload: () => steps.push('broadcast'),
+    flush: () => steps.push('flush'),
     send: (to: number, kind) => requests.push({ to, kind }) > 0,
   };
   const scanner: Partial<Scanner> = { scanBatch: ({ length }) => (areAdmissible ? length / 4 : 0) };
-  const journal: Partial<Journal> = { append: () => undefined };
+  const journal: Partial<Journal> = { append: () => steps.push('journal') };
   const equivocationDetector: Partial<EquivocationDetector> = { observeLater: () => undefined };
   const signatureVerifiers: PayloadDependencies['signatureVerifiers'] = {
     verify(_source, _bytes, lengths) {
@@ -120,6 +123,7 @@ function createReplica({
     runJobs,
     bufferPool,
     sequences,
+    steps,
   };
 }
 
@@ -200,6 +204,13 @@ t.test('payload: an own batch is ready when it is attested, proposed or overdue'
   t.strictSame(ready, [attested.digest, proposed.digest]);
   payload.tick();
   t.strictSame(ready.slice(2), [overdue.digest]);
+});
+
+t.test('payload: an own batch leaves at once, unless it waits for its proposal', async (t) => {
+  const [backup, primary] = [createReplica(), createReplica({ primary: 1 })];
+  for (const { payload } of [backup, primary]) payload.publish(createBatch({ origin: 1 }).batch);
+  t.strictSame(backup.steps, ['broadcast', 'flush', 'journal']);
+  t.strictSame(primary.steps, ['broadcast', 'journal']);
 });
 
 t.test('payload: a lone envelope of the primary overtakes none of its batches', async (t) => {

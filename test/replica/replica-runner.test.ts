@@ -78,6 +78,24 @@ t.test('runner: a decision waits until the records before it are durable', async
   t.strictSame(events, ['persist', 'decide']);
 });
 
+t.test('runner: an early proposal leaves before the next effect is executed', async (t) => {
+  const events: string[] = [];
+  const effects = [
+    { kind: 'multicast', message: {}, early: true },
+    { kind: 'persist', record: {} },
+  ];
+  const messages = { laneOf: () => 'proposal', encodeProposal: () => bytes };
+  const dependencies = {
+    protocol: { ...pbft, messages, step: () => effects },
+    context: { n: 4 },
+    board: new VoteBoard(pbft.votes, 4, config.window),
+    transport: { sendProposal: () => events.push('send'), flush: () => events.push('flush') },
+    port: { persist: () => events.push('persist') },
+  } as unknown as ConstructorParameters<typeof ReplicaRunner>[2];
+  new ReplicaRunner(undefined, 0, dependencies).input({ kind: 'proposal-due' });
+  t.strictSame(events, ['send', 'flush', 'persist']);
+});
+
 t.test('runner: the counter is called behind the records, and not after the epoch', async (t) => {
   const events: string[] = [];
   const writes: (() => void)[] = [];
