@@ -162,7 +162,10 @@ const layers: Readonly<Record<string, Rule>> = {
     types: services,
   },
   'orderer/recovery/': { imports: [...base, 'ledger/io/', 'node:'], types: services },
-  'orderer/jobs/': { imports: ['orderer/runtime/cores.ts', 'ledger', 'ledger/bulk/'] },
+  'orderer/jobs/': {
+    imports: ['orderer/runtime/cores.ts', 'ledger', 'ledger/bulk/'],
+    types: ['ledger/store/store-jobs.ts'],
+  },
   'orderer/journal/': { imports: ['ledger/bulk/', 'ledger/io/'] },
   'orderer/evidence/': { imports: [...base, 'ledger/io/'] },
   // It chooses the protocol of an epoch.

@@ -30,6 +30,8 @@ type NativeJobs = {
   start(threadCount: number, onResult: (job: number, result: number) => void): void;
   sha256(bytes: Uint8Array, digest: Uint8Array): number;
   searchFilters(...search: Parameters<NativeStorage['searchFilters']>): number;
+  mergeEntries(...merge: Parameters<NativeStorage['mergeEntries']>): number;
+  concat(into: Uint8Array, ...parts: readonly Uint8Array[]): number;
   /** `parts`: lengths and envelopes of each batch. The result is the length of the data, or −1. */
   join(data: Uint8Array, dataHash: Uint8Array, ...parts: readonly Uint8Array[]): number;
 };
@@ -59,6 +61,12 @@ export type NativeStorage = {
   ): void;
   sortEntries(entries: Uint32Array): void;
   addToFilter(filter: Uint32Array, entries: Uint32Array): void;
+  mergeEntries(
+    into: Uint32Array,
+    filter: Uint32Array,
+    shifts: Uint32Array,
+    ...parts: readonly Uint32Array[]
+  ): void;
   searchFilters(
     envelopeIds: Uint8Array,
     maybe: Uint8Array,

@@ -33,11 +33,13 @@ import {
 } from './segment-entry.ts';
 import { SegmentWriter, writeBufferBytes } from './segment-writer.ts';
 import type { PruningPoint } from './store.ts';
+import type { StoreJobs } from './store-jobs.ts';
 
 export type BlockFilesOptions = {
   /** A segment that has reached this size takes no more blocks. */
   readonly segmentBytes: number;
   readonly randomBytes: (count: number) => Uint8Array;
+  readonly jobs?: StoreJobs | undefined;
 };
 
 export const defaultFileOptions: BlockFilesOptions = {
@@ -126,7 +128,8 @@ export class BlockFiles {
     await (await this.#folder.open(name, 'wx+')).close();
     this.#segments.push(name);
     this.#writeBuffer ??= this.#folder.allocateAligned(writeBufferBytes);
-    const writer = new SegmentWriter(await this.#folder.openDurable(name), this.#writeBuffer);
+    const file = await this.#folder.openDurable(name);
+    const writer = new SegmentWriter(file, this.#writeBuffer, this.#options.jobs);
     this.#active = { name, writer, bytes: 0, next: first };
   }
 

@@ -15,6 +15,7 @@ import { openLevelDatabase } from './level-database.ts';
 import { migrate } from './migration.ts';
 import { emptyTip, openChain } from './open-chain.ts';
 import type { Store } from './store.ts';
+import type { StoreJobs } from './store-jobs.ts';
 import { writeGuards } from './version-guards.ts';
 
 export type StoreOptions = {
@@ -34,6 +35,8 @@ export type StoreOptions = {
   readonly onNote?: (note: string) => void;
   /** Size of the files in which blocks are stored and pruned. Default: 64 MiB. */
   readonly segmentBytes?: number;
+  /** Default: the store does their work on its own thread. */
+  readonly jobs?: StoreJobs | undefined;
 };
 
 const recentBytes = 16 << 20;
@@ -55,9 +58,9 @@ export async function createStore(home: Folder): Promise<void> {
  * if the disk fails.
  */
 export async function openStore(options: StoreOptions): Promise<Store> {
-  const { home, crypto, onFatal = throwLater, onNote = () => {} } = options;
+  const { home, crypto, jobs, onFatal = throwLater, onNote = () => {} } = options;
   const { segmentBytes = defaultFileOptions.segmentBytes } = options;
-  const fileOptions = { ...defaultFileOptions, segmentBytes };
+  const fileOptions = { ...defaultFileOptions, segmentBytes, jobs };
   const onProgress = throttleProgress(onNote);
   const notes: string[] = [];
   const ledger = home.folder(fileNames.ledger);
@@ -77,7 +80,7 @@ export async function openStore(options: StoreOptions): Promise<Store> {
     await files.close();
     throw error;
   });
-  return openChain({ home, crypto, onFatal, onNote, setTimer, recentBytes }, chain, notes);
+  return openChain({ home, crypto, jobs, onFatal, onNote, setTimer, recentBytes }, chain, notes);
 }
 
 /** Reports the first step of each task at once, and later ones at intervals. */

@@ -15,12 +15,15 @@ import { memoryRunBlocksMax, type ReadShortIds, rebuildRun } from './rebuild-run
 import { DamagedRunError, MemoryRun, type Run } from './run.ts';
 import { shortIdBytes } from './segment-entry.ts';
 import type { FilterSearch, FixedFilters } from './store.ts';
+import { jobsOnThisThread } from './store-jobs.ts';
 
 export class HashIndex {
   /** Called for each run that was damaged. It is built again from the short IDs of its blocks. */
   onDamage: (why: string) => void = () => {};
   /** Called for each block whose IDs are lost when a run is built again. */
   onMissingBlock: (number: BlockNumber) => void = () => {};
+  /** Merges the runs. */
+  jobs = jobsOnThisThread;
   readonly #folder: Folder;
   readonly #readShortIds: ReadShortIds;
   readonly #onFatal: (error: Error) => void;
@@ -193,7 +196,7 @@ export class HashIndex {
     if (searched !== undefined) marks.set(searched.maybe);
     indexOperations.searchFilters(envelopeIds, marks, ...filters);
     let found = 0;
-    for (let at = marks.indexOf(1); at >= 0; at = marks.indexOf(1, at + 1)) found += 1;
+    for (let at = 0; at < count; at++) found += marks[at]!;
     return found;
   }
 
@@ -237,7 +240,7 @@ export class HashIndex {
   }
 
   async #replace(due: readonly Run[]): Promise<void> {
-    const merged = await mergeRuns(this.#folder, due, this.#closing.signal);
+    const merged = await mergeRuns(this.#folder, due, this.#closing.signal, this.jobs);
     if (merged === undefined) return;
     this.#runs.splice(this.#runs.indexOf(due[0]!), due.length, merged);
     for (const run of due) await run.remove();

@@ -9,7 +9,7 @@ import { keyHigh, keyLow, lowerWord } from './index-entry.ts';
 
 export type IndexOperations = Pick<
   NativeStorage,
-  'writeEntries' | 'sortEntries' | 'addToFilter' | 'searchFilters'
+  'writeEntries' | 'sortEntries' | 'addToFilter' | 'mergeEntries' | 'searchFilters'
 >;
 
 export const referenceIndexOperations: IndexOperations = {
@@ -32,6 +32,20 @@ export const referenceIndexOperations: IndexOperations = {
       const low = entries[at]! >>> 23;
       if ((low & 1) === 0) filter.add(entries[at + 1]!, low);
     }
+  },
+
+  /**
+   * Fills `into` with the entries of all parts, sorted, and adds them to the filter. The block offsets of
+   * part i grow by `shifts[i]`.
+   */
+  mergeEntries(into, filter, shifts, ...parts) {
+    let at = 0;
+    for (const [i, part] of parts.entries()) {
+      into.set(part, at);
+      for (const end = at + part.length; at < end; at += 2) into[at]! += shifts[i]!;
+    }
+    referenceIndexOperations.sortEntries(into);
+    referenceIndexOperations.addToFilter(filter, into);
   },
 
   /** Sets `maybe[i]` to 1 if a filter may contain envelope ID i. */

@@ -4,18 +4,19 @@
  * grow with their size.
  */
 import type { Folder } from '../io/disk.ts';
-import type { FileRun } from './file-run.ts';
+import type { BloomFilter } from './bloom-filter.ts';
+import type { FileRun, RunSize } from './file-run.ts';
 import { countBefore, runBlocksMax } from './index-entry.ts';
-import { indexOperations } from './index-operations.ts';
 import { entriesPerPage, type Run } from './run.ts';
 import { writeRun } from './run-writer.ts';
+import { jobsOnThisThread, type StoreJobs } from './store-jobs.ts';
 
 /** Minimum number of runs in a merge. */
 const mergeRunsMin = 8;
 /** Maximum size of a merged run, which bounds the duration of a merge. */
 const runEntriesMax = 2 ** 27;
-/** Number of pages of each run that are in memory during a merge. */
-const windowPages = 8;
+/** Number of pages that one step of a merge writes, about. */
+const stepPages = 64;
 const entryMax = 2n ** 64n - 1n;
 
 /**
@@ -40,18 +41,28 @@ export function mergeRuns(
   folder: Folder,
   runs: readonly Run[],
   signal: AbortSignal,
+  jobs = jobsOnThisThread,
 ): Promise<FileRun | undefined> {
   const entries = runs.reduce((sum, run) => sum + run.entries, 0);
   const isComplete = runs.every((run) => run.isComplete);
   const size = { from: runs[0]!.from, to: runs.at(-1)!.to, entries, isComplete };
-  return writeRun(folder, size, readMerged(runs, signal), signal);
+  const windows = runs.map((run) => new Window(run, size));
+  return writeRun(folder, size, (filter) => readMerged(windows, filter, jobs, signal), signal);
 }
 
-/** The entries of all runs, sorted, until `signal` is aborted. Each part is valid until the next. */
-async function* readMerged(runs: readonly Run[], signal: AbortSignal): AsyncGenerator<Uint32Array> {
-  const { from } = runs[0]!;
-  const windows = runs.map((run) => new Window(run, from));
-  const entries = new BigUint64Array(runs.length * windowPages * entriesPerPage);
+/**
+ * The entries of all runs, sorted and added to the filter, until `signal` is aborted. Each part is valid
+ * until the next.
+ */
+async function* readMerged(
+  windows: readonly Window[],
+  filter: BloomFilter,
+  jobs: StoreJobs,
+  signal: AbortSignal,
+): AsyncGenerator<Uint32Array> {
+  const pages = windows.reduce((sum, window) => sum + window.pages, 0);
+  const buffer = new Uint32Array(2 * pages * entriesPerPage);
+  const shifts = Uint32Array.from(windows, ({ shift }) => shift);
   while (!signal.aborted) {
     await Promise.all(windows.map((window) => window.fill()));
     // Entries that are not in memory yet are greater than the last entry of their window. Up to the
@@ -59,58 +70,62 @@ async function* readMerged(runs: readonly Run[], signal: AbortSignal): AsyncGene
     let limit = entryMax;
     for (const window of windows)
       if (window.hasMore && window.lastEntry < limit) limit = window.lastEntry;
-    let length = 0;
-    for (const window of windows) length += window.takeUpTo(limit, entries.subarray(length));
+    const parts = windows.map((window) => window.takeUpTo(limit));
+    const length = parts.reduce((sum, part) => sum + part.length, 0);
     if (length === 0) return;
-    const words = new Uint32Array(entries.buffer, 0, 2 * length);
-    // A native sort is faster than an eight-way merge in JavaScript.
-    indexOperations.sortEntries(words);
+    const words = buffer.subarray(0, length);
+    await jobs.mergeEntries(words, filter.words, shifts, ...parts);
     yield words;
     await new Promise((resolve) => setImmediate(resolve));
   }
 }
 
 /**
- * Reads a run a few pages at a time. Block offsets are relative to the first block of the merged
- * run.
+ * Reads a run a few pages at a time. Keys are spread evenly, so each run gets a share of a step that
+ * matches its size: then all windows end at about the same key, and a step takes most of each.
  */
 class Window {
+  /** Added to the block offset of an entry, it gives the offset in the merged run. */
+  readonly shift: number;
+  /** One more than the share, because the first page may be taken in part. */
+  readonly pages: number;
   readonly #run: Run;
-  readonly #shift: number;
-  #page = 0;
+  #takenCount = 0;
   /** The entries that were read and not taken yet. */
-  #entries = new BigUint64Array(0);
+  #entries: BigUint64Array = new BigUint64Array(0);
 
-  constructor(run: Run, from: number) {
+  constructor(run: Run, merged: RunSize) {
     this.#run = run;
-    this.#shift = run.from - from;
+    this.shift = run.from - merged.from;
+    this.pages = 1 + Math.ceil((stepPages * run.entries) / Math.max(1, merged.entries));
   }
 
-  /** True if the run has more pages after this window. */
+  /** True if the run has more entries after this window. */
   get hasMore(): boolean {
-    return this.#page * entriesPerPage < this.#run.entries;
+    return this.#takenCount + this.#entries.length < this.#run.entries;
   }
 
+  /** As it will be in the merged run. */
   get lastEntry(): bigint {
-    return this.#entries.at(-1)!;
+    return this.#entries.at(-1)! + BigInt(this.shift);
   }
 
-  /** Reads the next pages, if all entries of the window were taken. */
+  /** Reads on from the first entry that was not taken, unless the window still has its share. */
   async fill(): Promise<void> {
-    if (this.#entries.length > 0 || !this.hasMore) return;
-    // Copied, because a run in memory returns a view of its own entries.
-    const words = (await this.#run.read(this.#page, windowPages)).slice();
-    for (let at = 0; at < words.length; at += 2) words[at]! += this.#shift;
-    this.#entries = new BigUint64Array(words.buffer);
-    this.#page += windowPages;
+    if (!this.hasMore || this.#entries.length >= (this.pages - 1) * entriesPerPage) return;
+    const page = Math.floor(this.#takenCount / entriesPerPage);
+    const { buffer, byteOffset, length } = await this.#run.read(page, this.pages);
+    const entries = new BigUint64Array(buffer, byteOffset, length / 2);
+    this.#entries = entries.subarray(this.#takenCount % entriesPerPage);
   }
 
-  /** Moves all entries up to `limit` from the window to `into`. Returns their number. */
-  takeUpTo(limit: bigint, into: BigUint64Array): number {
+  /** Removes the entries that are at most `limit` in the merged run, and returns them as words. */
+  takeUpTo(limit: bigint): Uint32Array {
     const entries = this.#entries;
-    const count = countBefore(entries.length, (i) => entries[i]! <= limit);
-    into.set(entries.subarray(0, count));
+    const ownLimit = limit - BigInt(this.shift);
+    const count = countBefore(entries.length, (i) => entries[i]! <= ownLimit);
     this.#entries = entries.subarray(count);
-    return count;
+    this.#takenCount += count;
+    return new Uint32Array(entries.buffer, entries.byteOffset, 2 * count);
   }
 }

@@ -4,6 +4,7 @@
  */
 import { crc32 } from '../io/crc32.ts';
 import type { DiskFile, Folder } from '../io/disk.ts';
+import type { BloomFilter } from './bloom-filter.ts';
 import {
   createSummary,
   FileRun,
@@ -12,16 +13,18 @@ import {
   type RunSummary,
   runName,
 } from './file-run.ts';
-import { indexOperations } from './index-operations.ts';
 
 /** Number of pages in one write. */
 const pagesPerWrite = 64;
 
-/** `parts`: all entries, sorted. They may end early if `signal` is aborted; then there is no run. */
+/**
+ * `readParts` yields all entries, sorted, and adds them to the filter. It may end early if `signal` is
+ * aborted; then there is no run.
+ */
 export async function writeRun(
   folder: Folder,
   size: RunSize,
-  parts: AsyncIterable<Uint32Array>,
+  readParts: (filter: BloomFilter) => AsyncIterable<Uint32Array>,
   signal: AbortSignal,
 ): Promise<FileRun | undefined> {
   const name = runName(size);
@@ -30,7 +33,7 @@ export async function writeRun(
   let run: FileRun | undefined;
   try {
     const summary = createSummary(size);
-    await writePages(file, summary, parts);
+    await writePages(file, summary, readParts(summary.filter));
     if (signal.aborted) return undefined;
     const bytes = new Uint8Array(summary.words.buffer);
     summary.words[summary.words.length - 1] = crc32(bytes.subarray(0, -4));
@@ -44,10 +47,10 @@ export async function writeRun(
   }
 }
 
-/** Also fills the checksums, the fences and the filter of the summary. */
+/** Also fills the checksums and the fences of the summary. */
 async function writePages(
   file: DiskFile,
-  { checksums, fences, filter }: RunSummary,
+  { checksums, fences }: RunSummary,
   parts: AsyncIterable<Uint32Array>,
 ): Promise<void> {
   const buffer = new Uint32Array((pagesPerWrite * pageBytes) / 4);
@@ -65,7 +68,6 @@ async function writePages(
     await file.write(first * pageBytes, bytes);
   };
   for await (const words of parts) {
-    indexOperations.addToFilter(filter.words, words);
     for (let from = 0; from < words.length; ) {
       const to = Math.min(words.length, from + buffer.length - bufferedWords);
       buffer.set(words.subarray(from, to), bufferedWords);

@@ -5,6 +5,7 @@
  */
 import { pageBytes, wholePages } from '../io/direct-io.ts';
 import type { DiskFile } from '../io/disk.ts';
+import { jobsOnThisThread, type StoreJobs } from './store-jobs.ts';
 
 /** Enough for most writes; a larger one is made in parts. */
 export const writeBufferBytes = 4 << 20;
@@ -13,36 +14,37 @@ export class SegmentWriter {
   readonly #file: DiskFile;
   /** Begins with the bytes of the file from `#pageStart` on. */
   readonly #buffer: Uint8Array;
+  readonly #jobs: StoreJobs;
   #pageStart = 0;
   #buffered = 0;
 
   /** `file` is empty, and from `Folder.openDurable`; `buffer` is from `Folder.allocateAligned`. */
-  constructor(file: DiskFile, buffer: Uint8Array) {
+  constructor(file: DiskFile, buffer: Uint8Array, jobs = jobsOnThisThread) {
     this.#file = file;
     this.#buffer = buffer;
+    this.#jobs = jobs;
   }
 
   /** The pieces are durable when the promise resolves. After a failure, nothing may be appended. */
   async append(pieces: readonly Uint8Array[]): Promise<void> {
-    for (const piece of pieces) {
-      let rest = piece;
-      while (this.#buffered + rest.length > this.#buffer.length) {
-        const room = this.#buffer.length - this.#buffered;
-        this.#add(rest.subarray(0, room));
+    let parts: Uint8Array[] = [];
+    let room = this.#buffer.length - this.#buffered;
+    for (let rest of pieces) {
+      while (rest.length > room) {
+        await this.#write([...parts, rest.subarray(0, room)]);
         rest = rest.subarray(room);
-        await this.#write();
+        parts = [];
+        room = this.#buffer.length;
       }
-      this.#add(rest);
+      parts.push(rest);
+      room -= rest.length;
     }
-    await this.#write();
+    await this.#write(parts);
   }
 
-  #add(bytes: Uint8Array): void {
-    this.#buffer.set(bytes, this.#buffered);
-    this.#buffered += bytes.length;
-  }
-
-  async #write(): Promise<void> {
+  async #write(parts: readonly Uint8Array[]): Promise<void> {
+    await this.#jobs.concat(this.#buffer.subarray(this.#buffered), parts);
+    for (const { length } of parts) this.#buffered += length;
     const pages = this.#buffer.subarray(0, wholePages(this.#buffered));
     await this.#file.write(this.#pageStart, pages.fill(0, this.#buffered));
     const complete = this.#buffered - (this.#buffered % pageBytes);

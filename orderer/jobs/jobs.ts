@@ -1,14 +1,15 @@
 /**
- * *Jobs* are the loops of `ledger/bulk/bulk.ts` over a large list, batch or block, on other threads. A job computes a
- * result from its arguments and changes no state. So a stage that has jobs makes the same checks in the same
- * order as one without them, and only finds a part of its work done.
+ * *Jobs* are the loops of `ledger/bulk/bulk.ts` over a large list, batch or block, on other threads,
+ * and those of the store. A job computes a result from its arguments and changes no state. So a stage that
+ * has jobs makes the same checks in the same order as one without them, and only finds a part of its work done.
  */
 import type { AssembledBlock, Columns, EncodedBatch, Scanner } from '../../ledger/bulk/bulk.ts';
+import type { StoreJobs } from '../../ledger/store/store-jobs.ts';
 
 export type JoinedBatches = Pick<AssembledBlock, 'data' | 'dataHash'>;
 
 /** The arguments must not change until the promise resolves, unless a method allows that. */
-export interface Jobs {
+export interface Jobs extends StoreJobs {
   /** Less input takes less time than the way to another thread and back. */
   readonly bytesMin: number;
   /** As the methods of the scanner. */

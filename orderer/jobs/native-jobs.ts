@@ -44,6 +44,10 @@ export function nativeJobs(threadCount: number): Jobs {
     searchFilters: (envelopeIds, maybe, filters) =>
       run(() => jobs.searchFilters(envelopeIds, maybe, ...filters), envelopeIds, maybe, filters),
 
+    mergeEntries: (...merge) => run(() => jobs.mergeEntries(...merge), merge),
+
+    concat: (into, parts) => run(() => jobs.concat(into, ...parts), into, parts),
+
     async sha256(bytes) {
       const digest = allocateBytes(32);
       await run(() => jobs.sha256(bytes, digest), bytes, digest);

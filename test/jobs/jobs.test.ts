@@ -76,6 +76,15 @@ t.test('jobs: a search marks the IDs that any of the filters has', async (t) => 
   await t.rejects(jobs.searchFilters(all, maybe, [new Uint32Array(3)]), /whole blocks/);
 });
 
+t.test('jobs: a copy or a merge that does not fit is refused, and writes nothing', async (t) => {
+  const [into, words] = [new Uint8Array(3), new Uint32Array(8)];
+  await t.rejects(jobs.concat(into, [Uint8Array.of(1, 2), Uint8Array.of(3, 4)]), /room for all/);
+  const part = new Uint32Array(10).fill(1);
+  await t.rejects(jobs.mergeEntries(words, words, Uint32Array.of(0), part), /room for exactly/);
+  await jobs.sha256(into);
+  t.strictSame([...into, ...words], Array(11).fill(0));
+});
+
 t.test('jobs: a thread can be terminated while its jobs run', async (t) => {
   const module = new URL('../../orderer/jobs/native-jobs.js', import.meta.url);
   const program = `import(${JSON.stringify(module)}).then(({ nativeJobs }) => {

@@ -3,6 +3,7 @@
 import { attempt } from '../../ledger/attempt.ts';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { indexOperations } from '../../ledger/store/index-operations.ts';
+import { jobsOnThisThread } from '../../ledger/store/store-jobs.ts';
 import type { Jobs } from '../../orderer/jobs/jobs.ts';
 
 export type ScheduleJob = (kind: 'list' | 'batch' | 'hash' | 'block', run: () => void) => void;
@@ -11,6 +12,7 @@ export function delayedJobs(bulk: BulkOperations, bytesMin: number, schedule: Sc
   const later = <Result>(kind: Parameters<ScheduleJob>[0], work: () => Result) =>
     new Promise<Result>((resolve) => schedule(kind, () => resolve(work())));
   return {
+    ...jobsOnThisThread,
     bytesMin,
     scanList: (scanner, list, into) => later('list', () => scanner.scanList(list, into)),
     scanBatch: (scanner, { lengths, envelopes }, into) =>

@@ -11,8 +11,6 @@ namespace {
 constexpr int offsetBits = 23;
 /// Prefetch distance, in keys. Filters are larger than the processor's caches.
 constexpr size_t keysAhead = 16;
-/// The same for a search, in which each key reads several filters.
-constexpr size_t searchesAhead = 4;
 
 /// The entry of a transaction in the first block of a run.
 uint64_t entryOf(const uint8_t* envelopeId) {
@@ -43,24 +41,23 @@ using Block [[gnu::vector_size(4 * filterBlockWords)]] = uint32_t;
   bits = (Block{} + 1) << (key * factors >> 27);
 }
 
+/// One filter at a time: the processor then has only the pages of that filter to translate.
 [[gnu::always_inline]] inline void search(std::span<const Filter> filters, Bytes envelopeIds,
                                           uint8_t* maybe) {
-  const size_t count = envelopeIds.size() / envelopeIdBytes;
-  const auto entryAt = [&](size_t i) { return entryOf(&envelopeIds[i * envelopeIdBytes]); };
-  for (size_t i = 0; i < count; i++) {
-    const uint64_t entry = entryAt(i), later = entryAt(std::min(i + searchesAhead, count - 1));
-    Block bits;
-    writeBits(mix(entry), bits);
-    bool isFound = false;
-    for (const Filter& filter : filters) {
-      __builtin_prefetch(&filter[blockOf(later, filter.size())]);
-      Block block;
-      std::memcpy(&block, &filter[blockOf(entry, filter.size())], sizeof block);
+  std::vector<uint64_t> entries(envelopeIds.size() / envelopeIdBytes);
+  writeEntries(envelopeIds, envelopeIdBytes, 0, entries);
+  for (const Filter filter : filters) {
+    for (size_t i = 0; i < entries.size(); i++) {
+      if (i + keysAhead < entries.size()) {
+        __builtin_prefetch(&filter[blockOf(entries[i + keysAhead], filter.size())]);
+      }
+      Block bits, block;
+      writeBits(mix(entries[i]), bits);
+      std::memcpy(&block, &filter[blockOf(entries[i], filter.size())], sizeof block);
       using Pairs [[gnu::vector_size(sizeof block)]] = uint64_t;
       const auto missing = reinterpret_cast<Pairs>(~block & bits);
-      isFound |= missing[0] == 0 && (missing[1] | missing[2] | missing[3]) == 0;
+      if ((missing[0] | missing[1] | missing[2] | missing[3]) == 0) maybe[i] = 1;
     }
-    maybe[i] |= isFound;
   }
 }
 
@@ -128,6 +125,17 @@ void addToFilter(std::span<uint32_t> filter, std::span<const uint64_t> entries) 
   if (__builtin_cpu_supports("avx2")) return addWithAvx2(filter, entries);
 #endif
   add(filter, entries);
+}
+
+// Sorting the parts again is faster than comparing their first entries with each other.
+void mergeEntries(std::span<const RunPart> parts, std::span<uint64_t> into,
+                  std::span<uint32_t> filter) {
+  uint64_t* next = into.data();
+  for (const auto& [entries, shift] : parts) {
+    for (const uint64_t entry : entries) *next++ = entry + shift;
+  }
+  sortEntries(into);
+  addToFilter(filter, into);
 }
 
 void searchFilters(std::span<const Filter> filters, Bytes envelopeIds, uint8_t* maybe) {

@@ -15,6 +15,16 @@ void sortEntries(std::span<uint64_t> entries);
 /// `filter` has a multiple of `filterBlockWords` words, and at least one block.
 void addToFilter(std::span<uint32_t> filter, std::span<const uint64_t> entries);
 
+/// Consecutive entries of a run, and the number by which their block offsets grow in the merged run.
+struct RunPart {
+  std::span<const uint64_t> entries;
+  uint32_t shift;
+};
+
+/// `into` has as many entries as all parts together.
+void mergeEntries(std::span<const RunPart> parts, std::span<uint64_t> into,
+                  std::span<uint32_t> filter);
+
 using Filter = std::span<const uint32_t>;
 
 /// Sets `maybe[i]` to 1 if a filter may contain envelope ID i, and leaves the others as they are.

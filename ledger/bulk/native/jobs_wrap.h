@@ -19,6 +19,8 @@ class Jobs {
     addon::setFunction<sha256>(exports, "sha256");
     addon::setFunction<searchFilters>(exports, "searchFilters");
     addon::setFunction<join>(exports, "join");
+    addon::setFunction<mergeEntries>(exports, "mergeEntries");
+    addon::setFunction<concat>(exports, "concat");
     return exports;
   }
 
@@ -100,6 +102,30 @@ class Jobs {
     // Braces: evaluated in this order.
     while (call.hasMore()) batches.push_back({call.next<Bytes>(), call.next<Bytes>(), {}, {}});
     return add(call, [=] { return bulk::join(batches, data, dataHash.data()); });
+  }
+
+  static uint32_t mergeEntries(addon::Call& call, storage::Entries into, std::span<uint32_t> filter,
+                               std::span<uint32_t> shifts) {
+    return add(call, [merge = storage::prepareMerge(call, into, filter, shifts)] {
+      merge();
+      return 0;
+    });
+  }
+
+  /// Further arguments: the parts.
+  static uint32_t concat(addon::Call& call, std::span<uint8_t> into) {
+    std::vector<Bytes> parts;
+    size_t bytes = 0;
+    while (call.hasMore()) bytes += parts.emplace_back(call.next<Bytes>()).size();
+    call.require(bytes <= into.size(), "room for all parts expected");
+    return add(call, [=] {
+      size_t at = 0;
+      for (const Bytes part : parts) {
+        copy(into.data() + at, part);
+        at += part.size();
+      }
+      return 0;
+    });
   }
 
   const napi_threadsafe_function onResult_;

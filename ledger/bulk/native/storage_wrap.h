@@ -44,6 +44,26 @@ inline void addToFilter(Call& call, std::span<uint32_t> filter, Entries entries)
   if (requireFilter(call, filter)) bulk::addToFilter(filter, entries.all);
 }
 
+/// Reads the parts from the further arguments. Returns the merge, which may run if `call` is good.
+inline auto prepareMerge(Call& call, Entries into, std::span<uint32_t> filter,
+                         std::span<uint32_t> shifts) {
+  requireFilter(call, filter);
+  std::vector<RunPart> parts;
+  size_t count = 0;
+  for (const uint32_t shift : shifts) {
+    parts.push_back({call.next<Entries>().all, shift});
+    count += parts.back().entries.size();
+  }
+  call.require(count == into.all.size(), "room for exactly the entries of all parts expected");
+  return [=, parts = std::move(parts)] { bulk::mergeEntries(parts, into.all, filter); };
+}
+
+inline void mergeEntries(Call& call, Entries into, std::span<uint32_t> filter,
+                         std::span<uint32_t> shifts) {
+  const auto merge = prepareMerge(call, into, filter, shifts);
+  if (call.good()) merge();
+}
+
 /// Reads the filters from the further arguments. Returns the search, which may run if `call` is good.
 inline auto prepareSearch(Call& call, Bytes envelopeIds, std::span<uint8_t> maybe) {
   call.require(envelopeIds.size() / envelopeIdBytes >= maybe.size(), "too few envelope IDs");
@@ -90,6 +110,7 @@ inline Napi::Object define(Napi::Env env) {
   addon::setFunction<writeEntries>(exports, "writeEntries");
   addon::setFunction<sortEntries>(exports, "sortEntries");
   addon::setFunction<addToFilter>(exports, "addToFilter");
+  addon::setFunction<mergeEntries>(exports, "mergeEntries");
   addon::setFunction<searchFilters>(exports, "searchFilters");
   addon::setFunction<findCreators>(exports, "findCreators");
   addon::setFunction<copyIntoSectors>(exports, "copyIntoSectors");

@@ -101,8 +101,10 @@ export async function openChannel(
   onOpened(() => counter.close());
   const metrics = new Metrics();
   const onJournalWrite = (ms: number) => metrics.onDuration?.('journalWrite', ms);
+  const jobs =
+    settings.workers > 0 && bulk.name === 'native' ? nativeJobs(settings.workers) : undefined;
   const { store, journal, evidence, incarnation, mayBeSnapshot, journalReplay, journalState } =
-    await openStorage(settings, genesisBlock, { log, onFatal, onJournalWrite, onOpened });
+    await openStorage(settings, genesisBlock, { log, onFatal, onJournalWrite, jobs, onOpened });
   const toTicks = (ms: number): number => Math.max(1, Math.round(ms / settings.tickMs));
   const ticker = new Ticker(settings.tickMs, onFatal);
   let verifierPool: SignatureVerifierPool | undefined;
@@ -128,8 +130,7 @@ export async function openChannel(
       },
       crypto: fastestCrypto,
       bulk,
-      jobs:
-        settings.workers > 0 && bulk.name === 'native' ? nativeJobs(settings.workers) : undefined,
+      jobs,
       ...shared,
       store,
       journal,

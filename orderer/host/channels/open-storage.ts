@@ -7,6 +7,7 @@ import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
 import { diskFolder } from '../../../ledger/io/disk.ts';
 import { openStore } from '../../../ledger/store/disk-store.ts';
 import type { Store } from '../../../ledger/store/store.ts';
+import type { StoreJobs } from '../../../ledger/store/store-jobs.ts';
 import { toHex } from '../../../ledger/text.ts';
 import { readGenesis } from '../../../ledger/verify/audit.ts';
 import { EvidenceFile } from '../../evidence/evidence-file.ts';
@@ -42,6 +43,7 @@ export type StorageHost = {
   readonly log: Log;
   readonly onFatal: (error: Error) => void;
   readonly onJournalWrite: (ms: number) => void;
+  readonly jobs?: StoreJobs | undefined;
   /** Is given a function that closes it for each part that has been opened, also if a later one fails. */
   readonly onOpened: (close: () => unknown) => void;
 };
@@ -52,7 +54,7 @@ const copyCause =
 export async function openStorage(
   settings: StorageSettings,
   genesisBlock: Uint8Array,
-  { log, onFatal, onJournalWrite, onOpened }: StorageHost,
+  { log, onFatal, onJournalWrite, jobs, onOpened }: StorageHost,
 ) {
   readStoredFormat(settings.home);
   const home = diskFolder(settings.home);
@@ -61,7 +63,7 @@ export async function openStorage(
   onOpened(() => heightMark?.close());
 
   const onNote = (note: string): void => log({ level: 'warn', message: 'ledger', note });
-  const store = await openStore({ home, crypto: fastestCrypto, onFatal, onNote });
+  const store = await openStore({ home, crypto: fastestCrypto, jobs, onFatal, onNote });
   onOpened(() => store.close());
   store.notes.forEach(onNote);
   const intactHeight = store.notes.length === 0 ? store.height : undefined;

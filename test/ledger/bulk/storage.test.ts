@@ -55,7 +55,9 @@ t.test('storage: entries and filters of the index are those of the reference', a
         const maybe = new Uint8Array(2 * count);
         const searched = Buffer.concat([envelopeIds, others]);
         operations.searchFilters(searched, maybe, new Uint32Array(8), filter);
-        return [entries, filter, maybe];
+        const [merged, mergedFilter] = [new Uint32Array(4 * count), new Uint32Array(filter.length)];
+        operations.mergeEntries(merged, mergedFilter, Uint32Array.of(9, 0), entries, entries);
+        return [entries, filter, maybe, merged, mergedFilter];
       });
       t.ok(
         ours!.every((array, i) => isSame(array, theirs![i]!)),
@@ -71,6 +73,8 @@ t.test('storage: the addon refuses arguments that do not fit', async (t) => {
   t.throws(() => native.writeEntries(bytes.subarray(0, 16), 4, 0, words), RangeError);
   t.throws(() => native.sortEntries(words.subarray(1, 3)), RangeError);
   t.throws(() => native.addToFilter(words.subarray(0, 0), words), RangeError);
+  t.throws(() => native.mergeEntries(words, words, Uint32Array.of(0, 0), words, words), RangeError);
+  t.throws(() => native.mergeEntries(words, words, Uint32Array.of(0, 0), words), TypeError);
   t.throws(() => native.searchFilters(bytes, new Uint8Array(3), words), RangeError);
   t.throws(() => native.copyIntoSectors(bytes, bytes, 0, 512, 8), RangeError);
   t.throws(() => native.copyIntoSectors(bytes, bytes, 0, 0, 0), RangeError);
