@@ -3,12 +3,12 @@
  * decision take effect, and that none has a duplicate. The assembler uses the result only if both turn
  * out to be true, and otherwise does the work itself.
  */
-import { joinBytes } from '../../ledger/allocate-bytes.ts';
 import {
   type AssembledBlock,
   blockDataBytesMax,
   type EnvelopeIdTable,
 } from '../../ledger/bulk/bulk.ts';
+import { concat } from '../../ledger/protobuf.ts';
 import type { Decision, Digest } from '../consensus/types.ts';
 import type { Jobs, JoinedBatches } from '../jobs/jobs.ts';
 import type { Batch } from '../payload/batch.ts';
@@ -18,7 +18,7 @@ export type BlockJobsDependencies = Pick<Services, 'bufferPool' | 'onFatal'> & {
   readonly port: { getBatch(digest: Digest): Batch | undefined; scheduleTurn(): void };
 };
 
-/** `buffer` is from the `BufferPool`, and holds the data. */
+/** `buffer` is from the `BufferPool`, and holds the data. It may hold the envelope IDs, too. */
 export type BlockContent = AssembledBlock & { readonly buffer: Uint8Array | undefined };
 
 type BlockJob = {
@@ -59,10 +59,11 @@ export class BlockJobs {
     const bytes = blockDataBytesMax(batches);
     // A Byzantine primary could name one large batch many times, which takes effect once.
     if (bytes < this.#jobs.bytesMin || new Set(batches).size < batches.length) return;
-    const buffer = bufferPool.acquire(bytes);
+    const idBytes = batches.reduce((sum, { envelopeIds }) => sum + envelopeIds.length, 0);
+    const buffer = bufferPool.acquire(bytes + idBytes);
     const job: BlockJob = { batches, buffer, isRunning: true, result: undefined };
     this.#started.set(decision, job);
-    this.#jobs.join(batches, buffer).then((result) => {
+    this.#jobs.join(batches, buffer.subarray(0, bytes)).then((result) => {
       job.isRunning = false;
       job.result = result;
       port.scheduleTurn();
@@ -85,7 +86,9 @@ export class BlockJobs {
     const { batches, buffer, result } = job;
     // A batch that was dropped and fetched again is another object. Its old buffer may have been reused.
     const areSame = batches.every((batch, index) => batch === effective[index]);
-    const envelopeIds = joinBytes(batches.map((batch) => batch.envelopeIds));
+    const ids = batches.map((batch) => batch.envelopeIds);
+    // At the end of the buffer, behind the data.
+    const envelopeIds = concat(ids, (bytes) => buffer.subarray(buffer.length - bytes));
     if (result !== undefined && areSame && addIfAllNew(seen, envelopeIds, block))
       return { count: envelopeIds.length / 32, envelopeIds, buffer, ...result };
     this.#dependencies.bufferPool.release(buffer);
