@@ -34,10 +34,16 @@ export type Columns = {
   readonly signatureLength: Uint32Array;
 };
 
-/** Allocates columns for at most `rowsMax` envelopes. They share a buffer, since each job needs new ones. */
-export function allocateColumns(rowsMax: number): Columns {
+/**
+ * Allocates columns for at most `rowsMax` envelopes. They share one buffer, whose beginning `allocate` has
+ * to return. It need not be cleared.
+ */
+export function allocateColumns(
+  rowsMax: number,
+  allocate = (bytes: number): Uint8Array => new Uint8Array(bytes),
+): Columns {
   const wordsBytes = 7 * 4 * rowsMax;
-  const buffer = new ArrayBuffer(wordsBytes + 32 * rowsMax + rowsMax);
+  const { buffer } = allocate(wordsBytes + 32 * rowsMax + rowsMax);
   const words = (column: number) => new Uint32Array(buffer, 4 * rowsMax * column, rowsMax);
   return {
     rowsMax,
@@ -49,7 +55,7 @@ export function allocateColumns(rowsMax: number): Columns {
     signatureOffset: words(5),
     signatureLength: words(6),
     envelopeId: new Uint8Array(buffer, wordsBytes, 32 * rowsMax),
-    code: new Uint8Array(buffer, wordsBytes + 32 * rowsMax),
+    code: new Uint8Array(buffer, wordsBytes + 32 * rowsMax, rowsMax),
   };
 }
 

@@ -220,6 +220,7 @@ export class Admission {
         .catch(reject);
       return;
     }
+    submission.scanned?.release();
     if (result.rejectedCount > 0) this.#explainRejections(result);
     if (options.wait === 'admitted') {
       resolve(result);

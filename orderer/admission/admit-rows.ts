@@ -41,26 +41,29 @@ export type ScannedList = {
   /** The rows hold only for this scanner, which has the rule of one epoch. */
   readonly scanner: Scanner;
   readonly rows: Columns;
+  /** Returns the memory of the rows to the `BufferPool`. Call it at most once. */
+  readonly release: () => void;
   /** The search in the ledger's filters. A list with invalid rows has none, because these lack IDs. */
   readonly searched?: FilterSearch;
 };
 
 /** Returns the job that scans a list of `count` envelopes. Undefined if it needs none, or will be rejected. */
 export function createScanJob(
-  { jobs, scanner, chain, rows: { rowsMax } }: AdmissionDependencies,
+  { jobs, scanner, chain, bufferPool, rows: { rowsMax } }: AdmissionDependencies,
   list: Uint8Array,
   count: number,
 ): (() => Promise<ScannedList | undefined>) | undefined {
   if (jobs === undefined || list.length < jobs.bytesMin) return undefined;
   if (count < 1 || count > rowsMax) return undefined;
   return async () => {
-    const rows = allocateColumns(count);
-    if ((await jobs.scanList(scanner, list, rows)) !== count) return undefined;
+    const rows = allocateColumns(count, (bytes) => bufferPool.acquire(bytes));
+    const release = (): void => bufferPool.release(new Uint8Array(rows.code.buffer));
+    if ((await jobs.scanList(scanner, list, rows)) !== count) return void release();
     const { height, filters } = chain.fixedFilters();
-    if (filters.length === 0 || !areAllValid(rows, count)) return { scanner, rows };
+    if (filters.length === 0 || !areAllValid(rows, count)) return { scanner, rows, release };
     const maybe = allocateBytes(count);
     await jobs.searchFilters(rows.envelopeId, maybe, filters);
-    return { scanner, rows, searched: { height, maybe } };
+    return { scanner, rows, release, searched: { height, maybe } };
   };
 }
 

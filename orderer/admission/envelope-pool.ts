@@ -10,6 +10,7 @@
 import type { BulkOperations, Columns, EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import type { UnsealedBatch, UnsignedBatch } from '../payload/batch.ts';
+import type { BatchBuffer } from '../payload/batch-buffer.ts';
 import { PendingBatch } from './pending-batch.ts';
 
 /** From this size on, a batch is *large*: its envelopes cost about as much as the batch itself. */
@@ -31,7 +32,7 @@ export class EnvelopePool {
   readonly #bulk: BulkOperations;
   readonly #limits: PoolLimits;
   readonly #clock: () => number;
-  readonly #envelopes: Uint8Array;
+  readonly #memory: BatchBuffer;
   readonly #lengths: Uint32Array;
   readonly #envelopeIds: Uint8Array;
   /** ID of each envelope in the pool → (`PendingBatch.id`, row). */
@@ -48,12 +49,11 @@ export class EnvelopePool {
   #sealedEnvelopes = 0;
   #sealedBytes = 0;
 
-  constructor(bulk: BulkOperations, limits: PoolLimits, clock: () => number) {
+  constructor(bulk: BulkOperations, memory: BatchBuffer, limits: PoolLimits, clock: () => number) {
     this.#bulk = bulk;
     this.#limits = limits;
     this.#clock = clock;
-    // Not cleared, so that its pages use no memory in an idle channel.
-    this.#envelopes = new Uint8Array(Buffer.allocUnsafeSlow(limits.batchBytesMax).buffer);
+    this.#memory = memory;
     this.#lengths = new Uint32Array(limits.batchEnvelopesMax);
     this.#envelopeIds = new Uint8Array(32 * limits.batchEnvelopesMax);
     this.pendingEnvelopeIds = bulk.envelopeIdTable(limits.poolEnvelopesMax);
@@ -165,7 +165,10 @@ export class EnvelopePool {
     }
     const offsets = rows.offset.subarray(from, from + count);
     const lengths = rows.length.subarray(from, from + count);
-    const room = this.#envelopes.subarray(openBatch.bytes);
+    const size = { count: openBatch.count + count, bytes: openBatch.bytes };
+    for (let row = 0; row < count; row++) size.bytes += lengths[row] as number;
+    this.#memory.reserve(size, openBatch.bytes);
+    const room = this.#memory.envelopes.subarray(openBatch.bytes);
     this.#lengths.set(lengths, openBatch.count);
     openBatch.bytes += this.#bulk.gather(bytes, offsets, lengths, room);
     openBatch.count += count;
@@ -185,8 +188,16 @@ export class EnvelopePool {
   /** The contents of the open batch, not copied. */
   unsealedBatch(): UnsealedBatch {
     const { count, bytes, hasConfig: isConfig } = this.openBatch;
-    const envelopes = this.#envelopes.subarray(0, bytes);
-    return { count, envelopes, lengths: this.#lengths, envelopeIds: this.#envelopeIds, isConfig };
+    const { buffer } = this.#memory;
+    const envelopes = this.#memory.envelopes.subarray(0, bytes);
+    return {
+      count,
+      buffer,
+      envelopes,
+      lengths: this.#lengths,
+      envelopeIds: this.#envelopeIds,
+      isConfig,
+    };
   }
 
   /** The bytes of one envelope in the pool. */
@@ -194,7 +205,10 @@ export class EnvelopePool {
     const { batch } = pending;
     let at = 0;
     for (let i = 0; i < row; i++) at += this.#lengthOf(pending, i);
-    return (batch?.envelopes ?? this.#envelopes).subarray(at, at + this.#lengthOf(pending, row));
+    return (batch?.envelopes ?? this.#memory.envelopes).subarray(
+      at,
+      at + this.#lengthOf(pending, row),
+    );
   }
 
   #lengthOf({ batch }: PendingBatch, row: number): number {
@@ -205,7 +219,7 @@ export class EnvelopePool {
 
   /** All envelopes of a batch, copied into a list as clients submit it. */
   encodeEnvelopes(pending: PendingBatch): Uint8Array {
-    const bytes = pending.batch?.envelopes ?? this.#envelopes;
+    const bytes = pending.batch?.envelopes ?? this.#memory.envelopes;
     const envelopes: Uint8Array[] = [];
     for (let row = 0, at = 0; row < pending.count; row++) {
       const end = at + this.#lengthOf(pending, row);
@@ -223,6 +237,7 @@ export class EnvelopePool {
   /** Records that the open batch was sealed as `batch`, and opens a new one. */
   markSealed(batch: UnsignedBatch): PendingBatch {
     const pending = this.openBatch;
+    this.#memory.onSealed(pending);
     pending.batch = batch;
     pending.sealedAtMs = this.#clock();
     this.#sealedEnvelopes += pending.count;

@@ -49,6 +49,7 @@ import { codecContext } from '../epoch/epoch.ts';
 import { EpochHandover } from '../epoch/epoch-handover.ts';
 import { BatchTimer } from '../observability/batch-timer.ts';
 import { createTrace } from '../observability/epoch-trace.ts';
+import { BatchBuffer } from '../payload/batch-buffer.ts';
 import { BatchSealer } from '../payload/batch-sealer.ts';
 import { verifiersOf } from '../payload/batch-validator.ts';
 import { PayloadStage } from '../payload/payload.ts';
@@ -121,6 +122,7 @@ export class Stages {
     });
     this.pool = new EnvelopePool(
       bulk,
+      new BatchBuffer(dependencies.bufferPool),
       { ...settings, ...options, poolEnvelopesMax: settings.duplicateWindow },
       dependencies.clock,
     );
@@ -170,10 +172,11 @@ export class Stages {
   // What each stage gets, and which calls its results lead to.
 
   admissionDependencies(): AdmissionDependencies {
-    const { bulk, jobs, scanner, rows, signatureVerifiers, store, trace, onFatal } =
+    const { bulk, bufferPool, jobs, scanner, rows, signatureVerifiers, store, trace, onFatal } =
       this.#dependencies;
     return {
       sha256: (...parts) => bulk.sha256(...parts),
+      bufferPool,
       jobs,
       scanner,
       rows,

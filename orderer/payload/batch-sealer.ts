@@ -1,5 +1,5 @@
 /**
- * Makes a batch of the envelopes that this orderer has admitted: copies, hashes and signs them. With
+ * Makes a batch of the envelopes that this orderer has admitted: encodes, hashes and signs it. With
  * workers, a job hashes a large batch while the next one fills. Batches leave in the order of their numbers.
  */
 
@@ -18,7 +18,7 @@ import { isOriginSigned } from './provenance.ts';
 
 export type SealerDependencies = Pick<
   Services,
-  'bulk' | 'jobs' | 'bufferPool' | 'signer' | 'metrics' | 'onFatal'
+  'bulk' | 'jobs' | 'signer' | 'metrics' | 'onFatal'
 > & {
   readonly epoch: Epoch;
   readonly self: number;
@@ -39,12 +39,12 @@ export class BatchSealer {
     this.#hashing = new JobLine(jobsMax, dependencies.onFatal);
   }
 
-  /** Copies the envelopes, so that their memory is free for the next batch. */
+  /** The batch takes over the buffer of the envelopes. */
   encode(number: number, unsealed: UnsealedBatch): UnsignedBatch {
-    const { epoch, self: origin, incarnation, bufferPool, metrics } = this.#dependencies;
+    const { epoch, self: origin, incarnation, metrics } = this.#dependencies;
     const header = { origin, incarnation, number, configSequence: epoch.config.sequence };
     metrics.count('batches');
-    return encodeBatch(epoch.id, header, unsealed, (bytes) => bufferPool.acquire(bytes));
+    return encodeBatch(epoch.id, header, unsealed);
   }
 
   /** Calls `onSealed`: at once, unless this batch or an earlier one needs a job. */

@@ -12,6 +12,7 @@
  * hash of a block that consists of this batch. The cost is one more hash, of head and lengths.
  */
 
+import { strict as assert } from 'node:assert';
 import { copyBytes } from '../../ledger/allocate-bytes.ts';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { hasBytesAt } from '../../ledger/protobuf.ts';
@@ -22,6 +23,9 @@ import { readDigest } from '../encoding/hex.ts';
 /** The admitted envelopes of a batch that is not sealed yet, concatenated. */
 export type UnsealedBatch = {
   readonly count: number;
+  /** From the `BufferPool`. It has at least `envelopesOffset(count)` bytes before `envelopes`. */
+  readonly buffer: Uint8Array;
+  /** A part of `buffer`. */
   readonly envelopes: Uint8Array;
   /** At least `count` lengths. */
   readonly lengths: Uint32Array;
@@ -94,17 +98,17 @@ export type UnsignedBatch = Omit<Batch, 'reference' | 'envelopesHash'> & {
   readonly reference: BatchNumber;
 };
 
-/** Copies envelopes into a new buffer, as a batch. `signBatch` completes it. */
+/** Writes the head before the envelopes, which makes them a batch. `signBatch` completes it. */
 export function encodeBatch(
   epoch: Uint8Array,
   header: BatchHeader,
   unsealed: UnsealedBatch,
-  acquire: (bytes: number) => Uint8Array,
 ): UnsignedBatch {
-  const { count, lengths, envelopes } = unsealed;
+  const { count, buffer, lengths, envelopes } = unsealed;
   const split = envelopesOffset(count);
-  const buffer = acquire(split + envelopes.length);
-  const bytes = buffer.subarray(0, split + envelopes.length);
+  const start = envelopes.byteOffset - buffer.byteOffset - split;
+  assert(start >= 0, 'there is room for the head of the batch');
+  const bytes = buffer.subarray(start, start + split + envelopes.length);
   bytes.set(epoch);
   writeU32(bytes, 32, header.origin);
   writeU32(bytes, 36, header.incarnation);
@@ -113,13 +117,12 @@ export function encodeBatch(
   writeU32(bytes, 56, count);
   // Typed arrays are little-endian on all supported processors.
   bytes.set(new Uint8Array(lengths.buffer, lengths.byteOffset, 4 * count), headerBytes);
-  bytes.set(envelopes, split);
   return {
     reference: header,
     bytes,
     split,
     lengths: bytes.subarray(headerBytes, split - trailerBytes),
-    envelopes: bytes.subarray(split),
+    envelopes,
     envelopeIds: copyBytes(unsealed.envelopeIds.subarray(0, 32 * count)),
     isConfig: unsealed.isConfig === true,
     buffer,

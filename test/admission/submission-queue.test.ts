@@ -172,6 +172,8 @@ t.test(
     await Promise.all(results);
     t.same(pool.encodeEnvelopes(pool.openBatch), encodeList(envelopes));
     t.strictSame([scans().length, queue.envelopes, queue.bytes], [3, 0, 0]);
+    const { usedBytes } = dependencies.bufferPool;
+    t.equal(usedBytes, pool.unsealedBatch().buffer.length, 'the rows of the jobs were released');
 
     const late = queue.submit(encodeList([large('d')]), admitted);
     const scanner = referenceBulk.scanner({ channel: 'main', envelopeBytesMax: 1000, writers: [] });

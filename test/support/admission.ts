@@ -7,8 +7,10 @@ import type { Place } from '../../ledger/types.ts';
 import { Admission } from '../../orderer/admission/admission.ts';
 import type { AdmissionDependencies } from '../../orderer/admission/dependencies.ts';
 import { EnvelopePool } from '../../orderer/admission/envelope-pool.ts';
+import { encodeBatch } from '../../orderer/payload/batch.ts';
+import { BatchBuffer } from '../../orderer/payload/batch-buffer.ts';
+import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
 import type { SignatureVerifier } from '../../orderer/verification/signature-verifier-pool.ts';
-import { sealBatch } from './seal-batch.ts';
 
 const encoder = new TextEncoder();
 const { sha256 } = referenceBulk;
@@ -38,8 +40,10 @@ export function createAdmission(
   chain: Uint8Array[] = [],
 ) {
   const clock = { ms: 0 };
+  const bufferPool = new BufferPool(1 << 20);
   const pool = new EnvelopePool(
     referenceBulk,
+    new BatchBuffer(bufferPool),
     {
       batchEnvelopesMax: options.batch ?? 4,
       batchBytesMax: 10_000,
@@ -57,21 +61,12 @@ export function createAdmission(
   let number = 0;
   const sealOpenBatch = () => {
     const header = { origin: 0, incarnation: 1, number: ++number, configSequence: 0 };
-    const acquire = (bytes: number) => new Uint8Array(bytes);
-    pool.markSealed(
-      sealBatch(
-        referenceBulk,
-        new Uint8Array(32),
-        header,
-        pool.unsealedBatch(),
-        acquire,
-        () => new Uint8Array(64),
-      ),
-    );
+    pool.markSealed(encodeBatch(new Uint8Array(32), header, pool.unsealedBatch()));
     return true;
   };
   const recentEnvelopeIds = referenceBulk.envelopeIdTable(100);
   const dependencies: AdmissionDependencies = {
+    bufferPool,
     jobs: options.jobs,
     onFatal: (error) => {
       throw error;

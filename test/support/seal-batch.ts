@@ -1,9 +1,10 @@
-/** Both steps of `BatchSealer` in one call, with any header and signature. */
+/** Copies envelopes into a buffer and does both steps of `BatchSealer`, with any header and signature. */
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import {
   type Batch,
   type BatchHeader,
   encodeBatch,
+  envelopesOffset,
   signBatch,
   type UnsealedBatch,
 } from '../../orderer/payload/batch.ts';
@@ -12,9 +13,14 @@ export function sealBatch(
   bulk: BulkOperations,
   epoch: Uint8Array,
   header: BatchHeader,
-  unsealed: UnsealedBatch,
+  unsealed: Omit<UnsealedBatch, 'buffer'>,
   acquire: (bytes: number) => Uint8Array,
   sign: (batchId: Uint8Array) => Uint8Array,
 ): Batch {
-  return signBatch(bulk, epoch, encodeBatch(epoch, header, unsealed, acquire), sign);
+  const start = envelopesOffset(unsealed.count);
+  const buffer = acquire(start + unsealed.envelopes.length);
+  const envelopes = buffer.subarray(start, start + unsealed.envelopes.length);
+  envelopes.set(unsealed.envelopes);
+  const unsigned = encodeBatch(epoch, header, { ...unsealed, buffer, envelopes });
+  return signBatch(bulk, epoch, unsigned, sign);
 }
