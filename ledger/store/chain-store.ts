@@ -24,11 +24,13 @@ const writeDelayMs = 100;
  * for these blocks, for a checkpoint interval, and for the blocks that arrive during the write.
  */
 const writeBatchBlocks = 96;
-/**
- * Also the limit for one write: copying more at once costs the main thread twice as much per byte,
- * because the memory is fresh.
- */
+/** Also the limit for one write of small blocks, whose records would hold up the event loop. */
 const writeBatchBytes = 3 << 19;
+/**
+ * The limit for one write of large blocks. After each write the disk is idle while LevelDB and the tip
+ * file are updated, so that smaller writes fall behind under full load.
+ */
+const writeBytesMax = 7 << 20;
 
 /** Calls `action` after a delay. Returns a function that cancels it. */
 export type SetTimer = (action: () => void, delayMs: number) => () => void;
@@ -232,7 +234,7 @@ export class ChainStore implements ChainWriter {
     const batch: Entry[] = [];
     let bytes = 0;
     for (const entry of this.waiting.values()) {
-      if (bytes >= writeBatchBytes) break;
+      if (bytes >= (batch.length < writeBatchBlocks ? writeBytesMax : writeBatchBytes)) break;
       batch.push(entry);
       bytes += entry.bytes.length;
     }
