@@ -20,8 +20,11 @@ type NativeScanner = {
   addWriter(writer: Uint8Array): void;
   scanList(list: Uint8Array, ...columns: ColumnArguments): number;
   scanBatch(lengths: Uint8Array, envelopes: Uint8Array, ...columns: ColumnArguments): number;
-  /** The same as jobs; see `NativeJobs`. */
-  readonly addListJob: NativeScanner['scanList'];
+  /** The same as jobs; see `NativeJobs`. That of a list also searches its IDs, as `searchFilters` does. */
+  addListJob(
+    list: Uint8Array,
+    ...more: [...ColumnArguments, maybe: Uint8Array, ...filters: Uint32Array[]]
+  ): number;
   readonly addBatchJob: NativeScanner['scanBatch'];
 };
 
@@ -29,7 +32,6 @@ type NativeScanner = {
 type NativeJobs = {
   start(threadCount: number, onResult: (job: number, result: number) => void): void;
   sha256(bytes: Uint8Array, digest: Uint8Array): number;
-  searchFilters(...search: Parameters<NativeStorage['searchFilters']>): number;
   mergeEntries(...merge: Parameters<NativeStorage['mergeEntries']>): number;
   concat(into: Uint8Array, ...parts: readonly Uint8Array[]): number;
   /** `parts`: lengths and envelopes of each batch. The result is the length of the data, or −1. */

@@ -58,11 +58,11 @@ export function createScanJob(
   return async () => {
     const rows = allocateColumns(count, (bytes) => bufferPool.acquire(bytes));
     const release = (): void => bufferPool.release(new Uint8Array(rows.code.buffer));
-    if ((await jobs.scanList(scanner, list, rows)) !== count) return void release();
     const { height, filters } = chain.fixedFilters();
-    if (filters.length === 0 || !areAllValid(rows, count)) return { scanner, rows, release };
     const maybe = allocateBytes(count);
-    await jobs.searchFilters(rows.envelopeId, maybe, filters);
+    const scannedCount = await jobs.scanList(scanner, list, rows, { filters, maybe });
+    if (scannedCount !== count) return void release();
+    if (!areAllValid(rows, count)) return { scanner, rows, release };
     return { scanner, rows, release, searched: { height, maybe } };
   };
 }

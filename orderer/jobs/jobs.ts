@@ -8,23 +8,21 @@ import type { StoreJobs } from '../../ledger/store/store-jobs.ts';
 
 export type JoinedBatches = Pick<AssembledBlock, 'data' | 'dataHash'>;
 
+/** `maybe` gets a 1 for each row whose ID one of the filters may contain. */
+type Search = { readonly filters: readonly Uint32Array[]; readonly maybe: Uint8Array };
+
 /** The arguments must not change until the promise resolves, unless a method allows that. */
 export interface Jobs extends StoreJobs {
   /** Less input takes less time than the way to another thread and back. */
   readonly bytesMin: number;
-  /** As the methods of the scanner. */
-  scanList(scanner: Scanner, list: Uint8Array, into: Columns): Promise<number>;
+  /** As the scanner's method. Then searches the IDs of the rows, as `ledger/store/index-operations.ts` does. */
+  scanList(scanner: Scanner, list: Uint8Array, into: Columns, search: Search): Promise<number>;
+  /** As the scanner's method. */
   scanBatch(
     scanner: Scanner,
     batch: Pick<EncodedBatch, 'lengths' | 'envelopes'>,
     into: Columns,
   ): Promise<number>;
-  /** As in `ledger/store/index-operations.ts`. */
-  searchFilters(
-    envelopeIds: Uint8Array,
-    maybe: Uint8Array,
-    filters: readonly Uint32Array[],
-  ): Promise<unknown>;
   sha256(bytes: Uint8Array): Promise<Uint8Array>;
   /**
    * The result of `assemble` if no envelope is a duplicate. `into` has `blockDataBytesMax` bytes. The batches

@@ -30,9 +30,10 @@ export function nativeJobs(threadCount: number): Jobs {
   return {
     bytesMin: 32 << 10,
 
-    scanList(scanner, list, into) {
+    scanList(scanner, list, into, { filters, maybe }) {
       const native = nativeScannerOf(scanner);
-      return run(() => native.addListJob(list, ...columnArguments(into)), native, list, into);
+      const addJob = () => native.addListJob(list, ...columnArguments(into), maybe, ...filters);
+      return run(addJob, native, list, into, maybe, filters);
     },
 
     scanBatch(scanner, { lengths, envelopes }, into) {
@@ -40,9 +41,6 @@ export function nativeJobs(threadCount: number): Jobs {
       const addJob = () => native.addBatchJob(lengths, envelopes, ...columnArguments(into));
       return run(addJob, native, lengths, envelopes, into);
     },
-
-    searchFilters: (envelopeIds, maybe, filters) =>
-      run(() => jobs.searchFilters(envelopeIds, maybe, ...filters), envelopeIds, maybe, filters),
 
     mergeEntries: (...merge) => run(() => jobs.mergeEntries(...merge), merge),
 

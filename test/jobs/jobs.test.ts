@@ -11,6 +11,7 @@ import { nativeJobs } from '../../orderer/jobs/native-jobs.ts';
 import { bytes, encodeBatch, envelope, native, reference, rule } from '../ledger/bulk/fixtures.ts';
 
 const jobs = nativeJobs(2);
+const noSearch = { filters: [], maybe: new Uint8Array(0) };
 const envelopesOf = (seed: number, count: number) =>
   Array.from({ length: count }, (_, row) =>
     envelope({ nonce: Buffer.from(`${seed} ${row}`.repeat(1 + row)) }),
@@ -33,13 +34,20 @@ t.test('jobs: concurrent scans and hashes have the results of the reference', as
     const [list, batch] = [encodeList(items), encodeBatch(items)];
     const [rows, expected] = [allocateColumns(items.length), allocateColumns(items.length)];
     const areSame = () => Buffer.from(rows.code.buffer).equals(Buffer.from(expected.code.buffer));
-    t.equal(await jobs.scanList(scanner, list, rows), expectedScanner.scanList(list, expected));
+    t.equal(
+      await jobs.scanList(scanner, list, rows, noSearch),
+      expectedScanner.scanList(list, expected),
+    );
     t.ok(areSame());
     expectedScanner.scanBatch(batch.lengths, batch.envelopes, expected);
     t.equal(await jobs.scanBatch(scanner, batch, rows), items.length);
     t.ok(areSame());
     t.same(await jobs.sha256(list), reference.sha256(list));
-    t.equal(await jobs.scanList(scanner, list, allocateColumns(1)), -1, 'with too few rows');
+    t.equal(
+      await jobs.scanList(scanner, list, allocateColumns(1), noSearch),
+      -1,
+      'with too few rows',
+    );
   };
   await Promise.all(Array.from({ length: 10 }, check));
 });
@@ -62,18 +70,21 @@ t.test(
   },
 );
 
-t.test('jobs: a search marks the IDs that any of the filters has', async (t) => {
+t.test('jobs: a scan marks the IDs that any of the filters has', async (t) => {
   const ids = [1, 2, 3].map((seed) => batchOf(seed, 2).envelopeIds);
   const filters = [ids[0]!, ids[2]!].map((each) => {
     const run = new MemoryRun(0);
     run.addBlock(each, 32);
     return run.filter.words;
   });
-  const [all, maybe] = [Buffer.concat(ids), new Uint8Array(6)];
-  await jobs.searchFilters(all, maybe, filters);
+  const list = encodeList([1, 2, 3].flatMap((seed) => envelopesOf(seed, 2)));
+  const maybe = new Uint8Array(6);
+  const scan = (rowsMax: number, filters: readonly Uint32Array[]) =>
+    jobs.scanList(native.scanner(rule), list, allocateColumns(rowsMax), { filters, maybe });
+  t.equal(await scan(6, filters), 6);
   t.strictSame([...maybe], [1, 1, 0, 0, 1, 1]);
-  await t.rejects(jobs.searchFilters(ids[0]!, maybe, filters), /too few envelope IDs/);
-  await t.rejects(jobs.searchFilters(all, maybe, [new Uint32Array(3)]), /whole blocks/);
+  await t.rejects(scan(5, filters), /too few envelope IDs/);
+  await t.rejects(scan(6, [new Uint32Array(3)]), /whole blocks/);
 });
 
 t.test('jobs: a copy or a merge that does not fit is refused, and writes nothing', async (t) => {

@@ -14,11 +14,14 @@ export function delayedJobs(bulk: BulkOperations, bytesMin: number, schedule: Sc
   return {
     ...jobsOnThisThread,
     bytesMin,
-    scanList: (scanner, list, into) => later('list', () => scanner.scanList(list, into)),
+    scanList: (scanner, list, into, { filters, maybe }) =>
+      later('list', () => {
+        const count = scanner.scanList(list, into);
+        indexOperations.searchFilters(into.envelopeId, maybe, ...filters);
+        return count;
+      }),
     scanBatch: (scanner, { lengths, envelopes }, into) =>
       later('batch', () => scanner.scanBatch(lengths, envelopes, into)),
-    searchFilters: (envelopeIds, maybe, filters) =>
-      later('list', () => indexOperations.searchFilters(envelopeIds, maybe, ...filters)),
     sha256: (bytes) => later('hash', () => bulk.sha256(bytes)),
     join: (batches, into) =>
       later('block', () => {

@@ -67,8 +67,15 @@ struct ScannerWrap : Scanner {
     return std::make_unique<ScannerWrap>(std::string(text(channel)), bytesMax, anyone != 0);
   }
 
-  uint32_t addListJob(Call& call, Bytes list, const Columns& into) const {
-    return Jobs::add(call, [=, this] { return scanList(list, into); });
+  /// Further arguments: the filters in which the envelope IDs are searched after the scan.
+  uint32_t addListJob(Call& call, Bytes list, const Columns& into, std::span<uint8_t> maybe) const {
+    const Bytes envelopeIds{into.envelopeId, into.rowsMax * envelopeIdBytes};
+    const auto search = storage::prepareSearch(call, envelopeIds, maybe);
+    return Jobs::add(call, [=, this] {
+      const auto count = scanList(list, into);
+      search();
+      return count;
+    });
   }
 
   uint32_t addBatchJob(Call& call, Bytes lengths, Bytes envelopes, const Columns& into) const {

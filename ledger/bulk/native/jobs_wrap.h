@@ -17,7 +17,6 @@ class Jobs {
     Napi::Object exports = Napi::Object::New(env);
     addon::setFunction<start>(exports, "start");
     addon::setFunction<sha256>(exports, "sha256");
-    addon::setFunction<searchFilters>(exports, "searchFilters");
     addon::setFunction<join>(exports, "join");
     addon::setFunction<mergeEntries>(exports, "mergeEntries");
     addon::setFunction<concat>(exports, "concat");
@@ -85,13 +84,6 @@ class Jobs {
   static uint32_t sha256(addon::Call& call, Bytes bytes, Digest digest) {
     return add(call, [=] {
       addon::Sha256().update(bytes).finish(digest.data());
-      return 0;
-    });
-  }
-
-  static uint32_t searchFilters(addon::Call& call, Bytes envelopeIds, std::span<uint8_t> maybe) {
-    return add(call, [search = storage::prepareSearch(call, envelopeIds, maybe)] {
-      search();
       return 0;
     });
   }
