@@ -20,6 +20,7 @@ import {
   sizeOption,
   writersOption,
 } from './harness/common-options.ts';
+import { type Confinement, confinements } from './harness/one-core.ts';
 import { warnIfInMemory } from './harness/temporary-home.ts';
 import { type Fault, faults, slowCycleMs } from './rest/faults.ts';
 import { ordererCountOf } from './rest/network.ts';
@@ -38,7 +39,7 @@ export type NetworkOptions = {
   readonly bindToCore?: boolean;
   readonly workers?: number;
   readonly keys?: number;
-  readonly oneCore?: boolean;
+  readonly oneCore?: Confinement;
 };
 
 /** What `--beside` can change. */
@@ -131,9 +132,9 @@ export const networkOptions: readonly Option[] = [
     .argParser(integerParser(1, 20_000))
     .conflicts('compare'),
   new Option(
-    '--one-core <true|false>',
-    'confine all orderers to one core, with `taskset`',
-  ).argParser(parseBoolean),
+    '--one-core <which>',
+    'confine the orderers to one core with `taskset`, or with `all` also their load',
+  ).choices(confinements),
   new Option(
     '--bind-to-core <true|false>',
     'the setting bindToCore of each orderer (default: true)',
@@ -215,7 +216,7 @@ export function conditionsOf(options: NetworkOptions) {
     ...(workers !== undefined && { workers }),
     ...(options.keys && { keys: options.keys }),
     ...(options.bindToCore === false && { bindToCore: false }),
-    ...(options.oneCore && { oneCore: true }),
+    ...(options.oneCore && { oneCore: options.oneCore }),
   };
 }
 

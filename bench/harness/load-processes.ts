@@ -4,12 +4,14 @@ import { once } from 'node:events';
 import { Failure } from '../../cli/terminal/failure.ts';
 import { type Counts, Results } from './load.ts';
 import type { Call, Reply } from './load-generator.ts';
+import { confineToOneCore } from './one-core.ts';
 
 export type LoadPlans = {
   /** The URL of a `LoadModule`. */
   readonly module: string;
   /** One for each process. */
   readonly plans: readonly unknown[];
+  readonly isOnOneCore?: boolean;
 };
 
 export type LoadProcesses = {
@@ -48,19 +50,21 @@ function startProcess() {
 }
 
 /** Resolves when all processes have prepared their load. The caller must close them. */
-export async function startLoad({ module, plans }: LoadPlans): Promise<LoadProcesses> {
+export async function startLoad({ module, plans, isOnOneCore }: LoadPlans): Promise<LoadProcesses> {
   const children = plans.map(startProcess);
+  const pids = children.map(({ pid }) => pid);
   const callAll = (name: Call['name'], argument?: unknown) =>
     Promise.all(children.map((child) => child.call(name, argument)));
   const close = () => Promise.all(children.map((child) => child.close()));
   try {
     await Promise.all(children.map((child, i) => child.call('open', { module, plan: plans[i] })));
+    if (isOnOneCore) confineToOneCore(pids);
   } catch (error) {
     await close();
     throw error;
   }
   return {
-    pids: children.map(({ pid }) => pid),
+    pids,
     start: (variant) => callAll('start', variant),
     async take() {
       const all = new Results();

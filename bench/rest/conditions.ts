@@ -1,5 +1,6 @@
 /** The conditions under which a REST network is measured. Its report contains them. */
 import type { FaultModelName } from '../../ledger/fault-model.ts';
+import type { Confinement } from '../harness/one-core.ts';
 import { formatCount, type Line } from '../harness/report.ts';
 import type { LoadOptions } from '../harness/request-load.ts';
 import type { Wait } from './submissions.ts';
@@ -16,7 +17,7 @@ export type Conditions = {
   readonly workers?: number;
   readonly keys?: number;
   readonly bindToCore?: boolean;
-  readonly oneCore?: boolean;
+  readonly oneCore?: Confinement;
 };
 
 export type Submissions = LoadOptions & { readonly wait: Wait };
@@ -33,7 +34,8 @@ export function describeNetwork(conditions: Conditions & { readonly fault?: stri
   if (conditions.workers) parts.push(`${conditions.workers} workers`);
   if (conditions.keys) parts.push(`${formatCount(conditions.keys)} keys`);
   if (conditions.bindToCore === false) parts.push('not bound to cores');
-  if (conditions.oneCore) parts.push('on one core');
+  if (conditions.oneCore === 'orderers') parts.push('on one core');
+  if (conditions.oneCore === 'all') parts.push('on one core with the load');
   if (fault !== 'none') parts.push(`one orderer ${fault}`);
   return parts.join(', ');
 }

@@ -41,7 +41,7 @@ export function planSubmissions(network: Network, run: Run & Pick<Plan, 'isAudit
     : 0;
   const ports = network.orderers.map((id) => apiPort(network, id));
   const plan = { ...run, network, isSigned, signaturesPerSecond };
-  return planRequests(import.meta.url, plan, ports);
+  return { ...planRequests(import.meta.url, plan, ports), isOnOneCore: run.oneCore === 'all' };
 }
 
 /** Transactions per second whose signatures all cores could verify, if b + 1 orderers verify each. */

@@ -1,6 +1,5 @@
 /** The REST network that a benchmark or a test uses: a new one in a temporary folder, on free ports. */
-import { execFileSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client } from '../../api/client/client.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
@@ -9,6 +8,7 @@ import { apiUrl, counterHome, type Network, ordererHome } from '../../cli/networ
 import { supervise } from '../../cli/network/orderers.ts';
 import type { LaunchOptions } from '../../cli/supervisor/supervisor.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
+import { type Confinement, confineToOneCore } from '../harness/one-core.ts';
 import { requirePid } from '../harness/servers.ts';
 import { startInHome, type TemporaryHome } from '../harness/temporary-home.ts';
 import { type Build, initOtherNetwork } from './build.ts';
@@ -38,8 +38,8 @@ export type BenchNetworkOptions = Pick<
   readonly bindToCore?: boolean;
   /** Listed clients that sign in turns. Default: 1. */
   readonly keys?: number;
-  /** True if all orderers are confined to one core. */
-  readonly oneCore?: boolean;
+  /** With either value, all orderers are confined to one core. */
+  readonly oneCore?: Confinement;
   /** Keep the folder afterwards. */
   readonly keep?: boolean;
   /** Default: this build. */
@@ -78,7 +78,7 @@ export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchN
     workers,
     keys = 1,
     bindToCore = true,
-    oneCore = false,
+    oneCore,
   } = options;
   const orderers = ordererCountOf(options);
   return startInHome(async (home) => {
@@ -136,13 +136,6 @@ export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchN
 
 /** The private keys of the writers besides the network's client, as a list of PEM texts. */
 export const writerKeysFile = ({ home }: Network): string => join(home, 'writer-keys.json');
-
-/** To the first core that this process may use. Later threads inherit that. */
-function confineToOneCore(pids: readonly number[]): void {
-  const core = /^Cpus_allowed_list:\s*(\d+)/m.exec(readFileSync('/proc/self/status', 'utf8'))![1]!;
-  for (const pid of pids)
-    execFileSync('taskset', ['--all-tasks', '--cpu-list', '--pid', core, `${pid}`]);
-}
 
 /** Process IDs of all orderers. Throws a Failure if one has exited. */
 export const ordererPids = ({ network }: Pick<BenchNetwork, 'network'>): number[] =>
