@@ -17,6 +17,7 @@ const isSame = (a: ArrayBufferView, b: ArrayBufferView): boolean =>
 t.test('storage: the checksum is that of zlib, for every length and alignment', async (t) => {
   const bytes = random.bytes(100_000);
   const lengths = [...Array(400).keys(), 1_023, 1_024, 1_025, 65_536, 99_000];
+  lengths.push(...Array.from({ length: 300 }, (_, i) => 4_090 + i));
   const wrong = lengths.filter((length) => {
     const part = bytes.subarray(length % 17, (length % 17) + length);
     const before = length % 2 === 0 ? 0 : zlibCrc32(bytes.subarray(0, length));
