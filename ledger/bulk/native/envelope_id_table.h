@@ -56,6 +56,8 @@ class EnvelopeIdTable {
       if (row >= rows) continue;
       rowHash = hash(idAt(row));
       __builtin_prefetch(&slots_[rowHash & mask_], 1);
+      // A search or a removal often goes on to the next slots, which may lie in the next cache line.
+      __builtin_prefetch(&slots_[(rowHash + 3) & mask_], 1);
     }
   }
   /// Inserts one row, with the hash that `forEach` passed.
