@@ -42,7 +42,7 @@ type ReceivedSignature = { readonly replica: ReplicaId; readonly frame: Signatur
 
 type UncertifiedBlock = {
   readonly block: DecidedBlock;
-  /** The valid signatures, and the replicas that made them. */
+  /** The valid signatures, sorted by consenter id, and the replicas that made them. */
   readonly signatures: BlockSignature[];
   readonly signers: ReplicaId[];
   /** Undefined if this replica does not sign the block. */
@@ -71,15 +71,29 @@ function signedIn({ metadataValue, identifierHeader, headerDer }: SignatureFrame
   return signedBytes(metadataValue, identifierHeader, headerDer, joinBytes);
 }
 
+/** Inserts a valid signature at its place. `sort` would allocate 800 bytes for each block. */
+function countSignature(block: UncertifiedBlock, signer: ReplicaId, added: BlockSignature): void {
+  const { signatures, signers } = block;
+  let at = signatures.length;
+  for (; at > 0 && signatures[at - 1]!.consenter > added.consenter; at--)
+    signatures[at] = signatures[at - 1]!;
+  signatures[at] = added;
+  signers.push(signer);
+}
+
 export class Certifier {
   readonly #options: CertifierOptions;
   readonly #dependencies: CertifierDependencies;
   /** By replica: the header that names it, without the nonce. */
   readonly #prefixes: readonly Uint8Array[];
   readonly #headerBytesMax: number;
-  readonly #uncertified = new Map<number, UncertifiedBlock>();
-  /** By block number: at most one signature of each replica. The block need not be decided here. */
-  readonly #unverified = new Map<number, ReceivedSignature[]>();
+  /**
+   * Both lists are by block number, from `#nextNumber` on. They are no Maps: the tables that a Map has
+   * outgrown keep their values alive until the next full garbage collection, which were 4 kB for each block.
+   */
+  readonly #uncertified: (UncertifiedBlock | undefined)[] = [];
+  /** At most one signature of each replica. The block need not be decided here. */
+  readonly #unverified: (ReceivedSignature[] | undefined)[] = [];
   /** The first block that was not taken. */
   #nextNumber: number;
 
@@ -96,18 +110,18 @@ export class Certifier {
 
   /** Number of blocks that are decided and not taken. */
   get uncertifiedCount(): number {
-    return this.#uncertified.size;
+    return this.#uncertified.length;
   }
 
   addBlock(block: DecidedBlock, own: OwnSignature | undefined): void {
-    this.#uncertified.set(block.number, {
+    this.#uncertified[block.number - this.#nextNumber] = {
       block,
       signatures: [],
       signers: [],
       own,
       ageTicks: 0,
       requests: 0,
-    });
+    };
   }
 
   /**
@@ -137,7 +151,7 @@ export class Certifier {
       return 'handled';
     }
     const received = { replica: signer, frame };
-    const uncertified = this.#uncertified.get(number);
+    const uncertified = this.#uncertified[number - this.#nextNumber];
     if (uncertified === undefined)
       this.#explain('the block is not decided here yet', signer, number);
     if (signer === from) this.#keepUnverified(number, received);
@@ -158,22 +172,24 @@ export class Certifier {
   }
 
   #keepUnverified(number: number, received: ReceivedSignature): void {
-    const unverified = this.#unverified.get(number) ?? [];
+    const unverified = this.#unverified[number - this.#nextNumber] ?? [];
     const index = unverified.findIndex(({ replica }) => replica === received.replica);
     unverified[index < 0 ? unverified.length : index] = received;
-    this.#unverified.set(number, unverified);
+    this.#unverified[number - this.#nextNumber] = unverified;
   }
 
   /** True if a quorum has signed this block. Verifies as many signatures as that needs. */
   isCertified(number: number): boolean {
-    const uncertified = this.#uncertified.get(number);
-    if (uncertified === undefined) return number < this.#nextNumber;
-    const unverified = this.#unverified.get(number);
+    const index = number - this.#nextNumber;
+    if (index < 0) return true;
+    const uncertified = this.#uncertified[index];
+    if (uncertified === undefined) return false;
+    const unverified = this.#unverified[index];
     // The own signature has to be made anyway, and saves a verification.
     if (unverified !== undefined || uncertified.own?.signature !== undefined)
       this.#addOwnSignature(uncertified);
     if (unverified !== undefined) {
-      this.#unverified.delete(number);
+      this.#unverified[index] = undefined;
       for (const received of unverified) {
         if (!this.#addSignature(uncertified, received))
           this.#dependencies.onInvalidSignature(received.replica);
@@ -183,11 +199,10 @@ export class Certifier {
   }
 
   #addOwnSignature(uncertified: UncertifiedBlock): void {
-    const { own, signers, signatures } = uncertified;
+    const { own, signers } = uncertified;
     const { self } = this.#options;
     if (own === undefined || signers.includes(self) || this.#isComplete(uncertified)) return;
-    signers.push(self);
-    signatures.push(this.#dependencies.blockSigner.sign(own));
+    countSignature(uncertified, self, this.#dependencies.blockSigner.sign(own));
   }
 
   /** False if the signature is invalid. */
@@ -213,8 +228,7 @@ export class Certifier {
       return false;
     }
     const consenter = creator === undefined ? id : 0;
-    uncertified.signers.push(replica);
-    uncertified.signatures.push({ consenter, identifierHeader, signature });
+    countSignature(uncertified, replica, { consenter, identifierHeader, signature });
     return true;
   }
 
@@ -231,12 +245,12 @@ export class Certifier {
    * signatures, sorted by consenter id.
    */
   takeCertified(): { block: DecidedBlock; signatures: readonly BlockSignature[] } | undefined {
-    const uncertified = this.#uncertified.get(this.#nextNumber);
+    const uncertified = this.#uncertified[0];
     if (uncertified === undefined || !this.isCertified(this.#nextNumber)) return undefined;
-    this.#uncertified.delete(this.#nextNumber);
+    this.#uncertified.shift();
+    this.#unverified.shift();
     this.#nextNumber++;
-    const signatures = uncertified.signatures.sort((a, b) => a.consenter - b.consenter);
-    return { block: uncertified.block, signatures };
+    return uncertified;
   }
 
   /**
@@ -244,14 +258,10 @@ export class Certifier {
    * certificates.
    */
   skipTo(height: number): DecidedBlock[] {
-    const skipped: DecidedBlock[] = [];
-    for (; this.#nextNumber < height; this.#nextNumber++) {
-      const uncertified = this.#uncertified.get(this.#nextNumber);
-      if (uncertified !== undefined) skipped.push(uncertified.block);
-      this.#uncertified.delete(this.#nextNumber);
-      this.#unverified.delete(this.#nextNumber);
-    }
-    return skipped;
+    const count = Math.max(0, height - this.#nextNumber);
+    this.#nextNumber += count;
+    this.#unverified.splice(0, count);
+    return this.#uncertified.splice(0, count).flatMap((skipped) => skipped?.block ?? []);
   }
 
   /**
@@ -260,7 +270,8 @@ export class Certifier {
    */
   tick(): AddressedFrame[] {
     const due: AddressedFrame[] = [];
-    for (const uncertified of this.#uncertified.values()) {
+    for (const uncertified of this.#uncertified) {
+      if (uncertified === undefined) continue;
       uncertified.ageTicks++;
       if (uncertified.ageTicks % resendTicks > 0) continue;
       const { block, own } = uncertified;
