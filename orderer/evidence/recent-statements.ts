@@ -2,13 +2,20 @@
  * The newest statements of one kind that one orderer has signed, by subject. Several arrive for each
  * block and almost none is read again, so they are copied into memory that is used again.
  */
+import { empty } from '../../ledger/protobuf.ts';
 import type { SignedStatement, StatementLayout } from '../../ledger/verify/evidence.ts';
 
 /** A statement with the places of its subject and its content. */
 export type Statement = SignedStatement & { readonly layout: StatementLayout };
 
-/** `bytes` begins with the signed bytes, which the signature follows. */
-type Entry = { bytes: Uint8Array; signedLength: number; length: number; layout: StatementLayout };
+/** `bytes` begins with the signed bytes, which the signature follows. The offsets are those of its layout. */
+class Entry {
+  bytes = empty;
+  signedLength = 0;
+  length = 0;
+  subjectAt = 0;
+  contentAt = 0;
+}
 
 /** Subjects differ in their last bytes: a number, or the end of a hash. */
 const hashedBytes = 16;
@@ -45,19 +52,21 @@ export class RecentStatements {
     const hash = hashSubject(statement);
     const { subjectAt, subjectEnd } = statement.layout;
     for (let index = hashes.indexOf(hash); index >= 0; index = hashes.indexOf(hash, index + 1)) {
-      const { bytes, layout } = this.#entries[index] as Entry;
-      if (areEqual(bytes, layout.subjectAt, statement.signed, subjectAt, subjectEnd - subjectAt))
+      const entry = this.#entries[index] as Entry;
+      if (
+        areEqual(entry.bytes, entry.subjectAt, statement.signed, subjectAt, subjectEnd - subjectAt)
+      )
         return index;
     }
     return -1;
   }
 
   hasSameContent(index: number, { signed, layout: { contentAt } }: Statement): boolean {
-    const { bytes, signedLength, layout } = this.#entries[index] as Entry;
+    const entry = this.#entries[index] as Entry;
     const count = signed.length - contentAt;
     return (
-      signedLength - layout.contentAt === count &&
-      areEqual(bytes, layout.contentAt, signed, contentAt, count)
+      entry.signedLength - entry.contentAt === count &&
+      areEqual(entry.bytes, entry.contentAt, signed, contentAt, count)
     );
   }
 
@@ -76,13 +85,17 @@ export class RecentStatements {
   set(index: number, statement: Statement): void {
     const { signed, signature, layout } = statement;
     const length = signed.length + signature.length;
-    let bytes = this.#entries[index]?.bytes;
+    this.#entries[index] ??= new Entry();
+    const entry = this.#entries[index];
     // A long statement does not leave its memory to the short ones after it.
-    if (bytes === undefined || bytes.length < length || bytes.length > 2 * length)
-      bytes = new Uint8Array(length + spareBytes);
-    bytes.set(signed);
-    bytes.set(signature, signed.length);
-    this.#entries[index] = { bytes, signedLength: signed.length, length, layout };
+    if (entry.bytes.length < length || entry.bytes.length > 2 * length)
+      entry.bytes = new Uint8Array(length + spareBytes);
+    entry.bytes.set(signed);
+    entry.bytes.set(signature, signed.length);
+    entry.signedLength = signed.length;
+    entry.length = length;
+    entry.subjectAt = layout.subjectAt;
+    entry.contentAt = layout.contentAt;
     this.#hashes[index] = hashSubject(statement);
   }
 }
