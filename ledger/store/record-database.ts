@@ -21,7 +21,7 @@ import {
   numberedKey,
   parseValue,
   put,
-  toBlockValue,
+  putBlockValue,
   unlisted,
 } from './record-keys.ts';
 import type { PlacedEntry } from './scan-entries.ts';
@@ -206,10 +206,7 @@ function putBlock(
   { record, isConfig }: BlockDescription,
   lists: readonly string[],
 ): Change[] {
-  const changes = [
-    put(blockKey(number), toBlockValue(record, place, lists)),
-    put(hashKey(record.hash), { number }),
-  ];
+  const changes = [putBlockValue(record, place, lists), put(hashKey(record.hash), { number })];
   if (isConfig) changes.push(put(configKey(number), { block: encodeText(bytes, 'base64') }));
   return changes;
 }
