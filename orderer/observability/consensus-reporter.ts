@@ -98,18 +98,17 @@ export class ConsensusReporter {
     const isActive = view === requestedView && !isAwaitingPeerHistory;
     const isConnected = isQuorumConnected && peers[primaryOfView]?.connected === true;
     const primary = isActive && isConnected ? primaryOfView : undefined;
-    const withoutCounter = [...peers.keys()].filter((replica) =>
-      replica === this.#status.self
-        ? this.#status.lacksCounter
-        : peers[replica]!.status?.lacksCounter,
-    );
     const last = this.#cluster;
     const isSame =
       last?.view === view &&
       last.primary === primary &&
-      String(last.withoutCounter ?? []) === String(withoutCounter) &&
-      peers.every(({ connected }, replica) => connected === last.connected[replica]);
+      peers.every(
+        ({ connected }, replica) =>
+          connected === last.connected[replica] &&
+          this.#lacksCounter(replica) === (last.withoutCounter?.includes(replica) ?? false),
+      );
     if (isSame) return;
+    const withoutCounter = [...peers.keys()].filter((replica) => this.#lacksCounter(replica));
     this.#cluster = {
       view,
       primaryOfView,
@@ -118,6 +117,12 @@ export class ConsensusReporter {
       ...(withoutCounter.length > 0 && { withoutCounter }),
     };
     this.#onClusterReport?.(this.#cluster);
+  }
+
+  #lacksCounter(replica: ReplicaId): boolean {
+    const status =
+      replica === this.#status.self ? this.#status : this.#status.peers[replica]!.status;
+    return status?.lacksCounter === true;
   }
 
   #logView(level: LogLevel, message: string, view: View, details?: object): void {

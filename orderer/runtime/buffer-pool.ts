@@ -23,10 +23,10 @@ export class BufferPool {
   /** A buffer of at least `bytes` bytes, which are not cleared. */
   acquire(bytes: number): Uint8Array {
     const sizeLog2 = Math.max(minSizeLog2, 32 - Math.clz32(Math.max(bytes, 1) - 1));
-    const buffer = this.#free[sizeLog2]?.pop();
-    this.usedBytes += 2 ** sizeLog2;
-    if (buffer === undefined) return new Uint8Array(Buffer.allocUnsafeSlow(2 ** sizeLog2).buffer);
-    this.#idleBytes -= buffer.length;
+    const idle = this.#free[sizeLog2]?.pop();
+    const buffer = idle ?? new Uint8Array(Buffer.allocUnsafeSlow(2 ** sizeLog2).buffer);
+    if (idle !== undefined) this.#idleBytes -= buffer.length;
+    this.usedBytes += buffer.length;
     return buffer;
   }
 
@@ -34,7 +34,7 @@ export class BufferPool {
   release(buffer: Uint8Array): void {
     const sizeLog2 = 31 - Math.clz32(buffer.length);
     assert(
-      buffer.length === 2 ** sizeLog2 && buffer.byteOffset === 0,
+      buffer.length === (1 << sizeLog2) >>> 0 && buffer.byteOffset === 0,
       'the released array is the acquired one',
     );
     this.usedBytes -= buffer.length;
