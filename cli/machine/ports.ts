@@ -30,8 +30,8 @@ export async function findFreeBasePort(
   first?: number,
   portsOf = restPorts,
 ): Promise<number> {
-  // Below the range that the kernel uses for outgoing connections.
-  const randomPort = (): number => 10_000 + Math.floor(Math.random() * 20_000);
+  // Above the ports that `fetch` refuses, and below those that the kernel uses for outgoing connections.
+  const randomPort = (): number => 10_100 + Math.floor(Math.random() * 20_000);
   for (let basePort = first ?? randomPort(); ; basePort = randomPort()) {
     const ports = idsUpTo(orderers).flatMap((id) => portsOf(basePort, id));
     if (basePort > 65_000) continue;

@@ -140,15 +140,16 @@ function readinessOf({ status, checks }: HealthJson): ReachableOrderer['readines
 }
 
 /** Undefined if the orderer does not respond. */
-export async function fetchHealth(url: string): Promise<HealthJson | undefined> {
-  try {
-    const signal = AbortSignal.timeout(requestTimeoutMs);
-    const body = await readJson<HealthJson | ProblemJson>(await fetch(`${url}/readyz`, { signal }));
-    // An orderer with too many connections responds with a problem document.
-    return 'checks' in body ? (body as HealthJson) : undefined;
-  } catch {
-    return undefined;
-  }
+export const fetchHealth = (url: string): Promise<HealthJson | undefined> =>
+  requestHealth(url).catch(() => undefined);
+
+/** Rejects with the cause if the orderer does not respond. */
+export async function requestHealth(url: string): Promise<HealthJson> {
+  const response = await fetch(`${url}/readyz`, { signal: AbortSignal.timeout(requestTimeoutMs) });
+  const body = await readJson<HealthJson | ProblemJson>(response);
+  if ('checks' in body) return body as HealthJson;
+  // An orderer with too many connections responds with a problem document.
+  throw new Error(`status ${response.status} without the checks`);
 }
 
 /** True if the orderer reaches a counter with another key than its config lists. */

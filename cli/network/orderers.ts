@@ -1,6 +1,7 @@
 /** What the supervisor needs to know about REST orderers: their program, and their state. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { reasonOf } from '../../api/client/request.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import { faultModelIn } from '../machine/network-file.ts';
 import { restPorts } from '../machine/ports.ts';
@@ -8,7 +9,7 @@ import type { OrdererState } from '../supervisor/orderer-state.ts';
 import { Supervisor } from '../supervisor/supervisor.ts';
 import { Failure } from '../terminal/failure.ts';
 import { joinChannel, listChannels } from './channels.ts';
-import { fetchHealth, fetchHeight, hasOtherCounter, notReadyReasons } from './health.ts';
+import { fetchHeight, hasOtherCounter, notReadyReasons, requestHealth } from './health.ts';
 import {
   apiUrl,
   channelFile,
@@ -81,9 +82,12 @@ export async function fetchChannelState(
   id: number,
   isJoining = false,
 ): Promise<OrdererState> {
-  const [health, height] = await Promise.all([fetchHealth(url), fetchHeight(url)]);
+  const [health, height] = await Promise.all([
+    requestHealth(url).catch(reasonOf),
+    fetchHeight(url),
+  ]);
+  if (typeof health === 'string') return unreachableState(url, id, health);
   const why = notReadyReasons(health);
-  if (health === undefined) return { state: 'unreachable', why };
   if (health.status === 'pass') return { state: 'ready', why, height };
   const { history, consenter, counter, recovering } = health.checks;
   let deadEnd: string | undefined;
@@ -99,6 +103,16 @@ export async function fetchChannelState(
     lacksCounter: counter?.status === 'fail',
     needsConfig: hasOtherCounter(health),
   };
+}
+
+function unreachableState(url: string, id: number, reason: string): OrdererState {
+  // The Fetch standard blocks about 80 ports, such as 6000 and 10080.
+  const deadEnd =
+    reason === 'bad port'
+      ? `Orderer ${id} has port ${new URL(url).port}, to which browsers and Node.js send no HTTP requests. Stop the network, and start it with another VERBATIM_BASE_PORT.`
+      : undefined;
+  // The error for a body that is not JSON quotes it.
+  return { state: 'unreachable', why: `no response: ${reason.replace(/\p{Cc}/gu, '?')}`, deadEnd };
 }
 
 /** Limits the channels whose causes one line names. */

@@ -16,7 +16,7 @@ import {
   openNetwork,
   ordererHome,
 } from '../../cli/network/home.ts';
-import { supervise } from '../../cli/network/orderers.ts';
+import { fetchChannelState, supervise } from '../../cli/network/orderers.ts';
 import { Supervisor } from '../../cli/supervisor/supervisor.ts';
 import { throwFailures } from '../../cli/terminal/failure.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
@@ -86,6 +86,19 @@ t.test('start: shows the error output of an orderer that exits during its start'
   await t.rejects(
     supervise(network).waitUntilReady([3]),
     /Orderer 3 exited during its start:\ncannot open the journal$/,
+  );
+});
+
+t.test('start: says why an orderer gives no response', async (t) => {
+  const network = await createFakeNetwork(t);
+  const silent = await fetchChannelState(apiUrl(network, 1), 1);
+  t.match(silent.why, /^no response: connect ECONNREFUSED/);
+  t.equal(silent.deadEnd, undefined, 'it may still start');
+  // `fetch` refuses this port without connecting to it.
+  const { deadEnd } = await fetchChannelState('http://127.0.0.1:10080', 2);
+  t.match(
+    deadEnd,
+    /^Orderer 2 has port 10080, to which browsers and Node.js send no HTTP requests/,
   );
 });
 
