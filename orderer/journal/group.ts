@@ -70,6 +70,8 @@ export function groupSize(bytes: number): number {
   return wholePages(sectors * sectorBytes);
 }
 
+export type Stamp = Pick<GroupHeader, 'serial' | 'group'>;
+
 /** Where a group is written, and by whom. */
 export type GroupPlace = Omit<GroupHeader, 'bytes' | 'marker' | 'crc'>;
 
@@ -148,13 +150,22 @@ export class Group {
   readonly #chunks: Chunk[] = [];
   /** Offset of the next byte in the encoded group. */
   #offset = recordsOffset;
+  /** The number of chunks that `#stampFullChunks` has finished, their stamp, and their checksum. */
+  #stamped: (Stamp & { chunks: number; crc: number }) | undefined;
 
   constructor(arena: Arena, marker: Marker = markers.none) {
     this.#arena = arena;
     this.marker = marker;
   }
 
-  append(kind: number, sequence: number, view: number, parts: readonly Uint8Array[]): void {
+  /** `expected`: the stamp that the group will probably get. */
+  append(
+    kind: number,
+    sequence: number,
+    view: number,
+    parts: readonly Uint8Array[],
+    expected?: Stamp,
+  ): void {
     let length = 0;
     for (const part of parts) length += part.length;
     recordHeaderView.setUint8(0, kind);
@@ -163,9 +174,33 @@ export class Group {
     recordHeaderView.setUint32(9, Math.floor(sequence / 2 ** 32), true);
     recordHeaderView.setUint32(13, view, true);
     this.#write(recordHeader);
-    for (const part of parts) this.#write(part);
+    for (const part of parts) this.#write(part, expected);
     this.bytes += recordHeaderBytes + length;
     if (sequence > this.sequenceMax) this.sequenceMax = sequence;
+  }
+
+  /**
+   * Stamps and checksums the chunks that are full, while they are still in the processor's cache. If the
+   * group gets another stamp than the expected one, `seal` does that again.
+   */
+  #stampFullChunks(expected: Stamp): void {
+    const { serial, group } = expected;
+    const stamped = this.#stampedWith(expected) ?? { serial, group, chunks: 0, crc: 0 };
+    this.#stamped = stamped;
+    for (; (stamped.chunks + 1) * chunkBytes <= this.#offset; stamped.chunks++)
+      stamped.crc = this.#stampChunk(stamped.chunks, chunkBytes, expected, stamped.crc);
+  }
+
+  #stampedWith({ serial, group }: Stamp) {
+    const stamped = this.#stamped;
+    return stamped?.serial === serial && stamped.group === group ? stamped : undefined;
+  }
+
+  /** `crc`: of the chunks before this one. Returns it with the first `length` bytes of this chunk. */
+  #stampChunk(index: number, length: number, { serial, group }: Stamp, crc: number): number {
+    const { bytes, words } = this.#chunks[index]!;
+    stampSectors(words, 0, length, serial, group);
+    return crc32(bytes.subarray(index === 0 ? recordsOffset : 0, length), crc);
   }
 
   /** Completes the encoding and returns it in pieces that are aligned to pages. */
@@ -173,14 +208,15 @@ export class Group {
     const size = groupSize(this.bytes);
     if (this.#chunks.length === 0) this.#chunks.push(this.#arena.acquire());
     const pieces: Uint8Array[] = [];
-    let crc = 0;
-    for (const { bytes, words } of this.#chunks) {
-      const start = pieces.length * chunkBytes;
+    const stamped = this.#stampedWith(place);
+    let crc = stamped?.crc ?? 0;
+    for (const { bytes } of this.#chunks) {
+      const index = pieces.length;
+      const start = index * chunkBytes;
       const piece = bytes.subarray(0, size - start);
       // Chunks are reused: the unused end of the last page may contain parts of an earlier group.
       piece.fill(0, this.#offset - start);
-      stampSectors(words, 0, piece.length, place.serial, place.group);
-      crc = crc32(start === 0 ? piece.subarray(recordsOffset) : piece, crc);
+      if (index >= (stamped?.chunks ?? 0)) crc = this.#stampChunk(index, piece.length, place, crc);
       pieces.push(piece);
     }
     pieces[0]!.set(encodeHeader(place, this.bytes, this.marker, crc), stampBytes);
@@ -192,7 +228,7 @@ export class Group {
     this.#arena.release(this.#chunks);
   }
 
-  #write(bytes: Uint8Array): void {
+  #write(bytes: Uint8Array, expected?: Stamp): void {
     for (let rest = bytes; rest.length > 0; ) {
       const index = Math.floor(this.#offset / chunkBytes);
       if (index === this.#chunks.length) this.#chunks.push(this.#arena.acquire());
@@ -208,6 +244,7 @@ export class Group {
       // Each sector that these bytes begin has a stamp before them.
       this.#offset += copied + stampBytes * Math.ceil(Math.max(0, copied - room) / sectorCapacity);
       if (copied === rest.length) return;
+      if (expected !== undefined) this.#stampFullChunks(expected);
       rest = rest.subarray(copied);
     }
   }

@@ -37,6 +37,7 @@ export class JournalWriter implements Journal {
   #closePromise: Promise<void> | undefined;
   /** Durations of the last writes in ms. */
   readonly #durations: number[] = [];
+  #groupsQueued = 0;
   #groupsWritten = 0;
   #writeStartedAt = 0;
   readonly #lastWrite = { endedAt: 0, durationMs: 0 };
@@ -57,7 +58,11 @@ export class JournalWriter implements Journal {
       throw new RangeError(`record too large: ${bytes} bytes do not fit into a segment`);
     }
     if (groupSize(this.#openGroup.bytes + bytes) > groupBytesMax) this.#queueOpenGroup();
-    this.#openGroup.append(kind, sequence, view, parts);
+    const stamp =
+      this.mode === 'sync'
+        ? this.#segmentLog.expectStamp(this.#groupsQueued - this.#groupsWritten)
+        : undefined;
+    this.#openGroup.append(kind, sequence, view, parts, stamp);
     if (this.#openGroup.bytes >= writeBehindBytes) this.#scheduleIfDue();
   }
 
@@ -121,6 +126,7 @@ export class JournalWriter implements Journal {
   #queueOpenGroup(): void {
     if (this.#openGroup.bytes === 0) return;
     this.#queue.push(this.#openGroup);
+    this.#groupsQueued += 1;
     this.#openGroup = new Group(this.#arena);
   }
 

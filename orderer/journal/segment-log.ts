@@ -7,7 +7,7 @@
  */
 import type { DiskFile } from '../../ledger/io/disk.ts';
 import type { Arena } from './arena.ts';
-import { Group, groupSize, type Marker } from './group.ts';
+import { Group, groupSize, type Marker, type Stamp } from './group.ts';
 import type { JournalSettings } from './journal-options.ts';
 import { createSentinel, openSegment, prepareSegment, segmentName } from './segment-files.ts';
 
@@ -81,6 +81,12 @@ export class SegmentLog {
   /** Bytes held. */
   get bytes(): number {
     return this.#full.reduce((sum, segment) => sum + segment.bytes, this.#active.end);
+  }
+
+  /** The stamp of the group that follows this many unwritten ones, if all fit into the active segment. */
+  expectStamp(groupsBefore: number): Stamp {
+    const { serial, groupCount } = this.#active;
+    return { serial, group: groupCount + groupsBefore + 1 };
   }
 
   /**
