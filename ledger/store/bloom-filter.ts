@@ -26,7 +26,7 @@ export class BloomFilter {
    * rate is 0.004 % with 32 bits, 0.02 % with 24, and 0.1 % with 16.
    */
   static wordsFor(count: number): number {
-    const bitsPerKey = count < 2 ** 19 ? 32 : count < 2 ** 25 ? 24 : 16;
+    const bitsPerKey = count < 2 ** 23 ? 32 : count < 2 ** 25 ? 24 : 16;
     return wordsPerBlock * Math.max(1, Math.ceil((count * bitsPerKey) / (32 * wordsPerBlock)));
   }
 
