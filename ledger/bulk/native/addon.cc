@@ -186,7 +186,10 @@ size_t gather(Call& call, Bytes bytes, std::span<uint32_t> offsets, std::span<ui
     const size_t length = lengths[row];
     call.require(offset + length <= bytes.size(), "a part is outside of the bytes");
     call.require(length <= into.size() - at, "no room for the parts");
-    if (call.good() && length > 0) std::memmove(&into[at], &bytes[offset], length);
+    if (!call.good() || length == 0) continue;
+    prefetchBeyond(&bytes[offset], length);
+    prefetchBeyond(&into[at], length);
+    std::memmove(&into[at], &bytes[offset], length);
     at += length;
   }
   return at;

@@ -63,7 +63,7 @@ bool findCreators(Bytes data, std::span<uint32_t> words) {
     count++;
     if (creators > creatorsMax) return true;
     // The block has left the processor's cache by now, and each step of the parser depends on a load.
-    for (size_t ahead = 1024; ahead < 1024 + 320; ahead += 64) __builtin_prefetch(bytes.data() + ahead);
+    prefetchBeyond(bytes.data(), bytes.size());
     Envelope envelope;
     if (!readEnvelope(bytes, envelope)) return false;
     // Most envelopes have the creator of the one before. Parsing all headers took 4 % of an orderer's CPU.
