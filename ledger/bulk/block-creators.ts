@@ -14,16 +14,24 @@ export type BlockCreators = {
 };
 
 const native = nativeStorage();
-/** Offset and length of each creator, after two words for the counts. Allocated at its first use. */
+/** The addon writes offset and length of each creator, after two words for the counts. */
+export const creatorWords = (creatorsMax: number): number => 2 + 2 * creatorsMax;
+/** Allocated at its first use. */
 let words = new Uint32Array(0);
 
 /** `data`: common.BlockData. An envelope with malformed headers has no creator. */
 export function findCreators(data: Uint8Array, creatorsMax: number): BlockCreators {
-  if (words.length !== 2 + 2 * creatorsMax) words = new Uint32Array(2 + 2 * creatorsMax);
+  if (words.length !== creatorWords(creatorsMax))
+    words = new Uint32Array(creatorWords(creatorsMax));
   // The addon reads canonical envelopes only. Block 0 and Fabric's own orderers have others.
   if (!native?.findCreators(data, words)) return referenceFindCreators(data, creatorsMax);
+  return readCreators(data, words);
+}
+
+/** `words`: what the addon has found in the data. */
+export function readCreators(data: Uint8Array, words: Uint32Array): BlockCreators {
   const [count, length] = [words[0]!, words[1]!];
-  if (length > creatorsMax) return { count, creators: undefined };
+  if (creatorWords(length) > words.length) return { count, creators: undefined };
   const creators: Uint8Array[] = [];
   for (let at = 2; creators.length < length; at += 2)
     creators.push(data.subarray(words[at], words[at]! + words[at + 1]!));

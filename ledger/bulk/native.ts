@@ -34,6 +34,10 @@ type NativeJobs = {
   sha256(bytes: Uint8Array, digest: Uint8Array): number;
   mergeEntries(...merge: Parameters<NativeStorage['mergeEntries']>): number;
   concat(into: Uint8Array, ...parts: readonly Uint8Array[]): number;
+  /** As in `NativeStorage`. The result is 1 for true. */
+  findCreators(data: Uint8Array, words: Uint32Array): number;
+  /** Missing if the processor lacks the instructions. */
+  readonly crc32?: (bytes: Uint8Array) => number;
   /** `parts`: lengths and envelopes of each batch. The result is the length of the data, or −1. */
   join(data: Uint8Array, dataHash: Uint8Array, ...parts: readonly Uint8Array[]): number;
 };

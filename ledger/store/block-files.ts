@@ -236,7 +236,8 @@ function placeEntries(file: string, start: number, entries: readonly Entry[]): P
   return entries.map((entry) => {
     const place = { file, offset, length: entryLength(entry) };
     offset += place.length;
-    return { number: entry.number, summary: entry.summary, bytes: entry.bytes, place };
+    const { number, summary, bytes, creators } = entry;
+    return { number, summary, bytes, creators, place };
   });
 }
 

@@ -7,11 +7,13 @@ import type { DualSlotFile } from '../io/dual-slot-file.ts';
 import { fromHex, toHex } from '../text.ts';
 import type { BlockNumber } from '../types.ts';
 import { assertFollows, verifiedEntry } from './block-integrity.ts';
+import { finishEntries } from './finish-entries.ts';
 import type { HashIndex } from './hash-index.ts';
 import { isStored, type StoredRange } from './pruning-marks.ts';
 import { RecentBlocks } from './recent-blocks.ts';
-import { type Entry, encodeSummary, headerHashOf } from './segment-entry.ts';
+import { beginSummary, type Entry, headerHashOf } from './segment-entry.ts';
 import type { ChainStart, ChainWriter, NewBlock, PruningPoint } from './store.ts';
+import type { StoreJobs } from './store-jobs.ts';
 import type { StoredChain } from './stored-chain.ts';
 
 /**
@@ -40,6 +42,7 @@ export type ChainStoreDependencies = {
   readonly chain: StoredChain;
   readonly tip: DualSlotFile;
   readonly index: HashIndex;
+  readonly jobs?: StoreJobs | undefined;
   /** Memory for the newest blocks, in bytes. */
   readonly recentBytes: number;
   readonly onFatal: (error: Error) => void;
@@ -52,7 +55,7 @@ export type ChainStoreDependencies = {
 export class ChainStore implements ChainWriter {
   readonly notes: readonly string[];
   readonly recent: RecentBlocks;
-  /** Appended blocks that are not durable yet, in ascending order. */
+  /** Appended blocks that are not durable yet, in ascending order. Their write adds the checksums. */
   readonly waiting = new Map<BlockNumber, Entry>();
   waitingBytes = 0;
   height: number;
@@ -102,7 +105,7 @@ export class ChainStore implements ChainWriter {
     }
     const bytes = this.recent.add(number, parts);
     assertFollows(this.#dependencies.crypto, block, bytes, this.tip);
-    const entry = { number, bytes, summary: encodeSummary(number, headerHash, bytes, envelopeIds) };
+    const entry = { number, bytes, summary: beginSummary(headerHash, envelopeIds) };
     this.#dependencies.index.add(envelopeIds, 32);
     this.waiting.set(number, entry);
     this.waitingBytes += bytes.length;
@@ -230,7 +233,7 @@ export class ChainStore implements ChainWriter {
   }
 
   async #writeSome(): Promise<void> {
-    const { chain, tip, index } = this.#dependencies;
+    const { chain, tip, index, jobs } = this.#dependencies;
     const batch: Entry[] = [];
     let bytes = 0;
     for (const entry of this.waiting.values()) {
@@ -240,7 +243,9 @@ export class ChainStore implements ChainWriter {
     }
     const height = batch.at(-1)!.number + 1;
     const hash = headerHashOf(batch.at(-1)!);
-    await chain.append(batch);
+    const finishing = finishEntries(batch, jobs);
+    const entries = finishing instanceof Promise ? await finishing : finishing;
+    await chain.append(entries);
     // After blocks were lost, the tip file keeps the old height until the ledger has reached it
     // again, possibly with another block.
     if (height >= tip.value.height) await tip.write({ height, hash });

@@ -12,7 +12,6 @@ import { fileNames } from './file-names.ts';
 import { HashIndex } from './hash-index.ts';
 import { createLookups } from './lookups.ts';
 import type { Store } from './store.ts';
-import type { StoreJobs } from './store-jobs.ts';
 import type { StoredChain } from './stored-chain.ts';
 
 export const emptyTip: SlotValue = { height: 0, hash: new Uint8Array(32) };
@@ -20,7 +19,6 @@ export const emptyTip: SlotValue = { height: 0, hash: new Uint8Array(32) };
 export type OpenChainOptions = Omit<ChainStoreDependencies, 'chain' | 'tip' | 'index' | 'notes'> & {
   /** The orderer's folder, which contains the ledger. */
   readonly home: Folder;
-  readonly jobs?: StoreJobs | undefined;
 };
 
 /** `notes` already contains what was found in the files. If this rejects, it has closed `chain`. */

@@ -16,6 +16,7 @@
  * entry begins after a damaged one. Clients cannot know it, so no envelope can contain a forged entry.
  */
 import { allocateBytes } from '../allocate-bytes.ts';
+import type { BlockCreators } from '../bulk/block-creators.ts';
 import { crc32 } from '../io/crc32.ts';
 import { equalBytes } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
@@ -37,6 +38,8 @@ export type Entry = {
   readonly number: BlockNumber;
   readonly bytes: Uint8Array;
   readonly summary: Uint8Array;
+  /** Not stored. Present if they were found before the write (`finish-entries.ts`). */
+  readonly creators?: BlockCreators | undefined;
 };
 
 export type EntryHeader = {
@@ -109,17 +112,27 @@ export function encodeSummary(
   block: Uint8Array,
   envelopeIds: Uint8Array,
 ): Uint8Array {
+  const summary = beginSummary(headerHash, envelopeIds);
+  finishSummary(number, summary, crc32(block));
+  return summary;
+}
+
+/** A summary without its two checksums, which `finishSummary` adds. */
+export function beginSummary(headerHash: Uint8Array, envelopeIds: Uint8Array): Uint8Array {
   const summary = allocateBytes(shortIdsOffset + envelopeIds.length / 4 + checksumBytes);
   summary.set(headerHash);
-  setWord(summary, blockChecksumOffset, crc32(block));
   const ids = new DataView(envelopeIds.buffer, envelopeIds.byteOffset, envelopeIds.length);
   const shortIds = new DataView(summary.buffer, summary.byteOffset + shortIdsOffset);
   for (let from = 0, to = 0; from < envelopeIds.length; from += 32, to += shortIdBytes) {
     shortIds.setInt32(to, ids.getInt32(from, true), true);
     shortIds.setInt32(to + 4, ids.getInt32(from + 4, true), true);
   }
-  setWord(summary, summary.length - checksumBytes, summaryChecksum(summary, number));
   return summary;
+}
+
+export function finishSummary(number: BlockNumber, summary: Uint8Array, blockCrc: number): void {
+  setWord(summary, blockChecksumOffset, blockCrc);
+  setWord(summary, summary.length - checksumBytes, summaryChecksum(summary, number));
 }
 
 /** True if the summary is intact and belongs to this block number. */

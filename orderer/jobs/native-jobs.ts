@@ -1,5 +1,10 @@
 /** Implements `Jobs` with threads of the addon (`ledger/bulk/native/jobs_wrap.h`), for its scanners. */
 import { allocateBytes } from '../../ledger/allocate-bytes.ts';
+import {
+  creatorWords,
+  readCreators,
+  referenceFindCreators,
+} from '../../ledger/bulk/block-creators.ts';
 import { columnArguments, loadAddon, nativeScannerOf } from '../../ledger/bulk/native.ts';
 import { withAllCores } from '../runtime/cores.ts';
 import type { Jobs } from './jobs.ts';
@@ -21,6 +26,7 @@ function onResult(number: number, result: number): void {
 /** All callers in a thread share the threads that the first job starts. Throws without the addon. */
 export function nativeJobs(threadCount: number): Jobs {
   const { jobs } = loadAddon();
+  const { crc32 } = jobs;
   const run = (addJob: () => number, ...used: readonly unknown[]) =>
     new Promise<number>((resolve) => {
       if (!areThreadsStarted) withAllCores(() => jobs.start(threadCount, onResult));
@@ -45,6 +51,14 @@ export function nativeJobs(threadCount: number): Jobs {
     mergeEntries: (...merge) => run(() => jobs.mergeEntries(...merge), merge),
 
     concat: (into, parts) => run(() => jobs.concat(into, ...parts), into, parts),
+
+    crc32: crc32 && ((bytes) => run(() => crc32(bytes), bytes)),
+
+    async findCreators(data, creatorsMax) {
+      const words = new Uint32Array(creatorWords(creatorsMax));
+      const isCanonical = (await run(() => jobs.findCreators(data, words), data, words)) === 1;
+      return isCanonical ? readCreators(data, words) : referenceFindCreators(data, creatorsMax);
+    },
 
     async sha256(bytes) {
       const digest = allocateBytes(32);

@@ -240,9 +240,9 @@ export const knownBugs: readonly Mutant[] = [
     id: 'M35',
     bug: 'writes the tip file before the ledger',
     file: 'ledger/store/chain-store',
-    was: 'await chain.append(batch);',
+    was: 'await chain.append(entries);',
     becomes:
-      'if (height > tip.value.height) await tip.write({ height, hash }); await chain.append(batch);',
+      'if (height > tip.value.height) await tip.write({ height, hash }); await chain.append(entries);',
   },
   {
     id: 'M36',

@@ -20,6 +20,8 @@ class Jobs {
     addon::setFunction<join>(exports, "join");
     addon::setFunction<mergeEntries>(exports, "mergeEntries");
     addon::setFunction<concat>(exports, "concat");
+    addon::setFunction<findCreators>(exports, "findCreators");
+    if (hasFastCrc32()) addon::setFunction<crc32>(exports, "crc32");
     return exports;
   }
 
@@ -102,6 +104,14 @@ class Jobs {
       merge();
       return 0;
     });
+  }
+
+  static uint32_t findCreators(addon::Call& call, Bytes data, std::span<uint32_t> words) {
+    return add(call, storage::prepareCreatorSearch(call, data, words));
+  }
+
+  static uint32_t crc32(addon::Call& call, Bytes bytes) {
+    return add(call, [=] { return bulk::crc32(bytes, 0); });
   }
 
   /// Further arguments: the parts.

@@ -82,10 +82,15 @@ inline void searchFilters(Call& call, Bytes envelopeIds, std::span<uint8_t> mayb
   if (call.good()) search();
 }
 
-/// False if an envelope cannot be read.
-inline bool findCreators(Call& call, Bytes data, std::span<uint32_t> words) {
+/// Returns the search, which may run if `call` is good. It returns false if an envelope cannot be read.
+inline auto prepareCreatorSearch(Call& call, Bytes data, std::span<uint32_t> words) {
   call.require(words.size() >= 2 && data.size() <= UINT32_MAX, "room for two counts expected");
-  return call.good() && bulk::findCreators(data, words);
+  return [=] { return bulk::findCreators(data, words); };
+}
+
+inline bool findCreators(Call& call, Bytes data, std::span<uint32_t> words) {
+  const auto search = prepareCreatorSearch(call, data, words);
+  return call.good() && search();
 }
 
 /// Returns the number of bytes that were copied.
