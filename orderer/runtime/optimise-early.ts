@@ -4,7 +4,7 @@
  * light load.
  *
  * Node 20 optimises a function that has used up its *budget* of executed bytecode a number of times. By
- * default it also copies functions of up to 460 bytes into each caller, which takes most of its time.
+ * default it also copies up to 920 bytes of called functions into each caller, which takes most of its time.
  * That makes a small block a tenth faster, because a call with cold caches is expensive. A large block
  * gains nothing by it, and the compiler would take a fifth of the throughput in the first minute.
  *
@@ -17,7 +17,7 @@ import { setFlagsFromString } from 'node:v8';
 const nodeVersion = Number.parseInt(process.versions.node, 10);
 const hasCallCounts = nodeVersion >= 22 && nodeVersion <= 24;
 const callsUntilOptimised = { 'small-blocks': 300, 'large-blocks': 3000 } as const;
-const inlinedBytesMax = { 'small-blocks': 460, 'large-blocks': 60 } as const;
+const inlinedBytesMax = { 'small-blocks': 920, 'large-blocks': 120 } as const;
 type Load = keyof typeof inlinedBytesMax;
 let isEarly = false;
 
@@ -25,7 +25,9 @@ function setBudgets(budgetsPerFunction: number, load: Load): void {
   setFlagsFromString('--interrupt-budget=1500');
   // Otherwise the first pass of each loop is compiled once more.
   setFlagsFromString('--no-turbo-loop-peeling');
-  setFlagsFromString(`--max-inlined-bytecode-size=${inlinedBytesMax[load]}`);
+  // The limit for a single function, `--max-inlined-bytecode-size`, must stay as it is. A compilation on
+  // another thread checks it twice, and aborts the process if it has fallen in between.
+  setFlagsFromString(`--max-inlined-bytecode-size-cumulative=${inlinedBytesMax[load]}`);
   setFlagsFromString(`--ticks-before-optimization=${budgetsPerFunction}`);
 }
 

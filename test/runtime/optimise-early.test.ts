@@ -15,3 +15,23 @@ t.test('early optimisation: sets only known flags, and only on Node 20 and 22 to
   const laterCount = /^2[2-4]\./.test(process.versions.node) ? 2 : 1;
   t.equal(Number(stdout), process.versions.node.startsWith('20.') ? 3 : laterCount);
 });
+
+t.test('early optimisation: V8 survives changes of the flags while it compiles', async (t) => {
+  const module = new URL('../../orderer/runtime/optimise-early.js', import.meta.url).href;
+  // Each copy of the module optimises once, as that of each thread does.
+  const program = `
+    const copies = [];
+    while (copies.length < 1500) copies.push(await import(${JSON.stringify(module)} + '?' + copies.length));
+    copies[0].prepareEarlyOptimisation();
+    const callee = 'function g(x) {' + 'x = (x * 3 + 1) % 1000;'.repeat(8) + 'return x }';
+    while (copies.length > 0) {
+      const caller = new Function(callee + 'return (x) => ' + 'g(x) + '.repeat(6) + copies.length)();
+      for (let change = 0; change < 10; change++) {
+        copies.pop().optimiseEarly(change % 2 === 0 ? 'small-blocks' : 'large-blocks');
+        for (let call = 0; call < 300; call++) caller(call);
+      }
+    }`;
+  const { status, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', program]);
+  t.equal(`${stderr}`, '');
+  t.equal(status, 0);
+});
