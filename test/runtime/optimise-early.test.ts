@@ -16,7 +16,7 @@ t.test('early optimisation: sets only known flags, and only on Node 20 and 22 to
   t.equal(Number(stdout), process.versions.node.startsWith('20.') ? 3 : laterCount);
 });
 
-t.test('early optimisation: V8 survives changes of the flags while it compiles', async (t) => {
+t.test('early optimisation: the flags can change during a compilation', async (t) => {
   const module = new URL('../../orderer/runtime/optimise-early.js', import.meta.url).href;
   // Each copy of the module optimises once, as that of each thread does.
   const program = `
