@@ -4,6 +4,7 @@
 
 #include <pthread.h>
 #include <sched.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <atomic>
@@ -76,7 +77,25 @@ class WriteThread {
   }
 
  private:
+  /// Since Linux 6.12, a thread with a shorter time slice displaces others when it is woken. A durable
+  /// write wakes this one up to four times for microseconds, and the disk would stand still each time
+  /// until the core is free. The thread gets no larger share of the core. Older kernels ignore the call.
+  static void requestShortSlice() {
+    // `sched_attr` of the kernel, which the C library declares only since version 2.41.
+    struct {
+      uint32_t size, policy;
+      uint64_t flags;
+      int32_t nice;
+      uint32_t priority;
+      uint64_t sliceNs, deadlineNs, periodNs;
+    } attributes{};
+    if (syscall(SYS_sched_getattr, 0, &attributes, sizeof attributes, 0) != 0) return;
+    attributes.sliceNs = 100'000;  // the least that Linux grants
+    if (attributes.policy == SCHED_OTHER) syscall(SYS_sched_setattr, 0, &attributes, 0);
+  }
+
   void run() {
+    requestShortSlice();
     for (started_.receive(); !isStopping_; started_.receive()) {
       const auto& [descriptor, offset, bytes] = write_;
       do result_ = ::pwrite(descriptor, bytes.data(), bytes.size(), offset);
