@@ -7,14 +7,27 @@ const digits = '0123456789abcdef';
 const digitCodes = Uint8Array.from(digits, (digit) => digit.charCodeAt(0));
 
 export function toHex(bytes: Uint8Array): string {
-  const codes: number[] = [];
-  for (const byte of bytes) codes.push(digitCodes[byte >> 4]!, digitCodes[byte & 15]!);
+  const codes = new Array<number>(2 * bytes.length);
+  for (let at = 0; at < bytes.length; at++) {
+    codes[2 * at] = digitCodes[bytes[at]! >> 4]!;
+    codes[2 * at + 1] = digitCodes[bytes[at]! & 15]!;
+  }
   return String.fromCharCode(...codes);
 }
 
 /** Throws unless the text consists of pairs of lowercase hex digits. */
 export function fromHex(text: string): Uint8Array {
-  return new FieldWriter().hex(text, text.length >> 1).finish();
+  return decodeHex(text, new Uint8Array(text.length >> 1));
+}
+
+/** Fills `bytes` and returns them. Throws unless the text has two lowercase hex digits for each. */
+export function decodeHex(text: string, bytes: Uint8Array): Uint8Array {
+  const count = 2 * bytes.length;
+  if (text.length !== count)
+    throw new RangeError(`a counter field has ${text.length} hex digits instead of ${count}`);
+  for (let at = 0; at < count; at += 2)
+    bytes[at >> 1] = 16 * digitValue(text.charCodeAt(at)) + digitValue(text.charCodeAt(at + 1));
+  return bytes;
 }
 
 function digitValue(code: number): number {
@@ -48,10 +61,7 @@ export class FieldWriter {
   }
 
   hex(text: string, count: number): this {
-    if (text.length !== 2 * count)
-      throw new RangeError(`a counter field has ${text.length} hex digits instead of ${2 * count}`);
-    for (let at = 0; at < text.length; at += 2)
-      this.#bytes.push(16 * digitValue(text.charCodeAt(at)) + digitValue(text.charCodeAt(at + 1)));
+    for (const byte of decodeHex(text, new Uint8Array(count))) this.#bytes.push(byte);
     return this;
   }
 

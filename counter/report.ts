@@ -1,5 +1,5 @@
 /** What a counter and the verifiers of its reports must compute alike. `README.md` has the layouts. */
-import { FieldReader, FieldWriter, fromHex, toHex } from './fields.ts';
+import { decodeHex, FieldReader, FieldWriter, toHex } from './fields.ts';
 import {
   type CounterEpoch,
   type CounterVote,
@@ -24,9 +24,12 @@ export function compareVotes(a: Omit<CounterVote, 'head'>, b: Omit<CounterVote, 
   return a.votedView - b.votedView || a.sequence - b.sequence;
 }
 
+/** The input of `nextHead`. New arrays would each allocate memory when a native hash reads them. */
+const hashed = { head: new Uint8Array(digestBytes), digest: new Uint8Array(digestBytes) };
+
 /** The head of a chain after one more proposal. The first head of an epoch is its id. */
 export function nextHead(sha256: Sha256, head: string, digest: string): string {
-  return toHex(sha256(fromHex(head), fromHex(digest)));
+  return toHex(sha256(decodeHex(head, hashed.head), decodeHex(digest, hashed.digest)));
 }
 
 export function writeEpoch(writer: FieldWriter, epoch: CounterEpoch): FieldWriter {
