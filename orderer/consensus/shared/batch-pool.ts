@@ -73,7 +73,8 @@ export function addBatch(
   while (index > 0 && comesBefore(reference, (queue[index - 1] as PooledBatch).reference)) index--;
   const readyAt = state.ticks;
   const batch = { reference, content, sequence, ordered: false, readyAt, overtakenTicks: 0 };
-  queue.splice(index, 0, batch);
+  if (index === queue.length) queue.push(batch);
+  else queue.splice(index, 0, batch);
   pool.batches.set(reference.digest, batch);
   // Drop the batch that would be proposed last. If others order it, `fetch` requests it again.
   if (queue.length > waitingBatchesMax(config)) {
@@ -127,8 +128,8 @@ export function freeUpTo({ pool }: SharedState, sequence: Sequence): void {
 
 function removeFromQueue(pool: BatchPool, batch: PooledBatch): void {
   const queue = pool.waitingByOrigin[batch.reference.origin] as PooledBatch[];
-  const index = queue.indexOf(batch);
-  if (index >= 0) queue.splice(index, 1);
+  if (queue[0] === batch) queue.shift();
+  else if (queue.includes(batch)) queue.splice(queue.indexOf(batch), 1);
 }
 
 /** Call when these batches took effect. */

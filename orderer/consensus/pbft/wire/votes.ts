@@ -12,7 +12,7 @@ import type { VoteCodec } from '../../interface.ts';
 import type { Commit, Prepare } from '../message.ts';
 
 /** Phase 3 is that of attestations. */
-const phases = { prepare: 1, commit: 2 } as const;
+const phaseOf = (kind: 'prepare' | 'commit'): number => (kind === 'prepare' ? 1 : 2);
 const offsets = { phase: 2, view: 4, sequence: 8, digest: 16 } as const;
 const registerBytes = 48;
 
@@ -24,7 +24,7 @@ export const voteCodec: VoteCodec<Prepare | Commit> = {
 
   encode({ kind, view, sequence, digest }) {
     const bytes = allocateBytes(registerBytes);
-    bytes[offsets.phase] = phases[kind];
+    bytes[offsets.phase] = phaseOf(kind);
     writeU32(bytes, offsets.view, view);
     writeU64(bytes, offsets.sequence, sequence);
     writeHex(bytes, offsets.digest, digestBytes, digest);
@@ -33,7 +33,7 @@ export const voteCodec: VoteCodec<Prepare | Commit> = {
 
   decode(window, index, bytes) {
     const kind = index < window ? 'prepare' : 'commit';
-    if (bytes.length !== registerBytes || bytes[offsets.phase] !== phases[kind]) return undefined;
+    if (bytes.length !== registerBytes || bytes[offsets.phase] !== phaseOf(kind)) return undefined;
     const sequence = readU64(bytes, offsets.sequence);
     if (sequence < 1 || sequence % window !== index % window) return undefined;
     const view = readU32(bytes, offsets.view);
