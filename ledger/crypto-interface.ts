@@ -22,6 +22,17 @@ export interface VerificationKey {
   verify(message: Uint8Array, signature: Uint8Array): boolean;
 }
 
+/** For each signature 1 if it is valid, else 0. */
+export function verifyEach(
+  keys: readonly VerificationKey[],
+  messages: readonly Uint8Array[],
+  signatures: readonly Uint8Array[],
+): Uint8Array {
+  return Uint8Array.from(keys, (key, row) =>
+    key.verify(messages[row]!, signatures[row]!) ? 1 : 0,
+  );
+}
+
 /** The key of a consenter, or of a client in channels with Verbatim's own rules. */
 export interface PublicKey extends VerificationKey {
   readonly algorithm: 'ed25519' | 'p256';

@@ -8,12 +8,13 @@
  */
 import { createRequire } from 'node:module';
 import { nativeBulk } from '../bulk/native.ts';
-import type {
-  CertificateCrypto,
-  Crypto,
-  PublicKey,
-  Signer,
-  VerificationKey,
+import {
+  type CertificateCrypto,
+  type Crypto,
+  type PublicKey,
+  type Signer,
+  type VerificationKey,
+  verifyEach,
 } from '../crypto-interface.ts';
 import { createCrypto, ed25519Key } from './certificate-key.ts';
 import { Ed25519TableKeys } from './ed25519-table-keys.ts';
@@ -91,10 +92,7 @@ export function verifySignatures(
   const verifier = keys.some(({ algorithm }) => algorithm === 'p256')
     ? p256Verifier
     : ed25519TableKeys;
-  if (verifier !== undefined) return verifier.verifyAll(keys, messages, signatures);
-  return Uint8Array.from(keys, (key, row) =>
-    key.verify(messages[row]!, signatures[row]!) ? 1 : 0,
-  );
+  return verifier?.verifyAll(keys, messages, signatures) ?? verifyEach(keys, messages, signatures);
 }
 
 function sodiumPublicKey(sodium: Sodium, key: Uint8Array): PublicKey {

@@ -23,7 +23,7 @@ export type CertificationOptions = CertifierOptions & SigningPaceOptions & { rea
 
 export type CertificationDependencies = Pick<
   CertifierDependencies,
-  'signatories' | 'equivocationDetector' | 'trace'
+  'signatories' | 'equivocationDetector' | 'trace' | 'verifyAll'
 > &
   Pick<Services, 'store' | 'signer' | 'random' | 'afterAnswers' | 'bufferPool'> & {
     readonly port: CertificationPort;

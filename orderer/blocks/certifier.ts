@@ -1,12 +1,12 @@
 /**
  * Collects the signatures of decided blocks, until a quorum of them forms the certificate
  * (protocol.md §3.9). Votes do not wait for this. A signature is verified only when the certificate
- * of its block is asked for, and only while the block lacks a quorum.
+ * of its block or of one shortly before it is asked for, and only while the block lacks a quorum.
  */
 
 import { joinBytes } from '../../ledger/allocate-bytes.ts';
 import { type SignerName, signedBytes, signerHeader } from '../../ledger/certificate.ts';
-import type { PublicKey } from '../../ledger/crypto-interface.ts';
+import { type PublicKey, verifyEach } from '../../ledger/crypto-interface.ts';
 import { equalBytes, hasBytesAt } from '../../ledger/protobuf.ts';
 import type { BlockSignature } from '../../ledger/types.ts';
 import type { ReplicaId } from '../consensus/types.ts';
@@ -24,7 +24,7 @@ import {
 
 export type Signatory = SignerName & { readonly key: PublicKey };
 
-export type CertifierDependencies = Pick<Services, 'trace'> & {
+export type CertifierDependencies = Pick<Services, 'trace' | 'verifyAll'> & {
   readonly signatories: readonly Signatory[];
   readonly equivocationDetector: EquivocationDetector;
   readonly blockSigner: Pick<BlockSigner, 'sign'>;
@@ -53,6 +53,11 @@ type UncertifiedBlock = {
   requests: number;
 };
 
+/** A signature that is about to be verified. */
+type Candidate = { readonly uncertified: UncertifiedBlock; readonly received: ReceivedSignature };
+
+/** Signatures that are verified together share one inversion, which is a quarter of the work for one. */
+const blocksPerVerificationMax = 16;
 /** Ticks after which a signature is sent again while its block has no certificate. */
 const resendTicks = 20;
 /**
@@ -156,8 +161,8 @@ export class Certifier {
       this.#explain('the block is not decided here yet', signer, number);
     if (signer === from) this.#keepUnverified(number, received);
     // A forwarded signature is verified at once, so that a forged one displaces no other.
-    else if (uncertified !== undefined && !this.#addSignature(uncertified, received))
-      return 'malformed';
+    else if (uncertified !== undefined && this.#isUseful(uncertified, received))
+      return this.#countValid([{ uncertified, received }]).length > 0 ? 'malformed' : 'handled';
     return 'handled';
   }
 
@@ -184,18 +189,29 @@ export class Certifier {
     if (index < 0) return true;
     const uncertified = this.#uncertified[index];
     if (uncertified === undefined) return false;
-    const unverified = this.#unverified[index];
-    // The own signature has to be made anyway, and saves a verification.
-    if (unverified !== undefined || uncertified.own?.signature !== undefined)
-      this.#addOwnSignature(uncertified);
-    if (unverified !== undefined) {
-      this.#unverified[index] = undefined;
-      for (const received of unverified) {
-        if (!this.#addSignature(uncertified, received))
-          this.#dependencies.onInvalidSignature(received.replica);
-      }
-    }
+    if (uncertified.own?.signature !== undefined) this.#addOwnSignature(uncertified);
+    // A further signature takes the place of an invalid one.
+    while (this.#unverified[index] !== undefined) this.#verifyBlocks(index, index + 1);
     return this.#isComplete(uncertified);
+  }
+
+  /** Verifies the signatures that these blocks lack, up to the first block for which none has arrived. */
+  #verifyBlocks(fromIndex: number, toIndex: number): void {
+    const candidates: Candidate[] = [];
+    for (let index = fromIndex; index < toIndex; index++) {
+      const uncertified = this.#uncertified[index];
+      const unverified = this.#unverified[index];
+      if (uncertified === undefined || unverified === undefined) break;
+      // The own signature has to be made anyway, and saves a verification.
+      this.#addOwnSignature(uncertified);
+      const useful = unverified.filter((received) => this.#isUseful(uncertified, received));
+      const lacking = this.#options.quorum - uncertified.signatures.length;
+      for (const received of useful.slice(0, lacking)) candidates.push({ uncertified, received });
+      this.#unverified[index] = useful.length > lacking ? useful.slice(lacking) : undefined;
+    }
+    if (candidates.length === 0) return;
+    for (const replica of this.#countValid(candidates))
+      this.#dependencies.onInvalidSignature(replica);
   }
 
   #addOwnSignature(uncertified: UncertifiedBlock): void {
@@ -205,31 +221,42 @@ export class Certifier {
     countSignature(uncertified, self, this.#dependencies.blockSigner.sign(own));
   }
 
-  /** False if the signature is invalid. */
-  #addSignature(uncertified: UncertifiedBlock, { replica, frame }: ReceivedSignature): boolean {
+  /** True if the block needs this signature, provided that it is valid. */
+  #isUseful(uncertified: UncertifiedBlock, { replica, frame }: ReceivedSignature): boolean {
     const { metadataValue, headerDer, number } = uncertified.block;
     if (uncertified.signers.includes(replica) || this.#isComplete(uncertified)) {
       this.#explain('duplicate, or a quorum has signed', replica, number);
-      return true;
-    }
-    // Either the signer is faulty or this replica is. In that case state transfer brings the right
-    // block.
-    if (
-      !equalBytes(frame.headerDer, headerDer) ||
-      !equalBytes(frame.metadataValue, metadataValue)
-    ) {
-      this.#explain('the signer has another block with this number', replica, number);
-      return true;
-    }
-    const { key, id, creator } = this.#dependencies.signatories[replica] as Signatory;
-    const { identifierHeader, signature } = frame;
-    if (!key.verify(signedIn(frame), signature)) {
-      this.#explain('invalid signature', replica, number);
       return false;
     }
-    const consenter = creator === undefined ? id : 0;
-    countSignature(uncertified, replica, { consenter, identifierHeader, signature });
-    return true;
+    if (equalBytes(frame.headerDer, headerDer) && equalBytes(frame.metadataValue, metadataValue))
+      return true;
+    // Either the signer is faulty or this replica is. In that case state transfer brings the right
+    // block.
+    this.#explain('the signer has another block with this number', replica, number);
+    return false;
+  }
+
+  /** Verifies the signatures together, and counts the valid ones. Returns the signers of the others. */
+  #countValid(candidates: readonly Candidate[]): ReplicaId[] {
+    const { signatories, verifyAll = verifyEach } = this.#dependencies;
+    const validity = verifyAll(
+      candidates.map(({ received }) => (signatories[received.replica] as Signatory).key),
+      candidates.map(({ received }) => signedIn(received.frame)),
+      candidates.map(({ received }) => received.frame.signature),
+    );
+    const invalid: ReplicaId[] = [];
+    candidates.forEach(({ uncertified, received: { replica, frame } }, row) => {
+      const { number, identifierHeader, signature } = frame;
+      const { id, creator } = signatories[replica] as Signatory;
+      const consenter = creator === undefined ? id : 0;
+      if (validity[row] === 1)
+        countSignature(uncertified, replica, { consenter, identifierHeader, signature });
+      else {
+        this.#explain('invalid signature', replica, number);
+        invalid.push(replica);
+      }
+    });
+    return invalid;
   }
 
   #explain(reason: string, replica: ReplicaId, block: number): void {
@@ -246,7 +273,9 @@ export class Certifier {
    */
   takeCertified(): { block: DecidedBlock; signatures: readonly BlockSignature[] } | undefined {
     const uncertified = this.#uncertified[0];
-    if (uncertified === undefined || !this.isCertified(this.#nextNumber)) return undefined;
+    if (uncertified === undefined) return undefined;
+    if (!this.#isComplete(uncertified)) this.#verifyBlocks(0, blocksPerVerificationMax);
+    if (!this.isCertified(this.#nextNumber)) return undefined;
     this.#uncertified.shift();
     this.#unverified.shift();
     this.#nextNumber++;

@@ -4,7 +4,7 @@
  */
 import type { BulkOperations, Columns, Scanner } from '../../ledger/bulk/bulk.ts';
 import type { ConfigWriter } from '../../ledger/config/fabric-update.ts';
-import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
+import type { Crypto, Signer, verifyEach } from '../../ledger/crypto-interface.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import type { Trace } from '../consensus/trace.ts';
 import type { ConfigHistory } from '../epoch/config-history.ts';
@@ -26,6 +26,8 @@ export type Services = {
   readonly journal: Journal;
   readonly transport: Transport;
   readonly crypto: Crypto;
+  /** Does what `verifyEach` does, in less time for the keys of `crypto`. */
+  readonly verifyAll?: typeof verifyEach;
   readonly signer: Signer;
   /** Signs configs in channels that list the TLS certificates of the consenters only. */
   readonly writer?: (() => ConfigWriter) | undefined;

@@ -4,6 +4,7 @@ import t from 'tap';
 import { encodeBlock, headerDer, parseBlock } from '../../ledger/block.ts';
 import { certificateMetadata, parseCertificate, signBlock } from '../../ledger/certificate.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { verifyEach } from '../../ledger/crypto-interface.ts';
 import { verifyBlocks } from '../../ledger/verify/verify-blocks.ts';
 import type { DecidedBlock } from '../../orderer/blocks/assembler.ts';
 import { Certifier } from '../../orderer/blocks/certifier.ts';
@@ -100,3 +101,40 @@ t.test(
     );
   },
 );
+
+t.test('certifier: waiting blocks are verified together, and a forgery is replaced', async (t) => {
+  const { config, signers } = new SignedChain(7);
+  const groupSizes: number[] = [];
+  const forgers: number[] = [];
+  const certifier = new Certifier(
+    { self: 6, quorum: 5, window: 8 },
+    {
+      signatories: config.consenters,
+      ...unusedPorts,
+      equivocationDetector: noopEquivocationDetector(),
+      onInvalidSignature: (replica) => forgers.push(replica),
+      verifyAll(keys, messages, signatures) {
+        groupSizes.push(keys.length);
+        return verifyEach(keys, messages, signatures);
+      },
+    },
+    1,
+  );
+  const forgersByBlock = [[], [1], [0, 5]];
+  for (const [index, forging] of forgersByBlock.entries()) {
+    const block = { number: index + 1, headerDer: randomBytes(8), metadataValue: randomBytes(8) };
+    certifier.addBlock(block as unknown as DecidedBlock, undefined);
+    for (let replica = 0; replica < 6; replica++) {
+      const named = { id: replica + 1, signer: signers[forging.includes(replica) ? 6 : replica]! };
+      const signature = signBlock(named, randomBytes(24), block.metadataValue, block.headerDer);
+      certifier.onSignature(replica, signatureFrame(block, signature, false));
+    }
+  }
+  const takeSigners = () => certifier.takeCertified()?.signatures.map(({ consenter }) => consenter);
+  t.strictSame(takeSigners(), [1, 2, 3, 4, 5]);
+  t.strictSame(groupSizes, [15], 'a quorum for each of the three blocks');
+  t.strictSame(takeSigners(), [1, 3, 4, 5, 6]);
+  t.equal(takeSigners(), undefined, 'four valid signatures are no certificate');
+  t.strictSame(groupSizes, [15, 2]);
+  t.strictSame(forgers, [1, 0, 5]);
+});

@@ -321,8 +321,8 @@ export const knownBugs: readonly Mutant[] = [
     id: 'M48',
     bug: 'counts a block signature without verifying it',
     file: 'orderer/blocks/certifier',
-    was: 'if (!key.verify(signedIn(frame), signature))',
-    becomes: 'if (false)',
+    was: 'if (validity[row] === 1)',
+    becomes: 'if (true)',
   },
   {
     id: 'M49',

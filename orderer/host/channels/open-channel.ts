@@ -11,7 +11,7 @@ import { allocateColumns, type BulkOperations } from '../../../ledger/bulk/bulk.
 import { nativeBulk } from '../../../ledger/bulk/native.ts';
 import { referenceBulk } from '../../../ledger/bulk/reference.ts';
 import type { Consenter } from '../../../ledger/config/membership.ts';
-import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
+import { fastestCrypto, verifySignatures } from '../../../ledger/crypto/sodium.ts';
 import { makeEvidence } from '../../../ledger/verify/evidence.ts';
 import { Pruner, type Retention } from '../../blocks/pruner.ts';
 import { readStoredFile } from '../../files/stored-file.ts';
@@ -129,6 +129,7 @@ export async function openChannel(
         poolBytesMax: settings.poolBytes / 4,
       },
       crypto: fastestCrypto,
+      verifyAll: verifySignatures,
       bulk,
       jobs,
       ...shared,
