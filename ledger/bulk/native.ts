@@ -118,6 +118,7 @@ type Cores = {
   count(): number;
   bind(index: number): boolean;
   unbind(): boolean;
+  giveWay(): void;
 };
 
 type Addon = {

@@ -143,7 +143,12 @@ export class BlocksStage {
 
   /** True while there is work that depends on ticks. */
   get isBusy(): boolean {
-    return this.certification.isBusy || this.#assembler.waitingCount > 0;
+    return this.certification.isBusy || this.hasDecisions;
+  }
+
+  /** True if a decision waits for its assembly. */
+  get hasDecisions(): boolean {
+    return this.#assembler.waitingCount > 0;
   }
 
   /**
@@ -164,7 +169,7 @@ export class BlocksStage {
 
   /** Assembles, signs and certifies blocks as far as payload and signatures allow. */
   advance(): void {
-    if (this.#assembler.waitingCount > 0 && !this.#hasConflict) this.#assemble();
+    if (this.hasDecisions && !this.#hasConflict) this.#assemble();
     if (!this.#hasConflict) this.certification.advance();
   }
 
@@ -216,7 +221,7 @@ export class BlocksStage {
       } else if (block !== undefined) this.certification.addBlock(block, effective);
       this.certification.addSequence(assembled, port.onAssembled(assembled));
     }
-    if (this.#assembler.waitingCount === 0) return;
+    if (!this.hasDecisions) return;
     const missing = this.#assembler.missingBatches();
     if (missing.length === 0) return; // The end of its job starts the next turn.
     const reason = 'batches are missing';

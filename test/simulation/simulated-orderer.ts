@@ -246,6 +246,7 @@ export class SimulatedOrderer {
       random: (bytes) => random.nonces.bytes(bytes),
       clock,
       afterAnswers: (callback) => this.schedule(0, callback),
+      giveWay: () => cluster.work.yields++,
       timers: {
         nowMs: () => cluster.eventQueue.now,
         after: (ms, callback) => {

@@ -21,6 +21,7 @@ import { Metrics } from '../../observability/metrics.ts';
 import type { Environment } from '../../reconfiguration/environment.ts';
 import { EpochManager } from '../../reconfiguration/epoch-manager.ts';
 import { BufferPool } from '../../runtime/buffer-pool.ts';
+import { giveWay } from '../../runtime/cores.ts';
 import { randomNonce } from '../../runtime/nonces.ts';
 import { optimiseEarly } from '../../runtime/optimise-early.ts';
 import { systemTimers } from '../../runtime/system-timers.ts';
@@ -152,6 +153,7 @@ export async function openChannel(
       onFatal,
       clock: Date.now,
       afterAnswers: setImmediate,
+      giveWay,
       timers: systemTimers,
       onTurnEnd() {
         ticker.onTurnEnd();
