@@ -233,10 +233,14 @@ export class ReplicaRunner {
     });
   }
 
-  /** The other replicas begin their work while this one ends its turn. */
+  /**
+   * The other replicas begin their work while this one ends its turn. Without a disk to wait for, its
+   * vote follows in this turn, and one wake-up serves both.
+   */
   #sendAtOnce(message: Tagged): void {
+    const { journal, transport } = this.#dependencies;
     this.#send('all', message);
-    this.#dependencies.transport.flush();
+    if (journal.mode !== 'memory') transport.flush();
   }
 
   #send(to: ReplicaId | 'all', message: Tagged): void {

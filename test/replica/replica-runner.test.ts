@@ -5,6 +5,7 @@ import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
 import { pbft } from '../../orderer/consensus/pbft/pbft.ts';
 import { encodeFrame } from '../../orderer/consensus/pbft/wire/codec.ts';
 import { VoteBoard } from '../../orderer/consensus/vote-board.ts';
+import type { Journal } from '../../orderer/journal/journal.ts';
 import { ReplicaRunner } from '../../orderer/replica/replica-runner.ts';
 import { config, genesis } from '../consensus/fixtures.ts';
 import { encodeRegister, registerIndex } from '../support/pbft.ts';
@@ -92,8 +93,13 @@ t.test('runner: an early proposal leaves before the next effect is executed', as
     transport: { sendProposal: () => events.push('send'), flush: () => events.push('flush') },
     port: { persist: () => events.push('persist') },
   } as unknown as ConstructorParameters<typeof ReplicaRunner>[2];
-  new ReplicaRunner(undefined, 0, dependencies).input({ kind: 'proposal-due' });
-  t.strictSame(events, ['send', 'flush', 'persist']);
+  const propose = (mode: Journal['mode']): string[] => {
+    const journal = { mode } as Journal;
+    new ReplicaRunner(undefined, 0, { ...dependencies, journal }).input({ kind: 'proposal-due' });
+    return events.splice(0);
+  };
+  t.strictSame(propose('sync'), ['send', 'flush', 'persist']);
+  t.strictSame(propose('memory'), ['send', 'persist'], 'without a disk, it leaves with the vote');
 });
 
 t.test('runner: the counter is called behind the records, and not after the epoch', async (t) => {
