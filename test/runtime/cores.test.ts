@@ -1,5 +1,7 @@
 import { execFileSync } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
 import t from 'tap';
+import { nativeJobs } from '../../orderer/jobs/native-jobs.ts';
 import { chooseCore } from '../../orderer/runtime/cores.ts';
 import { allowedCores } from '../support/allowed-cores.ts';
 import { sources } from '../support/sources.ts';
@@ -60,20 +62,16 @@ t.test(
   },
 );
 
-t.test('cores: jobs keep off the core of the thread that adds them', needsTwoCores, async (t) => {
-  const program = `
-    import { readdirSync, readFileSync } from 'node:fs';
-    import { nativeJobs } from ${moduleOf('orderer/jobs/native-jobs')};
-    import { allowedCores } from ${moduleOf('test/support/allowed-cores')};
-    await nativeJobs(2).sha256(new Uint8Array(1));
-    const isForJobs = (id) => readFileSync('/proc/self/task/' + id + '/comm', 'utf8') === 'jobs\\n';
-    const jobs = readdirSync('/proc/self/task').filter(isForJobs).map(allowedCores);
-    console.log(JSON.stringify({ main: allowedCores('self'), jobs }));`;
-  const file = `${t.testdir({ 'program.mjs': program })}/program.mjs`;
-  const { main, jobs } = JSON.parse(execFileSync(process.execPath, [file], { encoding: 'utf8' }));
-  t.strictSame(main, cores, 'that thread stays free to move');
-  t.equal(jobs[0].length, cores.length - 1);
-  t.strictSame(jobs, [jobs[0], jobs[0]]);
+t.test('cores: jobs do not displace the thread that adds them', async (t) => {
+  await nativeJobs(2).sha256(new Uint8Array(1));
+  const statOf = (id: string | number) => readFileSync(`/proc/self/task/${id}/stat`, 'utf8');
+  // Field 41 in proc(5).
+  const policyOf = (stat: string) =>
+    ['other', 'fifo', 'rr', 'batch'][Number(stat.split(') ')[1]!.split(' ')[38])];
+  const stats = readdirSync('/proc/self/task').map(statOf);
+  const own = policyOf(statOf(process.pid));
+  const expected = own === 'other' ? 'batch' : own;
+  t.strictSame(stats.filter((stat) => stat.includes('(jobs)')).map(policyOf), [expected, expected]);
 });
 
 t.test(

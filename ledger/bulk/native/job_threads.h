@@ -27,6 +27,7 @@ class JobThreads {
     pthread_t thread;
     while (threads_.size() < count && pthread_create(&thread, nullptr, main, this) == 0) {
       pthread_setname_np(thread, "jobs");
+      neverDisplace(thread);
       threads_.push_back(thread);
     }
   }
@@ -44,7 +45,6 @@ class JobThreads {
   /// If no thread could be started, the job runs in this call.
   void add(Job job) {
     if (threads_.empty()) return job();
-    avoidCallersCore();
     {
       const std::lock_guard lock(mutex_);
       jobs_.push_back(std::move(job));
@@ -53,16 +53,12 @@ class JobThreads {
   }
 
  private:
-  /// Linux often wakes a thread on the core of its waker, even while another core is idle. A job would
-  /// then hold up the thread that it is meant to relieve. So these threads get all cores of the caller
-  /// except the one on which it runs. If the caller is confined to one core, they keep theirs.
-  void avoidCallersCore() {
-    const int core = sched_getcpu();
-    if (core < 0 || std::exchange(callersCore_, core) == core) return;
-    cpu_set_t cores;
-    if (sched_getaffinity(0, sizeof cores, &cores) != 0 || CPU_COUNT(&cores) < 2) return;
-    CPU_CLR(core, &cores);
-    for (const pthread_t thread : threads_) pthread_setaffinity_np(thread, sizeof cores, &cores);
+  /// Linux often wakes a thread on the core of its waker. A job would then displace the thread that it is
+  /// meant to relieve. A thread with the policy `SCHED_BATCH` has the same share of the cores, but displaces
+  /// none when it is woken. Another policy that an operator has chosen stays.
+  static void neverDisplace(pthread_t thread) {
+    const sched_param parameters{};
+    if (sched_getscheduler(0) == SCHED_OTHER) pthread_setschedparam(thread, SCHED_BATCH, &parameters);
   }
 
   /// Empty if the thread must end.
@@ -81,8 +77,6 @@ class JobThreads {
   std::deque<Job> jobs_;
   bool isStopping_ = false;
   std::vector<pthread_t> threads_;
-  /// At the last call of `add`.
-  int callersCore_ = -1;
 };
 
 }  // namespace bulk
