@@ -147,7 +147,9 @@ export class Stages {
       scheduleTurn: port.scheduleTurn,
       onSealed: (batch) => {
         this.#batchTimer.onSealed(batch.reference);
-        this.payload.publish(batch);
+        // On the fast path a decision waits for the slowest backup.
+        const isFast = settings.fastPath && settings.faultModel === 'byzantine';
+        this.payload.publish(batch, isFast && this.ownBatches.isLoneAndAwaited(batch.reference));
         // A primary may have proposed the batch.
         this.noteSequenceInFlight();
       },

@@ -105,19 +105,23 @@ export class PayloadStage {
     return this.#store.unordered.size > 0;
   }
 
-  /** Sends an own batch to all orderers, and journals it. */
-  publish(batch: Batch): void {
+  /**
+   * Sends an own batch to all orderers, and journals it. `wakesAll`: the backups check it while the primary
+   * does, which shortens the decision and costs each of them a further wake-up.
+   */
+  publish(batch: Batch, wakesAll = false): void {
     const { transport, port } = this.#dependencies;
-    this.#broadcast(batch);
+    this.#broadcast(batch, wakesAll);
     // The primary need not wait for the rest of this turn. Its own batch leaves with its proposal.
     if (port.primary() !== this.#options.self) transport.flush();
     this.#validator.markVerified(this.receiver.storeBatch(batch));
   }
 
-  #broadcast({ bytes, split, envelopesHash }: Batch): void {
+  #broadcast({ bytes, split, envelopesHash }: Batch, wakesAll = false): void {
     const { transport, port } = this.#dependencies;
     // The other orderers have nothing to do with such a batch before the proposal wakes them.
-    const isQuiet = this.#options.verify === 'none' && bytes.length <= quietBatchBytesMax;
+    const isQuiet =
+      !wakesAll && this.#options.verify === 'none' && bytes.length <= quietBatchBytesMax;
     const primary = port.primary();
     const wake =
       isQuiet && (primary === this.#options.self || transport.isConnected(primary))

@@ -27,12 +27,12 @@ const cases = [
 // biome-ignore format: the formatter would remove the alignment of the table's columns
 const budgets: Record<WorkKind | 'signedBeforeAnswer', readonly number[]> = {
   //                    certified  decided  fast path off  one down  hybrid  crash
-  turns:                [    27.4,    24.2,          42.7,     26.1,   19.5,  16.5],
+  turns:                [    27.4,    25.7,          42.7,     26.1,   19.5,  16.5],
   batches:              [     3.0,     3.0,           3.0,      2.0,    2.0,   2.0],
   proposals:            [     3.0,     3.0,           3.0,      2.0,    8.0,   8.0],
   registers:            [    12.2,    12.2,          24.0,     12.0,    0.0,   0.0],
   frames:               [    12.6,    12.6,          12.6,      6.3,    6.3,   6.3],
-  wakeups:              [    20.5,    17.5,          32.9,     17.8,   11.5,  11.5],
+  wakeups:              [    20.5,    19.0,          32.9,     17.8,   11.5,  11.5],
   yields:               [     0.0,     9.3,           0.0,      0.0,    0.0,   0.0],
   fileWrites:           [     4.5,     4.5,           8.7,      6.6,    3.4,   3.4],
   ledgerWrites:         [    0.13,    0.13,          0.13,      0.1,    0.1,   0.1],
