@@ -46,7 +46,7 @@ export interface Ordering {
   order(
     channel: string,
     envelope: Uint8Array,
-    nonce: string,
+    nonce: number,
     connection: object,
   ): Promise<OrderResult>;
   updateConfig(channel: string, envelope: Uint8Array): Promise<SubmissionResult>;

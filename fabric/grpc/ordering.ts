@@ -48,7 +48,7 @@ export class SharedOrdering implements Ordering {
   order(
     name: string,
     envelope: Uint8Array,
-    nonce: string,
+    nonce: number,
     connection: object,
   ): Promise<OrderResult> {
     const channel = this.#options.registrar.find(name);

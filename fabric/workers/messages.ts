@@ -14,7 +14,7 @@ export type ChannelState = Pick<
 };
 
 /** A tuple, because a message repeats the names of each object's members. */
-export type OrderHead = readonly [id: number, channel: string, nonce: string, connection: number];
+export type OrderHead = readonly [id: number, channel: string, nonce: number, connection: number];
 
 export type ToMirror =
   | Call

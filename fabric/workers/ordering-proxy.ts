@@ -44,7 +44,7 @@ export class OrderingProxy implements Ordering {
   async order(
     channel: string,
     envelope: Uint8Array,
-    nonce: string,
+    nonce: number,
     connection: object,
   ): Promise<OrderResult> {
     const bytes = envelope.length;
