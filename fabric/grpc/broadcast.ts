@@ -69,7 +69,7 @@ export class BroadcastCall implements CallHandler {
 
   onClose(): void {
     this.#isComplete = true;
-    this.#pending.length = 0;
+    if (this.#pending.length > 0) this.#pending.length = 0;
   }
 
   /** True if the client has shown credentials, with this envelope at the latest. */
