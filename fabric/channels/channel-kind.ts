@@ -23,6 +23,7 @@ import { OrderQueue } from './order-queue.ts';
 import { OtherOrderers } from './other-orderers.ts';
 import { type Credentials, OwnCredentials } from './own-credentials.ts';
 import { copyForPeers } from './peer-signature.ts';
+import { toOrderCall } from './pending-orders.ts';
 import { raftIds } from './raft-ids.ts';
 import { createRestartSteps } from './restart-steps.ts';
 import { orderUnlessCarried } from './spare-copies.ts';
@@ -173,8 +174,8 @@ function createCalls(opened: ApiDependencies, credentials: OwnCredentials) {
   const order = (list: Uint8Array) => queue.order(list);
   const carriers = () => opened.epochs.channel.carriers;
   return {
-    order,
-    orderSpare: (list: Uint8Array) => orderUnlessCarried(list, carriers(), order),
+    order: toOrderCall(order),
+    orderSpare: toOrderCall((list) => orderUnlessCarried(list, carriers(), order)),
     probe: async (list: Uint8Array) => (await carriers().watch(list, 'earlier')).includes(true),
     async blocksForPeers(from: number, countMax: number, bytesMax: number): Promise<Uint8Array[]> {
       const blocks = await opened.store.blocks(from, countMax, bytesMax);

@@ -25,8 +25,9 @@ export class EnvelopeList {
   }
 
   /** Returns the list in a buffer of its own, and begins the next one. */
-  take(): Uint8Array<ArrayBuffer> {
-    const list = this.#buffer.slice(0, this.#length);
+  take(allocate = (bytes: number): Uint8Array => new Uint8Array(bytes)): Uint8Array {
+    const list = allocate(this.#length);
+    list.set(this.#buffer.subarray(0, this.#length));
     this.#length = 0;
     if (this.#buffer.length > keptBytesMax) this.#buffer = new Uint8Array(0);
     return list;

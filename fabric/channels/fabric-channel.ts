@@ -55,9 +55,9 @@ export class FabricChannel implements Channel {
   readonly #options: FabricChannelOptions;
   readonly #clusterLog: ClusterLog;
   readonly #listeners = new Set<(height: number) => void>();
-  readonly #orders = new PendingOrders(async (list) => this.calls.order(list));
+  readonly #orders = new PendingOrders(async (...list) => this.calls.order(...list));
   /** A list is answered as a whole, so spare copies get separate lists and delay no other result. */
-  readonly #spareOrders = new PendingOrders(async (list) => this.calls.orderSpare(list));
+  readonly #spareOrders = new PendingOrders(async (...list) => this.calls.orderSpare(...list));
   readonly #spareCopies = new SpareCopies({
     order: (envelope) => this.#orders.add(envelope),
     orderSpare: (envelope) => this.#spareOrders.add(envelope),

@@ -1,4 +1,9 @@
 /** Collects the envelopes of one turn for the thread of a channel, and waits for their results. */
+import {
+  allocateList,
+  bufferToReturn,
+  releaseBuffer,
+} from '../../orderer/host/channels/list-buffers.ts';
 import type { OrderResult } from './channel.ts';
 import { EnvelopeList } from './envelope-list.ts';
 
@@ -16,17 +21,31 @@ type Submission = {
 /** Resolves to one result for each envelope of the list; undefined if it was accepted. */
 export type OrderList = (list: Uint8Array) => Promise<readonly (OrderResult | undefined)[]>;
 
+/** An `OrderList` between threads. The list is the first `bytes` of the buffer, which may come back. */
+export type OrderCall = (
+  buffer: Uint8Array,
+  bytes: number,
+) => Promise<readonly [results: Awaited<ReturnType<OrderList>>, buffer: Uint8Array | undefined]>;
+
+/** For the thread of the channel. `order` must not read a list after it has resolved. */
+export function toOrderCall(order: OrderList): OrderCall {
+  return async (buffer, bytes) => {
+    const list = buffer.subarray(0, bytes);
+    return [await order(list), bufferToReturn(list)];
+  };
+}
+
 export class PendingOrders {
   /** Since the start: envelopes that could not be taken. */
   failures = 0;
-  readonly #send: OrderList;
+  readonly #send: OrderCall;
   /** Submitted in this turn. */
   #waiting: Submission[] = [];
   /** The envelopes of `#waiting`. */
   readonly #envelopes = new EnvelopeList();
   #pendingBytes = 0;
 
-  constructor(send: OrderList) {
+  constructor(send: OrderCall) {
     this.#send = send;
   }
 
@@ -52,8 +71,12 @@ export class PendingOrders {
     const submissions = this.#waiting;
     if (submissions.length === 0) return;
     this.#waiting = [];
-    this.#send(this.#envelopes.take()).then(
-      (results) => this.#settle(submissions, results),
+    const list = this.#envelopes.take(allocateList);
+    this.#send(new Uint8Array(list.buffer), list.length).then(
+      ([results, buffer]) => {
+        releaseBuffer(buffer);
+        this.#settle(submissions, results);
+      },
       ({ message }: Error) => {
         const why = `${message}: the transaction may or may not be ordered`;
         this.#settle(

@@ -76,6 +76,6 @@ export class OrderingProxy implements Ordering {
     if (this.#heads.length === 0) return;
     const list = this.#envelopes.take();
     const message: ToMirror = { kind: 'order', heads: this.#heads.splice(0), list };
-    this.#port.postMessage(message, [list.buffer]);
+    this.#port.postMessage(message, [list.buffer as ArrayBuffer]);
   };
 }

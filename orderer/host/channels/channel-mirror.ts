@@ -15,6 +15,7 @@ import type {
 import { pollUntil } from '../../../api/waits.ts';
 import type { ChannelState, MirroredPort } from '../../api-adapter/api-adapter.ts';
 import { describeError } from '../../observability/log-output.ts';
+import { bufferToReturn, smallListBytesMax } from './list-buffers.ts';
 import { Answerer, type Answers, type Call, type ThreadCalls } from './thread-calls.ts';
 
 /** The methods whose arguments and results are plain data. */
@@ -40,7 +41,7 @@ export type SentListResult = readonly [
 ];
 
 /** A larger list has a message of its own. Smaller ones share a buffer, until all are answered. */
-export const joinedBytesMax = 16 << 10;
+export const joinedBytesMax = smallListBytesMax;
 
 /** A tuple, like the result, because a message repeats the names of each object's members. */
 export type SubmissionHead = readonly [
@@ -130,8 +131,9 @@ export class ChannelMirror {
     try {
       const result = await this.#api.submit(list, options, count);
       const value = result && toSentResult(result, options);
-      if (value === undefined || list.length <= joinedBytesMax) this.#answerer.add({ id, value });
-      else this.#answerer.addMoving(id, [...value, new Uint8Array(list.buffer)]);
+      const buffer = bufferToReturn(list);
+      if (value === undefined || buffer === undefined) this.#answerer.add({ id, value });
+      else this.#answerer.addMoving(id, [...value, buffer]);
     } catch (error) {
       this.#answerer.add({ id, why: describeError(error) });
     }

@@ -14,7 +14,6 @@ import { signAs } from '../../api-adapter/client-signer.ts';
 import { findSigner } from '../../files/identity.ts';
 import type { Log } from '../../observability/log.ts';
 import { describeError } from '../../observability/log-output.ts';
-import { BufferPool } from '../../runtime/buffer-pool.ts';
 import {
   joinedBytesMax,
   type PlainMethods,
@@ -23,6 +22,7 @@ import {
   type ToMirror,
   type ToProxy,
 } from './channel-mirror.ts';
+import { allocateList, releaseBuffer } from './list-buffers.ts';
 import { Caller } from './thread-calls.ts';
 
 /** What the thread of the proxy adds to a channel. */
@@ -35,15 +35,6 @@ export type ProxyOptions = {
 
 /** Of lists without a result. Without it, a thread that hangs would let them pile up. */
 const pendingBytesMax = 256 << 20;
-/**
- * The buffers of large lists, which come back with the results. If they were left to the channel's thread,
- * they would cause a full garbage collection there each second under load.
- */
-const listBuffers = new BufferPool(8 << 20);
-const allocateLists = (bytes: number): Uint8Array =>
-  bytes > joinedBytesMax
-    ? listBuffers.acquire(bytes).subarray(0, bytes)
-    : Buffer.allocUnsafeSlow(bytes);
 
 export class ChannelProxy implements MirroredPort {
   readonly channel: string;
@@ -232,7 +223,7 @@ export class ChannelProxy implements MirroredPort {
         resolve(sent: SentListResult | undefined) {
           end();
           const [, , , , buffer] = sent ?? [];
-          if (buffer !== undefined) listBuffers.release(buffer);
+          releaseBuffer(buffer);
           resolve(sent && toListResult(sent));
         },
         reject(error) {
@@ -248,7 +239,7 @@ export class ChannelProxy implements MirroredPort {
     const { heads, lists: parts } = this.#unsent;
     if (heads.length === 0) return;
     this.#unsent = { heads: [], lists: [], bytes: 0 };
-    const lists = concat(parts, allocateLists);
+    const lists = concat(parts, allocateList);
     this.#options.beforeCall?.();
     this.#send({ kind: 'submit', heads, lists }, [lists.buffer as ArrayBuffer]);
   };
