@@ -162,7 +162,7 @@ export class Certifier {
     if (signer === from) this.#keepUnverified(number, received);
     // A forwarded signature is verified at once, so that a forged one displaces no other.
     else if (uncertified !== undefined && this.#isUseful(uncertified, received))
-      return this.#countValid([{ uncertified, received }]).length > 0 ? 'malformed' : 'handled';
+      return this.#addSignatures([{ uncertified, received }]).length > 0 ? 'malformed' : 'handled';
     return 'handled';
   }
 
@@ -210,7 +210,7 @@ export class Certifier {
       this.#unverified[index] = useful.length > lacking ? useful.slice(lacking) : undefined;
     }
     if (candidates.length === 0) return;
-    for (const replica of this.#countValid(candidates))
+    for (const replica of this.#addSignatures(candidates))
       this.#dependencies.onInvalidSignature(replica);
   }
 
@@ -237,7 +237,7 @@ export class Certifier {
   }
 
   /** Verifies the signatures together, and counts the valid ones. Returns the signers of the others. */
-  #countValid(candidates: readonly Candidate[]): ReplicaId[] {
+  #addSignatures(candidates: readonly Candidate[]): ReplicaId[] {
     const { signatories, verifyAll = verifyEach } = this.#dependencies;
     const validity = verifyAll(
       candidates.map(({ received }) => (signatories[received.replica] as Signatory).key),
