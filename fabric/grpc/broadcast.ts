@@ -69,6 +69,7 @@ export class BroadcastCall implements CallHandler {
 
   onClose(): void {
     this.#isComplete = true;
+    // Setting the length is slow even for an empty array, which nearly every call has by now.
     if (this.#pending.length > 0) this.#pending.length = 0;
   }
 

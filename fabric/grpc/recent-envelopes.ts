@@ -7,13 +7,13 @@
  */
 import { randomInt } from 'node:crypto';
 
-/** The least number that is remembered; the most is twice that. */
+/** At least this many of the newest arrivals are remembered, refused ones included; at most twice as many. */
 const envelopesMax = 50_000;
 /** Clients use 24 bytes. */
 const nonceBytesMax = 64;
 /** Fewer than half of the slots are ever in use. */
 const slotBits = 17;
-/** Stands in place of the number of leader changes. */
+/** The value of a removed key, which keeps its slot. It equals no number of leader changes. */
 const removed = -1;
 
 /** A hash table with open addressing. Each slot has a key, which is 0 if it is free, and a value. */
