@@ -9,7 +9,7 @@
  */
 import type { BulkOperations, Columns, EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import { encodeList } from '../../ledger/envelope.ts';
-import type { UnsealedBatch, UnsignedBatch } from '../payload/batch.ts';
+import type { UnhashedBatch, UnsealedBatch } from '../payload/batch.ts';
 import type { BatchBuffer } from '../payload/batch-buffer.ts';
 import { PendingBatch } from './pending-batch.ts';
 
@@ -235,7 +235,7 @@ export class EnvelopePool {
   }
 
   /** Records that the open batch was sealed as `batch`, and opens a new one. */
-  markSealed(batch: UnsignedBatch): PendingBatch {
+  markSealed(batch: UnhashedBatch): PendingBatch {
     const pending = this.openBatch;
     this.#memory.onSealed(pending);
     pending.batch = batch;

@@ -7,7 +7,7 @@ import type { RejectionCode } from '../../api/json-types.ts';
 import type { BlockSummary } from '../../api/port.ts';
 import type { BatchNumber, Reference, ReplicaId } from '../consensus/types.ts';
 import { toHex } from '../encoding/bytes.ts';
-import type { UnsealedBatch, UnsignedBatch } from '../payload/batch.ts';
+import type { UnhashedBatch, UnsealedBatch } from '../payload/batch.ts';
 import { type EnvelopePool, largeBatchEnvelopes } from './envelope-pool.ts';
 import type { Gathering } from './gathering.ts';
 import type { AwaitedStages, PendingBatch } from './pending-batch.ts';
@@ -50,8 +50,8 @@ export class OwnBatches {
   readonly #options: OwnBatchesOptions;
   readonly #pool: EnvelopePool;
   readonly #gathering: GatheringView;
-  readonly #createBatch: (number: number, unsealed: UnsealedBatch) => UnsignedBatch;
-  readonly #broadcast: (batch: UnsignedBatch, pending: PendingBatch) => void;
+  readonly #createBatch: (number: number, unsealed: UnsealedBatch) => UnhashedBatch;
+  readonly #broadcast: (batch: UnhashedBatch, pending: PendingBatch) => void;
   #nextNumber = 1;
 
   /**
@@ -62,8 +62,8 @@ export class OwnBatches {
     options: OwnBatchesOptions,
     pool: EnvelopePool,
     gathering: GatheringView,
-    createBatch: (number: number, unsealed: UnsealedBatch) => UnsignedBatch,
-    broadcast: (batch: UnsignedBatch, pending: PendingBatch) => void,
+    createBatch: (number: number, unsealed: UnsealedBatch) => UnhashedBatch,
+    broadcast: (batch: UnhashedBatch, pending: PendingBatch) => void,
   ) {
     this.#options = options;
     this.#pool = pool;
@@ -137,7 +137,7 @@ export class OwnBatches {
   /** An own config was decided, and is invalid at its place in the order. */
   onRejected(references: readonly Reference[], code: RejectionCode): void {
     for (const pending of this.#pendingBatches(references)) {
-      pending.rejections.set(toHex((pending.batch as UnsignedBatch).envelopeIds), code);
+      pending.rejections.set(toHex((pending.batch as UnhashedBatch).envelopeIds), code);
       this.#complete(pending);
     }
   }
@@ -151,7 +151,7 @@ export class OwnBatches {
    */
   onStateTransfer(canTakeEffect: (batch: BatchNumber) => boolean): void {
     for (const pending of this.#pool.sealedBatches) {
-      if (canTakeEffect((pending.batch as UnsignedBatch).reference)) continue;
+      if (canTakeEffect((pending.batch as UnhashedBatch).reference)) continue;
       // It took effect in blocks that were fetched, perhaps only in part: look its envelopes up
       // there.
       pending.hasDuplicates = true;

@@ -16,7 +16,7 @@ export class BatchTimer {
   /** Undefined while the open batch is empty. */
   #openedAtMs: number | undefined;
   /** The same of the own batches that have no digest yet, oldest first. */
-  readonly #unsignedStartsMs: number[] = [];
+  readonly #unhashedStartsMs: number[] = [];
 
   constructor(self: ReplicaId, metrics: Metrics) {
     this.#self = self;
@@ -32,12 +32,12 @@ export class BatchTimer {
   onFilled(): void {
     const openedAtMs = this.#openedAtMs ?? this.#metrics.clockMs();
     this.#metrics.onDuration?.('batchFill', this.#metrics.clockMs() - openedAtMs);
-    this.#unsignedStartsMs.push(openedAtMs);
+    this.#unhashedStartsMs.push(openedAtMs);
     this.#openedAtMs = undefined;
   }
 
   onSealed({ digest }: Reference): void {
-    this.#start(digest, this.#unsignedStartsMs.shift() as number);
+    this.#start(digest, this.#unhashedStartsMs.shift() as number);
   }
 
   onReady({ origin, digest }: Reference): void {

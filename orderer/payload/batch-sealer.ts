@@ -11,8 +11,8 @@ import {
   type Batch,
   encodeBatch,
   signBatch,
+  type UnhashedBatch,
   type UnsealedBatch,
-  type UnsignedBatch,
 } from './batch.ts';
 import { isOriginSigned } from './provenance.ts';
 
@@ -40,7 +40,7 @@ export class BatchSealer {
   }
 
   /** The batch takes over the buffer of the envelopes. */
-  encode(number: number, unsealed: UnsealedBatch): UnsignedBatch {
+  encode(number: number, unsealed: UnsealedBatch): UnhashedBatch {
     const { epoch, self: origin, incarnation, metrics } = this.#dependencies;
     const header = { origin, incarnation, number, configSequence: epoch.config.sequence };
     metrics.count('batches');
@@ -48,17 +48,17 @@ export class BatchSealer {
   }
 
   /** Calls `onSealed`: at once, unless this batch or an earlier one needs a job. */
-  seal(unsigned: UnsignedBatch): void {
+  seal(unhashed: UnhashedBatch): void {
     const { bulk, jobs, epoch, onSealed, scheduleTurn } = this.#dependencies;
-    const { envelopes } = unsigned;
+    const { envelopes } = unhashed;
     if (jobs === undefined || (envelopes.length < jobs.bytesMin && this.#hashing.isEmpty)) {
-      onSealed(signBatch(bulk, epoch.id, unsigned, this.#sign));
+      onSealed(signBatch(bulk, epoch.id, unhashed, this.#sign));
       return;
     }
     this.#hashing.add(
       () => jobs.sha256(envelopes),
       (envelopesHash) => {
-        onSealed(signBatch(bulk, epoch.id, unsigned, this.#sign, envelopesHash));
+        onSealed(signBatch(bulk, epoch.id, unhashed, this.#sign, envelopesHash));
         scheduleTurn();
       },
     );

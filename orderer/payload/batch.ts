@@ -94,7 +94,7 @@ function batchDigest(bulk: BulkOperations, envelopesHash: Uint8Array, head: Uint
 export type BatchHeader = BatchNumber & { readonly configSequence: number };
 
 /** An own batch that has its number and its buffer, and no digest and signature yet. */
-export type UnsignedBatch = Omit<Batch, 'reference' | 'envelopesHash'> & {
+export type UnhashedBatch = Omit<Batch, 'reference' | 'envelopesHash'> & {
   readonly reference: BatchNumber;
 };
 
@@ -103,7 +103,7 @@ export function encodeBatch(
   epoch: Uint8Array,
   header: BatchHeader,
   unsealed: UnsealedBatch,
-): UnsignedBatch {
+): UnhashedBatch {
   const { count, buffer, lengths, envelopes } = unsealed;
   const split = envelopesOffset(count);
   const start = envelopes.byteOffset - buffer.byteOffset - split;
@@ -133,15 +133,15 @@ export function encodeBatch(
 export function signBatch(
   bulk: BulkOperations,
   epoch: Uint8Array,
-  unsigned: UnsignedBatch,
+  unhashed: UnhashedBatch,
   sign: (batchId: Uint8Array) => Uint8Array,
-  envelopesHash = copyBytes(bulk.sha256(unsigned.envelopes)),
+  envelopesHash = copyBytes(bulk.sha256(unhashed.envelopes)),
 ): Batch {
-  const { bytes, split, lengths, envelopes, envelopeIds, isConfig, buffer } = unsigned;
+  const { bytes, split, lengths, envelopes, envelopeIds, isConfig, buffer } = unhashed;
   const count = lengths.length / 4;
   const trailerOffset = split - trailerBytes;
   const digest = batchDigest(bulk, envelopesHash, bytes.subarray(0, trailerOffset));
-  const { origin, incarnation, number } = unsigned.reference;
+  const { origin, incarnation, number } = unhashed.reference;
   const reference: Reference = {
     origin,
     incarnation,

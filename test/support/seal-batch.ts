@@ -21,6 +21,6 @@ export function sealBatch(
   const buffer = acquire(start + unsealed.envelopes.length);
   const envelopes = buffer.subarray(start, start + unsealed.envelopes.length);
   envelopes.set(unsealed.envelopes);
-  const unsigned = encodeBatch(epoch, header, { ...unsealed, buffer, envelopes });
-  return signBatch(bulk, epoch, unsigned, sign);
+  const unhashed = encodeBatch(epoch, header, { ...unsealed, buffer, envelopes });
+  return signBatch(bulk, epoch, unhashed, sign);
 }
