@@ -55,7 +55,7 @@ export class OwnBatches {
   #nextNumber = 1;
 
   /**
-   * `createBatch` makes the envelopes a batch with this number; `broadcast` signs it and sends it
+   * `createBatch` makes the envelopes a batch with this number; `broadcast` hashes it and sends it
    * to all orderers.
    */
   constructor(

@@ -10,12 +10,13 @@
  *     5  supports the fault models `crash` and `hybrid`
  *     6  supports 64 consenters, and smaller rings between many (`transport/memory-budget.ts`)
  *     7  tells in the handshake which size of rings all its channels allow (`transport/link-sizes.ts`)
+ *     8  accepts a batch before its origin has signed it (`payload/batch-signer.ts`)
  */
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 import { recordKinds } from './record-kinds.ts';
 
-export const newestProtocol = 7;
+export const newestProtocol = 8;
 export const oldestProtocol = 1;
 
 /** The first protocol with the fast path and block signatures on demand. */
@@ -27,6 +28,9 @@ export const earlierConsentersMax = 33;
 
 /** The first protocol in which the channels of an orderer share one budget of registered memory. */
 export const sharedBudgetProtocolMin = 7;
+
+/** The first protocol in which an origin is not banned for a batch that it has not signed yet. */
+export const unsignedBatchProtocolMin = 8;
 
 type GatedSettings = { readonly faultModel: FaultModelName; readonly fastPath: boolean };
 

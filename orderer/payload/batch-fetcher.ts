@@ -5,6 +5,7 @@
  */
 import type { Trace } from '../consensus/trace.ts';
 import type { BatchId, Digest, ReplicaId } from '../consensus/types.ts';
+import type { UnprovenSenders } from './provenance.ts';
 
 export type FetcherPort = {
   /** False if the holder is not connected. */
@@ -39,8 +40,7 @@ type FetchRequest = {
    * any sender: perhaps only one correct replica has it, and without a valid signature of its origin.
    */
   readonly votedIds: Set<string>;
-  /** Replicas that sent the batch without a valid signature of its origin. */
-  readonly unsignedSenders: Set<ReplicaId>;
+  readonly unprovenSenders: UnprovenSenders;
 };
 
 /** Ticks to wait for a response before the next holder is asked. */
@@ -136,6 +136,13 @@ export class BatchFetcher {
     this.#attestedCounts.set(holder, attestedCount + 1);
   }
 
+  /** This replica has no use for an unsigned copy of the batch. Its origin signs it on request. */
+  requestSigned(id: BatchId): void {
+    this.onAttested(id, id.origin);
+    const request = this.#requests.get(id.digest);
+    if (request?.attempts === 0) this.#requestFromNext(id.digest, request);
+  }
+
   /** The batch arrived, and there was no room for it: it is requested again when there is. */
   onNoRoom(digest: Digest, bytes: number): void {
     const request = this.#requests.get(digest);
@@ -163,7 +170,7 @@ export class BatchFetcher {
       attestedIds: new Map(),
       neededTicks: 0,
       votedIds: new Set(),
-      unsignedSenders: new Set(),
+      unprovenSenders: new Map(),
     };
     this.#requests.set(id.digest, request);
     for (const holder of holders)
@@ -187,12 +194,9 @@ export class BatchFetcher {
     this.#requests.delete(digest);
   }
 
-  /**
-   * Replicas that sent this batch without a valid signature of its origin. The caller adds to the
-   * set.
-   */
-  unsignedSenders(digest: Digest): Set<ReplicaId> {
-    return this.#requests.get(digest)?.unsignedSenders ?? new Set();
+  /** Undefined unless the batch is being fetched. The caller adds to them. */
+  unprovenSenders(digest: Digest): UnprovenSenders | undefined {
+    return this.#requests.get(digest)?.unprovenSenders;
   }
 
   tick(): void {

@@ -12,15 +12,17 @@ import {
   type Batch,
   batchIn,
   encodeBatchId,
+  isSigned,
   type ReceivedBatch,
   readBatch,
   signatureOf,
+  writeSignature,
 } from './batch.ts';
 import type { BatchFetcher } from './batch-fetcher.ts';
 import type { BatchStore, StoredBatch } from './batch-store.ts';
 import type { BatchValidator } from './batch-validator.ts';
 import type { PayloadDependencies, PayloadOptions } from './port.ts';
-import { isOriginSigned, type Provenance } from './provenance.ts';
+import type { Provenance } from './provenance.ts';
 
 /** What a job has found in a copy of a batch (`push-queue.ts`). */
 type ScannedBatch = {
@@ -64,16 +66,28 @@ export class BatchReceiver {
   onPush(peer: PeerId, record: PushedBatch): boolean {
     const received = this.#parse(record.bytes, record.hash2, record.split);
     if (received === undefined || received.reference.origin !== peer) return false;
-    if (!this.#isNew(received)) return true;
-    if (!this.#hasRoom(received, record.bytes)) {
+    if (!this.#isNew(received)) {
+      this.#takeLateSignature(received);
+      return true;
+    }
+    if (!this.#hasRoom(received)) {
       // There is no room for it, or this replica lags and cannot use the batch yet: fetch it later.
       this.#fetcher.onAttested(received.reference, peer);
       this.#fetcher.onNoRoom(received.reference.digest, record.bytes.length);
       return true;
     }
-    if (!this.#isAuthentic(received, record.bytes, peer)) return false;
-    this.#accept(received, record.bytes, record.scanned);
+    if (this.#isAuthentic(received, peer)) this.#accept(received, record.scanned);
+    else if (this.#provenance.awaitsSignature(received))
+      this.#fetcher.requestSigned(received.reference);
+    else return false;
     return true;
+  }
+
+  /** The origin has sent a batch again. As with a first push, its signature is verified when it is needed. */
+  #takeLateSignature(received: ReceivedBatch): void {
+    const batch = this.#store.get(received.reference.digest)?.batch;
+    if (batch !== undefined && this.#provenance.awaitsSignature(batch))
+      writeSignature(batch, signatureOf(received));
   }
 
   /** Receives a batch that was requested. False if no correct replica would send it. */
@@ -92,35 +106,37 @@ export class BatchReceiver {
     }
     const isProven =
       this.#provenance.acceptsByVotes && this.#fetcher.isKnownValid(received.reference);
-    if (!this.#hasRoom(received, bytes)) this.#fetcher.onNoRoom(digest, bytes.length);
-    else if (isProven || this.#isAuthentic(received, bytes, peer)) this.#accept(received, bytes);
+    if (!this.#hasRoom(received)) this.#fetcher.onNoRoom(digest, bytes.length);
+    else if (isProven || this.#isAuthentic(received, peer)) this.#accept(received);
     return true;
   }
 
   /** Restores a batch from the journal. */
   replay(bytes: Uint8Array, journalled: number): void {
     const received = this.#parse(bytes);
-    if (received === undefined || !this.#isNew(received)) return;
+    if (received === undefined) return;
+    if (!this.#isNew(received)) {
+      this.#takeLateSignature(received);
+      return;
+    }
     if (!this.#dependencies.port.canTakeEffect(received.reference)) return;
-    const batch = this.#scan(received, bytes);
+    const batch = this.#scan(received);
     // The journal does not say why a batch was accepted.
     if (batch !== undefined) this.#store.add(batch, journalled).hadVotes = true;
   }
 
-  #isAuthentic(received: ReceivedBatch, bytes: Uint8Array, sender: PeerId): boolean {
-    const { digest } = received.reference;
-    const unsignedSenders = this.#fetcher.unsignedSenders(digest);
-    const isAuthentic = this.#provenance.isAuthentic(
-      { reference: received.reference, split: received.split, bytes },
-      sender,
-      unsignedSenders,
-    );
-    // Either the origin or the sender is faulty, and this replica cannot tell which.
-    if (!isAuthentic) {
-      this.#explain('batch rejected', 'invalid signature of its origin', received.reference);
+  #isAuthentic(received: ReceivedBatch, sender: PeerId): boolean {
+    const { reference } = received;
+    const earlier = this.#fetcher.unprovenSenders(reference.digest);
+    if (this.#provenance.isAuthentic(received, sender, earlier)) return true;
+    if (this.#provenance.awaitsSignature(received))
+      this.#explain('batch not stored yet', 'its origin has not signed it', reference);
+    else {
+      // Either the origin or the sender is faulty, and this replica cannot tell which.
+      this.#explain('batch rejected', 'invalid signature of its origin', reference);
       this.#dependencies.port.report('unproven-batch');
     }
-    return isAuthentic;
+    return false;
   }
 
   #explain(message: string, reason: string, { origin, number }: Reference): void {
@@ -133,9 +149,9 @@ export class BatchReceiver {
     const received = readBatch(bulk, epoch, bytes, this.#options, hash);
     if (received === undefined || (split !== undefined && received.split !== split))
       return undefined;
-    if (!isOriginSigned(this.#options.faultModel)) return received;
+    if (!isSigned(received)) return received;
     const { reference } = received;
-    const signature = copyBytes(signatureOf({ bytes, split: received.split }));
+    const signature = copyBytes(signatureOf(received));
     const encode = () => encodeBatchId(epoch, reference);
     equivocationDetector.observeLater(reference.origin, encode, signature);
     return received;
@@ -157,23 +173,23 @@ export class BatchReceiver {
    * True if the batch may be stored. One that an accepted proposal references always may, even if
    * its number has taken effect: a proposal may reference it again.
    */
-  #hasRoom(received: ReceivedBatch, bytes: Uint8Array): boolean {
+  #hasRoom(received: ReceivedBatch): boolean {
     const { digest, origin } = received.reference;
     if (this.#fetcher.isNeeded(digest)) return true;
-    const hasRoom = this.#store.hasRoom(origin, bytes.length);
+    const hasRoom = this.#store.hasRoom(origin, received.bytes.length);
     if (hasRoom && this.#dependencies.port.canTakeEffectNext(received.reference)) return true;
     const reason = hasRoom ? 'its number cannot take effect now' : 'its origin has no room';
     this.#explain('batch not stored yet', reason, received.reference);
     return false;
   }
 
-  #accept(received: ReceivedBatch, bytes: Uint8Array, scanned?: ScannedBatch): void {
+  #accept(received: ReceivedBatch, scanned?: ScannedBatch): void {
     const { reference } = received;
     const wasRequested = this.#fetcher.isFetching(reference.digest);
     const isKnownValid = this.#fetcher.isKnownValid(reference);
     const isProposed = this.#fetcher.isNeeded(reference.digest);
     this.#fetcher.cancel(reference.digest);
-    const batch = this.#scan(received, bytes, scanned);
+    const batch = this.#scan(received, scanned);
     if (batch === undefined) {
       this.#explain(
         'batch rejected',
@@ -195,9 +211,10 @@ export class BatchReceiver {
    * Copies a batch and scans its envelopes, unless a job has. Undefined if one is not in canonical form or
    * not admissible. Signatures are not checked here.
    */
-  #scan(received: ReceivedBatch, bytes: Uint8Array, scanned?: ScannedBatch): Batch | undefined {
+  #scan(received: ReceivedBatch, scanned?: ScannedBatch): Batch | undefined {
     const { scanner, bufferPool, bulk } = this.#dependencies;
     const { rows } = scanned ?? this.#dependencies;
+    const { bytes } = received;
     const { count } = received.reference;
     const buffer = scanned?.buffer ?? bufferPool.acquire(bytes.length);
     if (scanned === undefined) buffer.set(bytes);

@@ -1,25 +1,20 @@
 /**
- * Makes a batch of the envelopes that this orderer has admitted: encodes, hashes and signs it. With
+ * Makes a batch of the envelopes that this orderer has admitted: encodes and hashes it. With
  * workers, a job hashes a large batch while the next one fills. Batches leave in the order of their numbers.
  */
 
-import { empty } from '../../ledger/protobuf.ts';
 import type { Epoch } from '../epoch/epoch.ts';
 import { JobLine } from '../jobs/jobs.ts';
 import type { Services } from '../services/services.ts';
 import {
   type Batch,
   encodeBatch,
-  signBatch,
+  hashBatch,
   type UnhashedBatch,
   type UnsealedBatch,
 } from './batch.ts';
-import { isOriginSigned } from './provenance.ts';
 
-export type SealerDependencies = Pick<
-  Services,
-  'bulk' | 'jobs' | 'signer' | 'metrics' | 'onFatal'
-> & {
+export type SealerDependencies = Pick<Services, 'bulk' | 'jobs' | 'metrics' | 'onFatal'> & {
   readonly epoch: Epoch;
   readonly self: number;
   readonly incarnation: number;
@@ -49,25 +44,20 @@ export class BatchSealer {
 
   /** Calls `onSealed`: at once, unless this batch or an earlier one needs a job. */
   seal(unhashed: UnhashedBatch): void {
-    const { bulk, jobs, epoch, onSealed, scheduleTurn } = this.#dependencies;
+    const { bulk, jobs, onSealed, scheduleTurn } = this.#dependencies;
     const { envelopes } = unhashed;
     if (jobs === undefined || (envelopes.length < jobs.bytesMin && this.#hashing.isEmpty)) {
-      onSealed(signBatch(bulk, epoch.id, unhashed, this.#sign));
+      onSealed(hashBatch(bulk, unhashed));
       return;
     }
     this.#hashing.add(
       () => jobs.sha256(envelopes),
       (envelopesHash) => {
-        onSealed(signBatch(bulk, epoch.id, unhashed, this.#sign, envelopesHash));
+        onSealed(hashBatch(bulk, unhashed, envelopesHash));
         scheduleTurn();
       },
     );
   }
-
-  readonly #sign = (batchId: Uint8Array): Uint8Array => {
-    const { epoch, signer } = this.#dependencies;
-    return isOriginSigned(epoch.config.faultModel) ? signer.sign(batchId) : empty;
-  };
 
   /** The pool keeps the envelopes of the batches that were not sent, and the next epoch resubmits them. */
   close(): void {

@@ -34,6 +34,11 @@ export type StoredBatch = {
   hadVotes: boolean;
   /** True if the core has asked for the batch, because a proposal references it. */
   isProposed: boolean;
+  /**
+   * True if this orderer has sealed the batch since its start, and sent it unsigned. It signs no other: one that
+   * was fetched or replayed may be a forgery in its name, and the signature would be evidence against it.
+   */
+  owesSignature: boolean;
   /** The sequence that settled the batch; 0 while it waits. */
   settledSequence: number;
 };
@@ -114,6 +119,7 @@ export class BatchStore {
       idleTicks: 0,
       hadVotes: false,
       isProposed: false,
+      owesSignature: false,
       settledSequence: 0,
     };
     this.#byDigest.set(batch.reference.digest, stored);

@@ -13,6 +13,7 @@
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import type { Attestation, Digest, Reference, ReplicaId } from '../consensus/types.ts';
 import { Attestations } from './attestations.ts';
+import type { BatchFetcher } from './batch-fetcher.ts';
 import type { BatchStore, StoredBatch } from './batch-store.ts';
 import type { PayloadDependencies, PayloadOptions } from './port.ts';
 import type { Provenance } from './provenance.ts';
@@ -51,6 +52,7 @@ export class BatchValidator {
   readonly #dependencies: PayloadDependencies;
   readonly #store: BatchStore;
   readonly #provenance: Provenance;
+  readonly #fetcher: BatchFetcher;
   readonly #attestations: Attestations;
   readonly #schedule: VerificationSchedule;
   /** By origin: ticks until another config of it may be validated. */
@@ -63,11 +65,13 @@ export class BatchValidator {
     dependencies: PayloadDependencies,
     store: BatchStore,
     provenance: Provenance,
+    fetcher: BatchFetcher,
   ) {
     this.#options = options;
     this.#dependencies = dependencies;
     this.#store = store;
     this.#provenance = provenance;
+    this.#fetcher = fetcher;
     const { self, n, faultModel, verify, window } = options;
     this.#attestations = new Attestations(n, window);
     this.#configCooldownTicks = Array.from({ length: n }, () => 0);
@@ -316,7 +320,9 @@ export class BatchValidator {
     // if it still waits after `always` ticks, attest it anyway.
     const hasFewAttesters = this.attestersOf(reference.digest).length <= this.#options.faultModel.f;
     if (!hasFewAttesters && stored.idleTicks < lateAttestationTicks.always) return;
-    if (reference.origin === this.#options.self || this.#provenance.canForward(stored.batch)) {
+    const isOwn = reference.origin === this.#options.self;
+    const isUnsigned = this.#provenance.awaitsSignature(stored.batch);
+    if ((isOwn && !isUnsigned) || this.#provenance.canForward(stored.batch)) {
       this.#attest(stored);
       return;
     }
@@ -327,6 +333,13 @@ export class BatchValidator {
       return;
     }
     this.#explain('batch withdrawn', 'without a valid signature it cannot be forwarded', stored);
+    if (isUnsigned) {
+      // Its origin may be correct, and still wait for the decision.
+      this.#store.drop(reference.digest);
+      port.onWithdrawn(reference);
+      if (!isOwn) this.#fetcher.requestSigned(reference);
+      return;
+    }
     this.#store.settle(reference.digest, port.lowestPeerSequence());
     port.onWithdrawn(reference);
     if (!stored.hadVotes) port.ban(reference.origin, 'unsigned-batch');

@@ -3,7 +3,7 @@
  *
  *   head      epoch 32 · origin u32 · incarnation u32 · number u64 · configSequence u64 · count u32
  *   lengths   u32 × count
- *   trailer   80 bytes: length u16 · the origin's signature over the batch ID · zeros
+ *   trailer   80 bytes: length u16 · the origin's signature over the batch ID, or none · zeros
  *   envelopes back to back, without separators, as a block's data hash covers them
  *
  * digest = SHA-256(SHA-256(envelopes) ‖ SHA-256(head ‖ lengths)). The origin's signature lets other
@@ -98,7 +98,7 @@ export type UnhashedBatch = Omit<Batch, 'reference' | 'envelopesHash'> & {
   readonly reference: BatchNumber;
 };
 
-/** Writes the head before the envelopes, which makes them a batch. `signBatch` completes it. */
+/** Writes the head before the envelopes, which makes them a batch. `hashBatch` completes it. */
 export function encodeBatch(
   epoch: Uint8Array,
   header: BatchHeader,
@@ -129,12 +129,10 @@ export function encodeBatch(
   };
 }
 
-/** Computes the digest of a batch, and writes the signature of its ID into its buffer. */
-export function signBatch(
+/** Computes the digest of a batch. Its signature is empty. */
+export function hashBatch(
   bulk: BulkOperations,
-  epoch: Uint8Array,
   unhashed: UnhashedBatch,
-  sign: (batchId: Uint8Array) => Uint8Array,
   envelopesHash = copyBytes(bulk.sha256(unhashed.envelopes)),
 ): Batch {
   const { bytes, split, lengths, envelopes, envelopeIds, isConfig, buffer } = unhashed;
@@ -150,10 +148,7 @@ export function signBatch(
     count,
     bytes: envelopes.length,
   };
-  const signature = sign(encodeBatchId(epoch, reference));
   bytes.fill(0, trailerOffset, split);
-  bytes[trailerOffset] = signature.length;
-  bytes.set(signature, trailerOffset + 2);
   return {
     reference,
     bytes,
@@ -167,8 +162,19 @@ export function signBatch(
   };
 }
 
+type BatchBytes = Pick<Batch, 'bytes' | 'split'>;
+
+export function writeSignature({ bytes, split }: BatchBytes, signature: Uint8Array): void {
+  bytes[split - trailerBytes] = signature.length;
+  bytes.set(signature, split - trailerBytes + 2);
+}
+
+/** True if the batch has a signature, which may be invalid. */
+export const isSigned = ({ bytes, split }: BatchBytes): boolean =>
+  signatureLength(bytes, split) > 0;
+
 /** The origin's signature over the batch ID, not copied. */
-export function signatureOf({ bytes, split }: Pick<Batch, 'bytes' | 'split'>): Uint8Array {
+export function signatureOf({ bytes, split }: BatchBytes): Uint8Array {
   const start = split - trailerBytes + 2;
   return bytes.subarray(start, start + signatureLength(bytes, split));
 }
@@ -182,6 +188,8 @@ function signatureLength(bytes: Uint8Array, split: number): number {
 export type ReceivedBatch = {
   readonly reference: Reference;
   readonly configSequence: number;
+  /** The whole batch, not copied. */
+  readonly bytes: Uint8Array;
   readonly split: number;
   readonly envelopesHash: Uint8Array;
 };
@@ -221,6 +229,7 @@ export function readBatch(
   return {
     reference: { origin, incarnation, number, digest, count, bytes: envelopeBytes },
     configSequence,
+    bytes,
     split,
     envelopesHash: hash,
   };

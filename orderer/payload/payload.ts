@@ -18,6 +18,7 @@ import type { PeerId } from '../transport/transport.ts';
 import type { Batch } from './batch.ts';
 import { BatchFetcher } from './batch-fetcher.ts';
 import { BatchReceiver } from './batch-receiver.ts';
+import { BatchSigner } from './batch-signer.ts';
 import { BatchStore, type StoredBatch } from './batch-store.ts';
 import { BatchValidator } from './batch-validator.ts';
 import type { PayloadDependencies, PayloadOptions } from './port.ts';
@@ -36,6 +37,8 @@ export class PayloadStage {
   readonly #options: PayloadOptions;
   readonly #dependencies: PayloadDependencies;
   readonly #store: BatchStore;
+  readonly #signer: BatchSigner;
+  readonly #provenance: Provenance;
   readonly #validator: BatchValidator;
   readonly #fetcher: BatchFetcher;
   readonly pushes: PushQueue;
@@ -65,7 +68,8 @@ export class PayloadStage {
       () => dependencies.port.lowestPeerSequence(),
     );
     const provenance = new Provenance(options, dependencies.keys);
-    this.#validator = new BatchValidator(options, dependencies, this.#store, provenance);
+    this.#provenance = provenance;
+    this.#signer = new BatchSigner(options, dependencies);
     this.#servedBytes = Array.from({ length: options.n }, () => 0);
     this.#lastResorts = options.faultModel.name === 'byzantine' ? [] : [...Array(options.n).keys()];
     const { transport, port, trace } = dependencies;
@@ -80,6 +84,13 @@ export class PayloadStage {
       hasRoom: (id, bytes) => this.#store.hasRoom(id.origin, bytes) && port.canTakeEffectNext(id),
       trace,
     });
+    this.#validator = new BatchValidator(
+      options,
+      dependencies,
+      this.#store,
+      provenance,
+      this.#fetcher,
+    );
     const parts = {
       store: this.#store,
       provenance,
@@ -111,10 +122,13 @@ export class PayloadStage {
    */
   publish(batch: Batch, wakesAll = false): void {
     const { transport, port } = this.#dependencies;
+    const owesSignature = this.#signer.signOrPostpone(batch);
     this.#broadcast(batch, wakesAll);
     // The primary need not wait for the rest of this turn. Its own batch leaves with its proposal.
     if (port.primary() !== this.#options.self) transport.flush();
-    this.#validator.markVerified(this.receiver.storeBatch(batch));
+    const stored = this.receiver.storeBatch(batch);
+    stored.owesSignature = owesSignature;
+    this.#validator.markVerified(stored);
   }
 
   #broadcast({ bytes, split, envelopesHash }: Batch, wakesAll = false): void {
@@ -263,8 +277,11 @@ export class PayloadStage {
   }
 
   #journalAgain(stored: StoredBatch): void {
+    if (stored.journalled !== this.#dependencies.port.highWatermark()) this.#journal(stored);
+  }
+
+  #journal(stored: StoredBatch): void {
     const { journal, port } = this.#dependencies;
-    if (stored.journalled === port.highWatermark()) return;
     stored.journalled = port.highWatermark();
     journal.append(recordKinds.batch, stored.journalled, 0, [stored.batch.bytes]);
   }
@@ -288,7 +305,12 @@ export class PayloadStage {
   tick(): void {
     this.#servedBytes.fill(0);
     this.#fetcher.tick();
+    this.#provenance.tick();
     this.#validator.tick();
+    for (const late of this.#signer.tick(this.#store.unordered)) {
+      this.#broadcast(late.batch, true);
+      this.#journal(late);
+    }
   }
 
   #serve(peer: PeerId, digest: Digest): void {
@@ -298,6 +320,7 @@ export class PayloadStage {
       this.#dependencies.trace?.('batch request ignored', { reason, replica: peer });
       return;
     }
+    this.#signer.onRequested(stored);
     this.#servedBytes[peer] = (this.#servedBytes[peer] as number) + stored.batch.bytes.length;
     this.#dependencies.transport.send(peer, frameKinds.payloadResponse, stored.batch.bytes);
   }

@@ -34,6 +34,7 @@ export type PayloadDependencies = Pick<
   | 'rows'
   | 'bufferPool'
   | 'journal'
+  | 'signer'
   | 'transport'
   | 'signatureVerifiers'
   | 'onFatal'

@@ -197,4 +197,20 @@ export const omittedGuards: readonly Mutant[] = [
     becomes: 'false',
     tests: ['payload/payload'],
   },
+  {
+    id: 'M289',
+    bug: 'signs on request a batch in its name that it has not sealed',
+    file: 'orderer/payload/batch-signer',
+    was: 'if (!owesSignature)',
+    becomes: 'if (false)',
+    tests: ['payload/late-signatures'],
+  },
+  {
+    id: 'M290',
+    bug: 'keeps accepting unsigned batches of an origin that has withheld a signature',
+    file: 'orderer/payload/provenance',
+    was: 'this.#onSignatureMissing(reference.origin);',
+    becomes: '',
+    tests: ['simulation/late-signatures'],
+  },
 ];

@@ -37,7 +37,7 @@ const budgets: Record<WorkKind | 'signedBeforeAnswer', readonly number[]> = {
   fileWrites:           [     4.5,     4.5,           8.7,      6.6,    3.4,   3.4],
   ledgerWrites:         [    0.13,    0.13,          0.13,      0.1,    0.1,   0.1],
   blockSignatures:      [     4.0,     4.0,           4.0,      3.0,    3.0,   3.0],
-  otherSignatures:      [     1.1,     1.1,           1.1,      1.1,    1.1,   0.1],
+  otherSignatures:      [     0.1,     0.1,           0.1,      1.1,    1.1,   0.1],
   verifications:        [     8.2,     8.2,           8.2,      6.1,    8.1,   3.1],
   counterCalls:         [     0.0,     0.0,           0.0,      0.0,    3.0,   0.0],
   counterWrites:        [     0.0,     0.0,           0.0,      0.0,    3.0,   0.0],

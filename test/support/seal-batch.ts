@@ -1,12 +1,14 @@
-/** Copies envelopes into a buffer and does both steps of `BatchSealer`, with any header and signature. */
+/** Copies envelopes into a buffer and seals and signs them, with any header and signature. */
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import {
   type Batch,
   type BatchHeader,
   encodeBatch,
+  encodeBatchId,
   envelopesOffset,
-  signBatch,
+  hashBatch,
   type UnsealedBatch,
+  writeSignature,
 } from '../../orderer/payload/batch.ts';
 
 export function sealBatch(
@@ -22,5 +24,7 @@ export function sealBatch(
   const envelopes = buffer.subarray(start, start + unsealed.envelopes.length);
   envelopes.set(unsealed.envelopes);
   const unhashed = encodeBatch(epoch, header, { ...unsealed, buffer, envelopes });
-  return signBatch(bulk, epoch, unhashed, sign);
+  const batch = hashBatch(bulk, unhashed);
+  writeSignature(batch, sign(encodeBatchId(epoch, batch.reference)));
+  return batch;
 }

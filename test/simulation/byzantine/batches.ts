@@ -1,25 +1,51 @@
 /** Attacks with batches: invalid signatures, late payload, reused batch IDs. */
 
 import type { Proposal, Reference, Sequence } from '../../../orderer/consensus/types.ts';
-import { toHex } from '../../../orderer/encoding/bytes.ts';
-import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
-import { envelopesOffset, signatureOf } from '../../../orderer/payload/batch.ts';
+import { readU32, toHex } from '../../../orderer/encoding/bytes.ts';
+import { envelopesOffset, writeSignature } from '../../../orderer/payload/batch.ts';
 import { type PayloadMessage, resealBatch } from './forged-ids.ts';
-import { type AttackHooks, broadcast, combineHooks, correctPeers } from './interceptor.ts';
-import { type AttackSetup, encodeAttestation, isActivePrimary, viewTimeoutMs } from './messages.ts';
+import {
+  type AttackHooks,
+  broadcast,
+  combineHooks,
+  correctPeers,
+  type WireMessage,
+} from './interceptor.ts';
+import {
+  type AttackSetup,
+  encodeAttestation,
+  isActivePrimary,
+  isFrame,
+  isVote,
+  viewTimeoutMs,
+} from './messages.ts';
 import { forgeProposals } from './proposals.ts';
 import { withholdPayload } from './selective-sending.ts';
 import { delayVotes } from './votes.ts';
 
-/**
- * Invalidates the signature of a batch. The digest does not cover the signature, and stays valid.
- */
-function withInvalidSignature<Batch extends Pick<PayloadMessage, 'bytes' | 'split'>>(
-  batch: Batch,
-): Batch {
-  const bytes = batch.bytes.slice();
-  signatureOf({ ...batch, bytes }).fill(1);
-  return { ...batch, bytes };
+const hasBatch = (message: WireMessage): boolean =>
+  message.lane === 'payload' || isFrame(message, 'payloadResponse');
+
+/** Replaces the signature in a push or a response. The digest does not cover it, and stays valid. */
+function withSignature(message: WireMessage, signature: Uint8Array): WireMessage {
+  if (!hasBatch(message)) return message;
+  const bytes = message.bytes.slice();
+  writeSignature({ bytes, split: envelopesOffset(readU32(bytes, 56)) }, signature);
+  return { ...message, bytes };
+}
+
+export const withInvalidSignature = (message: WireMessage): WireMessage =>
+  withSignature(message, new Uint8Array(64).fill(1));
+
+/** Sends its batches to the primary only, and never signs them. It does not vote, which would prove them. */
+export function withholdBatchSignatures(setup: AttackSetup): AttackHooks {
+  return {
+    transformSent(to, message) {
+      if (!hasBatch(message)) return isVote(setup, message) ? [] : [message];
+      const primary = (setup.getReplica()?.view ?? 0) % setup.context.n;
+      return to === primary ? [withSignature(message, new Uint8Array(0))] : [];
+    },
+  };
 }
 
 /** Attests peers' batches before all others, then forwards them with an invalid signature. */
@@ -31,14 +57,9 @@ export function corruptBatchSignatures(setup: AttackSetup): AttackHooks {
       broadcast(setup, encodeAttestation(setup, { kind: 'attest', ...reference }));
       return true;
     },
-    transformSent(_to, message) {
-      if (message.lane !== 'frame' || message.kind !== frameKinds.payloadResponse) return [message];
-      const { bytes } = message;
-      const count = new DataView(bytes.buffer, bytes.byteOffset).getUint32(56, true);
-      return [
-        { ...message, bytes: withInvalidSignature({ bytes, split: envelopesOffset(count) }).bytes },
-      ];
-    },
+    transformSent: (_to, message) => [
+      message.lane === 'frame' ? withInvalidSignature(message) : message,
+    ],
   };
 }
 

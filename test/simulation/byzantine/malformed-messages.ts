@@ -2,7 +2,7 @@
 
 import { ByteWriter } from '../../../orderer/encoding/bytes.ts';
 import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
-import { signatureOf } from '../../../orderer/payload/batch.ts';
+import { withInvalidSignature } from './batches.ts';
 import { type AttackHooks, otherPeers, type WireMessage } from './interceptor.ts';
 import { type AttackSetup, decodeShared, encodeCheckpoint, isVote } from './messages.ts';
 
@@ -142,9 +142,9 @@ export function sendExtremeNumbers(setup: AttackSetup): AttackHooks {
 export function sendInvalidSignatures(setup: AttackSetup): AttackHooks {
   const { random, signer, forger } = setup;
   const signatureBytes = signer.sign(new Uint8Array(0)).length;
-  const corruptSignature = (bytes: Uint8Array, end: number): Uint8Array => {
+  const corruptSignature = (bytes: Uint8Array): Uint8Array => {
     const copy = bytes.slice();
-    const index = end - 1 - random.below(signatureBytes);
+    const index = bytes.length - 1 - random.below(signatureBytes);
     copy[index] = (copy[index] as number) ^ 0x80;
     return copy;
   };
@@ -152,21 +152,13 @@ export function sendInvalidSignatures(setup: AttackSetup): AttackHooks {
     transformSent(to, message) {
       if (to % 2 === 0) return [message];
       const { bytes } = message;
-      if (message.lane === 'payload') {
-        const { byteOffset } = signatureOf(message);
-        const end = byteOffset - bytes.byteOffset + signatureBytes;
-        return [{ ...message, bytes: corruptSignature(bytes, end) }];
-      }
+      if (message.lane === 'payload') return [withInvalidSignature(message)];
       const isSigned =
         message.lane === 'frame' &&
         (forger.signedFrames.has(message.kind) || message.kind === frameKinds.blockSignature);
       // A counter's signature ends its report.
       const isReport = message.lane === 'proposal' && isVote(setup, message);
-      return [
-        isSigned || isReport
-          ? { ...message, bytes: corruptSignature(bytes, bytes.length) }
-          : message,
-      ];
+      return [isSigned || isReport ? { ...message, bytes: corruptSignature(bytes) } : message];
     },
   };
 }

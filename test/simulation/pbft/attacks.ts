@@ -1,5 +1,6 @@
 /** The Byzantine strategies that orderers with PBFT must withstand; see `byzantine/attacks.ts`. */
 import { primaryRoles, viewChanges, voterRoles, withCommonAttacks } from '../byzantine/attacks.ts';
+import { withholdBatchSignatures } from '../byzantine/batches.ts';
 import { denyFastDecisions, prepareForSome, voteLate } from './fast-path.ts';
 import {
   addInvalidEntries,
@@ -30,4 +31,5 @@ export const attacks = withCommonAttacks({
     settings: fastPath,
     faultRates: cutDecisions,
   },
+  B54: { attack: withholdBatchSignatures, roles: voterRoles, faultRates: viewChanges },
 });
