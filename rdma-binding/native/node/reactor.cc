@@ -162,15 +162,30 @@ bool Reactor::heartbeat() noexcept {
 void Reactor::beforeSleep() noexcept {
   if (pollsUntil_ && std::chrono::steady_clock::now() >= *pollsUntil_) pollsUntil_.reset();
   for (auto& [id, connection] : connections_) connection->poll(pollsUntil_.has_value());
+  // The thread that this one waits for may be waiting for this core.
+  if (!turn() && pollsUntil_) ::sched_yield();
+  if (loop_ == nullptr) return;
+  if (pollsUntil_ || !tryToSleep()) loop_->keepAwake(true);
+}
+
+void Reactor::afterSleep() noexcept {
+  const auto isWoken = [](const auto& entry) { return entry.second->isWoken; };
+  const bool isWokenByPeer = isAsleep_ && std::ranges::any_of(connections_, isWoken);
+  // Not later, so that the other devices of this thread do not take the loop for busy.
+  loop_->keepAwake(false);
+  setSleeping(false);
+  // The peer need not wait for Node's immediates and timers. What arrives during this turn is read
+  // in `beforeSleep`, without a further round of the loop.
+  if (isWokenByPeer) turn();
+}
+
+bool Reactor::turn() noexcept {
   readConnections();
-  if (burst_.count() > 0) {
+  const bool hasEvents = burst_.count() > 0;
+  if (hasEvents) {
     deliverBurst();
     flush();
-  } else if (pollsUntil_) {
-    // The thread that this one waits for may be waiting for this core.
-    ::sched_yield();
   }
-  if (loop_ == nullptr) return;
   for (auto next = connections_.begin(); next != connections_.end();) {
     Connection& connection = *(next++)->second;
     if (connection.isReported) {
@@ -180,13 +195,7 @@ void Reactor::beforeSleep() noexcept {
     if (std::exchange(connection.hasMessage, false)) connection.onReadable();
     connection.endpoint->flush();
   }
-  if (pollsUntil_ || !tryToSleep()) loop_->keepAwake(true);
-}
-
-void Reactor::afterSleep() noexcept {
-  // Not later, so that the other devices of this thread do not take the loop for busy.
-  loop_->keepAwake(false);
-  setSleeping(false);
+  return hasEvents;
 }
 
 bool Reactor::tryToSleep() noexcept {
@@ -274,7 +283,7 @@ void Reactor::deliverBurst() noexcept {
   // If the callback closes the device, this handle keeps it alive. The rest of the turn does not
   // enter V8, so no garbage is collected there.
   const napi_value onBurst = onBurst_.Value();
-  napi_make_callback(env_, context_, env_.Global(), onBurst, 1, &count, nullptr);
+  napi_make_callback(env_, context_, onBurst, onBurst, 1, &count, nullptr);
   burst_.clear();
   bool isThrown = false;
   napi_value error;

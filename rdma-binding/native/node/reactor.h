@@ -50,6 +50,8 @@ class Reactor final : EventLoopHandler, ReadableHandler {
   void onReadable() noexcept override;  // the listener
 
   int32_t add(std::unique_ptr<Endpoint> endpoint) noexcept;
+  /** Reads all connections, and delivers their events. False if there were none. */
+  bool turn() noexcept;
   void readConnections() noexcept;
   uint64_t unreadPayloadBytes() const noexcept;
   void deliverBurst() noexcept;
