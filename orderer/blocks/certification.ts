@@ -98,6 +98,10 @@ export class Certification {
     return this.signer.isBusy || this.#certifier.uncertifiedCount > 0;
   }
 
+  get hasNews(): boolean {
+    return this.#hasNews;
+  }
+
   /** Number of certified blocks. The ledger has them within a few ticks, or when a reader waits. */
   get certifiedHeight(): number {
     return Math.max(this.#answeredHeight, this.#dependencies.store.height);

@@ -42,6 +42,8 @@ export class Channel implements Receiver {
   /** By peer: its last status before its connection ended. */
   readonly #outdatedStatuses: (PeerStatus | undefined)[] = [];
   #isTurnScheduled = false;
+  /** True from a batch, proposal or vote of a peer until the end of its turn, which the transport calls. */
+  #isPeersTurn = false;
   /** True if the view or a connection may have changed, which only ticks and frames can cause. */
   #isReportDue = true;
   #hasGivenWay = false;
@@ -195,6 +197,7 @@ export class Channel implements Receiver {
   }
 
   onPayload(peer: PeerId, record: PayloadRecord): void {
+    this.#isPeersTurn = true;
     this.#stages.payload.pushes.add(peer, record);
   }
 
@@ -205,11 +208,13 @@ export class Channel implements Receiver {
 
   onProposal(peer: PeerId, bytes: Uint8Array): void {
     const { replica, peers } = this.#stages;
+    this.#isPeersTurn = true;
     if (!replica.onProposal(peer, bytes)) peers.ban(peer, 'malformed-pre-prepare');
   }
 
   onRegister(peer: PeerId, register: number, bytes: Uint8Array): void {
     const { replica, peers } = this.#stages;
+    this.#isPeersTurn = true;
     this.#giveWay();
     if (!replica.onRegister(peer, register, bytes)) peers.ban(peer, 'malformed-line');
   }
@@ -256,7 +261,11 @@ export class Channel implements Receiver {
     const { ownBatches, blocks, journalCompactor, replica, peers } = this.#stages;
     if (this.#isClosed) return;
     try {
+      // Responses are written by promises, and must not wait for the disk. This turn has none.
+      const writesAtOnce =
+        this.#isPeersTurn && !blocks.hasWork && this.#dependencies.journal.mode === 'sync';
       this.#isTurnScheduled = false;
+      this.#isPeersTurn = false;
       if (blocks.hasDecisions) this.#giveWay();
       this.#hasGivenWay = false;
       blocks.advance();
@@ -264,7 +273,8 @@ export class Channel implements Receiver {
       // After the decisions: the open batch waits for that of the previous one.
       ownBatches.sealIfDue();
       journalCompactor.trim();
-      replica.turn();
+      if (writesAtOnce) this.transport.flush();
+      replica.turn(writesAtOnce);
       this.transport.flush();
       if (this.#isReportDue) peers.reporter.reportViewChanges();
       this.#isReportDue = false;
@@ -293,7 +303,7 @@ export class Channel implements Receiver {
 
   /** Ends a turn soon, after an event outside of one. */
   #scheduleTurn(): void {
-    if (this.#isTurnScheduled) return;
+    if (this.#isTurnScheduled || this.#isPeersTurn) return;
     this.#isTurnScheduled = true;
     // Not `queueMicrotask`, for which Node makes an `AsyncResource`.
     void resolved.then(this.#runScheduledTurn);

@@ -66,7 +66,7 @@ export class JournalWriter implements Journal {
     if (this.#openGroup.bytes >= writeBehindBytes) this.#scheduleIfDue();
   }
 
-  whenDurable(callback: () => void): void {
+  whenDurable(callback: () => void, writesAtOnce = false): void {
     const last =
       this.#openGroup.bytes > 0 ? this.#openGroup : (this.#queue.at(-1) ?? this.#writing);
     if (last === undefined || this.mode === 'memory') {
@@ -74,7 +74,8 @@ export class JournalWriter implements Journal {
       return;
     }
     last.durableCallbacks.push(callback);
-    this.#scheduleIfDue();
+    if (writesAtOnce && this.#mayBeginWrite) this.#writeNext();
+    else this.#scheduleIfDue();
   }
 
   trim(sequence: number): void {
@@ -130,7 +131,8 @@ export class JournalWriter implements Journal {
     this.#openGroup = new Group(this.#arena);
   }
 
-  get #isWriteDue(): boolean {
+  get #mayBeginWrite(): boolean {
+    if (this.#isScheduled || this.#writing !== undefined) return false;
     if (this.#state !== 'open') return this.#state === 'closing';
     if (this.mode === 'memory') return false;
     const { durableCallbacks, bytes } = this.#openGroup;
@@ -143,7 +145,7 @@ export class JournalWriter implements Journal {
    * after all other microtasks.
    */
   #scheduleIfDue(): void {
-    if (this.#isScheduled || this.#writing !== undefined || !this.#isWriteDue) return;
+    if (!this.#mayBeginWrite) return;
     this.#isScheduled = true;
     void resolved.then(this.#requestTick);
   }

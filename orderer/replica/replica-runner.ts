@@ -174,8 +174,8 @@ export class ReplicaRunner {
   }
 
   /** Ends a turn: requests a sync of its records. The caller then flushes the transport. */
-  turn(): void {
-    this.#durable.endTurn();
+  turn(writesAtOnce = false): void {
+    this.#durable.endTurn(writesAtOnce);
   }
 
   #execute(effect: Effect<Tagged, Tagged>): void {

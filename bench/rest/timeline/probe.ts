@@ -84,12 +84,16 @@ function observeStages(): void {
 
 function observeJournal(): void {
   const { whenDurable } = JournalWriter.prototype;
-  JournalWriter.prototype.whenDurable = function (callback) {
+  JournalWriter.prototype.whenDurable = function (callback, writesAtOnce) {
     record('write begun');
-    whenDurable.call(this, () => {
-      record('write done');
-      callback();
-    });
+    whenDurable.call(
+      this,
+      () => {
+        record('write done');
+        callback();
+      },
+      writesAtOnce,
+    );
   };
 }
 
