@@ -41,6 +41,8 @@ export class EnvelopePool {
   readonly #pendingBatches = new Map<number, PendingBatch>();
   /** Sealed batches by batch number, ascending. */
   readonly #sealedByNumber = new Map<number, PendingBatch>();
+  /** Numbers of the batches that are sealed and not decided, ascending. */
+  readonly #undecided: number[] = [];
   #nextId = 0;
   openBatch: PendingBatch;
   /** Large batches that may wait now. */
@@ -77,9 +79,7 @@ export class EnvelopePool {
 
   /** Number of batches that are sealed and not decided. */
   get undecidedCount(): number {
-    let count = 0;
-    for (const { progress } of this.#sealedByNumber.values()) if (progress === 'admitted') count++;
-    return count;
+    return this.#undecided.length;
   }
 
   /** Batches that are sealed and not certified, by ascending batch number. */
@@ -89,9 +89,7 @@ export class EnvelopePool {
 
   /** The lowest number of an own batch that is not decided. */
   get oldestUndecided(): number | undefined {
-    for (const [number, { progress }] of this.#sealedByNumber)
-      if (progress === 'admitted') return number;
-    return undefined;
+    return this.#undecided[0];
   }
 
   get bytes(): number {
@@ -243,8 +241,21 @@ export class EnvelopePool {
     this.#sealedEnvelopes += pending.count;
     this.#sealedBytes += pending.bytes;
     this.#sealedByNumber.set(batch.reference.number, pending);
+    this.#undecided.push(batch.reference.number);
     this.openBatch = this.#createPending();
     return pending;
+  }
+
+  /** Records that a sealed batch took effect, and tells the clients that wait for that. */
+  markDecided(pending: PendingBatch): void {
+    this.#removeUndecided(pending.batch as UnhashedBatch);
+    pending.advanceTo('decided');
+  }
+
+  #removeUndecided({ reference }: UnhashedBatch): void {
+    const index = this.#undecided.indexOf(reference.number);
+    if (index === 0) this.#undecided.shift();
+    else if (index > 0) this.#undecided.splice(index, 1);
   }
 
   /** Removes a sealed batch and its envelope IDs from the pool. */
@@ -252,6 +263,7 @@ export class EnvelopePool {
     const { batch } = pending;
     if (batch === undefined || !this.#pendingBatches.delete(pending.id)) return;
     this.#adaptQueueLimit(pending);
+    this.#removeUndecided(batch);
     this.#sealedByNumber.delete(batch.reference.number);
     this.#sealedEnvelopes -= pending.count;
     this.#sealedBytes -= pending.bytes;

@@ -120,7 +120,7 @@ export class OwnBatches {
       awaited.certified ||= pending.isAwaited('certified');
       pending.hasDuplicates = hasDuplicates;
       pending.block = block;
-      pending.advanceTo('decided');
+      this.#pool.markDecided(pending);
     }
     return awaited;
   }
