@@ -55,7 +55,7 @@ export function headerDer(
   writeHead(der, 0, tags.sequence, der.length - 2);
   writeHead(der, 2, tags.integer, digits);
   for (let at = 3 + digits, rest = number; rest > 0; rest = Math.floor(rest / 256))
-    der[at--] = rest % 256;
+    der[at--] = rest & 0xff;
   writeHead(der, previousHashAt - 2, tags.octetString, previousHash.length);
   der.set(previousHash, previousHashAt);
   writeHead(der, dataHashAt - 2, tags.octetString, dataHash.length);

@@ -214,7 +214,8 @@ function varintLength(value: number): number {
 export function writeVarint(into: Uint8Array, at: number, value: number): number {
   let place = at;
   let rest = value;
-  for (; rest >= 128; rest = Math.floor(rest / 128)) into[place++] = (rest % 128) + 128;
+  // The array keeps the lowest byte. `%` would be a slow division, because times exceed 32 bits.
+  for (; rest >= 128; rest = Math.floor(rest / 128)) into[place++] = rest | 128;
   into[place++] = rest;
   return place;
 }

@@ -148,6 +148,7 @@ type Addon = {
 
 /** Passing a new array to the addon takes longer than hashing a short input. */
 const lastDigest = new Uint8Array(32);
+const noBytes = new Uint8Array(0);
 /** The number of envelopes and of bytes in the block that was assembled last. */
 const lastSizes = new Uint32Array(2);
 
@@ -190,7 +191,10 @@ export function nativeBulk(): BulkOperations | string {
     },
 
     sha256(...parts) {
-      addon.sha256(lastDigest, ...parts);
+      // V8 takes a slow way into the addon for a call with a spread.
+      if (parts.length > 3) addon.sha256(lastDigest, ...parts);
+      else if (parts.length === 1) addon.sha256(lastDigest, parts[0]!);
+      else addon.sha256(lastDigest, parts[0] ?? noBytes, parts[1] ?? noBytes, parts[2] ?? noBytes);
       return lastDigest.slice();
     },
 

@@ -75,10 +75,10 @@ function proposalTime({ agreedTime, clock, peers, weakQuorum, config }: SharedSt
   let unknownOffset = 0;
   if (config.name !== 'byzantine')
     for (const { clockOffset } of peers) unknownOffset = Math.min(unknownOffset, clockOffset);
-  const clocks = peers.map(({ status, clockOffset }, replica) =>
-    status === undefined && replica !== config.self ? clock + unknownOffset : clock + clockOffset,
+  const offsets = peers.map(({ status, clockOffset }, replica) =>
+    status === undefined && replica !== config.self ? unknownOffset : clockOffset,
   );
-  return Math.max(agreedTime, nthHighest(clocks, clocks.length - weakQuorum + 1));
+  return Math.max(agreedTime, clock + nthHighest(offsets, offsets.length - weakQuorum + 1));
 }
 
 /**
