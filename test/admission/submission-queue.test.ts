@@ -54,7 +54,7 @@ t.test('submission queue: only the list of a lone client is admitted at once', a
     const queued = admission.queue.envelopes;
     await Promise.all(results);
     if (pool.openBatch.count > 0) seal();
-    for (const pending of pool.sealedBatches) pending.advanceTo('decided');
+    for (const pending of pool.sealedBatches) pool.markDecided(pending);
     return count - queued;
   };
   const atOnce: number[] = [];

@@ -278,8 +278,8 @@ export const omittedRules: readonly Mutant[] = [
     id: 'M89',
     bug: 'lets the slowest clock determine the agreed time',
     file: `${shared}/proposing`,
-    was: 'clocks.length - weakQuorum + 1',
-    becomes: 'clocks.length',
+    was: 'offsets.length - weakQuorum + 1',
+    becomes: 'offsets.length',
   },
   {
     id: 'M90',
