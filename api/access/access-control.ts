@@ -38,8 +38,8 @@ const deniedCodes = [
   'rate-limited',
 ] as const;
 
-/** Headers that proxies add. */
-const proxyHeaders = ['forwarded', 'x-forwarded-for', 'x-real-ip'];
+const hasProxyHeader = (headers: AccessRequest['headers']): boolean =>
+  (headers.forwarded ?? headers['x-forwarded-for'] ?? headers['x-real-ip']) !== undefined;
 
 /** `commonName` is undefined if the certificate is not valid, and `fault` says why. */
 type PeerCertificate = {
@@ -135,7 +135,7 @@ export class AccessControl {
     isOwner: (socket: Socket) => boolean,
   ): Client | Problem {
     if (!this.#isOwner.has(socket)) this.#isOwner.set(socket, isOwner(socket));
-    const isForwarded = proxyHeaders.some((name) => headers[name] !== undefined);
+    const isForwarded = hasProxyHeader(headers);
     if (this.#isOwner.get(socket) === true && !isForwarded) return unrestrictedClient;
     const source = isForwarded ? 'a proxy' : 'another user';
     return problem(

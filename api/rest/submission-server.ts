@@ -16,7 +16,12 @@ import { type Submission, SubmissionConnection } from '../http/submission-connec
 import { locateChannel, missingChannelProblem, withoutBaseUrl } from './channel-urls.ts';
 import { failureProblem } from './replies.ts';
 import { authorise, checkBodyType, checkPool, checkRequest, negotiate } from './request-checks.ts';
-import { createSubmitHandler, type SubmitHead, submitSchema } from './routes/submit.ts';
+import {
+  createSubmitHandler,
+  type SubmitHead,
+  type SubmitResult,
+  submitSchema,
+} from './routes/submit.ts';
 import { bodyTypesOf, responseTypesOf } from './schemas/operations.ts';
 import { createValidator } from './validation.ts';
 
@@ -119,32 +124,41 @@ export class SubmissionServer {
     });
     const closingLines = formatHeaders({ connection: 'close', ...corsHeaders });
     return async (socket, body, signal) => {
-      const id = this.#nextId();
-      const own: Record<string, string> = { 'x-request-id': id };
+      const own: Record<string, string> = {};
       const channel = channels.find(location.name);
       const client = authorise(access, 'writer', channel?.port, { headers, socket }, own);
-      let result: HttpResponse | Problem;
-      if (isProblem(client)) result = client;
+      let submitted: SubmitResult;
+      if (isProblem(client)) submitted = client;
       else if (channel === undefined)
-        result = missingChannelProblem(api.port, location.name, client);
+        submitted = missingChannelProblem(api.port, location.name, client);
       else {
-        channels.beginWait(signal, channel.port);
+        const request = { socket, channel, client, body, getSignal: () => signal };
         try {
-          const request = { socket, channel, client, body, getSignal: () => signal };
-          result = checkPool(api, channel.port, headers) ?? (await submit(request));
+          submitted = checkPool(api, channel.port, headers) ?? submit(request);
         } catch (error) {
-          result = failureProblem(api, id, `${location.basePath}/transactions`, error);
+          submitted = Promise.reject(error);
         }
-        channels.endWait(signal);
-        if (client.roles.has('reader'))
-          own['verbatim-height'] = String(channel.port.certifiedHeight ?? channel.port.height);
+        channels.beginWait(signal, channel.port);
       }
+      // The batch of a lone client has left by now, so it does not wait for these.
+      const id = this.#nextId();
+      let lines = `x-request-id: ${id}\r\n${formatHeaders(own)}`;
+      const readable = !isProblem(client) && client.roles.has('reader') ? channel?.port : undefined;
+      let result: HttpResponse | Problem;
+      try {
+        result = await submitted;
+      } catch (error) {
+        result = failureProblem(api, id, `${location.basePath}/transactions`, error);
+      }
+      channels.endWait(signal);
+      if (readable !== undefined)
+        lines += `verbatim-height: ${readable.certifiedHeight ?? readable.height}\r\n`;
       if (result.kind === 'problem') {
         access.onProblem(result);
         result = problemResponse(result, id, headers, location.prefix);
       }
       const constantLines = api.isClosing() ? closingLines : openLines;
-      return formatResponse(result, formatHeaders(own) + constantLines);
+      return formatResponse(result, lines + constantLines);
     };
   }
 }

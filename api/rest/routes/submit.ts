@@ -76,7 +76,7 @@ type SubmitRequest = Pick<FastifyRequest, 'channel' | 'client' | 'socket' | 'get
   readonly body: Uint8Array;
 };
 
-type SubmitResult = HttpResponse | Problem | Promise<HttpResponse | Problem>;
+export type SubmitResult = HttpResponse | Problem | Promise<HttpResponse | Problem>;
 
 /** Returns the handler of all requests with this head. */
 export function createSubmitHandler(
