@@ -30,9 +30,12 @@ export function decodeHex(text: string, bytes: Uint8Array): Uint8Array {
   return bytes;
 }
 
+/** By character code. The processor could not predict a branch between figures and letters. */
+const digitValues = Int8Array.from({ length: 128 }, (_, code) => digitCodes.indexOf(code));
+
 function digitValue(code: number): number {
-  if (code >= 0x30 && code <= 0x39) return code - 0x30;
-  if (code >= 0x61 && code <= 0x66) return code - 0x61 + 10;
+  const value = digitValues[code] ?? -1;
+  if (value >= 0) return value;
   throw new RangeError('a counter field is not lowercase hex');
 }
 

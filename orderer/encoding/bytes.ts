@@ -186,6 +186,11 @@ export class ByteReader {
     return 0;
   }
 
+  /** A view of the bytes that were read last. */
+  lastRead(count: number): Uint8Array {
+    return this.#bytes.subarray(this.#offset - count, this.#offset);
+  }
+
   /** A view of the next bytes. Copy it to keep it. */
   raw(count: number): Uint8Array {
     const offset = this.#advance(count);

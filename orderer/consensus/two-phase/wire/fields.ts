@@ -9,6 +9,7 @@ import { type ByteReader, type ByteWriter, fromHex, toHex } from '../../../encod
 import { digestBytes } from '../../../encoding/hex.ts';
 import type { CodecContext } from '../../interface.ts';
 import {
+  digestOf,
   lengthOf,
   proposalDigest,
   readProposal,
@@ -20,8 +21,12 @@ import type { Link } from '../message.ts';
 /** Replica, view, voted view, sequence, head, and the length of the signature. */
 const unsignedReportBytes = 4 + 4 + 4 + 8 + digestBytes + 1;
 
-export function linkOf(context: CodecContext, previous: Digest, proposal: Proposal): Link {
-  const digest = proposalDigest(context, proposal);
+export function linkOf(
+  context: CodecContext,
+  previous: Digest,
+  proposal: Proposal,
+  digest = proposalDigest(context, proposal),
+): Link {
   return { previous, proposal, digest, head: nextHead(context.sha256, previous, digest) };
 }
 
@@ -36,7 +41,14 @@ export function writeLink(writer: ByteWriter, { previous, proposal }: Link): Byt
 export function readLink(reader: ByteReader, context: CodecContext): Link | undefined {
   const previous = reader.digest();
   const proposal = readProposal(reader, context);
-  return reader.isComplete() ? linkOf(context, previous, proposal) : undefined;
+  if (!reader.isComplete()) return undefined;
+  // A proposal has one encoding, so the bytes need not be written again.
+  return linkOf(
+    context,
+    previous,
+    proposal,
+    digestOf(context, reader.lastRead(lengthOf(proposal))),
+  );
 }
 
 export const reportBytes = ({ signature }: Report): number =>
