@@ -166,7 +166,7 @@ export class Assembler {
       this.#duplicates.table,
       number,
       (bytes) => {
-        buffer = bufferPool.acquire(bytes);
+        buffer = bufferPool.acquireAny(bytes);
         return buffer;
       },
     );

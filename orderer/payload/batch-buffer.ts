@@ -26,10 +26,10 @@ export class BatchBuffer {
   /** Makes room for a batch of this size, and keeps the first `usedBytes` of the envelopes. */
   reserve({ count, bytes }: BatchSize, usedBytes: number): void {
     if (count <= this.#countMax && bytes <= this.envelopes.length) return;
-    // Both limits double, so that moving takes linear time. The sizes of buffers are powers of two.
+    // Both limits double, so that moving takes linear time. The sizes of large buffers are powers of two.
     this.#countMax = 2 * Math.max(count, this.#previous.count);
     const start = envelopesOffset(this.#countMax);
-    const buffer = this.#bufferPool.acquire(start + Math.max(bytes, this.#previous.bytes));
+    const buffer = this.#bufferPool.acquireAny(start + Math.max(bytes, this.#previous.bytes));
     if (this.buffer !== empty) {
       buffer.set(this.envelopes.subarray(0, usedBytes), start);
       this.#bufferPool.release(this.buffer);

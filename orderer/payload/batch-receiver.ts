@@ -216,7 +216,7 @@ export class BatchReceiver {
     const { rows } = scanned ?? this.#dependencies;
     const { bytes } = received;
     const { count } = received.reference;
-    const buffer = scanned?.buffer ?? bufferPool.acquire(bytes.length);
+    const buffer = scanned?.buffer ?? bufferPool.acquireAny(bytes.length);
     if (scanned === undefined) buffer.set(bytes);
     else scanned.isBufferTaken = true;
     const batch = batchIn(buffer, received, allocateBytes(32 * count));
@@ -235,8 +235,11 @@ export class BatchReceiver {
 
   /** Journals a batch and keeps it. */
   storeBatch(batch: Batch): StoredBatch {
-    const journalled = this.#dependencies.port.highWatermark();
-    this.#dependencies.journal.append(recordKinds.batch, journalled, 0, [batch.bytes]);
+    const { journal, port, bufferPool } = this.#dependencies;
+    const journalled = port.highWatermark();
+    const append = () => journal.append(recordKinds.batch, journalled, 0, [batch.bytes]);
+    if (journal.mode === 'memory' && !bufferPool.reuses(batch.buffer)) journal.postpone(append);
+    else append();
     return this.#store.add(batch, journalled);
   }
 }

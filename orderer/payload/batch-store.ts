@@ -53,6 +53,9 @@ export type BatchStoreLimits = {
 /** Digests of rejected batches that are remembered, so that they are not fetched again. */
 const rejectedDigestsMax = 1024;
 
+/** A small buffer counts as a page, because it keeps others alive with which it shares its memory. */
+const memoryOf = ({ buffer }: Batch): number => Math.max(4096, buffer.length);
+
 export class BatchStore {
   readonly #bufferPool: BufferPool;
   readonly #limits: BatchStoreLimits;
@@ -131,7 +134,7 @@ export class BatchStore {
   revive(stored: StoredBatch): boolean {
     if (this.#waiting.has(stored)) return false;
     this.#settled.splice(this.#settled.indexOf(stored), 1);
-    this.#settledBytes -= stored.batch.buffer.length;
+    this.#settledBytes -= memoryOf(stored.batch);
     stored.settledSequence = 0;
     stored.idleTicks = 0;
     this.#addWaiting(stored);
@@ -143,7 +146,7 @@ export class BatchStore {
     const { origin } = batch.reference;
     this.#waiting.add(stored);
     this.#unordered.add(stored);
-    this.#waitingBytes[origin] = this.waitingBytes(origin) + batch.buffer.length;
+    this.#waitingBytes[origin] = this.waitingBytes(origin) + memoryOf(batch);
     this.#waitingBatches[origin] = (this.#waitingBatches[origin] as number) + 1;
   }
 
@@ -185,13 +188,13 @@ export class BatchStore {
     const before = this.#settled.findLastIndex((other) => other.settledSequence <= sequence);
     if (before === this.#settled.length - 1) this.#settled.push(stored);
     else this.#settled.splice(before + 1, 0, stored);
-    this.#settledBytes += stored.batch.buffer.length;
+    this.#settledBytes += memoryOf(stored.batch);
     for (let oldest = this.#settled[0]; oldest !== undefined; oldest = this.#settled[0]) {
       const isRecent = oldest.settledSequence > sequence - this.#limits.settledSequences;
       if (isRecent && this.#settledBytes <= this.#limits.settledBytes) break;
       if (oldest.settledSequence > this.#lowestPeerSequence()) break;
       this.#settled.shift();
-      this.#settledBytes -= oldest.batch.buffer.length;
+      this.#settledBytes -= memoryOf(oldest.batch);
       this.#delete(oldest);
     }
   }
@@ -218,11 +221,11 @@ export class BatchStore {
   }
 
   #removeWaiting(stored: StoredBatch): boolean {
-    const { reference, buffer } = stored.batch;
+    const { reference } = stored.batch;
     if (!this.#waiting.delete(stored)) return false;
     this.#unordered.delete(stored);
     const { origin } = reference;
-    this.#waitingBytes[origin] = this.waitingBytes(origin) - buffer.length;
+    this.#waitingBytes[origin] = this.waitingBytes(origin) - memoryOf(stored.batch);
     this.#waitingBatches[origin] = (this.#waitingBatches[origin] as number) - 1;
     return true;
   }

@@ -44,7 +44,8 @@ export class JournalCompactor {
       this.#journal.append(recordKinds.state, sequence, 0, [state]);
       this.#checkpointSequence = sequence;
     }
-    this.#write(record);
+    if (this.#journal.mode === 'memory') this.#journal.postpone(() => this.#write(record));
+    else this.#write(record);
   }
 
   /** `keptUntil`: the record is trimmed with this sequence, and not with its own. */

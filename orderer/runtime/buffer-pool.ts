@@ -4,8 +4,10 @@
  * exactly once, when it is no longer in use.
  */
 import { strict as assert } from 'node:assert';
+import { allocateBytes } from '../../ledger/allocate-bytes.ts';
 
 const minSizeLog2 = 12; // 4 KiB
+const smallBytesMax = 1024;
 
 export class BufferPool {
   readonly #free: Uint8Array[][] = [];
@@ -30,8 +32,27 @@ export class BufferPool {
     return buffer;
   }
 
-  /** Releases an array that `acquire` returned. */
+  /**
+   * As `acquire`, but a small buffer comes from `allocateBytes`. A page that was last used hundreds of
+   * blocks ago is in no cache, which made 3 % of a lone decision in memory.
+   */
+  acquireAny(bytes: number): Uint8Array {
+    if (bytes > smallBytesMax) return this.acquire(bytes);
+    this.usedBytes += bytes;
+    return allocateBytes(bytes);
+  }
+
+  /** False for a small buffer of `acquireAny`, whose bytes stay as they are after its release. */
+  reuses(buffer: Uint8Array): boolean {
+    return buffer.length > smallBytesMax;
+  }
+
+  /** Releases an array that was acquired here. */
   release(buffer: Uint8Array): void {
+    if (!this.reuses(buffer)) {
+      this.usedBytes -= buffer.length;
+      return;
+    }
     const sizeLog2 = 31 - Math.clz32(buffer.length);
     assert(
       buffer.length === (1 << sizeLog2) >>> 0 && buffer.byteOffset === 0,

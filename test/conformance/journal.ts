@@ -95,6 +95,30 @@ export function journalSuite(t: Test, createSubject: (t: Test) => Promise<Journa
     await journal.close();
   });
 
+  t.test('journal: a write that begins at once overtakes no other', async (t) => {
+    const subject = await createSubject(t);
+    const { journal } = await openAndRead(subject);
+    const order: number[] = [];
+    const write = (sequence: number, writesAtOnce: boolean, next = () => {}): void => {
+      journal.append(1, sequence, 0, []);
+      journal.whenDurable(() => {
+        order.push(sequence);
+        next();
+      }, writesAtOnce);
+    };
+    await new Promise<void>((resolve) => write(1, true, () => write(2, true, resolve)));
+    write(3, false);
+    await new Promise<void>((resolve) => write(4, true, resolve));
+    await subject.crash();
+    const after = await openAndRead(subject);
+    t.strictSame(order, [1, 2, 3, 4]);
+    t.strictSame(
+      after.records,
+      order.map((sequence) => `1/${sequence}/0 `),
+    );
+    await after.journal.close();
+  });
+
   t.test('journal: a record of several MiB is replayed completely', async (t) => {
     const subject = await createSubject(t);
     const { journal } = await openAndRead(subject);
@@ -147,6 +171,21 @@ export function journalSuite(t: Test, createSubject: (t: Test) => Promise<Journa
     t.strictSame(third.state, { kind: 'intact' });
     t.strictSame(third.records, ['1/1/0 sync', '1/2/0 memory']);
     await third.journal.close();
+  });
+
+  t.test('journal: postponed records keep their order, and outlast a clean shutdown', async (t) => {
+    const subject = await createSubject(t);
+    const { journal } = await openAndRead(subject, 'memory');
+    const sequences = Array.from({ length: 3000 }, (_, index) => index + 1);
+    for (const sequence of sequences) {
+      const append = () => journal.append(1, sequence, 0, []);
+      if (sequence === 3) append();
+      else journal.postpone(append);
+    }
+    await journal.close();
+    const after = await openAndRead(subject);
+    t.equal(after.records.join(), sequences.map((sequence) => `1/${sequence}/0 `).join());
+    await after.journal.close();
   });
 
   t.test(

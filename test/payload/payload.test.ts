@@ -291,7 +291,11 @@ t.test(
       batches.map(({ digest }) => digest),
     );
     t.strictSame(banned, [2], 'it has pushed the batch of another origin');
-    t.equal(bufferPool.usedBytes, 3 * 4096, 'each stored batch has one buffer');
+    const storedBytes = batches.reduce(
+      (sum, { digest }) => sum + payload.get(digest)!.buffer.length,
+      0,
+    );
+    t.equal(bufferPool.usedBytes, storedBytes, 'each stored batch has one buffer');
   },
 );
 

@@ -190,7 +190,9 @@ export class SimulatedStorage {
         journal.append(kind, sequence, view, parts);
         pendingRecords.push([kind, sequence, view, [Buffer.concat(parts)]]);
       },
-      whenDurable: (done) => {
+      // At once, so that the checker has seen each record before its vote.
+      postpone: (append) => append(),
+      whenDurable: (done, writesAtOnce) => {
         const durableRecords = pendingRecords;
         pendingRecords = [];
         journal.whenDurable(() => {
@@ -199,7 +201,7 @@ export class SimulatedStorage {
           for (const [kind, sequence, view, [bytes]] of durableRecords)
             this.#cluster.checker.onRecordDurable(id, kind, sequence, view, bytes!);
           done();
-        });
+        }, writesAtOnce);
       },
       trim: (sequence) => journal.trim(sequence),
       discountPause: (ms) => journal.discountPause(ms),
