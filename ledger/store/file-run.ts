@@ -76,12 +76,13 @@ export class FileRun implements Run {
     );
   }
 
-  async read(page: number, pages: number): Promise<Uint32Array> {
+  async read(page: number, pages: number, memory?: ArrayBuffer): Promise<Uint32Array> {
     const count = Math.min(this.entries - page * entriesPerPage, pages * entriesPerPage);
     const { checksums } = this.#summary;
     this.#pendingReads += 1;
     try {
-      const bytes = await this.#file.read(page * pageBytes, new Uint8Array(8 * count));
+      const into = new Uint8Array(memory ?? new ArrayBuffer(8 * count), 0, 8 * count);
+      const bytes = await this.#file.read(page * pageBytes, into);
       if (bytes.length < 8 * count) return await this.#rejectDamaged('a page is missing');
       for (let at = 0; at < 8 * count; at += pageBytes) {
         if (crc32(bytes.subarray(at, at + pageBytes)) !== checksums[page + at / pageBytes])

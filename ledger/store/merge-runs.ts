@@ -5,7 +5,7 @@
  */
 import type { Folder } from '../io/disk.ts';
 import type { BloomFilter } from './bloom-filter.ts';
-import type { FileRun, RunSize } from './file-run.ts';
+import { type FileRun, pageBytes, type RunSize } from './file-run.ts';
 import { countBefore, runBlocksMax } from './index-entry.ts';
 import { entriesPerPage, type Run } from './run.ts';
 import { writeRun } from './run-writer.ts';
@@ -90,6 +90,7 @@ class Window {
   /** One more than the share, because the first page may be taken in part. */
   readonly pages: number;
   readonly #run: Run;
+  readonly #memory: ArrayBuffer;
   #takenCount = 0;
   /** The entries that were read and not taken yet. */
   #entries: BigUint64Array = new BigUint64Array(0);
@@ -98,6 +99,7 @@ class Window {
     this.#run = run;
     this.shift = run.from - merged.from;
     this.pages = 1 + Math.ceil((stepPages * run.entries) / Math.max(1, merged.entries));
+    this.#memory = new ArrayBuffer(this.pages * pageBytes);
   }
 
   /** True if the run has more entries after this window. */
@@ -114,7 +116,7 @@ class Window {
   async fill(): Promise<void> {
     if (!this.hasMore || this.#entries.length >= (this.pages - 1) * entriesPerPage) return;
     const page = Math.floor(this.#takenCount / entriesPerPage);
-    const { buffer, byteOffset, length } = await this.#run.read(page, this.pages);
+    const { buffer, byteOffset, length } = await this.#run.read(page, this.pages, this.#memory);
     const entries = new BigUint64Array(buffer, byteOffset, length / 2);
     this.#entries = entries.subarray(this.#takenCount % entriesPerPage);
   }

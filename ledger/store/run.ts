@@ -34,8 +34,8 @@ export interface Run {
    * the run is damaged, and so does `read`.
    */
   find(key: EntryKey): Promise<BlockNumber[]>;
-  /** Reads pages of a sorted run, as words; fewer at its end. */
-  read(page: number, pages: number): Promise<Uint32Array>;
+  /** Reads pages of a sorted run, as words; fewer at its end. They may lie in `memory`, which has room for all. */
+  read(page: number, pages: number, memory?: ArrayBuffer): Promise<Uint32Array>;
   /** Closes the run after the pending reads. No new ones may start. */
   closeWhenIdle(): Promise<void>;
   /** Like `closeWhenIdle`, and deletes the run's file. */
