@@ -67,13 +67,14 @@ export class Peers {
   }
 
   /**
-   * The highest sequence that all other orderers have certified. At least the low watermark, since
-   * an orderer below it catches up by state transfer.
+   * The highest sequence that all orderers have certified. At least the low watermark, since an
+   * orderer below it catches up by state transfer. This orderer counts, too: until then, admission reads
+   * the buffers of its own batches.
    */
   findSequenceCertifiedByAll(): number {
     const { lowWatermark, peers } = this.#consensus;
     const certified = this.others.map((peer) => peers[peer]?.status?.certified ?? 0);
-    return Math.max(lowWatermark, Math.min(...certified));
+    return Math.max(lowWatermark, Math.min(this.#consensus.certified, ...certified));
   }
 
   #onEquivocation(equivocation: Equivocation): void {

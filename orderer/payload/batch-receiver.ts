@@ -2,13 +2,14 @@
  * Takes in the batches of other orderers, whether pushed, requested or replayed: checks digest,
  * origin, room and envelopes, then journals the batch and passes it to `batch-validator.ts`.
  */
-import { allocateBytes, copyBytes } from '../../ledger/allocate-bytes.ts';
+import { copyBytes } from '../../ledger/allocate-bytes.ts';
 import { areAllValid, type Columns } from '../../ledger/bulk/bulk.ts';
 import { computeEnvelopeId, isConfigEnvelope } from '../../ledger/envelope.ts';
 import type { Reference } from '../consensus/types.ts';
 import { recordKinds } from '../encoding/record-kinds.ts';
 import type { PayloadRecord, PeerId } from '../transport/transport.ts';
 import {
+  allocateIds,
   type Batch,
   batchIn,
   encodeBatchId,
@@ -219,7 +220,7 @@ export class BatchReceiver {
     const buffer = scanned?.buffer ?? bufferPool.acquireAny(bytes.length);
     if (scanned === undefined) buffer.set(bytes);
     else scanned.isBufferTaken = true;
-    const batch = batchIn(buffer, received, allocateBytes(32 * count));
+    const batch = batchIn(buffer, received, allocateIds(buffer, bytes.length, count));
     const rowCount = scanned?.count ?? scanner.scanBatch(batch.lengths, batch.envelopes, rows);
     if (rowCount === count && areAllValid(rows, count)) {
       batch.envelopeIds.set(rows.envelopeId.subarray(0, 32 * count));

@@ -13,7 +13,7 @@
  */
 
 import { strict as assert } from 'node:assert';
-import { copyBytes } from '../../ledger/allocate-bytes.ts';
+import { allocateBytes, copyBytes } from '../../ledger/allocate-bytes.ts';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { hasBytesAt } from '../../ledger/protobuf.ts';
 import type { BatchNumber, Digest, Reference } from '../consensus/types.ts';
@@ -50,7 +50,7 @@ export type Batch = {
   readonly envelopes: Uint8Array;
   /** SHA-256 of the envelopes. */
   readonly envelopesHash: Uint8Array;
-  /** Envelope IDs, 32 bytes each. */
+  /** Envelope IDs, 32 bytes each. They may lie in `buffer`, too. */
   readonly envelopeIds: Uint8Array;
   /** True if the batch consists of one config envelope. */
   readonly isConfig: boolean;
@@ -98,6 +98,15 @@ export type UnhashedBatch = Omit<Batch, 'reference' | 'envelopesHash'> & {
   readonly reference: BatchNumber;
 };
 
+/**
+ * Memory for the IDs of the batch that ends at `end`: the rest of its buffer, if that is enough. Arrays of
+ * their own live long enough to cause a full garbage collection each second under load.
+ */
+export function allocateIds(buffer: Uint8Array, end: number, count: number): Uint8Array {
+  const start = buffer.length - 32 * count;
+  return start >= end ? buffer.subarray(start) : allocateBytes(32 * count);
+}
+
 /** Writes the head before the envelopes, which makes them a batch. `hashBatch` completes it. */
 export function encodeBatch(
   epoch: Uint8Array,
@@ -117,13 +126,15 @@ export function encodeBatch(
   writeU32(bytes, 56, count);
   // Typed arrays are little-endian on all supported processors.
   bytes.set(new Uint8Array(lengths.buffer, lengths.byteOffset, 4 * count), headerBytes);
+  const envelopeIds = allocateIds(buffer, start + bytes.length, count);
+  envelopeIds.set(unsealed.envelopeIds.subarray(0, 32 * count));
   return {
     reference: header,
     bytes,
     split,
     lengths: bytes.subarray(headerBytes, split - trailerBytes),
     envelopes,
-    envelopeIds: copyBytes(unsealed.envelopeIds.subarray(0, 32 * count)),
+    envelopeIds,
     isConfig: unsealed.isConfig === true,
     buffer,
   };
