@@ -10,7 +10,7 @@ import type { PayloadDependencies, PayloadOptions } from './port.ts';
 import { isOriginSigned, maySignLate } from './provenance.ts';
 
 /** The signature of a larger batch takes a small share of its time. */
-const unsignedBytesMax = 16 << 10;
+const unsignedBytesMax = 32 << 10;
 /** The age at which a batch is late. Its holders need the signature three ticks after that. */
 const lateTicks = 2;
 /** All batches are signed for this long after a request: its sender may be refusing unsigned ones. */

@@ -28,7 +28,7 @@ t.test(
   'batch signer: only a small batch whose first check needs no signature leaves unsigned',
   async (t) => {
     t.notOk(isSigned(start().publish(1)));
-    t.ok(isSigned(start().publish(1, new Uint8Array(20_000))), 'a large one');
+    t.ok(isSigned(start().publish(1, new Uint8Array(40_000))), 'a large one');
     t.ok(isSigned(start({ verify: 'weak-quorum' }).publish(1)), 'with listed writers');
     t.ok(isSigned(start({ model: 'hybrid' }).publish(1)), 'in the fault model hybrid');
     t.ok(
