@@ -13,8 +13,11 @@ const demands = ['none', 'own-blocks', 'all-blocks'] as const;
 /** `own-blocks`: those with a batch of this orderer, because a client waits for its certificate. */
 type Demand = (typeof demands)[number];
 
-/** A demand outlasts its cause, so that a client or reader that returns at once needs no frame. */
-const demandTicks = 100;
+/**
+ * A demand outlasts its cause, so that a client or reader that returns at once needs no frame. That of a
+ * client ends sooner: its frame leaves with the next batch, and the demand slows clients that wait for `decided`.
+ */
+const demandTicks = { client: 20, reader: 100 } as const;
 
 export class SignatureDemand {
   readonly #self: ReplicaId;
@@ -51,13 +54,13 @@ export class SignatureDemand {
 
   /** A client waits for the certificate of an own batch. */
   onClient(): void {
-    this.#ownBlocksTicks = demandTicks;
+    this.#ownBlocksTicks = demandTicks.client;
     this.#updateOwn();
   }
 
   /** A reader waits for the next block. */
   onReader(): void {
-    this.#allBlocksTicks = demandTicks;
+    this.#allBlocksTicks = demandTicks.reader;
     this.#updateOwn();
   }
 

@@ -44,6 +44,14 @@ t.test('blocks: a reader gets the blocks of other orderers without a tick', asyn
   t.ok(unsigned.length > 8, 'the demand has ended a while after the reader');
 });
 
+t.test('blocks: the demand of a client ends soon after its certificate', async (t) => {
+  const scenario = await startWarm(true, 'certified');
+  // They take about 25 ticks.
+  await submitOneByOne(scenario, 200, 'decided', [0, 1, 2, 3]);
+  const answers = await submitOneByOne(scenario, 16, 'decided', [0, 1, 2, 3]);
+  t.ok(answers.filter(({ blockSignatures }) => blockSignatures === 0).length > 12);
+});
+
 t.test('blocks: an orderer with a reader answers `decided` before it signs', async (t) => {
   const scenario = await startWarm(true, 'decided');
   const channel = scenario.channelOf(1);
