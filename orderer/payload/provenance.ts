@@ -8,7 +8,7 @@
  * crashed. It can cost a view change, though, if only the primary has the batch. So after a signature was
  * needed and missing, unsigned pushes of that origin are refused, each time for twice as long.
  *
- * In the fault model `hybrid` it is verified for every batch: a single correct replica may have voted
+ * In the fault model `hybrid` the signature is verified for every batch: a single correct replica may have voted
  * for a batch, and no view could begin if it were unable to forward it. In `crash` no replica forges a
  * batch, so none is signed.
  */
