@@ -140,7 +140,7 @@ export class SubmissionServer {
         }
         channels.beginWait(signal, channel.port);
       }
-      // The batch of a lone client has left by now, so it does not wait for these.
+      // The response's headers are prepared only now, so that the batch of a lone client leaves first.
       const id = this.#nextId();
       let lines = `x-request-id: ${id}\r\n${formatHeaders(own)}`;
       const readable = !isProblem(client) && client.roles.has('reader') ? channel?.port : undefined;

@@ -261,7 +261,8 @@ export class Channel implements Receiver {
     const { ownBatches, blocks, journalCompactor, replica, peers } = this.#stages;
     if (this.#isClosed) return;
     try {
-      // Responses are written by promises, and must not wait for the disk. This turn has none.
+      // The journal's write usually begins after the turn's promises, because they send the responses to
+      // clients. A peer's turn without work on blocks causes no response, so its write begins at once.
       const writesAtOnce =
         this.#isPeersTurn && !blocks.hasWork && this.#dependencies.journal.mode === 'sync';
       this.#isTurnScheduled = false;

@@ -17,6 +17,7 @@ import type { SegmentLog } from './segment-log.ts';
 const groupBytesMax = 4 << 20;
 /** A group of this size is written even if no callback waits for it. */
 const writeBehindBytes = 256 * 1024;
+/** Postponed records are appended when this many wait, which bounds the memory that they hold. */
 const postponedMax = 1024;
 /** Number of writes over which the median duration is computed. */
 const durationSamples = 63;

@@ -33,8 +33,8 @@ export class BufferPool {
   }
 
   /**
-   * As `acquire`, but a small buffer comes from `allocateBytes`. A page that was last used hundreds of
-   * blocks ago is in no cache, which made 3 % of a lone decision in memory.
+   * As `acquire`, but a small buffer comes from `allocateBytes`. A pooled page was last used hundreds
+   * of blocks ago, so it is in no processor cache, and writing to it would delay a lone decision.
    */
   acquireAny(bytes: number): Uint8Array {
     if (bytes > smallBytesMax) return this.acquire(bytes);

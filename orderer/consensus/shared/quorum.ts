@@ -25,7 +25,10 @@ export function agreedValue<T>(
   return undefined;
 }
 
-/** The `rank`-th highest of these numbers, from 1. For a few, `sort` would take ten times as long. */
+/**
+ * The `rank`-th highest of these numbers, from 1. The time is quadratic, so pass at most one number for
+ * each replica. For a few numbers, `sort` would take ten times as long.
+ */
 export function nthHighest(numbers: readonly number[], rank: number): number {
   let found = Number.POSITIVE_INFINITY;
   for (const candidate of numbers) {
