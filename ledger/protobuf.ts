@@ -15,16 +15,21 @@ const utf8Decoder = new TextDecoder();
  * 2^53.
  */
 export function readVarint(bytes: Uint8Array, cursor: { at: number }): number {
+  // Nearly all tags and most lengths have one byte. This part is short enough for V8 to inline it.
+  const first = bytes[cursor.at] ?? 0x80;
+  if (first >= 0x80) return readLongVarint(bytes, cursor);
+  cursor.at++;
+  return first;
+}
+
+function readLongVarint(bytes: Uint8Array, cursor: { at: number }): number {
   let value = 0;
   let scale = 1;
   for (let index = 0; index < 10; index++) {
     const byte = bytes[cursor.at++];
     if (byte === undefined) return -1;
     value += (byte & 0x7f) * scale;
-    if (byte < 0x80) {
-      const minimal = byte !== 0 || index === 0;
-      return minimal && (index < 9 || byte === 1) ? value : -1;
-    }
+    if (byte < 0x80) return byte !== 0 && (index < 9 || byte === 1) ? value : -1;
     scale *= 128;
   }
   return -1;
@@ -70,9 +75,9 @@ export class FieldReader {
     this.number = 0;
     if (this.#malformed || this.at === this.#input.length) return;
     const tag = readVarint(this.#input, this);
-    this.wireType = tag % 8;
+    this.wireType = tag & 7;
     const isValid = tag >= 8 && tag < 2 ** 32 && this.#fieldsLeft-- > 0;
-    if (isValid && this.#readValue()) this.number = Math.floor(tag / 8);
+    if (isValid && this.#readValue()) this.number = tag >>> 3;
     else this.#malformed = true;
   }
 
