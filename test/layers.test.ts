@@ -124,7 +124,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'fabric/participation/': { imports: forFabric },
   'fabric/workers/': { imports: [...forFabric, 'lru-cache'] },
   'fabric/grpc/': { imports: [...forFabric, '@grpc/grpc-js', 'lru-cache', 'p-limit'] },
-  'fabric/grpc/http2/': { imports: ['api/limits/', 'node:'] },
+  'fabric/grpc/http2/': { imports: ['api/limits/', 'ledger/big-endian.ts', 'node:'] },
   'fabric/operations/': { imports: forFabric },
   'fabric/channels/': { imports: [...forFabric, '@grpc/grpc-js', 'lru-cache'] },
   'fabric/tls/': { imports: forFabric },
@@ -192,7 +192,7 @@ const layers: Readonly<Record<string, Rule>> = {
     types: ['api/client/'],
   },
   'coordination/state/': { imports: pureCoordination },
-  'coordination/wire/': { imports: [] },
+  'coordination/wire/': { imports: ['ledger/big-endian.ts'] },
 
   // The counter guards against a subverted orderer, so it shares no code and no package with one.
   'counter/client.ts': { imports: ['counter', 'counter/process/socket-path.ts', 'node:net'] },

@@ -6,6 +6,7 @@
  * A *blob* is a string with one character for each byte. It takes a third of the memory of a small
  * array, and cannot be changed.
  */
+import { readInt32, writeInt32 } from '../../ledger/big-endian.ts';
 
 export function toBuffer(bytes: Uint8Array): Buffer {
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -47,7 +48,7 @@ export class JuteReader {
 
   int(): number {
     const at = this.#advance(4);
-    return at < 0 ? 0 : this.#bytes.readInt32BE(at);
+    return at < 0 ? 0 : readInt32(this.#bytes, at);
   }
 
   /** Rounded above 2⁵³. */
@@ -135,7 +136,7 @@ export class JuteWriter {
 
   /** Overwrites an integer, such as a length that was not known before. */
   intAt(at: number, value: number): this {
-    this.#bytes.writeInt32BE(value | 0, at);
+    writeInt32(this.#bytes, at, value);
     return this;
   }
 

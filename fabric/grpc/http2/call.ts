@@ -1,5 +1,6 @@
 /** One gRPC call: a stream of an HTTP/2 connection. Requests and responses are encoded messages. */
 import type { Socket } from 'node:net';
+import { writeInt32 } from '../../../ledger/big-endian.ts';
 import { errorCodes } from './frames.ts';
 import { encodeTrailers, type GrpcStatus, okStatus } from './grpc-status.ts';
 import { copyOf, MessageReader, messagePrefixBytes } from './message-reader.ts';
@@ -152,7 +153,7 @@ export class Call {
     }
     const prefix = Buffer.allocUnsafe(messagePrefixBytes);
     prefix[0] = 0;
-    prefix.writeUInt32BE(message.length, 1);
+    writeInt32(prefix, 1, message.length);
     this.#queue.push({ bytes: prefix, onSent: undefined }, { bytes: message, onSent });
     this.#queuedBytes += prefix.length + message.length;
     this.#method.onSent();

@@ -1,4 +1,5 @@
 /** Frames of HTTP/2 (RFC 9113, section 4). */
+import { readInt32, writeInt32 } from '../../../ledger/big-endian.ts';
 
 export const frameTypes = {
   data: 0,
@@ -57,10 +58,9 @@ export function encodeFrameHeader(
   payloadBytes: number,
 ): Buffer {
   const header = Buffer.allocUnsafe(frameHeaderBytes);
-  header.writeUIntBE(payloadBytes, 0, 3);
-  header[3] = type;
+  writeInt32(header, 0, (payloadBytes << 8) | type);
   header[4] = flags;
-  header.writeUInt32BE(stream, 5);
+  writeInt32(header, 5, stream);
   return header;
 }
 
@@ -81,6 +81,8 @@ export function encodeGoAway(lastStream: number, code: number, why = ''): Buffer
   return Buffer.concat([header, numbers, text]);
 }
 
+type OnFrame = (frame: Frame) => Fault | undefined;
+
 /** Splits received bytes into frames, after the client's preface. */
 export class FrameReader {
   /** True after the preface. */
@@ -90,45 +92,44 @@ export class FrameReader {
   #filledBytes = 0;
 
   /** Passes each complete frame to `onFrame`, until one is a fault. */
-  read(bytes: Buffer, onFrame: (frame: Frame) => Fault | undefined): Fault | undefined {
+  read(bytes: Buffer, onFrame: OnFrame): Fault | undefined {
     for (let at = 0; at < bytes.length; ) {
-      let unit: Buffer;
+      const from = at;
+      let fault: Fault | undefined;
       if (this.#partial === undefined) {
-        unit = bytes.subarray(at, at + this.#unitBytes(bytes, at));
-        at += unit.length;
+        at = Math.min(bytes.length, from + this.#unitBytes(bytes, from, bytes.length));
+        fault = this.#readUnit(bytes, from, at, onFrame);
       } else {
-        const copied = bytes.copy(this.#partial, this.#filledBytes, at);
-        at += copied;
-        this.#filledBytes += copied;
-        unit = this.#partial.subarray(0, this.#filledBytes);
+        at += bytes.copy(this.#partial, this.#filledBytes, from);
+        this.#filledBytes += at - from;
+        fault = this.#readUnit(this.#partial, 0, this.#filledBytes, onFrame);
       }
-      const fault = this.#readUnit(unit, onFrame);
       if (fault !== undefined) return fault;
     }
     return undefined;
   }
 
-  /** The size of the preface or frame that begins here. That of a header, if it is incomplete. */
-  #unitBytes(bytes: Buffer, at: number): number {
+  /** The size of the preface or frame that begins at `from`. That of a header, if it is incomplete. */
+  #unitBytes(bytes: Buffer, from: number, to: number): number {
     if (!this.isOpen) return preface.length;
-    return frameHeaderBytes + (bytes.length - at < frameHeaderBytes ? 0 : bytes.readUIntBE(at, 3));
+    return frameHeaderBytes + (to - from < frameHeaderBytes ? 0 : readInt32(bytes, from) >>> 8);
   }
 
-  /** `unit`: the preface or a frame, or their beginning. */
-  #readUnit(unit: Buffer, onFrame: (frame: Frame) => Fault | undefined): Fault | undefined {
-    if (!this.isOpen && !unit.equals(preface.subarray(0, unit.length)))
+  /** The bytes [from, to) are the preface or a frame, or their beginning. */
+  #readUnit(bytes: Buffer, from: number, to: number, onFrame: OnFrame): Fault | undefined {
+    if (!this.isOpen && !bytes.subarray(from, to).equals(preface.subarray(0, to - from)))
       return { code: errorCodes.protocol, why: 'the client does not speak HTTP/2' };
-    const unitBytes = this.#unitBytes(unit, 0);
+    const unitBytes = this.#unitBytes(bytes, from, to);
     if (unitBytes > frameHeaderBytes + frameBytesMax)
       return {
         code: errorCodes.frameSize,
         why: `a frame has ${unitBytes - frameHeaderBytes} bytes`,
       };
-    if (unit.length < unitBytes) {
+    if (to - from < unitBytes) {
       // Each byte is copied once, however small the pieces are in which a frame arrives.
       if (this.#partial?.length === unitBytes) return undefined;
       this.#partial = Buffer.allocUnsafe(unitBytes);
-      this.#filledBytes = unit.copy(this.#partial);
+      this.#filledBytes = bytes.copy(this.#partial, 0, from, to);
       return undefined;
     }
     this.#partial = undefined;
@@ -137,10 +138,10 @@ export class FrameReader {
       return undefined;
     }
     return onFrame({
-      type: unit[3] ?? 0,
-      flags: unit[4] ?? 0,
-      stream: unit.readUInt32BE(5) % 2 ** 31,
-      payload: unit.subarray(frameHeaderBytes),
+      type: bytes[from + 3]!,
+      flags: bytes[from + 4]!,
+      stream: readInt32(bytes, from + 5) & 0x7fff_ffff,
+      payload: bytes.subarray(from + frameHeaderBytes, to),
     });
   }
 }

@@ -1,4 +1,5 @@
 /** Splits the data of a gRPC call into messages: each has a flag for compression and its length. */
+import { readInt32 } from '../../../ledger/big-endian.ts';
 import type { GrpcStatus } from './grpc-status.ts';
 
 export const messagePrefixBytes = 5;
@@ -84,7 +85,7 @@ export class MessageReader {
       const details = `a message has the compression flag ${input[at]} without an encoding for it`;
       return { code: 'Internal', details };
     }
-    const length = input.readUInt32BE(at + 1);
+    const length = readInt32(input, at + 1) >>> 0;
     if (length <= this.#bytesMax) return length;
     const details = `received message larger than max (${length} vs. ${this.#bytesMax})`;
     return { code: 'ResourceExhausted', details };

@@ -1,0 +1,17 @@
+/**
+ * Integers of 32 bits in network byte order, as HTTP/2 and ZooKeeper's protocol have them. The caller has
+ * checked that the bytes exist. The methods of a Buffer are slower: they validate their arguments, and on Node 20
+ * even optimised code looks up a method of a typed array for each call.
+ */
+
+export function readInt32(bytes: Uint8Array, at: number): number {
+  return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
+}
+
+/** Writes the lowest 32 bits of the value. */
+export function writeInt32(bytes: Uint8Array, at: number, value: number): void {
+  bytes[at] = value >> 24;
+  bytes[at + 1] = value >> 16;
+  bytes[at + 2] = value >> 8;
+  bytes[at + 3] = value;
+}
