@@ -11,10 +11,10 @@ import {
   type Timing,
 } from '../harness/measure.ts';
 import { showProgress } from '../harness/report.ts';
-import { measureInTurns } from '../harness/rounds.ts';
+import { measurePartsInTurns } from '../harness/rounds.ts';
 import type { CoordinationService, Service } from './gateways.ts';
 import { type LoadName, planLoads } from './loads.ts';
-import { measureLoneWrites } from './lone-writes.ts';
+import { type LoneWriteFigures, measureLoneWrites } from './lone-writes.ts';
 
 export type Run = Timing & { readonly dataBytes: number; readonly rounds: number };
 
@@ -27,8 +27,8 @@ type Contender = {
 /** Load before each measurement, while queues fill. */
 const leadInSeconds = 1;
 
-/** A turn has these loads, lone writes, and `measureMore`, which gets no warm-up. */
-export async function measureRounds<Name extends LoadName, More>(
+/** A round has these loads, lone writes, and `measureMore`, which gets no warm-up. */
+export async function measureRounds<Name extends LoadName, More extends object>(
   services: readonly Service[],
   names: readonly Name[],
   run: Run,
@@ -45,10 +45,12 @@ export async function measureRounds<Name extends LoadName, More>(
       contenders.push({ name, running, load });
     }
     for (const contender of contenders) await warmUp(contender, names, run);
-    return await measureInTurns(contenders, run.rounds, async (contender) => ({
-      ...(await measureTurn(contender, names, run)),
-      ...(await measureMore(contender.running)),
-    }));
+    type Figures = Record<Name, LoadFigures> & { loneWrite: LoneWriteFigures } & More;
+    return await measurePartsInTurns<Contender, Figures>(contenders, run.rounds, [
+      ...names.map((variant) => (contender: Contender) => measureVariant(contender, variant, run)),
+      (contender) => measureAlone(contender, run),
+      ({ running }) => measureMore(running),
+    ]);
   } finally {
     await Promise.all(contenders.map(({ load }) => load.close()));
     await Promise.all(started.map((running) => running.close()));
@@ -66,17 +68,22 @@ async function warmUp(
   await measureLoneWrites(running, { warmupSeconds, seconds: 0 }, dataBytes);
 }
 
-async function measureTurn<Name extends LoadName>(
-  { name, running, load }: Contender,
-  names: readonly Name[],
-  { warmupSeconds, seconds, dataBytes }: Run,
-) {
-  const timing = { warmupSeconds: Math.min(leadInSeconds, warmupSeconds), seconds };
-  const figures = {} as Record<Name, LoadFigures>;
-  for (const variant of names) {
-    const options = { ...timing, name: `${name}, ${variant}`, pids: running.pids, variant };
-    figures[variant] = figuresOf(await measureLoad(load, options));
-  }
+const timingOfTurn = ({ warmupSeconds, seconds }: Run): Timing => ({
+  warmupSeconds: Math.min(leadInSeconds, warmupSeconds),
+  seconds,
+});
+
+async function measureVariant({ name, running, load }: Contender, variant: LoadName, run: Run) {
+  const options = {
+    ...timingOfTurn(run),
+    name: `${name}, ${variant}`,
+    pids: running.pids,
+    variant,
+  };
+  return { [variant]: figuresOf(await measureLoad(load, options)) };
+}
+
+async function measureAlone({ name, running }: Contender, run: Run) {
   showProgress(`${name}: one write alone …`);
-  return { ...figures, loneWrite: await measureLoneWrites(running, timing, dataBytes) };
+  return { loneWrite: await measureLoneWrites(running, timingOfTurn(run), run.dataBytes) };
 }

@@ -24,6 +24,29 @@ export async function measureInTurns<Service extends { readonly name: string }, 
   }));
 }
 
+/**
+ * As `measureInTurns`, for figures that take several measurements. All services have their turn with one part
+ * before the next part begins, so that the figures that are compared are measured one after the other.
+ */
+export async function measurePartsInTurns<Service extends { readonly name: string }, Figures>(
+  services: readonly Service[],
+  roundCount: number,
+  parts: readonly ((service: Service) => Promise<object>)[],
+) {
+  const turns = parts.flatMap((part) =>
+    services.map((service) => ({ name: service.name, service, part })),
+  );
+  const results = await measureInTurns(turns, roundCount, ({ service, part }) => part(service));
+  return services.map((service) => {
+    const own = results.filter((_, index) => turns[index]!.service === service);
+    const rounds = Array.from(
+      { length: roundCount },
+      (_, round): Figures => Object.assign({}, ...own.map((result) => result.rounds[round])),
+    );
+    return { service: service.name, ...medianOf(rounds), rounds };
+  });
+}
+
 /** The median of numbers. Of objects, it is an object with the median of each member. */
 export function medianOf<T>(values: readonly T[]): T {
   if (typeof values[0] === 'number') {

@@ -5,7 +5,7 @@ import { withLoad } from '../../bench/harness/load-processes.ts';
 import { drawPlot } from '../../bench/harness/plot.ts';
 import { compareServices, roundNumbers, type Text } from '../../bench/harness/report.ts';
 import { createRequestLoad } from '../../bench/harness/request-load.ts';
-import { measureInTurns, medianOf } from '../../bench/harness/rounds.ts';
+import { measureInTurns, measurePartsInTurns, medianOf } from '../../bench/harness/rounds.ts';
 import { EnvelopeGenerator, transactionIdsOf } from '../../bench/rest/envelope-generator.ts';
 import { comparePhases, describeOverload } from '../../bench/rest/overload.ts';
 import { createThroughputReport, describeThroughput } from '../../bench/rest/throughput.ts';
@@ -317,4 +317,17 @@ t.test('plot: has logarithmic axes, and escapes the names of its curves', async 
     );
   t.match(svg, />0\.05<.*>a&#60;b</s);
   t.equal(svg.split('>at 10<').length, 2, 'a label does not cover another one');
+});
+
+t.test('rounds: all services have their turn with a part before the next part', async (t) => {
+  let turns = 0;
+  const parts = [async () => ({ rate: ++turns }), async () => ({ latency: ++turns })];
+  const [first, second] = await measurePartsInTurns([{ name: 'a' }, { name: 'b' }], 3, parts);
+  const rounds = [
+    { rate: 1, latency: 3 },
+    { rate: 8, latency: 6 },
+    { rate: 9, latency: 11 },
+  ];
+  t.strictSame(first, { service: 'a', rate: 8, latency: 6, rounds });
+  t.match(second, { service: 'b', rate: 7, latency: 5 });
 });
