@@ -7,6 +7,7 @@
  * Runs of stored formats before 9 also have header hashes, with a 1 in that bit; they match no key.
  * In memory, an entry is two words of a Uint32Array, the lower one first.
  */
+import { readInt32 } from '../big-endian.ts';
 
 /** Maximum number of blocks in a run, given by the 23 bits of an entry. */
 export const runBlocksMax = 2 ** 23;
@@ -22,7 +23,7 @@ export function entryKey(hash: Uint8Array, at = 0): EntryKey {
 }
 
 export function keyHigh(hash: Uint8Array, at: number): number {
-  return ((hash[at]! << 24) | (hash[at + 1]! << 16) | (hash[at + 2]! << 8) | hash[at + 3]!) >>> 0;
+  return readInt32(hash, at) >>> 0;
 }
 
 export function keyLow(hash: Uint8Array, at: number): number {
