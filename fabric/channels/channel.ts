@@ -27,6 +27,12 @@ export type OrderResult =
   /** The orderer cannot take it now. */
   | { readonly kind: 'unavailable'; readonly why: string };
 
+/**
+ * Gets the result of a client's envelope, perhaps before the call returns. It passes five layers, whose
+ * promises would take a tenth of the time of a call.
+ */
+export type OnOrderResult = (result: OrderResult) => void;
+
 /** The consenters of a channel as this orderer sees them. */
 export type ConsenterStatus = {
   /** The numbers of this orderer and of the primary; 0 if there is none. */
@@ -55,7 +61,7 @@ export interface Channel {
   readonly height: number;
   readonly consenters: ConsenterStatus;
   readonly health: ChannelHealth;
-  /** Calls of `order` since the start, and how many of them had the result `unavailable`. */
+  /** Envelopes that were submitted since the start, and how many of them had the result `unavailable`. */
   readonly submitted: Readonly<Record<'transactions' | 'configs' | 'failures', number>>;
   /** The config in force after the newest block. */
   readonly config: FabricConfig;
@@ -65,10 +71,18 @@ export interface Channel {
   readonly counters: readonly CounterEntry[];
   /**
    * Takes over an envelope, which must be canonical. Calls within one turn of the event loop travel
-   * to the channel together. `connection` stands for a client that may send its envelopes to other
-   * orderers, too (`spare-copies.ts`).
+   * to the channel together.
    */
-  order(envelope: Uint8Array, isConfig?: boolean, connection?: object): Promise<OrderResult>;
+  order(envelope: Uint8Array, isConfig?: boolean): Promise<OrderResult>;
+  /**
+   * As `order`, for a transaction from Broadcast. `connection` stands for a client that may send its
+   * envelopes to other orderers, too (`spare-copies.ts`).
+   */
+  orderForClient(
+    envelope: Uint8Array,
+    connection: object | undefined,
+    onResult: OnOrderResult,
+  ): void;
   /**
    * Consecutive encoded common.Blocks: at most `countMax`, ending with the one that reaches
    * `bytesMax`, or before one that is missing.

@@ -17,7 +17,7 @@ import {
   type HostedChannelOptions,
 } from '../../orderer/host/channels/hosted-channel.ts';
 import type { Log } from '../../orderer/observability/log.ts';
-import type { Channel, OrderResult } from './channel.ts';
+import type { Channel, OnOrderResult, OrderResult } from './channel.ts';
 import type { FabricCalls, FabricEvent } from './channel-kind.ts';
 import { ClusterLog } from './cluster-log.ts';
 import { ClusterWatch } from './cluster-watch.ts';
@@ -59,8 +59,8 @@ export class FabricChannel implements Channel {
   /** A list is answered as a whole, so spare copies get separate lists and delay no other result. */
   readonly #spareOrders = new PendingOrders(async (...list) => this.calls.orderSpare(...list));
   readonly #spareCopies = new SpareCopies({
-    order: (envelope) => this.#orders.add(envelope),
-    orderSpare: (envelope) => this.#spareOrders.add(envelope),
+    order: (envelope, onResult) => this.#orders.add(envelope, onResult),
+    orderSpare: (envelope, onResult) => this.#spareOrders.add(envelope, onResult),
     probe: async (envelope) => this.calls.probe(encodeList([envelope])),
     nowMs: () => performance.now(),
   });
@@ -119,16 +119,32 @@ export class FabricChannel implements Channel {
     return this.hosted.metrics();
   }
 
-  order(envelope: Uint8Array, isConfig = false, connection?: object): Promise<OrderResult> {
-    const orders = this.#orders;
-    if (isConfig) this.#counts.configs++;
-    else this.#counts.transactions++;
-    if (this.status !== 'active') return orders.refuse(`channel ${this.name} is not running`);
-    if (this.hosted.health.blockedMs < (this.#options.standstillMs ?? Infinity))
-      return connection ? this.#spareCopies.order(envelope, connection) : orders.add(envelope);
-    return orders.refuse(
-      `channel ${this.name} cannot order: /readyz at the operations port names the cause`,
-    );
+  order(envelope: Uint8Array, isConfig = false): Promise<OrderResult> {
+    this.#counts[isConfig ? 'configs' : 'transactions']++;
+    return new Promise((resolve) => this.#order(envelope, undefined, resolve));
+  }
+
+  orderForClient(
+    envelope: Uint8Array,
+    connection: object | undefined,
+    onResult: OnOrderResult,
+  ): void {
+    this.#counts.transactions++;
+    this.#order(envelope, connection, onResult);
+  }
+
+  #order(envelope: Uint8Array, connection: object | undefined, onResult: OnOrderResult): void {
+    const obstacle = this.#findObstacle();
+    if (obstacle !== undefined) onResult(this.#orders.refuse(obstacle));
+    else if (connection === undefined) this.#orders.add(envelope, onResult);
+    else this.#spareCopies.order(envelope, connection, onResult);
+  }
+
+  /** Why the channel takes no envelope now; undefined if it does. */
+  #findObstacle(): string | undefined {
+    if (this.status !== 'active') return `channel ${this.name} is not running`;
+    if (this.hosted.health.blockedMs < (this.#options.standstillMs ?? Infinity)) return undefined;
+    return `channel ${this.name} cannot order: /readyz at the operations port names the cause`;
   }
 
   async blocks(from: number, countMax: number, bytesMax: number): Promise<readonly Uint8Array[]> {

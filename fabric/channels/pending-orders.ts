@@ -4,7 +4,7 @@ import {
   bufferToReturn,
   releaseBuffer,
 } from '../../orderer/host/channels/list-buffers.ts';
-import type { OrderResult } from './channel.ts';
+import type { OnOrderResult, OrderResult } from './channel.ts';
 import { EnvelopeList } from './envelope-list.ts';
 
 /** Envelopes that travel to the thread in one message. */
@@ -15,7 +15,7 @@ export const tooManyPending = 'too many transactions are under way';
 
 type Submission = {
   readonly bytes: number;
-  readonly resolve: (result: OrderResult) => void;
+  readonly onResult: OnOrderResult;
 };
 
 /** Resolves to one result for each envelope of the list; undefined if it was accepted. */
@@ -49,22 +49,23 @@ export class PendingOrders {
     this.#send = send;
   }
 
-  add(envelope: Uint8Array): Promise<OrderResult> {
+  add(envelope: Uint8Array, onResult: OnOrderResult): void {
     const bytes = envelope.length;
-    if (this.#pendingBytes + bytes > pendingBytesMax) return this.refuse(tooManyPending);
+    if (this.#pendingBytes + bytes > pendingBytesMax) {
+      onResult(this.refuse(tooManyPending));
+      return;
+    }
     this.#pendingBytes += bytes;
     this.#envelopes.add(envelope);
-    return new Promise((resolve) => {
-      this.#waiting.push({ bytes, resolve });
-      if (this.#waiting.length === 1) setImmediate(() => this.#sendWaiting());
-      else if (this.#waiting.length === listEnvelopesMax) this.#sendWaiting();
-    });
+    this.#waiting.push({ bytes, onResult });
+    if (this.#waiting.length === 1) setImmediate(() => this.#sendWaiting());
+    else if (this.#waiting.length === listEnvelopesMax) this.#sendWaiting();
   }
 
   /** The result of an envelope that the channel cannot take now. */
-  refuse(why: string): Promise<OrderResult> {
+  refuse(why: string): OrderResult {
     this.failures++;
-    return Promise.resolve({ kind: 'unavailable', why });
+    return { kind: 'unavailable', why };
   }
 
   #sendWaiting(): void {
@@ -88,11 +89,12 @@ export class PendingOrders {
   }
 
   #settle(submissions: readonly Submission[], results: Awaited<ReturnType<OrderList>>): void {
-    submissions.forEach(({ bytes, resolve }, index) => {
+    // First, because a client that gets its result may add further envelopes at once.
+    for (const { bytes } of submissions) this.#pendingBytes -= bytes;
+    submissions.forEach(({ onResult }, index) => {
       const result = results[index] ?? { kind: 'accepted' };
-      this.#pendingBytes -= bytes;
       if (result.kind === 'unavailable') this.failures++;
-      resolve(result);
+      onResult(result);
     });
   }
 }

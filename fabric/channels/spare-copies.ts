@@ -10,7 +10,7 @@
  */
 import { encodeList, splitList } from '../../ledger/envelope.ts';
 import type { CarrierWatch } from '../../orderer/admission/carrier-watch.ts';
-import type { OrderResult } from './channel.ts';
+import type { OnOrderResult, OrderResult } from './channel.ts';
 import { type OrderList, pendingBytesMax, tooManyPending } from './pending-orders.ts';
 
 /** The pause before the next probe doubles, so that a faulty carrier can cause few delays. */
@@ -28,11 +28,11 @@ type Sender = {
   readonly followers: (() => void)[];
 };
 
-/** Each function copies the envelope before it returns. Only `probe` can reject. */
+/** Each function copies the envelope before it returns. */
 export type SpareCopiesPort = {
-  order(envelope: Uint8Array): Promise<OrderResult>;
+  order(envelope: Uint8Array, onResult: OnOrderResult): void;
   /** As `orderUnlessCarried`. */
-  orderSpare(envelope: Uint8Array): Promise<OrderResult>;
+  orderSpare(envelope: Uint8Array, onResult: OnOrderResult): void;
   /** True if an orderer that is ranked before this one carries the envelope. */
   probe(envelope: Uint8Array): Promise<boolean>;
   nowMs(): number;
@@ -48,12 +48,10 @@ export class SpareCopies {
     this.#port = port;
   }
 
-  order(envelope: Uint8Array, connection: object): Promise<OrderResult> {
+  order(envelope: Uint8Array, connection: object, onResult: OnOrderResult): void {
     const sender = this.#senders.get(connection);
-    if (sender?.sendsToOthers) return this.#orderSpare(envelope, sender);
-    if (sender !== undefined && sender.spareCount > 0) return this.#orderLater(envelope, sender);
-    // Commands open a connection for a single transaction, which needs no probe.
-    if (sender === undefined)
+    if (sender === undefined) {
+      // Commands open a connection for a single transaction, which needs no probe.
       this.#senders.set(connection, {
         sendsToOthers: false,
         probeAtMs: 0,
@@ -61,32 +59,37 @@ export class SpareCopies {
         spareCount: 0,
         followers: [],
       });
-    else if (this.#port.nowMs() >= sender.probeAtMs && this.#probedBytes < probedBytesMax)
-      void this.#probe(envelope, sender);
-    return this.#port.order(envelope);
+      this.#port.order(envelope, onResult);
+    } else if (sender.sendsToOthers) this.#orderSpare(envelope, sender, onResult);
+    else if (sender.spareCount > 0) this.#orderLater(envelope, sender, onResult);
+    else {
+      if (this.#port.nowMs() >= sender.probeAtMs && this.#probedBytes < probedBytesMax)
+        void this.#probe(envelope, sender);
+      this.#port.order(envelope, onResult);
+    }
   }
 
-  #orderSpare(envelope: Uint8Array, sender: Sender): Promise<OrderResult> {
+  #orderSpare(envelope: Uint8Array, sender: Sender, onResult: OnOrderResult): void {
     sender.spareCount++;
-    return this.#port.orderSpare(envelope).then((result) => {
+    this.#port.orderSpare(envelope, (result) => {
       // An invalid envelope ends the reliance, too: its wait delays the results of its whole list.
       if (result.kind !== 'ordered' && sender.sendsToOthers) this.#pause(sender);
       if (--sender.spareCount === 0) for (const order of sender.followers.splice(0)) order();
-      return result;
+      onResult(result);
     });
   }
 
-  async #orderLater(envelope: Uint8Array, sender: Sender): Promise<OrderResult> {
-    if (this.#followerBytes + envelope.length > pendingBytesMax)
-      return { kind: 'unavailable', why: tooManyPending };
+  #orderLater(envelope: Uint8Array, sender: Sender, onResult: OnOrderResult): void {
+    if (this.#followerBytes + envelope.length > pendingBytesMax) {
+      onResult({ kind: 'unavailable', why: tooManyPending });
+      return;
+    }
     const copy = Uint8Array.from(envelope);
     this.#followerBytes += copy.length;
-    return new Promise((resolve) =>
-      sender.followers.push(() => {
-        this.#followerBytes -= copy.length;
-        resolve(this.#port.order(copy));
-      }),
-    );
+    sender.followers.push(() => {
+      this.#followerBytes -= copy.length;
+      this.#port.order(copy, onResult);
+    });
   }
 
   async #probe(envelope: Uint8Array, sender: Sender): Promise<void> {

@@ -84,14 +84,12 @@ export class BroadcastCall implements CallHandler {
     const entry: Pending = { bytes: envelope.length, result: undefined };
     this.#pending.push(entry);
     this.#pendingBytes += entry.bytes;
-    const result = submit(this.#dependencies, envelope, this.#call.port);
-    if (result instanceof Promise) {
-      void result.then((later) => {
-        entry.result = later;
-        this.#respond();
-      });
-      this.#updateFlow();
-    } else {
+    const result = submit(this.#dependencies, envelope, this.#call.port, (later) => {
+      entry.result = later;
+      this.#respond();
+    });
+    if (result === undefined) this.#updateFlow();
+    else {
       entry.result = result;
       // What follows a refused envelope is not ordered.
       this.#isComplete ||= result.status !== 200;

@@ -1,7 +1,7 @@
 /** What the gRPC server is given: settings, limits and dependencies. */
 import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import type { Log } from '../../orderer/observability/log.ts';
-import type { OrderResult, RegistrarView } from '../channels/channel.ts';
+import type { OnOrderResult, RegistrarView } from '../channels/channel.ts';
 import type { SubmissionResult } from '../channels/envelope-filters.ts';
 import type { OrdererSettings } from '../settings/orderer-settings.ts';
 import type { TlsFiles } from '../settings/tls-files.ts';
@@ -42,13 +42,14 @@ export const defaultLimits: GrpcLimits = {
 export interface Ordering {
   /** Resolves when the client may have its next envelope processed; perhaps never if it is cancelled. */
   waitForRate(client: string, organisation: string, isCancelled: () => boolean): Promise<void>;
-  /** As `Channel.order`, except for duplicates that the client should see accepted. `nonce`: its `keyOf`. */
+  /** As `Channel.orderForClient`, except for duplicates that the client should see accepted. `nonce`: its `keyOf`. */
   order(
     channel: string,
     envelope: Uint8Array,
     nonce: number,
     connection: object,
-  ): Promise<OrderResult>;
+    onResult: OnOrderResult,
+  ): void;
   updateConfig(channel: string, envelope: Uint8Array): Promise<SubmissionResult>;
 }
 

@@ -3,7 +3,12 @@
  * that arrived before, and the channels with their queues. It runs in the main thread, also for workers.
  */
 import type { Crypto } from '../../ledger/crypto-interface.ts';
-import { isRaft, type OrderResult, type Registrar } from '../channels/channel.ts';
+import {
+  isRaft,
+  type OnOrderResult,
+  type OrderResult,
+  type Registrar,
+} from '../channels/channel.ts';
 import { submitConfigUpdate } from '../channels/config-update.ts';
 import type { SubmissionResult } from '../channels/envelope-filters.ts';
 import { noSuchChannel } from '../channels/order-result.ts';
@@ -50,19 +55,21 @@ export class SharedOrdering implements Ordering {
     envelope: Uint8Array,
     nonce: number,
     connection: object,
-  ): Promise<OrderResult> {
+    onResult: OnOrderResult,
+  ): void {
     const channel = this.#options.registrar.find(name);
-    if (channel === undefined)
-      return Promise.resolve({ kind: 'unavailable', why: `channel ${name} was removed` });
+    if (channel === undefined) {
+      onResult({ kind: 'unavailable', why: `channel ${name} was removed` });
+      return;
+    }
     // In Raft channels, a Gateway sends to one orderer only, and takes no other status than 200 for success.
     const isToOne = isRaft(channel);
     const isNew = !isToOne && this.#recent.add(nonce, channel.consenters.leaderChanges);
-    return channel.order(envelope, false, isToOne ? undefined : connection).then((result) => {
+    channel.orderForClient(envelope, isToOne ? undefined : connection, (result) => {
       const isDuplicate = result.kind === 'pending' || result.kind === 'ordered';
+      if (isNew && !isDuplicate && result.kind !== 'accepted') this.#recent.remove(nonce);
       // If it is new here, another orderer was faster: for the client, this one has accepted it, too.
-      if (isDuplicate && (isNew || isToOne)) return accepted;
-      if (isNew && result.kind !== 'accepted') this.#recent.remove(nonce);
-      return result;
+      onResult(isDuplicate && (isNew || isToOne) ? accepted : result);
     });
   }
 

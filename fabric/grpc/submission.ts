@@ -41,15 +41,17 @@ export type SubmissionDependencies = ServiceOptions & {
 /** `signer`: for the log, if the signer may not write. */
 export type BroadcastResult = SubmissionResult & { readonly signer?: SignerDetails };
 
-type Result = BroadcastResult | Promise<BroadcastResult>;
+/** Undefined if the envelope has reached its channel. A callback then gets the result. */
+type Result = BroadcastResult | undefined;
 
 export const notAnEnvelope = badRequest(malformedMessage.details);
 
-/** Returns a result at once if the envelope does not reach the channel. */
+/** Returns a result at once if the envelope does not reach the channel, and otherwise passes it to `onResult`. */
 export function submit(
   dependencies: SubmissionDependencies,
   message: Buffer,
   client: CallPort,
+  onResult: (result: BroadcastResult) => void,
 ): Result {
   const { registrar, metrics } = dependencies;
   const startedAt = performance.now();
@@ -70,20 +72,24 @@ export function submit(
     metrics.record('unknown', type, 400, startedAt);
     return noSuchChannel;
   }
-  const result = trySubmit(dependencies, channel, { bytes, envelope, headers, client });
-  if (!(result instanceof Promise)) {
-    metrics.record(channel.name, type, result.status, startedAt);
+  let validatedAt: number | undefined;
+  const finish = (result: SubmissionResult): BroadcastResult => {
+    metrics.record(channel.name, type, result.status, startedAt, validatedAt);
     return withSigner(result, headers);
-  }
-  const validatedAt = performance.now();
-  const finish = (final: SubmissionResult): BroadcastResult => {
-    metrics.record(channel.name, type, final.status, startedAt, validatedAt);
-    return withSigner(final, headers);
   };
-  return result.then(finish, ({ message, stack }: Error) => {
-    dependencies.log({ level: 'error', message: 'envelope not ordered', why: message, stack });
-    return finish({ status: 503, info: 'internal error of the orderer' });
+  const result = trySubmit(dependencies, channel, {
+    bytes,
+    envelope,
+    headers,
+    client,
+    onResult: (later) => {
+      validatedAt ??= performance.now();
+      onResult(finish(later));
+    },
   });
+  if (result !== undefined) return finish(result);
+  validatedAt = performance.now();
+  return undefined;
 }
 
 /** True if the message is an envelope, of any type, that a writer of its channel has signed. */
@@ -115,15 +121,25 @@ type Submission = {
   readonly envelope: Envelope;
   readonly headers: EnvelopeHeaders;
   readonly client: CallPort;
+  readonly onResult: (result: SubmissionResult) => void;
 };
 
 /** An envelope must not stop the process, whatever it contains. */
-function trySubmit(...parameters: Parameters<typeof submitToChannel>): Result {
+function trySubmit(
+  dependencies: SubmissionDependencies,
+  channel: ChannelView,
+  submission: Submission,
+): Result {
   try {
-    return submitToChannel(...parameters);
+    return submitToChannel(dependencies, channel, submission);
   } catch (error) {
-    return Promise.reject(error);
+    return reportError(dependencies, error as Error);
   }
+}
+
+function reportError({ log }: SubmissionDependencies, { message, stack }: Error): SubmissionResult {
+  log({ level: 'error', message: 'envelope not ordered', why: message, stack });
+  return { status: 503, info: 'internal error of the orderer' };
 }
 
 function submitToChannel(
@@ -137,13 +153,17 @@ function submitToChannel(
   if (type === headerTypes.ordererTransaction)
     return badRequest('message is of type that is no longer supported');
   if (type !== headerTypes.configUpdate) return order(dependencies, channel, submission);
-  return dependencies.ordering.updateConfig(channel.name, submission.bytes);
+  void dependencies.ordering
+    .updateConfig(channel.name, submission.bytes)
+    .catch((error) => reportError(dependencies, error))
+    .then(submission.onResult);
+  return undefined;
 }
 
 function order(
   { hasExpirationChecks, ordering, now }: SubmissionDependencies,
   channel: ChannelView,
-  { bytes, envelope, headers, client }: Submission,
+  { bytes, envelope, headers, client, onResult }: Submission,
 ): Result {
   const { config } = channel;
   if (isInMaintenance(config))
@@ -164,9 +184,13 @@ function order(
   }
   if (isLeaderless(channel)) return checkWriter(config, envelope, creator) ?? noLeader;
   const canonical = canonicalBytes(envelope, bytes);
-  return ordering.order(channel.name, canonical, keyOf(headers.nonce), client).then((result) => {
-    if (result.kind !== 'unauthorised') return toSubmissionResult(result);
+  ordering.order(channel.name, canonical, keyOf(headers.nonce), client, (result) => {
     // The policy is evaluated again for the reason. A new config may have another result.
-    return checkWriter(channel.config, envelope, creator) ?? toSubmissionResult(result);
+    const denial =
+      result.kind === 'unauthorised'
+        ? attempt(() => checkWriter(channel.config, envelope, creator))
+        : undefined;
+    onResult(denial ?? toSubmissionResult(result));
   });
+  return undefined;
 }

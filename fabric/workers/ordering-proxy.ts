@@ -1,7 +1,7 @@
 /** The `Ordering` of a worker: passes the envelopes of one turn to the main thread in one message. */
 import type { MessagePort } from 'node:worker_threads';
 import type { Caller } from '../../orderer/host/channels/thread-calls.ts';
-import type { OrderResult } from '../channels/channel.ts';
+import type { OnOrderResult, OrderResult } from '../channels/channel.ts';
 import type { SubmissionResult } from '../channels/envelope-filters.ts';
 import { EnvelopeList } from '../channels/envelope-list.ts';
 import { pendingBytesMax, tooManyPending } from '../channels/pending-orders.ts';
@@ -41,28 +41,29 @@ export class OrderingProxy implements Ordering {
     clearInterval(timer);
   }
 
-  async order(
+  order(
     channel: string,
     envelope: Uint8Array,
     nonce: number,
     connection: object,
-  ): Promise<OrderResult> {
+    onResult: OnOrderResult,
+  ): void {
     const bytes = envelope.length;
-    if (this.#unansweredBytes + bytes > unansweredBytesMax)
-      return { kind: 'unavailable', why: tooManyPending };
+    if (this.#unansweredBytes + bytes > unansweredBytesMax) {
+      onResult({ kind: 'unavailable', why: tooManyPending });
+      return;
+    }
     if (!this.#connections.has(connection)) this.#connections.set(connection, this.#nextNumber++);
     this.#unansweredBytes += bytes;
     this.#envelopes.add(envelope);
     if (this.#heads.length === 0) setImmediate(this.#sendEnvelopes);
-    const answer = new Promise<OrderResult | undefined>((resolve, reject) => {
-      const id = this.#caller.expect({ resolve, reject });
-      this.#heads.push([id, channel, nonce, this.#connections.get(connection)!]);
-    });
-    try {
-      return (await answer) ?? accepted;
-    } finally {
+    const resolve = (result: OrderResult = accepted): void => {
       this.#unansweredBytes -= bytes;
-    }
+      onResult(result);
+    };
+    const reject = ({ message }: Error): void => resolve({ kind: 'unavailable', why: message });
+    const id = this.#caller.expect({ resolve, reject });
+    this.#heads.push([id, channel, nonce, this.#connections.get(connection)!]);
   }
 
   updateConfig(channel: string, envelope: Uint8Array): Promise<SubmissionResult> {

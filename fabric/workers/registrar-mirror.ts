@@ -67,8 +67,7 @@ class RegistrarMirror {
       else if (message.kind === 'answers') caller.onAnswers(message);
       else {
         const envelopes = splitList(message.list)!;
-        for (const [index, head] of message.heads.entries())
-          void this.#order(head, envelopes[index]!);
+        for (const [index, head] of message.heads.entries()) this.#order(head, envelopes[index]!);
       }
     });
     port.on('close', () => {
@@ -107,11 +106,12 @@ class RegistrarMirror {
     this.#send({ kind: 'channels', states });
   }
 
-  async #order([id, channel, nonce, number]: OrderHead, envelope: Uint8Array): Promise<void> {
+  #order([id, channel, nonce, number]: OrderHead, envelope: Uint8Array): void {
     try {
       const connection = this.#connections.memo(number);
-      const result = await this.#parts.ordering.order(channel, envelope, nonce, connection);
-      this.#answerer.add(result.kind === 'accepted' ? { id } : { id, value: result });
+      this.#parts.ordering.order(channel, envelope, nonce, connection, (result) =>
+        this.#answerer.add(result.kind === 'accepted' ? { id } : { id, value: result }),
+      );
     } catch (error) {
       this.#answerer.add({ id, why: describeError(error) });
     }

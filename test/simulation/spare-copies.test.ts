@@ -1,6 +1,7 @@
 /** A client sends each envelope to several orderers: one carries it, and no faulty one can suppress it. */
 import t from 'tap';
 import type { ItemResult } from '../../api/port.ts';
+import type { OrderResult } from '../../fabric/channels/channel.ts';
 import { orderResult } from '../../fabric/channels/order-result.ts';
 import { type OrderList, pendingBytesMax } from '../../fabric/channels/pending-orders.ts';
 import { orderUnlessCarried, SpareCopies } from '../../fabric/channels/spare-copies.ts';
@@ -40,10 +41,10 @@ class Gateway {
     const first = async (results: ReturnType<OrderList>) =>
       (await results)[0] ?? { kind: 'accepted' as const };
     return new SpareCopies({
-      order: (envelope) => first(order(encodeList([envelope]))),
-      orderSpare: (envelope) => {
+      order: (envelope, onResult) => void first(order(encodeList([envelope]))).then(onResult),
+      orderSpare: (envelope, onResult) => {
         this.counts.spare[id]!++;
-        return first(orderUnlessCarried(encodeList([envelope]), carriers(), order));
+        void first(orderUnlessCarried(encodeList([envelope]), carriers(), order)).then(onResult);
       },
       probe: async (envelope) => (await carriers().watch(encodeList([envelope]), 'earlier'))[0]!,
       nowMs: () => this.#scenario.now,
@@ -51,8 +52,8 @@ class Gateway {
   }
 
   /** Sends one envelope to one orderer. */
-  order(id: number, envelope: Uint8Array) {
-    return this.#orderers[id]!.order(envelope, this);
+  order(id: number, envelope: Uint8Array): Promise<OrderResult> {
+    return new Promise((resolve) => this.#orderers[id]!.order(envelope, this, resolve));
   }
 
   /** Sends envelopes to these orderers, each when the last is certified and answered. Returns their counts. */
@@ -64,7 +65,7 @@ class Gateway {
       const envelopeId = toHex(computeEnvelopeId(nodeCrypto.sha256, envelope));
       const unanswered = new Set(ids.filter((id) => orderers[id]!.isCorrect));
       for (const id of ids.filter((id) => orderers[id]!.channel !== undefined))
-        void this.#orderers[id]!.order(envelope, this).then(() => unanswered.delete(id));
+        void this.order(id, envelope).then(() => unanswered.delete(id));
       const isDone = () => unanswered.size === 0 && cluster.checker.isCertified(envelopeId);
       await this.#scenario.waitUntil('the envelope is certified and answered', isDone, 1);
     }
@@ -132,12 +133,13 @@ t.test('spare copies: the envelopes that wait behind one are bounded', async (t)
   const accepted = { kind: 'accepted' } as const;
   const answers: ((result: typeof accepted) => void)[] = [];
   const copies = new SpareCopies({
-    order: async () => accepted,
-    orderSpare: () => new Promise((resolve) => answers.push(resolve)),
+    order: (_, onResult) => onResult(accepted),
+    orderSpare: (_, onResult) => answers.push(onResult),
     probe: async () => true,
     nowMs: () => 0,
   });
-  const order = (bytes = 1) => copies.order(new Uint8Array(bytes), t);
+  const order = (bytes = 1) =>
+    new Promise((resolve) => copies.order(new Uint8Array(bytes), t, resolve));
   await Promise.all([order(), order()]);
   await new Promise(setImmediate);
   const [first, second] = [order(), order()];

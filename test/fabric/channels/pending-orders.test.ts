@@ -14,17 +14,18 @@ t.test('pending orders: a large buffer is used again, and only after its result'
     return new Promise((resolve) => answers.push(() => resolve([undefined])));
   });
   const orders = new PendingOrders(call);
+  const add = (envelope: Uint8Array) => new Promise((resolve) => orders.add(envelope, resolve));
   const envelopes = [30_000, 29_000, 20_000].map((bytes, index) =>
     new Uint8Array(bytes).fill(index),
   );
-  const first = orders.add(envelopes[0]!);
+  const first = add(envelopes[0]!);
   await new Promise(setImmediate);
-  void orders.add(envelopes[1]!);
+  void add(envelopes[1]!);
   await new Promise(setImmediate);
   t.ok(lists[1]!.buffer !== lists[0]!.buffer, 'the first list has no result yet');
   answers[0]!();
   t.strictSame(await first, { kind: 'accepted' });
-  void orders.add(envelopes[2]!);
+  void add(envelopes[2]!);
   await new Promise(setImmediate);
   t.ok(lists[2]!.buffer === lists[0]!.buffer);
   t.ok(

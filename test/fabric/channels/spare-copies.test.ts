@@ -1,5 +1,6 @@
 /** Four orderers of a BFT channel, and a client that sends each transaction to all of them. */
 import t from 'tap';
+import type { OrderResult } from '../../../fabric/channels/channel.ts';
 import { isReady } from '../../../fabric/operations/health.ts';
 import { parseBlock } from '../../../ledger/block.ts';
 import { toHex } from '../../../ledger/text.ts';
@@ -21,7 +22,12 @@ t.test(
     const sent: string[] = [];
     const send = async (envelope: Uint8Array, targets: typeof channels): Promise<string[]> => {
       const results = await Promise.all(
-        targets.map((each) => each.order(envelope, false, connection)),
+        targets.map(
+          (each) =>
+            new Promise<OrderResult>((resolve) =>
+              each.orderForClient(envelope, connection, resolve),
+            ),
+        ),
       );
       return results.map(({ kind }) => kind).sort();
     };

@@ -121,6 +121,29 @@ t.test('Broadcast: accepts a transaction that another orderer has ordered alread
   t.same(await send(t, fixture, refused), [[200, '']]);
 });
 
+t.test('Broadcast: a channel that answers at once, or throws, overtakes no response', async (t) => {
+  const fixture = await startServer(t);
+  const { channel } = fixture;
+  const later: typeof channel.orderForClient = (_envelope, _connection, onResult) =>
+    void setTimeout(onResult, 50, { kind: 'accepted' });
+  const atOnce: typeof later = (_envelope, _connection, onResult) =>
+    onResult({ kind: 'unavailable', why: 'the queue is full' });
+  const throwing = () => {
+    throw new Error('a bug');
+  };
+  for (const [second, info] of [
+    [atOnce, 'the queue is full'],
+    [throwing, 'internal error of the orderer'],
+  ] as const) {
+    const steps = [later, second];
+    channel.orderForClient = (...parameters) => steps.shift()!(...parameters);
+    t.same(await send(t, fixture, signedEnvelope(), signedEnvelope()), [
+      [200, ''],
+      [503, info],
+    ]);
+  }
+});
+
 t.test('Broadcast: names the reason for a refusal, and ends the stream', async (t) => {
   const fixture = await startServer(t);
   const malformed = 'proto: cannot parse invalid wire-format data';

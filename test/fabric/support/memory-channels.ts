@@ -3,6 +3,7 @@ import { ParticipationError } from '../../../api/port.ts';
 import type {
   Channel,
   ConsenterStatus,
+  OnOrderResult,
   OrderResult,
   Registrar,
 } from '../../../fabric/channels/channel.ts';
@@ -109,6 +110,10 @@ export class MemoryChannel implements Channel {
     this.#pending.push(envelope);
     if (this.#cutsAutomatically && this.#pending.length === 1) setImmediate(() => this.cut());
     return { kind: 'accepted' };
+  }
+
+  orderForClient(envelope: Uint8Array, _connection: unknown, onResult: OnOrderResult): void {
+    void this.order(envelope).then(onResult);
   }
 
   /** Appends a block with the pending envelopes. */
