@@ -41,7 +41,7 @@ export type ChannelState = Pick<ChannelPort, 'isCatchingUp' | 'isPoolFull' | 'en
 export interface MirroredPort extends ChannelPort {
   /** `count` is from `countExactItems`, which takes longer in a thread that has not read the list yet. */
   submit(list: Uint8Array, options: SubmitOptions, count?: number): Promise<ListResult | undefined>;
-  /** Returns `last` if that is still true. */
+  /** Returns `last` if that is still true. A new state shares the members of `last` that still are. */
   readState(last?: ChannelState): ChannelState;
   /** Calls back whenever the state may have changed. Returns the unsubscribe function. */
   onChange(listener: () => void): () => void;
@@ -130,6 +130,8 @@ export class ChannelApi implements MirroredPort {
     if (isSameChain && last.isCatchingUp === isCatchingUp && last.isPoolFull === isPoolFull)
       return last;
     const own = config.consenters[epochs.self];
+    const signsAs = own && { id: own.id, mspId: own.mspId, identity: own.identity };
+    const writers = writerChanges(epochs.configs.upTo(store.height));
     return {
       isCatchingUp,
       isPoolFull,
@@ -137,8 +139,8 @@ export class ChannelApi implements MirroredPort {
       chain: this.chain(),
       certifiedHeight,
       heldBackHeight,
-      writers: writerChanges(epochs.configs.upTo(store.height)),
-      signsAs: own && { id: own.id, mspId: own.mspId, identity: own.identity },
+      writers: writers.length === last?.writers.length ? last.writers : writers,
+      signsAs: signsAs?.id === last?.signsAs?.id && isSameConfig ? last.signsAs : signsAs,
       isAdministered: this.administration !== undefined,
     };
   }

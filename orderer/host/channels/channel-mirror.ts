@@ -64,7 +64,7 @@ export type ToMirror =
   | { readonly kind: 'cancel'; readonly id: number }
   | { readonly kind: 'readers'; readonly hasReaders: boolean };
 
-export type ToProxy = Answers | { readonly kind: 'state'; readonly state: ChannelState };
+export type ToProxy = Answers | { readonly kind: 'state'; readonly changes: Partial<ChannelState> };
 
 /** Longer than a reader waits for the newest blocks. */
 const newestBlocksWaitMs = 2_000;
@@ -113,12 +113,13 @@ export class ChannelMirror {
     for (const signal of this.#signals.values()) signal.abort();
   }
 
-  /** Sends the state if it has changed. */
+  /** Sends the members of the state that have changed. */
   readonly #update = (): void => {
     const state = this.#api.readState(this.state);
     if (state === this.state) return;
+    const changes = changedMembers(this.state, state);
     this.state = state;
-    this.#port.postMessage({ kind: 'state', state } satisfies ToProxy);
+    this.#port.postMessage({ kind: 'state', changes } satisfies ToProxy);
   };
 
   async #submit(
@@ -155,6 +156,12 @@ export class ChannelMirror {
     waitForNewestBlocks: (): Promise<boolean> =>
       pollUntil(this.#api.watchNewestBlocks(), newestBlocksWaitMs),
   };
+}
+
+function changedMembers<State extends object>(before: State, after: State): Partial<State> {
+  const changes: Partial<State> = {};
+  for (const name in after) if (after[name] !== before[name]) changes[name] = after[name];
+  return changes;
 }
 
 function toSentResult(result: ListResult, { needsItems }: SubmitOptions): SentListResult {

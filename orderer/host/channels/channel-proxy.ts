@@ -67,7 +67,7 @@ export class ChannelProxy implements MirroredPort {
 
   onMessage(message: ToProxy): void {
     if (message.kind === 'answers') this.#caller.onAnswers(message);
-    else this.#onState(message.state);
+    else this.#onState({ ...this.#state, ...message.changes });
   }
 
   /** Calls one of the mirror's functions. */
