@@ -16,57 +16,59 @@ const slotBits = 17;
 /** The value of a removed key, which keeps its slot. It equals no number of leader changes. */
 const removed = -1;
 
-/** A hash table with open addressing. Each slot has a key, which is 0 if it is free, and a value. */
-class Generation {
-  readonly #slots = new Float64Array(2 << slotBits);
+/** The offset of a generation's key in a slot. Its value follows the key. */
+type Generation = 0 | 2;
+const slotLength = 4;
+
+/**
+ * Two hash tables with open addressing, for the newer and the older generation. A free place has the key 0.
+ * The tables share their slots, because a new key is looked up in both, and each slot is a miss of the cache.
+ */
+export class RecentEnvelopes {
+  readonly #slots = new Float64Array(slotLength << slotBits);
   /** Secret, so that clients cannot choose nonces that all want the same slot. */
   readonly #lowFactor = randomInt(2 ** 32) | 1;
   readonly #highFactor = randomInt(2 ** 32) | 1;
-  size = 0;
-
-  get(key: number): number | undefined {
-    const at = this.#find(key);
-    return this.#slots[at] === key ? this.#slots[at + 1] : undefined;
-  }
-
-  set(key: number, value: number): void {
-    const at = this.#find(key);
-    if (this.#slots[at] === 0) this.size++;
-    this.#slots[at] = key;
-    this.#slots[at + 1] = value;
-  }
-
-  /** The position of this key, or that of the free slot which it would get. */
-  #find(key: number): number {
-    const slots = this.#slots;
-    const hash = Math.imul(key, this.#lowFactor) + Math.imul(key / 2 ** 32, this.#highFactor);
-    let at = 2 * (hash >>> (32 - slotBits));
-    while (slots[at] !== key && slots[at] !== 0) at = (at + 2) % slots.length;
-    return at;
-  }
-}
-
-export class RecentEnvelopes {
-  #newer = new Generation();
-  #older = new Generation();
+  #newer: Generation = 0;
+  #older: Generation = 2;
+  #newerCount = 0;
 
   /**
    * Adds an envelope by the `keyOf` its nonce. True if it is new, or if the leader has changed
    * since: the Gateway may have reported a failure then, although the envelope was ordered later.
    */
   add(key: number, leaderChanges: number): boolean {
-    if ((this.#newer.get(key) ?? this.#older.get(key)) === leaderChanges) return false;
-    this.#newer.set(key, leaderChanges);
-    if (this.#newer.size >= envelopesMax) {
-      this.#older = this.#newer;
-      this.#newer = new Generation();
-    }
+    const slots = this.#slots;
+    const at = this.#find(this.#newer, key);
+    const knownAt = slots[at] === key ? at : this.#find(this.#older, key);
+    if (slots[knownAt] === key && slots[knownAt + 1] === leaderChanges) return false;
+    if (slots[at] === 0) this.#newerCount++;
+    slots[at] = key;
+    slots[at + 1] = leaderChanges;
+    if (this.#newerCount >= envelopesMax) this.#forgetOlder();
     return true;
   }
 
   remove(key: number): void {
-    for (const generation of [this.#newer, this.#older])
-      if (generation.get(key) !== undefined) generation.set(key, removed);
+    for (const generation of [this.#newer, this.#older]) {
+      const at = this.#find(generation, key);
+      if (this.#slots[at] === key) this.#slots[at + 1] = removed;
+    }
+  }
+
+  /** The position of this key, or that of the free place which it would get. */
+  #find(generation: Generation, key: number): number {
+    const slots = this.#slots;
+    const hash = Math.imul(key, this.#lowFactor) + Math.imul(key / 2 ** 32, this.#highFactor);
+    let at = slotLength * (hash >>> (32 - slotBits)) + generation;
+    while (slots[at] !== key && slots[at] !== 0) at = (at + slotLength) % slots.length;
+    return at;
+  }
+
+  #forgetOlder(): void {
+    for (let at = this.#older; at < this.#slots.length; at += slotLength) this.#slots[at] = 0;
+    [this.#newer, this.#older] = [this.#older, this.#newer];
+    this.#newerCount = 0;
   }
 }
 

@@ -42,11 +42,11 @@ export function countedMethods(metrics: MetricRegistry) {
     firstMessageMs: number,
     serve: (call: Call) => CallHandler,
   ): readonly [string, Method] => {
-    const labels = path.slice(1).replaceAll('.', '_').split('/');
+    const [service = '', name = ''] = path.slice(1).replaceAll('.', '_').split('/');
     const { received, completed, duration } = calls[kind];
-    const started = received.with(...labels);
-    const messagesReceived = allReceived.with(...labels);
-    const messagesSent = allSent.with(...labels);
+    const started = received.with(service, name);
+    const messagesReceived = allReceived.with(service, name);
+    const messagesSent = allSent.with(service, name);
     const isStream = kind === 'stream';
     const method: Method = {
       serve,
@@ -57,8 +57,8 @@ export function countedMethods(metrics: MetricRegistry) {
         started.add();
         const startedAt = performance.now();
         return (code) => {
-          completed.with(...labels, code).add();
-          duration.with(...labels, code).observe((performance.now() - startedAt) / 1000);
+          completed.with(service, name, code).add();
+          duration.with(service, name, code).observe((performance.now() - startedAt) / 1000);
         };
       },
     };
