@@ -30,7 +30,8 @@ export async function writeStream(
     let chunk = await chunks.next();
     while (!chunk.done && !response.destroyed && mayRead()) {
       const inTime =
-        response.write(chunk.value) || (await waitForDrain(response, slowReaderTimeoutMs, buffers));
+        writeAtOnce(response, chunk.value) ||
+        (await waitForDrain(response, slowReaderTimeoutMs, buffers));
       chunk = await chunks.next(inTime);
     }
   }
@@ -42,6 +43,19 @@ export async function writeStream(
   ) {
     response.destroy();
   }
+}
+
+/**
+ * False if `drain` has to be awaited. By itself, Node holds a write over HTTP/1.1 back until the next tick,
+ * and so asks to wait after each large chunk, although the kernel mostly takes all of it.
+ */
+function writeAtOnce(response: ServerResponse, chunk: string | Uint8Array): boolean {
+  const socket = response.req.httpVersionMajor === 1 ? response.socket : null;
+  if (socket === null) return response.write(chunk);
+  socket.cork();
+  const hasRoom = response.write(chunk);
+  socket.uncork();
+  return hasRoom || (socket.writable && response.writableLength === 0);
 }
 
 /** Counts the unread part of the response towards the limit of `buffers` until the client has read it. */
