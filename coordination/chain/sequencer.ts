@@ -7,6 +7,7 @@ import { randomInt } from 'node:crypto';
 import type { BundleVerdict } from '../state/apply.ts';
 import type { Result } from '../state/execute.ts';
 import {
+  bundleHeaderBytes,
   gatewayNumbers,
   type Operation,
   operationHeaderBytes,
@@ -26,7 +27,7 @@ export type SequencerPort = {
   height(): number;
   /** Size of the operations that fit into an envelope. */
   bytesMax(): number;
-  /** Signs the bundle, and submits it until `confirm` is called. */
+  /** Signs a copy of the bundle, and submits it until `confirm` is called. */
   submit(bundle: Uint8Array): void;
   confirm(): void;
   /** The results of a bundle were delivered. `latencyMs`: since it was sent. */
@@ -34,7 +35,6 @@ export type SequencerPort = {
 };
 
 type SentBundle = {
-  readonly operations: Uint8Array;
   /** For each operation; undefined for a piece before the last. */
   readonly callbacks: readonly (OnResult | undefined)[];
   readonly sentAtMs: number;
@@ -61,6 +61,8 @@ export class Sequencer {
   #large: { rest: Uint8Array; readonly onResult: OnResult } | undefined;
   #number = 0;
   #sent: SentBundle | undefined;
+  /** The bytes of the last bundle. The next one overwrites them, because new memory is not in the cache. */
+  readonly #writer = new JuteWriter(bundleHeaderBytes);
   /** Number of results that the sent bundle has got; undefined before its block. */
   #results: number | undefined;
   #isHeartbeatDue = false;
@@ -125,13 +127,14 @@ export class Sequencer {
     this.#isHeartbeatDue = false;
     this.#expectedLanes = this.#lanes.size;
     this.#countRepeatedLanes();
-    const writer = new JuteWriter();
+    const writer = this.#writer;
+    writer.length = bundleHeaderBytes;
     const callbacks: (OnResult | undefined)[] = [];
-    const bytesMax = this.#port.bytesMax();
+    const bytesMax = bundleHeaderBytes + this.#port.bytesMax();
     if (this.#large === undefined) this.#takeOperations(writer, callbacks, bytesMax);
     if (this.#large !== undefined) this.#takePiece(this.#large, writer, callbacks, bytesMax);
     if (callbacks.length === 0) this.heartbeats++;
-    this.#send({ operations: writer.finish(), callbacks, sentAtMs: performance.now() });
+    this.#send({ callbacks, sentAtMs: performance.now() });
   };
 
   #countRepeatedLanes(): void {
@@ -182,8 +185,9 @@ export class Sequencer {
       height: this.#port.height(),
       clockMs: Date.now(),
     };
-    const writer = writeBundleHeader(new JuteWriter(64 + sent.operations.length), header);
-    this.#port.submit(writer.raw(sent.operations).finish());
+    const bundle = this.#writer.finish();
+    bundle.set(writeBundleHeader(new JuteWriter(bundleHeaderBytes), header).finish());
+    this.#port.submit(bundle);
   }
 
   /** Call with each result, and with the verdict on each bundle that has the own creator. */

@@ -8,6 +8,7 @@ const unreadBytesPause = 1 << 20;
 /** This much is still received meanwhile, so that the pings of a slow reader keep its session. */
 const waitingBytesMax = 1 << 20;
 const outputBytesMin = 512;
+const noBytes = Buffer.alloc(0);
 /** Time for a client to read the last reply. */
 const endTimeoutMs = 5_000;
 
@@ -25,11 +26,13 @@ export class ClientSocket {
   #output: JuteWriter | undefined;
   #isPaused = false;
   #isReceiving = true;
+  #awaitsWrite = false;
   readonly #onWritten: (error?: Error | null) => void;
 
   constructor(socket: Socket, listener: SocketListener) {
     this.socket = socket;
     this.#onWritten = (error) => {
+      this.#awaitsWrite = false;
       if (!error && (this.#output !== undefined || this.#isPaused)) listener.onReady();
     };
     socket.setNoDelay(true);
@@ -72,6 +75,14 @@ export class ClientSocket {
    */
   flush(): void {
     if (this.socket.writableLength === 0) this.#write();
+    else if (this.#output !== undefined) this.#awaitWrite();
+  }
+
+  /** Few writes are awaited, and a callback for each would take a tick. So an empty write brings it. */
+  #awaitWrite(): void {
+    if (this.#awaitsWrite || this.socket.writableLength === 0) return;
+    this.#awaitsWrite = true;
+    this.socket.write(noBytes, this.#onWritten);
   }
 
   #write(): void {
@@ -80,12 +91,13 @@ export class ClientSocket {
     if (output === undefined || output.length === 0) return;
     // A long reply that was replaced by an error has left a large buffer.
     const isSparse = output.heldBytes > output.length + outputBytesMin;
-    this.socket.write(isSparse ? Buffer.from(output.finish()) : output.finish(), this.#onWritten);
+    this.socket.write(isSparse ? Buffer.from(output.finish()) : output.finish());
   }
 
   /** While it is paused, further requests wait in the kernel; in a congestion, first in `input`. */
   setPaused(isPaused: boolean): void {
     this.#isPaused = isPaused;
+    if (isPaused) this.#awaitWrite();
     const isReceiving =
       !isPaused || (this.isCongested && this.input.pendingBytes < waitingBytesMax);
     if (isReceiving === this.#isReceiving) return;

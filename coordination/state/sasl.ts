@@ -44,6 +44,8 @@ const encodedScheme = new JuteWriter().text('sasl').finish();
 
 /** `request`: opcode and body. One that is malformed stays malformed. */
 export function toStoredRequest(request: Uint8Array): Uint8Array {
+  // The most frequent write has no ACL, and its data need not be searched.
+  if (new JuteReader(request).int() === opcodes.setData) return request;
   if (!toBuffer(request).includes(encodedScheme)) return request;
   const writer = new JuteWriter(request.length + 64);
   let copied = 0;
