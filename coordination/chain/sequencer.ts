@@ -55,8 +55,11 @@ export class Sequencer {
   /** When the last confirmed bundle was sent: the gateway was alive for all others after this time. */
   confirmedAtMs = Number.NEGATIVE_INFINITY;
   readonly #port: SequencerPort;
-  /** Lanes with operations. */
-  readonly #lanes = new Set<Lane>();
+  /**
+   * Lanes with operations. Each bundle gets a new set: one that has lived long makes a table in V8's old
+   * generation whenever it grows or shrinks, which only a full garbage collection frees.
+   */
+  #lanes = new Set<Lane>();
   /** What is left of an operation that is too large for one bundle. */
   #large: { rest: Uint8Array; readonly onResult: OnResult } | undefined;
   #number = 0;
@@ -140,25 +143,25 @@ export class Sequencer {
   #countRepeatedLanes(): void {
     this.#repeatedLanes = 0;
     for (const lane of this.#lanes) if (this.#lastLanes.has(lane)) this.#repeatedLanes++;
-    this.#lastLanes.clear();
-    for (const lane of this.#lanes) this.#lastLanes.add(lane);
+    this.#lastLanes = new Set(this.#lanes);
   }
 
   #takeOperations(writer: JuteWriter, callbacks: unknown[], bytesMax: number): void {
-    // A lane that is added again is visited again, after all others.
-    for (const lane of this.#lanes) {
+    const queue = [...this.#lanes];
+    let taken = 0;
+    while (taken < queue.length && writer.length < bundleBytesPreferred) {
+      const lane = queue[taken++]!;
       const { operation, onResult } = lane.shift()!;
-      this.#lanes.delete(lane);
-      if (lane.length > 0) this.#lanes.add(lane);
+      if (lane.length > 0) queue.push(lane);
       const start = writer.length;
       if (writeOperation(writer, operation).length > bytesMax) {
         this.#large = { rest: Buffer.from(writer.finish().subarray(start + 4)), onResult };
         writer.length = start;
-        return;
+        break;
       }
       callbacks.push(onResult);
-      if (writer.length >= bundleBytesPreferred) return;
     }
+    this.#lanes = new Set(queue.slice(taken));
   }
 
   #takePiece(

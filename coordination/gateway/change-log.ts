@@ -1,7 +1,7 @@
 /** The newest changes of the tree, for watches that begin in the past. */
 import { permits } from '../state/acl.ts';
 import type { Change } from '../state/transaction.ts';
-import { dataLength, nodeBytes } from '../state/tree.ts';
+import { type Node, nodeBytes } from '../state/tree.ts';
 import type { JuteWriter } from '../wire/jute.ts';
 import { isInSubtree } from '../wire/paths.ts';
 import { type Identity, permissions } from '../wire/protocol.ts';
@@ -17,7 +17,14 @@ export type ChangeQuery = {
   readonly identities: readonly Identity[];
 };
 
-type Write = { readonly zxid: number; readonly changes: readonly Change[]; readonly bytes: number };
+/** What a page needs of a change. It keeps no nodes, which the garbage collector would have to copy. */
+type Entry = Position &
+  Pick<Change, 'type' | 'path'> &
+  Pick<Node, 'acl' | 'version'> & {
+    readonly data: string;
+    readonly previousData: string;
+    readonly bytes: number;
+  };
 
 const pageBytes = 1 << 19;
 
@@ -26,7 +33,7 @@ export class ChangeLog {
   floor: number;
   bytes = 0;
   /** Ascending. Those before `#first` were dropped. */
-  #writes: (Write | undefined)[] = [];
+  #entries: (Entry | undefined)[] = [];
   #first = 0;
 
   constructor(floor: number) {
@@ -34,22 +41,28 @@ export class ChangeLog {
   }
 
   add(zxid: number, changes: readonly Change[]): void {
-    let bytes = 0;
-    for (const { before, after } of changes) bytes += nodeBytes(before) + nodeBytes(after);
-    this.#writes.push({ zxid, changes, bytes });
-    this.bytes += bytes;
+    for (let index = 0; index < changes.length; index++) {
+      const { type, path, before, after } = changes[index]!;
+      const { acl, version } = (after ?? before)!;
+      const data = after?.data ?? '';
+      const previousData = before?.data ?? '';
+      const bytes = nodeBytes(before) + nodeBytes(after);
+      this.#entries.push({ zxid, index, type, path, acl, version, data, previousData, bytes });
+      this.bytes += bytes;
+    }
   }
 
-  /** Drops the oldest writes while `isDropped` is true for their zxid. */
+  /** Drops the oldest writes, each with all its changes, while `isDropped` is true for their zxid. */
   drop(isDropped: (zxid: number) => boolean): void {
-    for (let write = this.#writes[this.#first]; write && isDropped(write.zxid); ) {
-      this.floor = write.zxid;
-      this.bytes -= write.bytes;
-      this.#writes[this.#first++] = undefined;
-      write = this.#writes[this.#first];
+    let entry = this.#entries[this.#first];
+    while (entry !== undefined && (entry.index > 0 || isDropped(entry.zxid))) {
+      this.floor = entry.zxid;
+      this.bytes -= entry.bytes;
+      this.#entries[this.#first++] = undefined;
+      entry = this.#entries[this.#first];
     }
-    if (this.#first <= this.#writes.length / 2) return;
-    this.#writes = this.#writes.slice(this.#first);
+    if (this.#first <= this.#entries.length / 2) return;
+    this.#entries = this.#entries.slice(this.#first);
     this.#first = 0;
   }
 
@@ -60,15 +73,13 @@ export class ChangeLog {
   writePage(query: ChangeQuery, lastZxid: number, reply: JuteWriter): boolean {
     const { from } = query;
     const start = reply.length;
-    for (let at = this.#indexOf(from.zxid); at < this.#writes.length; at++) {
-      const { zxid, changes } = this.#writes[at]!;
-      for (let index = zxid === from.zxid ? from.index : 0; index < changes.length; index++) {
-        if (reply.length - start >= pageBytes) {
-          reply.bool(false).long(zxid).int(index);
-          return false;
-        }
-        if (matches(query, changes[index]!)) writeChange(reply, { zxid, index }, changes[index]!);
+    for (let at = this.#indexOf(from); at < this.#entries.length; at++) {
+      const entry = this.#entries[at]!;
+      if (reply.length - start >= pageBytes) {
+        reply.bool(false).long(entry.zxid).int(entry.index);
+        return false;
       }
+      if (matches(query, entry)) writeEntry(reply, entry);
     }
     reply
       .bool(false)
@@ -77,31 +88,25 @@ export class ChangeLog {
     return true;
   }
 
-  /** Of the first write that is not below the zxid. */
-  #indexOf(zxid: number): number {
+  /** Of the first change that is not before this position. */
+  #indexOf(from: Position): number {
     let start = this.#first;
-    for (let end = this.#writes.length; start < end; ) {
+    for (let end = this.#entries.length; start < end; ) {
       const middle = (start + end) >>> 1;
-      if (this.#writes[middle]!.zxid < zxid) start = middle + 1;
+      const { zxid, index } = this.#entries[middle]!;
+      if (zxid === from.zxid ? index < from.index : zxid < from.zxid) start = middle + 1;
       else end = middle;
     }
     return start;
   }
 }
 
-function matches({ path, isRecursive, identities }: ChangeQuery, change: Change): boolean {
-  if (isRecursive ? !isInSubtree(change.path, path) : change.path !== path) return false;
-  return permits((change.after ?? change.before)!.acl, permissions.read, identities);
+function matches({ path, isRecursive, identities }: ChangeQuery, entry: Entry): boolean {
+  if (isRecursive ? !isInSubtree(entry.path, path) : entry.path !== path) return false;
+  return permits(entry.acl, permissions.read, identities);
 }
 
-function writeChange(reply: JuteWriter, { zxid, index }: Position, change: Change): void {
-  const { type, path, before, after } = change;
-  reply
-    .bool(true)
-    .long(zxid)
-    .int(index)
-    .int(type)
-    .text(path)
-    .int((after ?? before)!.version);
-  for (const node of [after, before]) reply.blob(dataLength(node) > 0 ? node!.data : '');
+function writeEntry(reply: JuteWriter, entry: Entry): void {
+  reply.bool(true).long(entry.zxid).int(entry.index).int(entry.type).text(entry.path);
+  reply.int(entry.version).blob(entry.data).blob(entry.previousData);
 }

@@ -75,8 +75,8 @@ export class Gateway {
   readonly #turns = new Turns();
   readonly #connections = new Set<Connection>();
   readonly #bySession = new Map<number, Connection>();
-  /** Connections with output to send. */
-  readonly #due = new Set<Connection>();
+  /** Connections with output to send. The set is replaced, because emptying it would make old garbage. */
+  #due = new Set<Connection>();
   /** Connections with output that is sent after the next confirmed bundle. */
   readonly #held = new Set<Connection>();
   readonly #timers: NodeJS.Timeout[] = [];
@@ -222,9 +222,10 @@ export class Gateway {
   }
 
   #serveDue(): void {
-    for (const connection of this.#due) {
-      connection.serve();
-      this.#due.delete(connection);
+    while (this.#due.size > 0) {
+      const due = this.#due;
+      this.#due = new Set();
+      for (const connection of due) connection.serve();
     }
   }
 
