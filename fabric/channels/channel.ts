@@ -29,7 +29,7 @@ export type OrderResult =
 
 /**
  * Gets the result of a client's envelope, perhaps before the call returns. It passes five layers, whose
- * promises would take a tenth of the time of a call.
+ * promises would all have left the cache by then.
  */
 export type OnOrderResult = (result: OrderResult) => void;
 
