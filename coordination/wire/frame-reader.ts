@@ -29,7 +29,8 @@ export class FrameReader {
     }
     // Returned frames are views, so that no byte may be overwritten.
     if (this.#end + chunk.length > this.#bytes.length) {
-      const larger = Buffer.allocUnsafe(2 * pendingBytes + chunk.length);
+      // Not from Node's pool: a short frame that waits would keep a whole block of it.
+      const larger = Buffer.allocUnsafeSlow(2 * pendingBytes + chunk.length);
       this.#use(larger, this.pending.copy(larger));
     }
     this.#end += chunk.copy(this.#bytes, this.#end);

@@ -36,3 +36,12 @@ t.test(
     }
   },
 );
+
+t.test('gateway: with TLS, long replies to a pipeline all arrive', async (t) => {
+  const tls = await issue('gateway');
+  const gateway = await startGateway(t, undefined, { getTls: () => tls });
+  const client = await connectClient(t, [gateway], { tls: await issue('ann') });
+  await client.create('/long', 'x'.repeat(300_000));
+  const nodes = await Promise.all(Array.from({ length: 100 }, () => client.get('/long')));
+  t.ok(nodes.every((node) => node?.data.length === 300_000));
+});
