@@ -91,7 +91,7 @@ export class ClientSocket {
 
   /** Few writes are awaited, and a callback for each would take a tick. So an empty write brings it. */
   #awaitWrite(): void {
-    if (this.#awaitsWrite || this.socket.writableLength === 0) return;
+    if (this.#awaitsWrite || !this.socket.writable || this.socket.writableLength === 0) return;
     this.#awaitsWrite = true;
     this.socket.write(noBytes, this.#onWritten);
   }

@@ -68,3 +68,28 @@ t.test('client socket: output behind an unfinished write follows it', async (t) 
   await until(() => client.bytesRead === longBytes + 1);
   t.equal(served.bufferedBytes, 0);
 });
+
+t.test('client socket: an unfinished write outlasts the end of the requests', async (t) => {
+  const { client, served } = await openPair(t);
+  const longBytes = 32 << 20;
+  served.output.raw(new Uint8Array(longBytes));
+  served.flush();
+  client.end();
+  await until(() => served.socket.writableEnded);
+  served.setPaused(true);
+  await once(client.resume(), 'close');
+  t.equal(client.bytesRead, longBytes);
+});
+
+t.test(
+  'client socket: a paused one reads nothing, even if it was resumed just before',
+  async (t) => {
+    const [{ client, served }, other] = [await openPair(t), await openPair(t)];
+    for (const isPaused of [true, false, true]) served.setPaused(isPaused);
+    client.write('x');
+    await other.send(1);
+    t.equal(served.input.pendingBytes, 0);
+    served.setPaused(false);
+    await t.resolves(until(() => served.input.pendingBytes === 1));
+  },
+);
