@@ -77,7 +77,7 @@ export function submit(
     metrics.record(channel.name, type, result.status, startedAt, validatedAt);
     return withSigner(result, headers);
   };
-  const result = trySubmit(dependencies, channel, {
+  const submission: Submission = {
     bytes,
     envelope,
     headers,
@@ -86,7 +86,8 @@ export function submit(
       validatedAt ??= performance.now();
       onResult(finish(later));
     },
-  });
+  };
+  const result = catchError(dependencies, () => submitToChannel(dependencies, channel, submission));
   if (result !== undefined) return finish(result);
   validatedAt = performance.now();
   return undefined;
@@ -125,13 +126,9 @@ type Submission = {
 };
 
 /** An envelope must not stop the process, whatever it contains. */
-function trySubmit(
-  dependencies: SubmissionDependencies,
-  channel: ChannelView,
-  submission: Submission,
-): Result {
+function catchError(dependencies: SubmissionDependencies, step: () => Result): Result {
   try {
-    return submitToChannel(dependencies, channel, submission);
+    return step();
   } catch (error) {
     return reportError(dependencies, error as Error);
   }
@@ -161,10 +158,11 @@ function submitToChannel(
 }
 
 function order(
-  { hasExpirationChecks, ordering, now }: SubmissionDependencies,
+  dependencies: SubmissionDependencies,
   channel: ChannelView,
   { bytes, envelope, headers, client, onResult }: Submission,
 ): Result {
+  const { hasExpirationChecks, ordering, now } = dependencies;
   const { config } = channel;
   if (isInMaintenance(config))
     return { status: 503, info: 'normal transactions are rejected: maintenance mode' };
@@ -188,7 +186,7 @@ function order(
     // The policy is evaluated again for the reason. A new config may have another result.
     const denial =
       result.kind === 'unauthorised'
-        ? attempt(() => checkWriter(channel.config, envelope, creator))
+        ? catchError(dependencies, () => checkWriter(channel.config, envelope, creator))
         : undefined;
     onResult(denial ?? toSubmissionResult(result));
   });

@@ -144,6 +144,19 @@ t.test('Broadcast: a channel that answers at once, or throws, overtakes no respo
   }
 });
 
+t.test('Broadcast: an error while it looks for the reason of a denial is reported', async (t) => {
+  const fixture = await startServer(t);
+  const { channel } = fixture;
+  channel.orderForClient = (_envelope, _connection, onResult) => {
+    const evaluate = () => {
+      throw new Error('a bug');
+    };
+    channel.config = { ...channel.config, evaluate } as unknown as typeof channel.config;
+    setImmediate(onResult, { kind: 'unauthorised' });
+  };
+  t.same(await send(t, fixture, signedEnvelope()), [[503, 'internal error of the orderer']]);
+});
+
 t.test('Broadcast: names the reason for a refusal, and ends the stream', async (t) => {
   const fixture = await startServer(t);
   const malformed = 'proto: cannot parse invalid wire-format data';
