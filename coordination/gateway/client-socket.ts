@@ -89,7 +89,10 @@ export class ClientSocket {
     else if (this.#output !== undefined) this.#awaitWrite();
   }
 
-  /** Few writes are awaited, and a callback for each would take a tick. So an empty write brings it. */
+  /**
+   * Calls `#onWritten` when the write under way has finished, by queueing an empty one behind it. Ordinary
+   * writes have no callback: most finish at once, and Node would schedule a call for each.
+   */
   #awaitWrite(): void {
     if (this.#awaitsWrite || !this.socket.writable || this.socket.writableLength === 0) return;
     this.#awaitsWrite = true;

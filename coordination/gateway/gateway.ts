@@ -75,7 +75,7 @@ export class Gateway {
   readonly #turns = new Turns();
   readonly #connections = new Set<Connection>();
   readonly #bySession = new Map<number, Connection>();
-  /** Connections with output to send. The set is replaced, because emptying it would make old garbage. */
+  /** Connections with output to send. The set is replaced instead of emptied, as `Sequencer`'s lanes are. */
   #due = new Set<Connection>();
   /** Connections with output that is sent after the next confirmed bundle. */
   readonly #held = new Set<Connection>();

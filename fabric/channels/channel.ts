@@ -28,8 +28,8 @@ export type OrderResult =
   | { readonly kind: 'unavailable'; readonly why: string };
 
 /**
- * Gets the result of a client's envelope, perhaps before the call returns. It passes five layers, whose
- * promises would all have left the cache by then.
+ * Gets the result of a client's envelope, perhaps before the call returns. It is a callback because the
+ * result passes five layers, and a promise in each of them would add to the time of every call.
  */
 export type OnOrderResult = (result: OrderResult) => void;
 

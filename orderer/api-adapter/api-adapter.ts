@@ -41,7 +41,7 @@ export type ChannelState = Pick<ChannelPort, 'isCatchingUp' | 'isPoolFull' | 'en
 export interface MirroredPort extends ChannelPort {
   /** `count` is from `countExactItems`, which takes longer in a thread that has not read the list yet. */
   submit(list: Uint8Array, options: SubmitOptions, count?: number): Promise<ListResult | undefined>;
-  /** Returns `last` if that is still true. A new state shares the members of `last` that still are. */
+  /** Returns `last` if that is still true. Otherwise `writers` and `signsAs` are reused if unchanged. */
   readState(last?: ChannelState): ChannelState;
   /** Calls back whenever the state may have changed. Returns the unsubscribe function. */
   onChange(listener: () => void): () => void;
