@@ -8,6 +8,7 @@ import type { Replica } from '../../orderer/consensus/pbft/state.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
 import type { LastReceived, Status } from '../../orderer/consensus/shared/message.ts';
 import { isNonVoting } from '../../orderer/consensus/shared/rollback-check.ts';
+import { isVoter } from '../../orderer/reconfiguration/observer-mode.ts';
 import { config, genesis, initialStatus } from './fixtures.ts';
 
 const nothing = { view: 0, sequence: 0 };
@@ -113,4 +114,20 @@ t.test('abstain: a replica stops voting, journals that once, and reports no faul
   t.strictSame(abstain(), [persisted]);
   t.ok(isNonVoting(state));
   t.strictSame(abstain(), []);
+});
+
+t.test('status: the others learn at once that a replica stops or resumes voting', async (t) => {
+  const state = initialState(config, { certificate: genesis });
+  const sentAfter = (input: Parameters<typeof step>[1]) =>
+    step(state, input).flatMap((effect) =>
+      effect.kind === 'multicast' && effect.message.kind === 'status'
+        ? [isVoter(effect.message)]
+        : [],
+    );
+  const tick = { kind: 'tick', clock: 1, missedTicks: 0, connected: [] } as const;
+  step(state, tick);
+  t.strictSame(sentAfter(tick), []);
+  t.strictSame(sentAfter({ ...tick, lacksCounter: true }), [false]);
+  t.strictSame(sentAfter(tick), [true]);
+  t.strictSame(sentAfter({ kind: 'abstain' }), [false]);
 });

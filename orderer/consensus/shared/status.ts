@@ -28,8 +28,8 @@ function currentStatus(state: SharedState): Status {
 }
 
 /**
- * Sends our status: at once when a view is suspected, left or entered, or the epoch is over; else
- * once per interval.
+ * Sends our status: at once when a view is suspected, left or entered, when this replica stops or
+ * resumes voting, or when the epoch is over; else once per interval.
  */
 export function sendStatus(state: SharedState, out: Outbox): void {
   const { lastStatus, view, requestedView, suspectedView } = state;
@@ -38,6 +38,9 @@ export function sendStatus(state: SharedState, out: Outbox): void {
     lastStatus.view !== view ||
     lastStatus.requestedView !== requestedView ||
     lastStatus.suspectedView !== suspectedView ||
+    // The others count the voters for their health, and before they accept a restart block.
+    lastStatus.recovering !== state.recovering ||
+    (lastStatus.lacksCounter === true) !== state.lacksCounter ||
     // The others wait for this before they begin the next epoch.
     (state.isEpochOver && lastStatus.certified !== state.certified);
   if (!hasChanged && state.ticks - state.lastStatusAt < state.config.statusTicks) return;
