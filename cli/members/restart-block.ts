@@ -1,4 +1,5 @@
 /** Signs the block with which one channel of a REST network continues, and hands it to the orderers. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../../api/client/client.ts';
 import { ProblemError, request } from '../../api/client/request.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
@@ -25,6 +26,8 @@ import { waitForCommonChain } from './common-chain.ts';
 import { replaceMember } from './consenter-change.ts';
 
 const requestTimeoutMs = 10_000;
+/** Time for the status of each orderer to reach the others. An idle one sends it every 2.5 s. */
+const statusTimeoutMs = 5_000;
 
 /** An orderer that is left. `url`: the base URL of the channel there. */
 export type Survivor = { readonly id: number; readonly url: string };
@@ -92,11 +95,13 @@ export async function createRestartBlock(
 /**
  * Announces the block to all survivors, then appends it: one that gets it from another orderer
  * before the announcement would not vote. False if some accept it only as a file.
+ * `patienceMs`: for how long an announcement that fails is repeated.
  */
 export async function handOver(
   survivors: readonly Survivor[],
   signer: Signer,
   block: Uint8Array,
+  patienceMs = 0,
 ): Promise<boolean> {
   const challenges = await Promise.all(
     survivors.map(async ({ url }) => {
@@ -108,10 +113,21 @@ export async function handOver(
   for (const [index, survivor] of survivors.entries()) {
     const challenge = Buffer.from(challenges[index]!, 'hex');
     const approval = toHex(approveRestart(nodeCrypto, signer, block, challenge));
-    await postBlock(survivor, `?approval=${approval}`, block);
+    const announce = () => postBlock(survivor, `?approval=${approval}`, block);
+    await repeatUntil(performance.now() + patienceMs, announce);
   }
   await Promise.all(survivors.map((survivor) => postBlock(survivor, '', block)));
   return true;
+}
+
+async function repeatUntil(deadlineMs: number, action: () => Promise<void>): Promise<void> {
+  for (; ; await sleep(100)) {
+    try {
+      return await action();
+    } catch (error) {
+      if (performance.now() >= deadlineMs) throw error;
+    }
+  }
 }
 
 /**
@@ -138,7 +154,8 @@ export async function listInstances(
   }
   const { signer } = findAdministrator(config, administration.adminKey);
   const block = await createRestartBlock(administration, usable, 1, []);
-  if (await handOver(joined, signer, block)) return;
+  // An orderer refuses the block until it has heard from the others that they cannot vote.
+  if (await handOver(joined, signer, block, statusTimeoutMs)) return;
   throw new Failure(
     'failed',
     `Channel "${config.channel}" was created, and its counters have other instances than it lists. Run \`verbatim network restart\` with a token that has the role operator.`,

@@ -1,6 +1,6 @@
 /** What the command line allows and refuses in each fault model, without running orderers. */
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -8,13 +8,13 @@ import t from 'tap';
 import type { Administration } from '../../cli/channel/administration.ts';
 import { requireRemovable } from '../../cli/machine/orderer-ids.ts';
 import { replaceMember } from '../../cli/members/consenter-change.ts';
-import { listInstances } from '../../cli/members/restart-block.ts';
-import { counterHome, readGenesisFile } from '../../cli/network/home.ts';
+import { handOver, listInstances } from '../../cli/members/restart-block.ts';
+import { counterHome, keyFile, readGenesisFile } from '../../cli/network/home.ts';
 import { countersOption } from '../../cli/terminal/output.ts';
 import { readCounter } from '../../counter/process/folder.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
 import { formatCounter } from '../../ledger/counters.ts';
-import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { nodeCrypto, signerFromPem } from '../../ledger/crypto/node.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
 import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
@@ -81,6 +81,27 @@ t.test('channels add: needs the listed counters of a quorum, and not of all', as
     );
   await t.resolves(withCountersOf(1, 2, 1));
   await t.rejects(withCountersOf(1, 1, 1), /was created, and cannot order: the orderers 2, 3 do/);
+});
+
+t.test('restart block: a refused announcement is repeated only with patience', async (t) => {
+  const posts: string[] = [];
+  const installation = { folder: '', addresses: [], fallback: [], keys: [], keyErrors: [] };
+  const server = createServer(({ method, url = '' }, response) => {
+    if (method === 'POST' && posts.push(url.includes('approval') ? 'announce' : 'append') <= 2) {
+      response.writeHead(400, { 'content-type': 'application/problem+json' });
+      response.end('{"code":"config-invalid","status":400,"detail":"A quorum is voting."}');
+      return;
+    }
+    response.writeHead(200, { 'content-type': 'application/json' });
+    response.end(JSON.stringify({ ...installation, id: 1, genesis: '00', restartChallenge: '00' }));
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  t.teardown(() => server.close().closeAllConnections());
+  const orderers = [{ id: 1, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` }];
+  const signer = signerFromPem(readFileSync(keyFile(home, 'admin'), 'utf8'))!;
+  await t.rejects(handOver(orderers, signer, readGenesisFile(home)), /A quorum is voting/);
+  t.ok(await handOver(orderers, signer, readGenesisFile(home), 20_000));
+  t.strictSame(posts, ['announce', 'announce', 'announce', 'append']);
 });
 
 t.test(
