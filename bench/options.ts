@@ -35,7 +35,7 @@ export type NetworkOptions = {
   readonly durability: 'sync' | 'memory';
   readonly provider?: Provider;
   readonly fastPath: boolean;
-  readonly pollUs: number;
+  readonly pollUs?: number;
   readonly bindToCore?: boolean;
   readonly workers?: number;
   readonly keys?: number;
@@ -124,10 +124,8 @@ export const networkOptions: readonly Option[] = [
   fastPathOption().default(isFastPathDefault),
   new Option(
     '--poll-us <µs>',
-    'time for which an orderer polls before it sleeps (its setting transport.pollUs)',
-  )
-    .argParser(integerParser(0, 10_000))
-    .default(0),
+    'time for which an orderer polls before it sleeps (default: that of transport.pollUs)',
+  ).argParser(integerParser(0, 10_000)),
   new Option('--keys <number>', 'writers that sign in turns (default: 1)')
     .argParser(integerParser(1, 20_000))
     .conflicts('compare'),
@@ -212,7 +210,7 @@ export function conditionsOf(options: NetworkOptions) {
     durability,
     provider,
     fastPath,
-    pollUs,
+    ...(pollUs !== undefined && { pollUs }),
     ...(workers !== undefined && { workers }),
     ...(options.keys && { keys: options.keys }),
     ...(options.bindToCore === false && { bindToCore: false }),

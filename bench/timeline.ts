@@ -28,7 +28,8 @@ export const timelineCommand = subcommand('timeline', {
       );
     const load = { envelopeBytes: size, perRequest: 1, connections: 1, rate: null, wait };
     return measureTimeline(
-      { ...conditionsOf(options), ...load },
+      // Polling would count as work in the estimate.
+      { pollUs: 0, ...conditionsOf(options), ...load },
       { warmupSeconds: warmup, seconds: duration },
     );
   },

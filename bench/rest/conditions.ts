@@ -1,5 +1,6 @@
 /** The conditions under which a REST network is measured. Its report contains them. */
 import type { FaultModelName } from '../../ledger/fault-model.ts';
+import { choosePollUs } from '../../orderer/transport/poll-time.ts';
 import type { Confinement } from '../harness/one-core.ts';
 import { formatCount, type Line } from '../harness/report.ts';
 import type { LoadOptions } from '../harness/request-load.ts';
@@ -13,7 +14,7 @@ export type Conditions = {
   readonly durability: string;
   readonly provider: string;
   readonly fastPath: boolean;
-  readonly pollUs: number;
+  readonly pollUs?: number;
   readonly workers?: number;
   readonly keys?: number;
   readonly bindToCore?: boolean;
@@ -25,11 +26,12 @@ export type Submissions = LoadOptions & { readonly wait: Wait };
 export type Run = Conditions & Submissions;
 
 export function describeNetwork(conditions: Conditions & { readonly fault?: string }): string {
-  const { orderers, faultModel, writers, durability, provider, fastPath, pollUs } = conditions;
+  const { orderers, faultModel, writers, durability, provider, fastPath } = conditions;
   const { fault = 'none' } = conditions;
   const parts = [`${orderers} orderers`, `writers ${writers}`, durability, provider];
   if (faultModel === 'byzantine') parts.push(`fast path ${fastPath ? 'on' : 'off'}`);
   else parts.push(`fault model ${faultModel}`);
+  const pollUs = choosePollUs(conditions);
   if (pollUs > 0) parts.push(`polling for ${pollUs} µs`);
   if (conditions.workers) parts.push(`${conditions.workers} workers`);
   if (conditions.keys) parts.push(`${formatCount(conditions.keys)} keys`);

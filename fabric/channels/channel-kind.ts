@@ -141,6 +141,7 @@ function createConnections(
     findStandbyCause,
     transport: transportOpener({
       settings: () => setup().settings.transport,
+      durability: setup().settings.durability,
       channel: name,
       isFirstChannel: false,
       sharedPorts,

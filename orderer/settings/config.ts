@@ -13,6 +13,7 @@ import {
   integer,
   nonEmptyString,
   oneOf,
+  optional,
   optionalAddress,
   parseAddress,
   parseBoolean,
@@ -32,8 +33,7 @@ export type OrdererConfig = ReturnType<typeof loadConfig>;
 export function loadConfig(sources: ConfigSources) {
   const { home } = sources;
   const settings = new SettingsReader(sources);
-  const optionalPath = (value: unknown) =>
-    value === '' ? undefined : resolve(home, nonEmptyString(value));
+  const optionalPath = optional((value) => resolve(home, nonEmptyString(value)));
   const certificateFile = settings.read('tls.certificateFile', optionalPath, '');
   const scheme = certificateFile === undefined ? 'http' : 'https';
   const id = settings.read('id', integer(1, 2 ** 32 - 1));

@@ -4,7 +4,7 @@
  */
 import { isIP } from 'node:net';
 import { coreCount } from '../runtime/cores.ts';
-import { addressRanges, hostNames, integer, oneOf, type Parser } from './parsers.ts';
+import { addressRanges, hostNames, integer, oneOf, optional, type Parser } from './parsers.ts';
 import { SettingsError } from './settings-reader.ts';
 
 /** A format of settings. Names are those of `orderer.json`, such as `api.access`. */
@@ -96,9 +96,9 @@ export function readHostSettings(
       ackTimeoutMs: source.read('transport.ackTimeoutMs', integer(1, 10_000), 67),
       /**
        * After a channel has sent or received something, its thread polls for this many microseconds
-       * before it sleeps. Only for a thread with a core of its own. 0: it sleeps at once.
+       * before it sleeps. 0: it sleeps at once. `transport/poll-time.ts` has the default of each channel.
        */
-      pollUs: source.read('transport.pollUs', integer(0, 10_000), 0),
+      pollUs: source.read('transport.pollUs', optional(integer(0, 10_000)), ''),
       ...transportAddresses,
     }),
     /**

@@ -113,3 +113,8 @@ export function urlPerConsenter(scheme: string): Parser<Readonly<Record<number, 
     return Object.freeze(Object.fromEntries(urls));
   };
 }
+
+/** For a setting whose default is the empty string, which means that it is not given. */
+export function optional<T>(parse: Parser<T>): Parser<T | undefined> {
+  return (value) => (value === '' ? undefined : parse(value));
+}

@@ -14,6 +14,7 @@ import { toHex } from '../../ledger/text.ts';
 import { versionGateOf, versionOf } from '../encoding/protocol-versions.ts';
 import type { Epoch } from '../epoch/epoch.ts';
 import type { Log } from '../observability/log.ts';
+import { coreCount } from '../runtime/cores.ts';
 import { version } from '../runtime/version.ts';
 import type { HostSettings } from '../settings/host-settings.ts';
 import {
@@ -27,6 +28,7 @@ import { FallbackTransport } from './fallback-transport.ts';
 import { joinAddress, splitAddress } from './listen-addresses.ts';
 import { registeredBytesMax } from './memory-budget.ts';
 import { claimMemory, type MemoryClaim } from './memory-claims.ts';
+import { choosePollUs } from './poll-time.ts';
 import { type Subscription, subscribe } from './port-subscription.ts';
 import type { Provider, RdmaOptions } from './rdma-options.ts';
 import { rdmaTransport } from './rdma-transport.ts';
@@ -36,6 +38,7 @@ import type { PeerId, Transport } from './transport.ts';
 export type TransportOptions = {
   /** Read for each attempt to connect: addresses may change. */
   readonly settings: () => HostSettings['transport'];
+  readonly durability: HostSettings['durability'];
   readonly channel: string;
   /** True for the first channel of a REST orderer. */
   readonly isFirstChannel: boolean;
@@ -185,8 +188,9 @@ function createTransport(
   addressesOf: AddressesOf,
   more: Partial<RdmaOptions>,
 ): Transport {
-  const { epoch, self, signer, settings, log } = member;
+  const { epoch, self, signer, settings, durability, log } = member;
   const { consenters } = epoch.config;
+  const { faultModel } = epoch.config.settings;
   const about = (peer: PeerId | undefined) => ({ orderer: consenters[peer ?? -1]?.id, provider });
   return rdmaTransport({
     provider,
@@ -207,7 +211,7 @@ function createTransport(
     // The other providers pin nothing, so the rings of an idle channel cost little memory.
     claimMemory: provider === 'verbs' ? () => claimMemoryOf(member) : undefined,
     nic: settings(),
-    pollUs: settings().pollUs,
+    pollUs: choosePollUs({ pollUs: settings().pollUs, faultModel, durability, cores: coreCount }),
     log: (message, peer, details) => log({ level: 'info', message, ...about(peer), ...details }),
     trace:
       log.debug &&

@@ -42,7 +42,7 @@ t.test('settings: flags override the environment, which overrides the file', asy
   const config = load(file, { environment, flags });
   t.equal(config.paceMs, 20);
   t.equal(config.tickMs, 30);
-  t.strictSame([load(file).transport.pollUs, config.transport.pollUs], [0, 500]);
+  t.strictSame([load(file).transport.pollUs, config.transport.pollUs], [undefined, 500]);
   t.strictSame(config.api.listen, { host: 'localhost', port: 3 });
   t.strictSame(load(file).api.listen, { host: '::1', port: 1 });
 });

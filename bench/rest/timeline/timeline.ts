@@ -122,7 +122,7 @@ export function describeTimeline(report: Awaited<ReturnType<typeof measureTimeli
         criticalPath.estimateMicros,
         'in all. This is a sum, and was not measured as a whole',
       ),
-      ...(report.pollUs > 0 ? [pollingLine] : []),
+      ...(report.pollUs ? [pollingLine] : []),
       [
         'steps',
         'medians in µs. at: since the request was sent. worked: CPU time since the first step there',

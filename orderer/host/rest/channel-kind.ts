@@ -66,6 +66,7 @@ export async function openRestChannel(
     signer: (own) => findSigner(atStart.key, own),
     transport: transportOpener({
       settings: () => current().transport,
+      durability: atStart.durability,
       channel: name,
       isFirstChannel,
       sharedPorts,
