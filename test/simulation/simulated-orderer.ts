@@ -214,6 +214,7 @@ export class SimulatedOrderer {
         incarnation,
         viewTimeoutTicks: 15,
         paceTicks: this.#attackPlan?.paceTicks ?? 1,
+        largeProposalEnvelopesMin: 2,
         statusTicks: 10,
         tickMs,
         sealTicks: 1,

@@ -88,7 +88,7 @@ function proposalTime({ agreedTime, clock, peers, weakQuorum, config }: SharedSt
  */
 const smallProposalEnvelopesMax = 999;
 
-function countEnvelopes(references: readonly Reference[]): number {
+export function countEnvelopes(references: readonly Reference[]): number {
   let envelopes = 0;
   for (const { count } of references) envelopes += count;
   return envelopes;

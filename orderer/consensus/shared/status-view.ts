@@ -12,6 +12,8 @@ export type ProtocolStatus = {
   lastJournalled(): Sequence;
   fastDecisions(): number;
   counterFault(): string | undefined;
+  /** True while a timer of the protocol itself runs. */
+  needsTicks?(): boolean;
 };
 
 export class StatusView implements ConsensusStatus {
@@ -128,6 +130,6 @@ export class StatusView implements ConsensusStatus {
   }
 
   get isIdle() {
-    return isIdle(this.#state);
+    return isIdle(this.#state) && this.#protocol.needsTicks?.() !== true;
   }
 }

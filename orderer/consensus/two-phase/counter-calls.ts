@@ -17,6 +17,7 @@ import { beginRecovering } from '../shared/rollback-check.ts';
 import { isChainJournalled, journalChain } from './journalling.ts';
 import type { Effect } from './message.ts';
 import { highestKnownSequence, recordReport } from './reports.ts';
+import { holdIfSpare } from './spare-votes.ts';
 import type { Replica } from './state.ts';
 import { findNextCall } from './voting.ts';
 
@@ -30,6 +31,7 @@ export function callCounter(state: Replica, out: Effect[]): boolean {
   const next = findNextCall(state);
   if (next === undefined || state.call !== undefined) return false;
   const { call, vote } = next;
+  if (call.kind === 'accept' && holdIfSpare(state, vote)) return false;
   if (call.kind !== 'leave') beginVote(state, vote, out);
   if (call.kind === 'propose') state.unvoted.splice(0, call.digests.length);
   const { localCounter, self } = state.config;

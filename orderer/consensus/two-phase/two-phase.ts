@@ -13,6 +13,7 @@ import { CheckpointAuthenticator } from '../shared/wire/checkpoint-authenticator
 import { isVotedFor } from './journalling.ts';
 import type { CoreRecord, Message } from './message.ts';
 import { restore, retainedRecords } from './restore.ts';
+import { isHoldRunning } from './spare-votes.ts';
 import type { CoreConfig, Replica } from './state.ts';
 import { step } from './step.ts';
 import { messageCodec, voteCodec } from './wire/codec.ts';
@@ -28,6 +29,7 @@ export const twoPhase: Protocol<Replica, Message, CoreRecord> = {
       lastJournalled: () => state.lastVoted,
       fastDecisions: () => 0,
       counterFault: () => state.counterFault,
+      needsTicks: () => isHoldRunning(state),
     }),
   retainedRecords,
   messages: messageCodec,
