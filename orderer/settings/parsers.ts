@@ -56,11 +56,10 @@ export function parseAddress(value: unknown): { readonly host: string; readonly 
 }
 
 /** The text of an address; undefined if it is empty. */
-export function optionalAddress(value: unknown): string | undefined {
-  if (value === '') return undefined;
+export const optionalAddress = optional((value) => {
   if (parseAddress(value).port === 0) throw new Error('must have a port');
   return String(value);
-}
+});
 
 /** An array of host names, each with or without a port, or a string with commas. */
 export function hostNames(value: unknown): readonly string[] {
