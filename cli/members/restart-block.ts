@@ -95,7 +95,7 @@ export async function createRestartBlock(
 /**
  * Announces the block to all survivors, then appends it: one that gets it from another orderer
  * before the announcement would not vote. False if some accept it only as a file.
- * `patienceMs`: for how long an announcement that fails is repeated.
+ * `patienceMs`: for how long an announcement that an orderer rejects is repeated.
  */
 export async function handOver(
   survivors: readonly Survivor[],
@@ -125,7 +125,8 @@ async function repeatUntil(deadlineMs: number, action: () => Promise<void>): Pro
     try {
       return await action();
     } catch (error) {
-      if (performance.now() >= deadlineMs) throw error;
+      const isRejected = error instanceof Failure && error.kind === 'rejected';
+      if (!isRejected || performance.now() >= deadlineMs) throw error;
     }
   }
 }
