@@ -37,7 +37,7 @@ function isSpare(state: Replica, { votedView, sequence, head }: CounterVote): bo
   const { own, config } = state;
   const { localCounter, largeProposalEnvelopesMin } = config;
   if (localCounter !== undefined || largeProposalEnvelopesMin === undefined) return false;
-  // The first vote of a view is never held, nor one that also covers an earlier sequence.
+  // The first vote after a view change is never held, nor one that also covers an earlier sequence.
   if (votedView !== own.votedView || sequence !== own.sequence + 1) return false;
   const link = findLink(state, sequence, head);
   return (
