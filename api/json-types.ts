@@ -281,6 +281,10 @@ export const cluster = object(
       bool,
       'The channel setting: one round of votes decides when all orderers vote alike. It has an effect only in the fault model `byzantine`. Earlier versions, which do not know it, omit it.',
     ),
+    strictBlocks: described(
+      bool,
+      'The channel setting: the signatures of a block must name its chain and epoch, and no block repeats a transaction. Earlier versions, which do not know it, omit it.',
+    ),
     members: arrayOf(member),
     disk: described(
       object({ freeBytes: uint64, totalBytes: uint64 }),
@@ -297,7 +301,16 @@ export const cluster = object(
     ),
     warnings: arrayOf(warning),
   },
-  ['faultModel', 'counter', 'fastPath', 'disk', 'certificateExpires', 'clientsDigest', 'warnings'],
+  [
+    'faultModel',
+    'counter',
+    'fastPath',
+    'strictBlocks',
+    'disk',
+    'certificateExpires',
+    'clientsDigest',
+    'warnings',
+  ],
 );
 
 const latency = described(

@@ -463,6 +463,8 @@ type ClusterJson = {
     readonly durability: 'sync' | 'memory';
     /** The channel setting: one round of votes decides when all orderers vote alike. It has an effect only in the fault model `byzantine`. Earlier versions, which do not know it, omit it. */
     readonly fastPath?: boolean;
+    /** The channel setting: the signatures of a block must name its chain and epoch, and no block repeats a transaction. Earlier versions, which do not know it, omit it. */
+    readonly strictBlocks?: boolean;
     readonly members: readonly MemberJson[];
     /** The disk of the ledger. Absent if it cannot be read. */
     readonly disk?: {
@@ -1037,6 +1039,11 @@ type ChannelSettings = {
     readonly fastPath: boolean;
     /** The faults that the channel tolerates. They determine its protocol and its quorum. */
     readonly faultModel: FaultModelName;
+    /**
+     * True if each signature of a block must name its chain and epoch, and if no block repeats a
+     * transaction, however old. Only orderers that know this setting may take part.
+     */
+    readonly strictBlocks: boolean;
 };
 
 /**

@@ -24,7 +24,7 @@ export type BenchNetwork = {
 
 export type BenchNetworkOptions = Pick<
   NetworkOptions,
-  'writers' | 'durability' | 'provider' | 'faultModel'
+  'writers' | 'durability' | 'provider' | 'faultModel' | 'strictBlocks'
 > & {
   /** Default: the fewest that tolerate a fault, 4 in `byzantine` and otherwise 3. */
   readonly orderers?: number;
@@ -98,6 +98,7 @@ export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchN
           faultModel,
           writerKeys: writerKeys.map(({ signer }) => signer.publicKeyPem),
           ...(fastPath !== undefined && { fastPath }),
+          strictBlocks: options.strictBlocks ?? true,
         })
       : initOtherNetwork(build, home.path, basePort, {
           ...settings,

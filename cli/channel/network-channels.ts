@@ -20,7 +20,12 @@ import { createGenesisBlock, type Writers } from '../network/create-network.ts';
 import { isFastPathDefault } from '../network/fast-path.ts';
 import { channelFile, channelUrl, findAddedChannels } from '../network/home.ts';
 import { fetchChannelState } from '../network/orderers.ts';
-import { knowsSetting, requireVersions } from '../network/versions.ts';
+import {
+  impliesSupport,
+  knowsSetting,
+  type LaterSetting,
+  requireVersions,
+} from '../network/versions.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
 import { exitCodes, Failure, throwFailures } from '../terminal/failure.ts';
 import { accessTo, type Survey } from './administration.ts';
@@ -222,17 +227,18 @@ async function createGenesis(
     await withRunningCounters(members, survey.responders);
   }
   // An orderer that is down may have an earlier version, unless the first channel excludes those.
-  const isSupported =
-    config.settings.fastPath ||
+  const isSupported = (setting: LaterSetting): boolean =>
+    impliesSupport(config.settings, setting) ||
     (reports.length === consenters.length &&
-      reports.every((report) => knowsSetting(report, 'fastPath')));
+      reports.every((report) => knowsSetting(report, setting)));
   return createGenesisBlock({
     channel,
     writers,
     consenters: members,
     administrators,
     clientKey: findClientKey(survey.home),
-    fastPath: fastPath ?? (isFastPathDefault && isSupported),
+    fastPath: fastPath ?? (isFastPathDefault && isSupported('fastPath')),
+    strictBlocks: isSupported('strictBlocks'),
     faultModel: faultModel.name,
   });
 }

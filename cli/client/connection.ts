@@ -67,8 +67,12 @@ export function networkUrls(): string[] {
 
 /** The channel in the URLs of `$VERBATIM_API`, such as `localhost:9444/channels/trade`. */
 export function channelInUrls(): string | undefined {
-  return /\/channels\/([^/,]+)/.exec(process.env['VERBATIM_API'] ?? '')?.[1];
+  return channelOfUrl(process.env['VERBATIM_API'] ?? '');
 }
+
+/** Undefined if the URL names no channel, and so means the first one. */
+export const channelOfUrl = (url: string): string | undefined =>
+  /\/channels\/([^/,]+)/.exec(url)?.[1];
 
 /** The selected channel, unless the URLs name it already. */
 function channelToAppend(): string | undefined {

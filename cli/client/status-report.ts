@@ -107,15 +107,17 @@ function notesOf(state: Reachable, nowMs: number): string[] {
   ].filter((note) => note !== false);
 }
 
-/** An earlier version does not report `fastPath`, and does not know why the others refuse it. */
+/** An earlier version does not report a later setting, and does not know why the others refuse it. */
 function describeRefusedVersions(states: readonly Reachable[]): string[] {
-  if (!states.some(({ fastPath }) => fastPath)) return [];
-  return states
-    .filter(({ fastPath }) => fastPath === undefined)
-    .map(
-      ({ id }) =>
-        `Orderer ${id} runs an earlier version, which cannot take part in a channel with the setting fastPath. Upgrade it, or switch the setting off.`,
-    );
+  const inForce = (['strictBlocks', 'fastPath'] as const).filter((name) =>
+    states.some((state) => state[name]),
+  );
+  return states.flatMap((state) => {
+    const unknown = inForce.find((name) => state[name] === undefined);
+    return unknown === undefined
+      ? []
+      : `Orderer ${state.id} runs an earlier version, which cannot take part in a channel with the setting ${unknown}. Upgrade it, or switch the setting off.`;
+  });
 }
 
 function describeClientLists(states: readonly Reachable[]): string[] {

@@ -12,6 +12,7 @@ import {
 import { listInstances } from '../members/restart-block.ts';
 import { requireChannelName } from '../network/channels.ts';
 import { channelFile, genesisFile } from '../network/home.ts';
+import { describeMissingStrictBlocks, restRemedy } from '../network/strict-blocks.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import {
   countersOption,
@@ -73,7 +74,11 @@ const add = new Command('add')
         await surveyNetwork(administration),
         name,
         options,
-        (config, joined) => listInstances(administration, config, joined),
+        (config, joined) => {
+          if (!config.settings.strictBlocks)
+            console.log(describeMissingStrictBlocks(restRemedy(name)));
+          return listInstances(administration, config, joined);
+        },
       );
       const file = channelFile(administration.home, name);
       if (ready.length > 0)

@@ -11,8 +11,9 @@ import {
   loadAdministrator,
   removeConsenter,
   replaceConsenter,
+  type Switch,
   signChange,
-  switchFastPath,
+  switchSetting,
 } from '../fabric/change-consenters.ts';
 import {
   createModelChange,
@@ -21,7 +22,7 @@ import {
 } from '../fabric/change-fault-model.ts';
 import {
   addOrderer,
-  changeFastPath,
+  changeSwitch,
   removeOrderer,
   replaceOrderer,
 } from '../fabric/change-orderers.ts';
@@ -226,23 +227,25 @@ const replace = changeCommand('replace')
     }),
   );
 
-const fastPath = changeCommand('fast-path')
-  .description('switch the fast path of the channel on or off')
-  .argument(
-    '<true|false>',
-    'true needs all orderers running, in a version that knows it',
-    parseBoolean,
-  )
-  .addHelpText('after', exampleHelp('verbatim fabric orderer fast-path true'))
-  .action((isOn, flags) =>
-    runChange(flags, {
-      local: async (network) => {
-        await changeFastPath(network, isOn);
-        return `The fast path is ${isOn ? 'on' : 'off'}.`;
-      },
-      other: (config) => switchFastPath(config, isOn),
-    }),
-  );
+/** The command `name`, which switches a setting. `title`: how sentences call the setting. */
+const switchCommand = (name: string, setting: Switch, title: string) =>
+  changeCommand(name)
+    .description(`switch the ${title} of the channel on or off`)
+    .argument(
+      '<true|false>',
+      'true needs all orderers running, in a version that knows it',
+      parseBoolean,
+    )
+    .addHelpText('after', exampleHelp(`verbatim fabric orderer ${name} true`))
+    .action((isOn, flags) =>
+      runChange(flags, {
+        local: async (network) => {
+          await changeSwitch(network, setting, isOn);
+          return `The ${title} is ${isOn ? 'on' : 'off'}.`;
+        },
+        other: (config) => switchSetting(config, setting, isOn),
+      }),
+    );
 
 const faultModel = changeCommand('fault-model')
   .description('change the fault model of the channel, after checking that it can go on')
@@ -289,5 +292,6 @@ export const orderer = new Command('orderer')
   .addCommand(add)
   .addCommand(remove)
   .addCommand(replace)
-  .addCommand(fastPath)
+  .addCommand(switchCommand('fast-path', 'fastPath', 'fast path'))
+  .addCommand(switchCommand('strict-blocks', 'strictBlocks', 'setting strictBlocks'))
   .addCommand(faultModel);

@@ -30,6 +30,7 @@ import { requireFreePorts } from '../machine/ports.ts';
 import { requireChannelName } from '../network/channels.ts';
 import { createOwnClients } from '../network/clients.ts';
 import { networkBasePort, type Provider } from '../network/home.ts';
+import { fabricRemedy, strictBlocksNotes } from '../network/strict-blocks.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import {
   describeFaultModel,
@@ -230,6 +231,10 @@ async function fetchNotes(): Promise<string[]> {
     isSameUser: states[at]?.counter?.isSameUser,
   }));
   return [
+    ...strictBlocksNotes(
+      states.filter(({ state }) => state === 'ready'),
+      fabricRemedy,
+    ),
     describeFaultModel(model),
     ...(model.name === 'hybrid' ? describeCounterUsers(users) : []),
   ];

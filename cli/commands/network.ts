@@ -26,6 +26,7 @@ import {
 } from '../network/home.ts';
 import { fetchNetworkState, supervise } from '../network/orderers.ts';
 import { assignToThisMachine, describeInstallation } from '../network/other-machines.ts';
+import { restRemedy, strictBlocksNotes } from '../network/strict-blocks.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import {
   describeFaultModel,
@@ -194,8 +195,12 @@ async function fetchRows() {
 async function fetchNotes(): Promise<string[]> {
   const network = openNetwork(networkHome());
   const urls = network.orderers.map((id) => apiUrl(network, id));
-  const notes = await fetchOrdererStates(urls).then(faultModelNotes, () => []);
-  return notes.length > 0 ? notes : [describeFaultModel(faultModelIn(network))];
+  const states = await fetchOrdererStates(urls).catch(() => []);
+  const notes = faultModelNotes(states);
+  return [
+    ...strictBlocksNotes(states, restRemedy()),
+    ...(notes.length > 0 ? notes : [describeFaultModel(faultModelIn(network))]),
+  ];
 }
 
 /** On several machines, another machine may have changed the members or moved one. */

@@ -13,6 +13,7 @@ import { proto } from '../../ledger/protobuf-fields.ts';
 import { toHex } from '../../ledger/text.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import {
+  channelOfUrl,
   createClient,
   ordererUrls,
   readTrustedGenesis,
@@ -22,6 +23,7 @@ import {
 import { fetchMedianHeight } from '../client/orderer-blocks.ts';
 import { faultModelNotes, isOrdering, statusNotes, statusRows } from '../client/status-report.ts';
 import { fetchOrdererStates } from '../network/health.ts';
+import { fabricRemedy, restRemedy, strictBlocksNotes } from '../network/strict-blocks.ts';
 import { exitCodes, Failure } from '../terminal/failure.ts';
 import { exampleHelp, integerParser, printJson, printTable } from '../terminal/output.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
@@ -176,11 +178,17 @@ const status = new Command('status')
   )
   .action(async ({ watch, json }) => {
     do {
-      const states = await fetchOrdererStates(ordererUrls(), { withReasons: true });
+      const urls = ordererUrls();
+      const states = await fetchOrdererStates(urls, { withReasons: true });
       if (watch && process.stdout.isTTY) console.clear();
       if (json) printJson(states);
       else printTable(statusRows(states));
-      const notes = [...statusNotes(states, Date.now()), ...faultModelNotes(states)];
+      const remedy = `${restRemedy(channelOfUrl(urls[0]!))}, or for Fabric with ${fabricRemedy}`;
+      const notes = [
+        ...statusNotes(states, Date.now()),
+        ...strictBlocksNotes(states, remedy),
+        ...faultModelNotes(states),
+      ];
       if (notes.length > 0 && !json) console.log(`\n${notes.join('\n')}`);
       if (!watch && !isOrdering(states)) process.exitCode = exitCodes.failed;
       if (watch) await sleep(1_000);

@@ -92,7 +92,8 @@ async function changeSettings(
   const previous = before.settings;
   const { faultModel = previous.faultModel } = requested;
   if (requested.pruning === 'allowed') await requirePruningSupport(access);
-  if (requested.fastPath && !previous.fastPath) await requireSupport(access, 'fastPath');
+  for (const name of ['strictBlocks', 'fastPath'] as const)
+    if (requested[name] && !previous[name]) await requireSupport(access, name);
   if (faultModel !== 'byzantine' && previous.faultModel === 'byzantine')
     await requireSupport(access, 'faultModel');
   const lastListed =
@@ -139,7 +140,7 @@ async function requireSupport({ urls }: ChannelAccess, setting: LaterSetting): P
     const ids = findUnconnected(reports).join(', ');
     return ids === ''
       ? undefined
-      : `${setting} is ${setting === 'fastPath' ? 'switched on' : 'changed'} only while all orderers are connected, so that their versions are known. Not connected: ${ids}. Nothing was changed.`;
+      : `${setting} is ${setting === 'faultModel' ? 'changed' : 'switched on'} only while all orderers are connected, so that their versions are known. Not connected: ${ids}. Nothing was changed.`;
   });
   if (problem !== undefined) throw new Failure('failed', problem);
 }
@@ -150,6 +151,7 @@ const enumValues = {
   pruning: ['forbidden', 'allowed'],
   fastPath: [true, false],
   faultModel: faultModelNames,
+  strictBlocks: [true, false],
 } as const;
 
 /**

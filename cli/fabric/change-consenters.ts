@@ -150,9 +150,16 @@ export function replaceConsenter(
   };
 }
 
-export const switchFastPath = (config: FabricConfig, fastPath: boolean): ConsenterChange => ({
+/** The channel settings that are on or off. */
+export type Switch = 'fastPath' | 'strictBlocks';
+
+export const switchSetting = (
+  config: FabricConfig,
+  setting: Switch,
+  isOn: boolean,
+): ConsenterChange => ({
   ...noChange(config),
-  fastPath,
+  [setting]: isOn,
 });
 
 export const switchFaultModel = (

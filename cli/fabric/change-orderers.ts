@@ -28,7 +28,8 @@ import {
   loadAdministrator,
   removeConsenter,
   replaceConsenter,
-  switchFastPath,
+  type Switch,
+  switchSetting,
 } from './change-consenters.ts';
 import { counterAdvice, prepareCounter } from './counters.ts';
 import { createOrderer, readOrderer, writeFabricNetwork } from './create-network.ts';
@@ -126,17 +127,21 @@ export async function replaceOrderer(network: FabricNetwork, id: number): Promis
   await admit(network, id, channels);
 }
 
-/** Switches the fast path in the channels that have all orderers of the network. */
-export async function changeFastPath(network: FabricNetwork, fastPath: boolean): Promise<void> {
-  if (fastPath && network.hosts === undefined) {
+/** Switches a setting in the channels that have all orderers of the network. */
+export async function changeSwitch(
+  network: FabricNetwork,
+  setting: Switch,
+  isOn: boolean,
+): Promise<void> {
+  if (isOn && network.hosts === undefined) {
     // An orderer of this version checks the others. One of an earlier version accepts the update.
     const reports = network.orderers.map((id) =>
       fetchCluster(`http://${restUrl(network, id)}`).catch(() => []),
     );
-    requireVersions((await Promise.all(reports)).flat(), 'fastPath');
+    requireVersions((await Promise.all(reports)).flat(), setting);
   }
   await inEach(await openChannels(network), ({ access }) =>
-    changeConsenters(access, (config) => switchFastPath(config, fastPath)),
+    changeConsenters(access, (config) => switchSetting(config, setting, isOn)),
   );
 }
 

@@ -14,6 +14,10 @@ import {
   suitsTypeBft,
 } from '../../ledger/fabric/fault-model-policy.ts';
 import { capability, newChannelGroup, newGroup } from '../../ledger/fabric/new-group.ts';
+import {
+  strictBlocksPolicy,
+  strictBlocksPolicyName,
+} from '../../ledger/fabric/strict-blocks-policy.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 import { empty } from '../../ledger/protobuf.ts';
@@ -45,6 +49,8 @@ export type ChannelOptions = {
   })[];
   /** The channel setting, which Fabric's programs ignore. Default: off. */
   readonly fastPath?: boolean;
+  /** The same. */
+  readonly strictBlocks?: boolean;
   /** Default: `byzantine`. In `hybrid`, each consenter has a counter. */
   readonly faultModel?: FaultModelName | undefined;
   readonly timestampMs: number;
@@ -142,6 +148,7 @@ function ordererGroup(options: ChannelOptions): ConfigGroup {
     policies: {
       ...metaPolicies,
       BlockValidation: blockValidationPolicy(consenters, faultModel),
+      ...(options.strictBlocks && { [strictBlocksPolicyName]: strictBlocksPolicy(true) }),
       ...(faultModel !== 'byzantine' && {
         [faultModelPolicyName]: faultModelPolicy({
           name: faultModel,

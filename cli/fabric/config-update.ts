@@ -1,7 +1,7 @@
 /**
  * Creates config updates that change the consenters of a channel: the list of consenters, the policy
  * BlockValidation, which must name the same ones, and the endpoints of their organisations. Such an update
- * may also switch the fast path between them, or change the fault model.
+ * may also switch the fast path or `strictBlocks`, or change the fault model.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -27,6 +27,11 @@ import {
   faultModelPolicyName,
   type StatedFaultModel,
 } from '../../ledger/fabric/fault-model-policy.ts';
+import {
+  statedStrictBlocks,
+  strictBlocksPolicy,
+  strictBlocksPolicyName,
+} from '../../ledger/fabric/strict-blocks-policy.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { concat, empty, equalBytes, getBytes, getRepeatedBytes } from '../../ledger/protobuf.ts';
 import { layouts } from '../../ledger/protobuf-layouts.ts';
@@ -43,6 +48,8 @@ export type ConsenterChange = {
   readonly endpoints: FabricConfig['ordererEndpoints'];
   /** Default: as in the config in force. */
   readonly fastPath?: boolean;
+  /** The same. */
+  readonly strictBlocks?: boolean;
   /** Default: the model in force, with the counters of `consenters`. */
   readonly faultModel?: StatedFaultModel;
 };
@@ -83,7 +90,7 @@ function changedValues(
 const missing = (name: string): Failure =>
   new Failure('rejected', `The channel config has no ${name} for its orderers. Add it first.`);
 
-/** The policies that depend on the consenters and the fault model, if they differ. */
+/** The policies that depend on the consenters, the fault model and `strictBlocks`, if they differ. */
 function changedPolicies(
   config: FabricConfig,
   orderer: ConfigGroup,
@@ -98,10 +105,13 @@ function changedPolicies(
     policies.set('BlockValidation', blockValidationPolicy(consenters, model.name));
   if (model.name !== 'byzantine' || orderer.policies.has(faultModelPolicyName))
     policies.set(faultModelPolicyName, faultModelPolicy(model));
+  const isStrict = statedStrictBlocks(config.channelGroup) === true;
+  if ((change.strictBlocks ?? isStrict) !== isStrict)
+    policies.set(strictBlocksPolicyName, strictBlocksPolicy(!isStrict));
   const changed = [...policies].flatMap(([name, policy]) => {
     const previous = orderer.policies.get(name);
     if (equalBytes(previous?.policy?.value ?? empty, policy.value)) return [];
-    // Whoever may change the consensus type may also change the fault model.
+    // Whoever may change the consensus type may also change Verbatim's policies.
     const { modPolicy } = previous ?? orderer.values.get('ConsensusType') ?? orderer;
     return [[name, { version: previous ? previous.version + 1 : 0, policy, modPolicy }] as const];
   });

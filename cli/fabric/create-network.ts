@@ -90,6 +90,7 @@ async function createFiles(
     consenters,
     peerOrganisations,
     fastPath,
+    strictBlocks: true,
     faultModel: options.faultModel,
     timestampMs: Date.now(),
     nonce: randomBytes(24),

@@ -85,7 +85,7 @@ export async function fetchFabricState(
   network: FabricNetwork,
   id: number,
   channel = network.channel,
-): Promise<OrdererState & Pick<ChannelState, 'faultModel' | 'counter'>> {
+): Promise<OrdererState & Pick<ChannelState, 'faultModel' | 'strictBlocks' | 'counter'>> {
   try {
     const client = participationClient(network, id);
     const info = await client.find(channel);
@@ -98,7 +98,7 @@ export async function fetchFabricState(
     if (state === undefined)
       return { state: 'ready', why: 'its version does not report whether it can order', height };
     const why = describeFailedChecks(state);
-    const { isRecovering, providers, faultModel, counter } = state;
+    const { isRecovering, providers, faultModel, strictBlocks, counter } = state;
     return {
       state: isRecovering ? 'recovering' : why ? 'not ready' : 'ready',
       why,
@@ -107,6 +107,7 @@ export async function fetchFabricState(
       lacksCounter: faultModel?.name === 'hybrid' && counter?.isReachable === false,
       needsConfig: !isRecovering && hasOtherCounter(state),
       faultModel,
+      strictBlocks,
       counter,
     };
   } catch (error) {

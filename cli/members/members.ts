@@ -2,7 +2,6 @@
 import { existsSync } from 'node:fs';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
-import { defaultSettings } from '../../ledger/config/settings.ts';
 import type { CounterEntry } from '../../ledger/counters.ts';
 import { findConsenter, type Survey } from '../channel/administration.ts';
 import { isHybrid, requireRunningCounter } from '../channel/counters.ts';
@@ -19,7 +18,7 @@ import { ordererKeyFile } from '../network/create-network.ts';
 import { fetchCluster } from '../network/health.ts';
 import { channelUrl, counterHome, findOrdererFolders } from '../network/home.ts';
 import { fetchChannelState, supervise } from '../network/orderers.ts';
-import { knowsSetting } from '../network/versions.ts';
+import { knowsSetting, laterSettingsOf } from '../network/versions.ts';
 import { Failure } from '../terminal/failure.ts';
 import { recordAddresses, recordMembers } from './addresses.ts';
 import { memberChannels } from './consenter-change.ts';
@@ -119,9 +118,7 @@ async function requireFittingVersion(
   // An orderer that does not respond is reported by the next step.
   if (report === undefined) return;
   for (const { channel, settings } of configs) {
-    const unknown = (['faultModel', 'fastPath'] as const).find(
-      (name) => settings[name] !== defaultSettings[name] && !knowsSetting(report, name),
-    );
+    const unknown = laterSettingsOf(settings).find((name) => !knowsSetting(report, name));
     if (unknown === undefined) continue;
     throw new Failure(
       'failed',

@@ -59,6 +59,8 @@ export type NetworkOptions = Pick<Network, 'channel' | 'basePort' | 'hosts' | 'f
   readonly access?: OrdererConfig['api']['access'];
   /** Default: `isFastPathDefault`. */
   readonly fastPath?: boolean;
+  /** Default: true. */
+  readonly strictBlocks?: boolean;
   /** Public keys of further listed clients, in PEM. */
   readonly writerKeys?: readonly string[];
 };
@@ -116,6 +118,7 @@ async function createFiles(folder: string, home: string, options: NetworkOptions
     writerKeys: options.writerKeys ?? [],
     fastPath,
     faultModel,
+    strictBlocks: options.strictBlocks ?? true,
   });
   await writeFile(genesisFile(folder), block);
   const { access = hosts === undefined ? 'owner' : 'clients' } = options;
@@ -140,8 +143,10 @@ export function createGenesisBlock(options: {
   readonly writerKeys?: readonly string[];
   readonly fastPath: boolean;
   readonly faultModel: FaultModelName;
+  readonly strictBlocks: boolean;
 }): Uint8Array {
-  const { channel, writers, consenters, administrators, clientKey, fastPath, faultModel } = options;
+  const { channel, writers, consenters, administrators, clientKey } = options;
+  const { fastPath, faultModel, strictBlocks } = options;
   const further = (options.writerKeys ?? []).map((key) => serializedIdentity(clientMsp, key));
   return makeGenesis({
     channel,
@@ -149,7 +154,12 @@ export function createGenesisBlock(options: {
     writers:
       writers === 'anyone' ? 'anyone' : [...listedWriters(clientKey, consenters), ...further],
     administrators,
-    settings: { fastPath, faultModel, ...(writers === 'anyone' && unverifiedSettings) },
+    settings: {
+      fastPath,
+      faultModel,
+      strictBlocks,
+      ...(writers === 'anyone' && unverifiedSettings),
+    },
     timestampMs: Date.now(),
     nonce: randomBytes(24),
   });

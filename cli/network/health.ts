@@ -32,7 +32,7 @@ type LocalState = Pick<ClusterJson, 'disk' | 'certificateExpires' | 'clientsDige
 
 type ReachableOrderer = Pick<
   ClusterJson,
-  'role' | 'view' | 'transactionsPerSecond' | 'fastPath' | 'faultModel' | 'counter'
+  'role' | 'view' | 'transactionsPerSecond' | 'fastPath' | 'strictBlocks' | 'faultModel' | 'counter'
 > &
   LocalState & {
     /** The failed checks, if it is not ready. */
@@ -109,8 +109,8 @@ async function fetchOrdererStatus(
   // Version 0.1 does not list versions, and uses protocol 1.
   const { height = '0', version = await fetchVersion(url), protocol = 1 } = own;
   const readiness = readinessOf(health);
-  const { fastPath, faultModel, counter, disk, certificateExpires, clientsDigest, warnings } =
-    cluster;
+  const { fastPath, strictBlocks, faultModel, counter } = cluster;
+  const { disk, certificateExpires, clientsDigest, warnings } = cluster;
   const peers = members.filter((member) => member.connected && member.id !== id);
   const providers = Object.fromEntries(peers.map((peer) => [peer.id, peer.provider]));
   const why = withReasons && readiness !== 'ready' ? notReadyReasons(health) : '';
@@ -118,6 +118,7 @@ async function fetchOrdererStatus(
     ...{ id, role, view, height, transactionsPerSecond, version, protocol, readiness, providers },
     ...(why && { why }),
     ...(fastPath !== undefined && { fastPath }),
+    ...(strictBlocks !== undefined && { strictBlocks }),
     ...(faultModel && { faultModel }),
     ...(counter && { counter }),
     ...(disk && { disk }),

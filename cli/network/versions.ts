@@ -1,11 +1,22 @@
 /** The channel settings that keep orderers of earlier versions out of a channel, and the checks for them. */
 import type { ClusterJson } from '../../api/json-types.ts';
+import { type ChannelSettings, defaultSettings } from '../../ledger/config/settings.ts';
 import { Failure } from '../terminal/failure.ts';
 
-/** The protocol between orderers that each setting needs, unless it has its default. */
-const protocols = { fastPath: 4, faultModel: 5 } as const;
+/** The protocol between orderers that each setting needs, unless it has its default. The newest first. */
+const protocols = { strictBlocks: 9, faultModel: 5, fastPath: 4 } as const;
 
 export type LaterSetting = keyof typeof protocols;
+
+/** The settings that keep earlier versions out of a channel with these settings, the newest first. */
+export const laterSettingsOf = (settings: ChannelSettings): LaterSetting[] =>
+  (Object.keys(protocols) as LaterSetting[]).filter(
+    (name) => settings[name] !== defaultSettings[name],
+  );
+
+/** True if every version that can take part in a channel with these settings knows `setting`. */
+export const impliesSupport = (settings: ChannelSettings, setting: LaterSetting): boolean =>
+  laterSettingsOf(settings).some((name) => protocols[name] >= protocols[setting]);
 
 /** Earlier versions do not report the setting. */
 export const knowsSetting = (report: ClusterJson, setting: LaterSetting): boolean =>

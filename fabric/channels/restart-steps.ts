@@ -22,6 +22,8 @@ export type RestartState = {
   readonly quorum: number;
   /** Earlier versions report none. */
   readonly faultModel?: FaultModel | undefined;
+  /** The channel setting. Earlier versions do not report it. */
+  readonly strictBlocks?: boolean | undefined;
   /** Defined if the channel needs a trusted counter, or this orderer has one. */
   readonly counter?: CounterJson | undefined;
   readonly isRecovering: boolean;
@@ -53,7 +55,7 @@ export const createRestartSteps = ({ epochs, store }: Dependencies) => ({
 function describe({ epochs, store }: Dependencies): RestartState {
   const { channel, self, configs } = epochs;
   const { transport } = channel;
-  const { consenters, faultModel, block } = channel.config;
+  const { consenters, faultModel, settings, block } = channel.config;
   const providers = consenters.flatMap(({ id }, peer) =>
     peer !== self && transport.isConnected(peer)
       ? [[id, transport.peerInfo(peer)?.provider ?? transport.name]]
@@ -66,6 +68,7 @@ function describe({ epochs, store }: Dependencies): RestartState {
     consenters: consenters.length,
     quorum: faultModel.quorum,
     faultModel,
+    strictBlocks: settings.strictBlocks,
     ...(hasCounter(epochs) && { counter: counterStatus(epochs) }),
     isRecovering: channel.consensus.recovering,
     hasVotingQuorum: hasVotingQuorum(channel),

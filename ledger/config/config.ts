@@ -21,6 +21,7 @@ import { readCountersInForce } from '../fabric/counters-in-force.ts';
 import { parseConfigEnvelope } from '../fabric/envelopes.ts';
 import { hasConsenterIdentities } from '../fabric/raft.ts';
 import { isSignedRestart, readRestart } from '../fabric/restart.ts';
+import { statedStrictBlocks } from '../fabric/strict-blocks-policy.ts';
 import { type FaultModel, faultModelOf } from '../fault-model.ts';
 import {
   empty,
@@ -215,11 +216,10 @@ function readFabricChannel(crypto: Crypto, headers: Headers, timeMs: number): Ne
   const consenters = hasKeys
     ? checkConsenters(crypto, entries)
     : readUsableConsenters(crypto, entries);
-  const settings = fabricSettings(
-    fabric.batchSize,
-    fabric.consensus.metadata,
-    fabric.faultModel.name,
-  );
+  const settings = fabricSettings(fabric.batchSize, fabric.consensus.metadata, {
+    faultModel: fabric.faultModel.name,
+    strictBlocks: statedStrictBlocks(fabric.channelGroup) === true,
+  });
   // Earlier versions did not check the window of a config with unsupported keys, and their chains
   // must stay valid.
   if (hasKeys) checkWindow(settings, consenters);

@@ -11,47 +11,43 @@ import {
   type Policy,
 } from '../fabric/config-tree.ts';
 import { capability, newChannelGroup, newGroup } from '../fabric/new-group.ts';
-import type { FaultModelName } from '../fault-model.ts';
 import { empty } from '../protobuf.ts';
 import { encodeMessage } from '../protobuf-messages.ts';
 import type { ChannelConfig } from './config.ts';
 import { type ConsenterEntry, encodeConsenters } from './membership.ts';
 import { anyonePolicy, majorityPolicy, signaturePolicy } from './policy.ts';
-import { encodeConsensusMetadata } from './settings.ts';
+import { encodeConsensusMetadata, type PreviousSettings } from './settings.ts';
 
 export type ConfigContent = Pick<
   ChannelConfig,
   'sequence' | 'settings' | 'writers' | 'administrators'
 > & { readonly consenters: readonly ConsenterEntry[] };
 
-/** `previousModel`: the fault model of the config before it, if an update may change the model. */
-export function encodeConfig(config: ConfigContent, previousModel?: FaultModelName): Uint8Array {
+/** `previous`: the settings of the config before it, if an update may change them. */
+export function encodeConfig(config: ConfigContent, previous?: PreviousSettings): Uint8Array {
   return encodeTree({
     sequence: config.sequence,
-    channelGroup: channelGroup(config, previousModel),
+    channelGroup: channelGroup(config, previous),
   });
 }
 
-function channelGroup(
-  config: ConfigContent,
-  previousModel: FaultModelName | undefined,
-): ConfigGroup {
+function channelGroup(config: ConfigContent, previous: PreviousSettings | undefined): ConfigGroup {
   const policies = {
     Admins: majorityPolicy(config.administrators),
     Readers: anyonePolicy,
     Writers:
       config.settings.writers === 'anyone' ? anyonePolicy : signaturePolicy(1, config.writers),
   };
-  const groups = { Orderer: ordererGroup(config, previousModel, policies) };
+  const groups = { Orderer: ordererGroup(config, previous, policies) };
   return newChannelGroup('V3_0', { groups, policies });
 }
 
 function ordererGroup(
   { consenters, settings }: ConfigContent,
-  previousModel: FaultModelName | undefined,
+  previous: PreviousSettings | undefined,
   policies: Record<string, Policy>,
 ): ConfigGroup {
-  const metadata = encodeConsensusMetadata(settings, previousModel);
+  const metadata = encodeConsensusMetadata(settings, previous);
   // Only `hybrid` lists counters: orderers of earlier versions would encode a config without them.
   const entries =
     settings.faultModel === 'hybrid'

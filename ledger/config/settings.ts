@@ -6,6 +6,7 @@ import { type FaultModelName, faultModelNames } from '../fault-model.ts';
 import { concat, getUint, uintField } from '../protobuf.ts';
 import type { Fields } from '../protobuf-messages.ts';
 import { statedFaultModel, withFaultModel } from './fault-model-field.ts';
+import { hasStrictBlocksField, withStrictBlocks } from './strict-blocks-field.ts';
 
 export type ChannelSettings = {
   /**
@@ -53,7 +54,15 @@ export type ChannelSettings = {
   readonly fastPath: boolean;
   /** The faults that the channel tolerates. They determine its protocol and its quorum. */
   readonly faultModel: FaultModelName;
+  /**
+   * True if each signature of a block must name its chain and epoch, and if no block repeats a
+   * transaction, however old. Only orderers that know this setting may take part.
+   */
+  readonly strictBlocks: boolean;
 };
+
+/** The settings whose encoding depends on their values in the config before. */
+export type PreviousSettings = Pick<ChannelSettings, 'faultModel' | 'strictBlocks'>;
 
 const mebibyte = 1024 * 1024;
 
@@ -78,6 +87,7 @@ export const defaultSettings: ChannelSettings = {
   pruning: 'forbidden',
   fastPath: false,
   faultModel: 'byzantine',
+  strictBlocks: false,
 };
 
 /**
@@ -108,22 +118,20 @@ const pruningAllowed = 1;
 
 /**
  * Encodes Verbatim's part of ConsensusType.metadata. It contains every setting, so that changed
- * defaults do not affect existing channels. `previousModel`: the fault model of the config before it.
+ * defaults do not affect existing channels. `previous`: the settings of the config before it.
  */
 export function encodeConsensusMetadata(
   settings: ChannelSettings,
-  previousModel?: FaultModelName,
+  previous: PreviousSettings = settings,
 ): Uint8Array {
   const metadata = concat([
     ...settingFields.map(([name, number]) => uintField(number, settings[name])),
     uintField(verifyField, settings.verify === 'all' ? verifyAll : 0),
     uintField(pruningField, settings.pruning === 'allowed' ? pruningAllowed : 0),
   ]);
-  return withFaultModel(
-    withFastPath(metadata, settings.fastPath),
-    settings.faultModel,
-    previousModel,
-  );
+  const withPath = withFastPath(metadata, settings.fastPath);
+  const withModel = withFaultModel(withPath, settings.faultModel, previous.faultModel);
+  return withStrictBlocks(withModel, settings.strictBlocks, previous.strictBlocks);
 }
 
 /** Reads the settings in orderer.BatchSize and ConsensusType.metadata. */
@@ -138,6 +146,7 @@ export function readSettings(
     blockBytesPreferred: preferredMaxBytes,
     ...readMetadata(metadata),
     faultModel: statedFaultModel(metadata) ?? 'byzantine',
+    strictBlocks: hasStrictBlocksField(metadata),
     writers,
   });
 }
@@ -160,12 +169,12 @@ const blockBytesLimit = 16 * mebibyte;
 
 /**
  * The settings of a channel under Fabric's rules. Its limits are lowered to what orderers can
- * forward, but never raised. A policy states its fault model (`../fabric/fault-model-policy.ts`).
+ * forward, but never raised. Policies state its fault model and `strictBlocks`.
  */
 export function fabricSettings(
   { maxMessageCount, absoluteMaxBytes, preferredMaxBytes }: Fields<'BatchSize'>,
   metadata: Uint8Array,
-  faultModel = defaultSettings.faultModel,
+  stated: Partial<Pick<ChannelSettings, 'faultModel' | 'strictBlocks'>> = {},
 ): ChannelSettings {
   const largestBatch = absoluteMaxBytes + envelopeFramingBytes + batchHeaderBytes;
   const batchBytesMax = Math.min(largestBatch, frameContentBytesMax);
@@ -176,7 +185,7 @@ export function fabricSettings(
     blockBytesMax,
     blockBytesPreferred: Math.min(preferredMaxBytes, frameContentBytesMax, blockBytesMax),
     ...readMetadata(metadata),
-    faultModel,
+    ...stated,
   });
 }
 

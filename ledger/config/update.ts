@@ -39,6 +39,7 @@ import {
 import { droppedFaultModelError } from './fault-model-field.ts';
 import type { Consenter, ConsenterEntry } from './membership.ts';
 import type { ChannelSettings } from './settings.ts';
+import { droppedStrictBlocksError } from './strict-blocks-field.ts';
 import {
   type EnvelopeOptions,
   encodeUpdate,
@@ -162,11 +163,14 @@ function checkConfig(
   update: UpdateEnvelope,
 ): ConfigRejection | undefined {
   const { consenters, administrators, settings } = config;
-  const previousModel = currentConfig.settings.faultModel;
-  const dropped = droppedFaultModelError(consensusMetadataOf(update.config), previousModel);
+  const previous = currentConfig.settings;
+  const metadata = consensusMetadataOf(update.config);
+  const dropped =
+    droppedFaultModelError(metadata, previous.faultModel) ??
+    droppedStrictBlocksError(metadata, previous.strictBlocks);
   if (dropped !== undefined) return rejection('config-invalid', dropped);
   const canonical = { ...config, consenters: withPreviousRestarts(currentConfig, consenters) };
-  if (!equalBytes(encodeConfig(canonical, previousModel), update.config)) {
+  if (!equalBytes(encodeConfig(canonical, previous), update.config)) {
     return rejection('config-invalid', 'the config is not canonically encoded');
   }
   const keys = new Set(administrators.map((identity) => publicKeyId(identityPem(identity))));
@@ -179,7 +183,7 @@ function checkConfig(
   if (update.payload.length > settings.envelopeBytesMax / 2) {
     return rejection('config-invalid', 'envelopeBytesMax is too small for the next config update');
   }
-  const { pruning, duplicateWindow } = currentConfig.settings;
+  const { pruning, duplicateWindow } = previous;
   if (pruning === 'allowed' && settings.pruning !== 'allowed')
     return rejection('config-invalid', 'pruning cannot be forbidden again: blocks may be gone');
   if (pruning === 'allowed' && settings.duplicateWindow > duplicateWindow)
@@ -309,7 +313,7 @@ export function configUpdate(
     consenters: withPreviousRestarts(currentConfig, change.consenters ?? currentConfig.consenters),
     settings: { ...currentConfig.settings, ...change.settings },
   };
-  const next = encodeConfig(content, currentConfig.settings.faultModel);
+  const next = encodeConfig(content, currentConfig.settings);
   const statement = statementFor('config', crypto, configBlock, currentConfig, next);
   const headers = { ...options, channel: currentConfig.channel };
   return encodeUpdate(headers, next, approve(statement, approvers), approvers[0]);

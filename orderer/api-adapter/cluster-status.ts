@@ -28,6 +28,7 @@ export function clusterStatus(dependencies: ApiDependencies): ClusterJson {
     provider: transport.name,
     durability,
     fastPath: config.settings.fastPath,
+    strictBlocks: config.settings.strictBlocks,
     ...(hasCounter(epochs) && { counter: counterStatus(epochs) }),
     members: members(dependencies),
   };

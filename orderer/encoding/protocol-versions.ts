@@ -11,12 +11,13 @@
  *     6  supports 64 consenters, and smaller rings between many (`transport/memory-budget.ts`)
  *     7  tells in the handshake which size of rings all its channels allow (`transport/link-sizes.ts`)
  *     8  accepts a batch before its origin has signed it (`payload/batch-signer.ts`)
+ *     9  supports the channel setting `strictBlocks`
  */
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 import { recordKinds } from './record-kinds.ts';
 
-export const newestProtocol = 8;
+export const newestProtocol = 9;
 export const oldestProtocol = 1;
 
 /** The first protocol with the fast path and block signatures on demand. */
@@ -32,7 +33,11 @@ export const sharedBudgetProtocolMin = 7;
 /** The first protocol in which an origin is not banned for a batch that it has not signed yet. */
 export const unsignedBatchProtocolMin = 8;
 
-type GatedSettings = { readonly faultModel: FaultModelName; readonly fastPath: boolean };
+type GatedSettings = {
+  readonly strictBlocks: boolean;
+  readonly faultModel: FaultModelName;
+  readonly fastPath: boolean;
+};
 
 /**
  * A channel setting under which an earlier version would break the agreement. While it is in force,
@@ -46,8 +51,15 @@ export type VersionGate = {
   readonly recordKind: number;
 };
 
-/** The newest first. */
+/** The newest first. A version that passes one gate passes all that follow it here. */
 export const versionGates: readonly VersionGate[] = [
+  // An earlier version would sign blocks that verifiers refuse, and could assemble other blocks.
+  {
+    setting: 'strictBlocks',
+    earlierValue: false,
+    protocolMin: 9,
+    recordKind: recordKinds.strictBlocks,
+  },
   // An earlier version would run PBFT, with other quorums.
   {
     setting: 'faultModel',

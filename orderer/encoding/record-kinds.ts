@@ -17,4 +17,5 @@ export const recordKinds = {
    */
   fastPath: 12,
   faultModel: 13,
+  strictBlocks: 18,
 } as const;

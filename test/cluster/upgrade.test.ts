@@ -37,7 +37,7 @@ const build = buildFolder === undefined ? undefined : findBuild(buildFolder);
 const own = await createBenchNetwork({
   writers: 'listed',
   durability: 'sync',
-  ...(build ? { build } : { fastPath: false }),
+  ...(build ? { build } : { fastPath: false, strictBlocks: false }),
 });
 t.teardown(() => own.close());
 const { network } = own;

@@ -2,6 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import t, { type Test } from 'tap';
+import { defaultSettings } from '../../ledger/config/settings.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import {
   legacyVersion,
@@ -130,7 +131,7 @@ export function pendingConnectionSuite(provider: Provider): void {
     const { options, close } = createTransportGroup(provider, 4, 64);
     t.teardown(close);
     const earlier = { ...versionOf(''), newestProtocol: 3 };
-    const gated = versionOf('', versionGateOf({ fastPath: true, faultModel: 'byzantine' }));
+    const gated = versionOf('', versionGateOf({ ...defaultSettings, fastPath: true }));
     const versions = [earlier, gated, earlier, gated];
     const members = await Promise.all(
       versions.map((version, self) => start(t, { ...options[self]!, version })),

@@ -4,7 +4,7 @@ import t, { type Test } from 'tap';
 import { type ConfigChange, configUpdate } from '../../ledger/config/update.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeList } from '../../ledger/envelope.ts';
-import { fastPathProtocolMin } from '../../orderer/encoding/protocol-versions.ts';
+import { versionGates } from '../../orderer/encoding/protocol-versions.ts';
 import { recordKinds } from '../../orderer/encoding/record-kinds.ts';
 import { unknownPeer } from '../../orderer/transport/transport.ts';
 import { Auditor } from '../support/auditor.ts';
@@ -160,28 +160,35 @@ t.test('reconfiguration: journal records of an earlier epoch are void', async (t
   t.ok(named === 0 || kinds[named] === recordKinds.epochStart, kinds.join(' '));
 });
 
-t.test('fast path: is switched on only while all orderers are known to support it', async (t) => {
-  const cluster = new TestCluster(4);
-  t.teardown(() => cluster.close());
-  for (const self of [0, 1, 2]) await cluster.start(self);
-  const [first] = cluster.orderers as [TestOrderer];
-  const switchOn = async () => {
-    const config = createUpdate(cluster, first, { settings: { fastPath: true } });
-    return (await first.channel.admission.submit(encodeList([config]), certified))?.item(0);
-  };
-  await until(() => [1, 2].every((peer) => first.transport.isConnected(peer)));
-  t.match(await switchOn(), { code: 'config-invalid', why: /it: orderer 4 is not connected$/ });
+for (const [setting, protocolMin, settings] of [
+  ['fastPath', 4, {}],
+  ['strictBlocks', 9, { fastPath: true, faultModel: 'crash' }],
+] as const)
+  t.test(
+    `version gate: ${setting} is switched on only while all orderers are known to support it`,
+    async (t) => {
+      const cluster = new TestCluster(4, { settings: { ...settings, strictBlocks: false } });
+      t.teardown(() => cluster.close());
+      for (const self of [0, 1, 2]) await cluster.start(self);
+      const [first] = cluster.orderers as [TestOrderer];
+      const switchOn = async () => {
+        const config = createUpdate(cluster, first, { settings: { [setting]: true } });
+        return (await first.channel.admission.submit(encodeList([config]), certified))?.item(0);
+      };
+      await until(() => [1, 2].every((peer) => first.transport.isConnected(peer)));
+      t.match(await switchOn(), { code: 'config-invalid', why: /it: orderer 4 is not connected$/ });
 
-  await cluster.start(3);
-  await until(() => first.transport.isConnected(3));
-  const { restore } = t.capture(first.transport, 'peerInfo', (peer: number) => ({
-    ...unknownPeer,
-    protocol: peer === 1 ? fastPathProtocolMin - 1 : fastPathProtocolMin,
-  }));
-  t.match(await switchOn(), { why: /it: orderer 2 runs an earlier version$/ });
-  restore();
-  t.match(await switchOn(), { kind: 'admitted', status: 'certified' });
-});
+      await cluster.start(3);
+      await until(() => first.transport.isConnected(3));
+      const { restore } = t.capture(first.transport, 'peerInfo', (peer: number) => ({
+        ...unknownPeer,
+        protocol: peer === 1 ? protocolMin - 1 : protocolMin,
+      }));
+      t.match(await switchOn(), { why: /it: orderer 2 runs an earlier version$/ });
+      restore();
+      t.match(await switchOn(), { kind: 'admitted', status: 'certified' });
+    },
+  );
 
 t.test('reconfiguration: a 34th consenter needs the support of all orderers', async (t) => {
   const cluster = new TestCluster(34, { consenters: 33 });
@@ -201,27 +208,43 @@ t.test('reconfiguration: a 34th consenter needs the support of all orderers', as
   });
 });
 
-t.test('fast path: its record is in the journal until it is switched off', async (t) => {
-  const settings = { fastPath: true, window: 8, checkpointInterval: 4, depth: 4 };
+t.test('version gate: the journal has the record of the newest one that is in force', async (t) => {
+  const settings = {
+    strictBlocks: true,
+    fastPath: true,
+    window: 8,
+    checkpointInterval: 4,
+    depth: 4,
+  };
   const cluster = new TestCluster(4, { settings });
   t.teardown(() => cluster.close());
   for (const self of [0, 1, 2, 3]) await cluster.start(self);
-  /** Restarts the last orderer. True if its journal had the record in the newest epoch. */
-  const hasRecord = async (): Promise<boolean> => {
+  /** Restarts the last orderer. Returns the gates whose records its journal had in the newest epoch. */
+  const findGates = async (): Promise<string[]> => {
     const crashed = cluster.crash(3);
     const kinds: number[] = [];
     const { journal } = crashed.journal.reopen(({ kind }) => kinds.push(kind));
     await cluster.start(3, { journal, store: crashed.store });
-    return kinds.lastIndexOf(recordKinds.fastPath) > kinds.lastIndexOf(recordKinds.epochStart);
+    const ofEpoch = kinds.slice(kinds.lastIndexOf(recordKinds.epochStart) + 1);
+    return versionGates.flatMap(({ setting, recordKind }) =>
+      ofEpoch.includes(recordKind) ? setting : [],
+    );
   };
   await expectProgress(t, cluster, [1]);
-  t.ok(await hasRecord(), 'in the epoch of block 0');
+  t.strictSame(await findGates(), ['strictBlocks'], 'in the epoch of block 0');
   await expectProgress(t, cluster, Array(20).fill(1));
-  t.ok(await hasRecord(), 'after trims');
-  await change(t, cluster, { settings: { fastPath: false } });
-  await until(() => cluster.orderers.every((orderer) => orderer?.channel.config.sequence === 1));
-  await expectProgress(t, cluster, Array(10).fill(1));
-  t.notOk(await hasRecord());
+  t.strictSame(await findGates(), ['strictBlocks'], 'after trims');
+  for (const [sequence, setting, left] of [
+    [1, 'strictBlocks', ['fastPath']],
+    [2, 'fastPath', []],
+  ] as const) {
+    await change(t, cluster, { settings: { [setting]: false } });
+    await until(() =>
+      cluster.orderers.every((orderer) => orderer?.channel.config.sequence === sequence),
+    );
+    await expectProgress(t, cluster, Array(10).fill(1));
+    t.strictSame(await findGates(), left, `without ${setting}`);
+  }
 });
 
 t.test('reconfiguration: of two concurrent updates, one is rejected', async (t) => {

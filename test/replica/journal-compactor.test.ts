@@ -1,4 +1,5 @@
 import t from 'tap';
+import { defaultSettings } from '../../ledger/config/settings.ts';
 import type { Protocol } from '../../orderer/consensus/interface.ts';
 import type { CoreRecord } from '../../orderer/consensus/pbft/effect.ts';
 import { pbft } from '../../orderer/consensus/pbft/pbft.ts';
@@ -22,7 +23,7 @@ t.test('journal compactor: removes only records below the stable checkpoint', as
   replica.decided = 90;
   const epoch = {
     protocol: pbft as Protocol,
-    config: { block: 0, settings: { window: 256, fastPath: false, faultModel: 'byzantine' } },
+    config: { block: 0, settings: defaultSettings },
   } as Epoch;
   const compactor = new JournalCompactor(epoch, journal as Journal, replica, {
     stateAt: (sequence) => Uint8Array.of(sequence),

@@ -43,6 +43,7 @@ function calmProfile(n: number): ProfileOverrides {
       duplicateWindow: 10_000,
       verify: 'weak-quorum',
       fastPath: true,
+      strictBlocks: true,
     },
   };
 }

@@ -1,7 +1,7 @@
 /**
  * Copies of the compiled project that are changed into made-up other versions. The next one has a
  * field more in its status message, and sends a message of a new kind, in the way that
- * `docs/compatibility.md` asks for. The earlier one knows neither the fast path nor the fault models.
+ * `docs/compatibility.md` asks for. The earlier one knows none of the settings with a version gate.
  */
 import {
   cpSync,
@@ -86,6 +86,7 @@ const earlierChanges: readonly Change[] = [
   ],
   ['encoding/protocol-versions', 'gate?.protocolMin ?? ', ''],
   ['api-adapter/cluster-status', 'fastPath: config.settings.fastPath,', ''],
+  ['api-adapter/cluster-status', 'strictBlocks: config.settings.strictBlocks,', ''],
   ['recovery/journal-replay', 'recordKind === replayed.kind', 'false'],
 ];
 

@@ -6,8 +6,8 @@ import {
   addConsenter,
   removeConsenter,
   replaceConsenter,
-  switchFastPath,
   switchFaultModel,
+  switchSetting,
 } from '../../../cli/fabric/change-consenters.ts';
 import { createModelChange, stateFaultModel } from '../../../cli/fabric/change-fault-model.ts';
 import {
@@ -32,6 +32,7 @@ import { countersOf } from '../../../ledger/fabric/counters-in-force.ts';
 import { parseConfigUpdate } from '../../../ledger/fabric/envelopes.ts';
 import { hasFastPath } from '../../../ledger/fabric/fast-path-field.ts';
 import type { StatedFaultModel } from '../../../ledger/fabric/fault-model-policy.ts';
+import { statedStrictBlocks } from '../../../ledger/fabric/strict-blocks-policy.ts';
 import { proposeUpdate } from '../../../ledger/fabric/update.ts';
 import type { FabricConsenter } from '../../../ledger/fabric/values.ts';
 import type { FaultModelName } from '../../../ledger/fault-model.ts';
@@ -120,12 +121,29 @@ for (const peers of ['3', '2.5'] as const) {
   t.test(`fast path: is switched, and outlasts other changes, for peers ${peers}`, async (t) => {
     const { config, apply, createOrderer } = await createChannel(t, peers);
     t.notOk(hasFastPath(config.consensus.metadata));
-    const on = apply(config, switchFastPath(config, true));
-    t.equal(createConsenterUpdate(on, switchFastPath(on, true)), undefined);
+    const on = apply(config, switchSetting(config, 'fastPath', true));
+    t.equal(createConsenterUpdate(on, switchSetting(on, 'fastPath', true)), undefined);
     const added = apply(on, addConsenter(on, await createOrderer(5)));
     t.ok(hasFastPath(added.consensus.metadata));
-    t.same(apply(on, switchFastPath(on, false)).consensus, config.consensus);
+    t.same(apply(on, switchSetting(on, 'fastPath', false)).consensus, config.consensus);
   });
+
+  t.test(
+    `strict blocks: are on, outlast other changes, and are switched, for peers ${peers}`,
+    async (t) => {
+      const { config, apply, createOrderer } = await createChannel(t, peers);
+      t.equal(
+        createConsenterUpdate(config, switchSetting(config, 'strictBlocks', true)),
+        undefined,
+      );
+      const added = apply(config, addConsenter(config, await createOrderer(5)));
+      t.equal(statedStrictBlocks(added.channelGroup), true);
+      const off = apply(added, switchSetting(added, 'strictBlocks', false));
+      t.equal(statedStrictBlocks(off.channelGroup), false);
+      const on = apply(off, switchSetting(off, 'strictBlocks', true));
+      t.equal(statedStrictBlocks(on.channelGroup), true);
+    },
+  );
 }
 
 t.test('consenters: a change that is in force needs no update', async (t) => {

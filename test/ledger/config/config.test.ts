@@ -71,6 +71,7 @@ t.test('channel config: has every setting of the genesis options', async (t) => 
     verify: 'all',
     pruning: 'allowed',
     fastPath: true,
+    strictBlocks: true,
     faultModel: 'crash',
   } as const;
   const config = read(makeGenesis({ ...options, settings, writers: 'anyone' }));

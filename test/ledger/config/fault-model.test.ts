@@ -1,4 +1,4 @@
-/** The setting `faultModel` and the counters, in block 0, in updates and in restarts. */
+/** The settings `faultModel` and `strictBlocks` and the counters, in block 0, in updates and in restarts. */
 import t from 'tap';
 import { headerHash, parseBlock } from '../../../ledger/block.ts';
 import { approve, encodeStatement } from '../../../ledger/config/approval.ts';
@@ -106,9 +106,51 @@ t.test('config update: only the return to byzantine differs from earlier version
     t.equal(modelStatedIn(envelope), undefined);
     t.match(chain.validate(envelope), { kind: 'update' });
   }
-  const restated = encodeConfig({ ...chain.config, sequence: 2 }, 'crash');
+  const restated = encodeConfig(
+    { ...chain.config, sequence: 2 },
+    { faultModel: 'crash', strictBlocks: false },
+  );
   t.match(chain.validate(approved(chain, restated)), { why: /not canonically encoded/ });
 });
+
+t.test(
+  'strict blocks: every change keeps the setting, and an update that drops it is refused',
+  async (t) => {
+    const chain = new ModelChain('hybrid', three);
+    chain.appendConfig(chain.update({ settings: { strictBlocks: true } }));
+    const strict = { config: { settings: { strictBlocks: true } } };
+    t.match(chain.validate(chain.update({ settings: { faultModel: 'crash' } })), strict);
+    t.match(chain.validate(restart(chain, 1, 9)), strict);
+    const block = operatorRestartBlock(nodeCrypto, chain.config, chain.configBlock, [
+      administrator,
+    ]);
+    t.match(auditBlock(nodeCrypto, chain.config, block), { head: strict });
+    // An earlier version encodes this, whatever it was asked to change.
+    const settings = { ...chain.config.settings, strictBlocks: false };
+    const dropped = approved(chain, encodeConfig({ ...chain.config, sequence: 2, settings }));
+    t.match(chain.validate(dropped), {
+      code: 'config-invalid',
+      why: /drops the setting strictBlocks/,
+    });
+  },
+);
+
+t.test(
+  'strict blocks: after they are switched off, configs are those of earlier versions',
+  async (t) => {
+    const chain = new ModelChain('byzantine', three);
+    const metadataOf = (envelope: Uint8Array) => consensusMetadataOf(parseUpdate(envelope)!.config);
+    const earlier = metadataOf(chain.update({}));
+    for (const strictBlocks of [true, false]) {
+      chain.appendConfig(chain.update({ settings: { strictBlocks } }));
+      t.equal(chain.config.settings.strictBlocks, strictBlocks);
+    }
+    for (const envelope of [chain.update({}), restart(chain, 1, 9)]) {
+      t.strictSame(metadataOf(envelope), earlier);
+      t.match(chain.validate(envelope), { kind: 'update' });
+    }
+  },
+);
 
 t.test('config update: the staying consenters form the quorum of the new model', async (t) => {
   const chain = new ModelChain('crash', three);

@@ -64,7 +64,7 @@ export function createOrderersPage({ monitor, signal }: PageContext): Page {
 }
 
 function drawSummary({ cluster }: Status): Child {
-  const { view, primary, role, quorum, n, f, durability, fastPath } = cluster;
+  const { view, primary, role, quorum, n, f, durability, fastPath, strictBlocks } = cluster;
   const model = faultModelName(cluster);
   const figures = [
     ['View', view],
@@ -74,6 +74,7 @@ function drawSummary({ cluster }: Status): Child {
     ['Faults tolerated', f],
     ['Durability', durability],
     ['Fast path', fastPath && model === 'byzantine' ? 'on' : 'off'],
+    ['Strict blocks', strictBlocks ? 'on' : 'off'],
   ] as const;
   return h(
     'dl.card.summary',
