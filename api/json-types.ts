@@ -47,6 +47,11 @@ export type RejectionCode =
   | 'restart-too-soon'
   | 'too-many-waiters';
 
+export const outcome = described(
+  enumOf('unknown'),
+  'This is no rejection: the transaction may be ordered, or may have been.',
+);
+
 /** Position of a transaction in the chain. `hash` and `time` are present once the block is certified. */
 export type PlaceJson = ValueOf<typeof place>;
 export const place = object({ number: uint64, index: uint, hash: digest, time }, ['hash', 'time']);
@@ -101,7 +106,7 @@ export const item = object(
     id: digest,
     duplicate: bool,
     block: place,
-    problem: object({ code: text, detail: text }),
+    problem: object({ code: text, detail: text, outcome }, ['outcome']),
   },
   ['id', 'duplicate', 'block', 'problem'],
 );

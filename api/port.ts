@@ -152,7 +152,7 @@ export interface ChannelPort {
   /** True while other orderers have certified blocks that this one is still fetching. */
   readonly isCatchingUp: boolean;
   /**
-   * Returns a test that is true once this orderer has all blocks that may have been certified before
+   * Returns a test to poll, which is true once this orderer has all blocks that were certified before
    * this call, here or elsewhere. Until then it must not deny a block or a transaction.
    */
   watchNewestBlocks(): () => boolean;

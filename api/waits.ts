@@ -1,5 +1,5 @@
 /** Waits that end after a time, or when a signal aborts. They leave no timer and no listener. */
-import type { CancelSignal } from './port.ts';
+import type { CancelSignal, ChannelPort } from './port.ts';
 
 /**
  * Resolves to true on an event, and to false on timeout or abort. `subscribe` must not call back at
@@ -45,3 +45,15 @@ export async function pollUntil(
   }
   return true;
 }
+
+/** Blocks that are under way take milliseconds. After this time the client may ask another orderer. */
+export const denialWaitMs = 1_000;
+
+/**
+ * Resolves to true when the orderer has all blocks that were certified anywhere before this call, and to
+ * false if it cannot confirm that in time. Every answer that something does not exist comes after it.
+ */
+export const confirmNewestBlocks = (
+  port: Pick<ChannelPort, 'watchNewestBlocks'>,
+  signal?: CancelSignal,
+): Promise<boolean> => pollUntil(port.watchNewestBlocks(), denialWaitMs, signal);

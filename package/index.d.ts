@@ -40,7 +40,8 @@ type TransactionStage = 'admitted' | 'decided' | 'certified';
 
 /**
  * All methods throw a ProblemError if the request is rejected, and an AggregateError if no orderer
- * returns a valid response.
+ * returns a valid response. The error of a submission that may be ordered nevertheless has the member
+ * `outcome: 'unknown'`.
  */
 declare class Client {
     #private;
@@ -250,6 +251,8 @@ type ItemJson = {
     readonly problem?: {
         readonly code: string;
         readonly detail: string;
+        /** This is no rejection: the transaction may be ordered, or may have been. */
+        readonly outcome?: 'unknown';
     };
 } & {
     readonly problem?: {

@@ -10,6 +10,8 @@ import { fetchStoredBlocks } from './stored-blocks.ts';
 const longPollSeconds = 20;
 /** Longer than the long poll, and enough for a full response over a slow connection. */
 const responseTimeoutMs = 30_000;
+/** An orderer tries for a second to rule out newer blocks. */
+const confirmationTimeoutMs = 3_000;
 const chainBytesMax = 1 << 12;
 /** Responses to a long poll that ran out, of this and of earlier versions. */
 const noNewBlockCodes: ReadonlySet<string> = new Set(['no-such-block', 'catching-up']);
@@ -50,6 +52,20 @@ export class RemoteChain {
     }
   }
 
+  /**
+   * A height that covers all blocks that were certified before this call. An orderer denies a block only
+   * when it has them all, and then names its height. Rejects if it cannot rule out newer blocks.
+   */
+  async confirmedHeight(): Promise<number> {
+    const url = `${this.#base}/blocks/${Number.MAX_SAFE_INTEGER}/header`;
+    const options = { fetch: this.#fetch, signal: this.#createSignal(confirmationTimeoutMs) };
+    const error = await request(url, options).catch((error: unknown) => error);
+    const isDenial = error instanceof ProblemError && error.code === 'no-such-block';
+    const height = isDenial ? error.problem['height'] : undefined;
+    if (!isNumber(height)) throw new Error(`${this.name} has not confirmed its height`);
+    return Number(height);
+  }
+
   /** Stored blocks from a number on, as many as fit into one response; none if it was pruned. */
   blocks(from: number, countMax: number, bytesMax: number): Promise<Uint8Array[]> {
     return fetchStoredBlocks(this.#base, from, {
@@ -68,7 +84,7 @@ export class RemoteChain {
     this.#closed.abort();
   }
 
-  #createSignal(): AbortSignal {
-    return AbortSignal.any([this.#closed.signal, AbortSignal.timeout(responseTimeoutMs)]);
+  #createSignal(timeoutMs = responseTimeoutMs): AbortSignal {
+    return AbortSignal.any([this.#closed.signal, AbortSignal.timeout(timeoutMs)]);
   }
 }

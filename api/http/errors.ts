@@ -107,7 +107,7 @@ const entries = {
     status: 404,
     title: 'This orderer knows no certified transaction with this id',
     remedy:
-      'Retry after a second. If it is still missing, submit the same envelope again: that is safe.',
+      'Retry after a second. If it is still missing, submit the same envelope again: that is safe, unless it may be in a block before `oldest`.',
   },
   'no-such-block': {
     status: 404,
@@ -201,7 +201,8 @@ const entries = {
   'catching-up': {
     status: 503,
     title: 'This orderer does not have the required blocks yet',
-    remedy: 'Use another orderer, or retry after `Retry-After`.',
+    remedy:
+      'Use another orderer, or retry after `Retry-After`. With `outcome: unknown`, the transaction may be ordered: repeat the same envelope, or the same `Idempotency-Key` at this orderer.',
   },
   recovering: {
     status: 503,
@@ -267,6 +268,13 @@ export function problem(
 ): Problem {
   return { kind: 'problem', code, detail, extensions };
 }
+
+/**
+ * The answer to a submission that may be ordered, or may have been. It has the code `catching-up`, because
+ * released clients take every other 503 as proof that data was not accepted, and send it to another orderer.
+ */
+export const unknownOutcome = (detail: string, extensions: Problem['extensions'] = {}): Problem =>
+  problem('catching-up', detail, { ...extensions, outcome: 'unknown' });
 
 /** `where`: a JSON pointer into the body, or the name of a parameter or header. */
 export function schemaProblem(where: string, detail: string): Problem {

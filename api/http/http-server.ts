@@ -3,7 +3,13 @@
  * problem document, too.
  */
 import { randomUUID } from 'node:crypto';
-import { createServer, type IncomingMessage, type RequestListener, type Server } from 'node:http';
+import {
+  createServer,
+  type IncomingMessage,
+  type RequestListener,
+  type Server,
+  type ServerResponse,
+} from 'node:http';
 import type { Http2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
 import { createConnectionLimit, isExcessConnection } from '../limits/connection-limit.ts';
@@ -161,9 +167,14 @@ function limitConnections(server: Server, limits: Limits): void {
   };
 }
 
-/** Responds to malformed and incomplete requests, and closes the connection. */
+/**
+ * Responds to malformed and incomplete requests, and closes the connection. It does not respond while an
+ * earlier request waits on it: the client would take the problem for the rejection of that request.
+ */
 export function rejectOnSocket(error: Error & { code?: string }, socket: Socket, id: string): void {
-  if (socket.writable && error.code !== 'ECONNRESET') {
+  const { _httpMessage: due } = socket as Socket & { _httpMessage?: ServerResponse | null };
+  const isResponseDue = due?.req.complete === true && !due.writableEnded;
+  if (socket.writable && error.code !== 'ECONNRESET' && !isResponseDue) {
     socket.write(rawProblemResponse(problemOf(error), id));
   }
   socket.destroySoon();

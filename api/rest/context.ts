@@ -64,6 +64,8 @@ declare module 'fastify' {
     location: ChannelLocation;
     /** Set for the routes of a channel only. */
     channel: ChannelContext;
+    /** True once the ledger is known to have all blocks that were certified before this request. */
+    hasNewestBlocks: boolean;
     /**
      * Returns a signal that aborts when the client disconnects, or the channel or the orderer stops.
      * Handlers pass it to everything that waits.

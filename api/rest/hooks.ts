@@ -25,6 +25,7 @@ export function addRequestHooks(app: App): void {
   for (const name of ['response', 'client', 'accept', 'location', 'channel', 'getSignal']) {
     app.decorateRequest(name);
   }
+  app.decorateRequest('hasNewestBlocks', false);
   app.addHook('onRequest', rejectIf(beginRequest));
   app.addHook('onSend', (request, reply, payload, done) => {
     addCurrentHeaders(request, reply);

@@ -10,7 +10,7 @@ import { encodeList, parseHeaders, splitList } from '../../ledger/envelope.ts';
 import { equalBytes, getBytes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import type { Client } from '../access/roles.ts';
-import { isProblem, type Problem, problem, schemaProblem } from '../http/errors.ts';
+import { isProblem, type Problem, problem, schemaProblem, unknownOutcome } from '../http/errors.ts';
 import type {
   CancelSignal,
   ItemResult,
@@ -159,7 +159,7 @@ class KeyedSubmission {
     const first = await port.findSignedForClient(nonce);
     if (first === undefined) {
       return port.isCatchingUp
-        ? problem('catching-up', 'This orderer is fetching blocks, which may contain the key.')
+        ? unknownOutcome('This orderer is fetching blocks, which may contain the key.')
         : signForClient(port, data, nonce);
     }
     // The same bytes are a duplicate for admission, and join the wait for the first ones.
@@ -174,7 +174,10 @@ class KeyedSubmission {
     data: Uint8Array,
   ): Promise<Outcome> {
     const block = await this.#readBlock(place.block);
-    if (!(block instanceof ParsedBlock)) return block;
+    if (!(block instanceof ParsedBlock)) {
+      const detail = `Block ${place.block} contains the key, and cannot be compared with the data. ${block.detail}`;
+      return unknownOutcome(detail, { id });
+    }
     return hasData(block.envelopes[place.index] as Uint8Array, data)
       ? { kind: 'admitted', id, duplicate: true, status: 'certified', place }
       : conflictProblem(id, { block: placeIn(block.head, place.index) });
@@ -193,10 +196,7 @@ class KeyedSubmission {
       const timeoutMs = this.#remainingMs;
       const { signal } = this.#options;
       if (timeoutMs === 0 || !(await heightWaiters.waitFor(number + 1, timeoutMs, signal))) {
-        return problem(
-          'catching-up',
-          `Block ${number} contains the key, and is not certified yet.`,
-        );
+        return problem('catching-up', 'It is not certified yet.');
       }
     }
     const block = await blockCache.read(number);

@@ -4,8 +4,8 @@ import type { FastifyRequest } from 'fastify';
 import { isProblem, type Problem, problem } from '../http/errors.ts';
 import type { HandlerResult } from '../http/responses.ts';
 import type { ValueOf } from '../json-schema.ts';
-import type { CancelSignal } from '../port.ts';
-import { pollUntil } from '../waits.ts';
+import type { CancelSignal, ChannelPort } from '../port.ts';
+import { confirmNewestBlocks, denialWaitMs, pollUntil } from '../waits.ts';
 import type { ChannelContext } from './channel-contexts.ts';
 import type { App } from './context.ts';
 import { parameter, query, timeoutParameter, uint64Text } from './schemas/parameters.ts';
@@ -85,8 +85,10 @@ async function waitForMinHeight({
     return problem('too-many-waiters', `${waitersMax} requests are waiting.`);
   }
   if (await heightWaiters.waitFor(minHeight, timeout * 1000, getSignal())) return undefined;
+  const isConfirmed = !port.isCatchingUp && (await confirmNewestBlocks(port, getSignal()));
+  if (port.height >= minHeight) return undefined;
   const detail = `The height is ${port.height}, not yet ${formatNumber(minHeight)}.`;
-  return problem(port.isCatchingUp ? 'catching-up' : 'no-such-block', detail);
+  return problem(isConfirmed ? 'no-such-block' : 'catching-up', detail);
 }
 
 async function waitForNewest({
@@ -95,29 +97,46 @@ async function waitForNewest({
   getSignal,
 }: FastifyRequest): Promise<Problem | undefined> {
   const { timeout } = query as Waits;
-  const isCaughtUp = (): boolean => !port.isCatchingUp;
+  const { certifiedHeight = 0 } = port;
+  const isCaughtUp = (): boolean => !port.isCatchingUp && port.height >= certifiedHeight;
   if (isCaughtUp() || (await pollUntil(isCaughtUp, timeout * 1000, getSignal()))) return undefined;
   return problem('catching-up', `This orderer has ${port.height} blocks, and fetches newer ones.`);
 }
 
-/** Blocks that are under way take milliseconds. After this time the client may ask another orderer. */
-const denialWaitMs = 1_000;
+/** The results that `atEndOfChain` has marked. */
+const lastPages = new WeakSet<object>();
 
 /**
- * Runs `read`. An application takes 404 for a block or a transaction as "submit it again". So if this
- * orderer may lack certified blocks, it waits for them and reads again, or responds with 503.
+ * Marks the response to a list that has reached the newest block of this orderer, while
+ * `request.hasNewestBlocks` is false. It is sent only if this orderer cannot rule out newer blocks, so it
+ * must not say that the list is complete.
+ */
+export function atEndOfChain<Result extends HandlerResult>(result: Result): Result {
+  lastPages.add(result);
+  return result;
+}
+
+export function unconfirmedProblem({ height }: Pick<ChannelPort, 'height'>): Problem {
+  const detail = `This orderer has ${height} blocks, and cannot rule out that more are certified.`;
+  return problem('catching-up', detail);
+}
+
+const isDenial = (result: object): boolean =>
+  isProblem(result) && (result.code === 'no-such-block' || result.code === 'no-such-transaction');
+
+/**
+ * Runs `read`. An application takes 404 for a block or a transaction as "submit it again", and the end of
+ * a list as "there are no others". So this orderer first confirms that it has all certified blocks, and
+ * reads again.
  */
 async function readWithoutFalseDenial<Result extends object | undefined>(
-  { channel: { port }, getSignal }: FastifyRequest,
+  request: FastifyRequest,
   read: () => Result | Promise<Result>,
 ): Promise<Result | Problem> {
-  const { height } = port;
+  const { port } = request.channel;
   const result = await read();
-  if (result === undefined || !isProblem(result)) return result;
-  if (result.code !== 'no-such-block' && result.code !== 'no-such-transaction') return result;
-  const hasNewestBlocks = port.watchNewestBlocks();
-  if (hasNewestBlocks() || (await pollUntil(hasNewestBlocks, denialWaitMs, getSignal())))
-    return port.height === height ? result : read();
-  const detail = `This orderer has ${port.height} blocks, and cannot rule out that more are certified.`;
-  return problem('catching-up', detail);
+  if (result === undefined || !(isDenial(result) || lastPages.has(result))) return result;
+  request.hasNewestBlocks = await confirmNewestBlocks(port, request.getSignal());
+  if (request.hasNewestBlocks) return read();
+  return isDenial(result) ? unconfirmedProblem(port) : result;
 }

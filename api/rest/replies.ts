@@ -5,7 +5,7 @@
 import type { OutgoingHttpHeaders } from 'node:http';
 import type { ErrorObject } from 'ajv';
 import type { FastifyError, FastifyReply, FastifyRequest } from 'fastify';
-import { isProblem, type Problem, problem } from '../http/errors.ts';
+import { isProblem, type Problem, problem, unknownOutcome } from '../http/errors.ts';
 import { eventStreamHeaders } from '../http/event-stream.ts';
 import {
   compactText,
@@ -112,19 +112,28 @@ function abortResponse({ request, raw }: FastifyReply, error: unknown): void {
   raw.destroy();
 }
 
-/** The problem for an exception of a handler. It is logged, unless its channel has stopped. */
+/**
+ * The problem for an exception of a handler. It is logged, unless its channel has stopped. The exception
+ * of a submission may have come after its envelopes were sent to the other orderers.
+ */
 export function failureProblem(
   { logger }: Api,
   requestId: string,
   path: string | undefined,
   error: unknown,
+  isSubmission = false,
 ): Problem {
   if (error instanceof ChannelStoppedError) {
-    return problem('shutting-down', 'The channel has stopped on this orderer.');
+    return isSubmission
+      ? unknownOutcome(
+          'The channel has stopped on this orderer. The transaction may be ordered nevertheless.',
+        )
+      : problem('shutting-down', 'The channel has stopped on this orderer.');
   }
   const reason = error instanceof Error ? error.stack : String(error);
   logger?.error({ requestId, path, reason }, 'request failed');
-  return problem('internal', 'The orderer failed to process the request.');
+  const extensions = isSubmission ? { outcome: 'unknown' } : {};
+  return problem('internal', 'The orderer failed to process the request.', extensions);
 }
 
 /** Gets the problems of hooks, the errors of fastify, and the exceptions of handlers. */
@@ -136,7 +145,8 @@ export function handleError(error: unknown, request: FastifyRequest, reply: Fast
     sendProblem(reply, problem('unsupported-media-type', message));
   } else {
     const { server, id, routeOptions } = request;
-    sendProblem(reply, failureProblem(server.api, id, routeOptions.url, error));
+    const isSubmission = routeOptions.config.role === 'writer';
+    sendProblem(reply, failureProblem(server.api, id, routeOptions.url, error, isSubmission));
   }
 }
 

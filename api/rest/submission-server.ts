@@ -148,7 +148,7 @@ export class SubmissionServer {
       try {
         result = await submitted;
       } catch (error) {
-        result = failureProblem(api, id, `${location.basePath}/transactions`, error);
+        result = failureProblem(api, id, `${location.basePath}/transactions`, error, true);
       }
       channels.endWait(signal);
       if (readable !== undefined)

@@ -3,6 +3,7 @@
  * with the orderer's identities, may copy earlier blocks first, and reads other chains by Deliver.
  * `fabric-channel.ts` is its counterpart in the main thread.
  */
+import { confirmNewestBlocks } from '../../api/waits.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
@@ -171,13 +172,15 @@ function reportHeights({ epochs, store }: ApiDependencies, emit: Context['emit']
 /** What Fabric's services need of a channel, besides its `ChannelPort`. */
 function createCalls(opened: ApiDependencies, credentials: OwnCredentials) {
   // Without the rules for REST clients: Broadcast has applied its own.
-  const queue = new OrderQueue(new ChannelApi(opened));
+  const port = new ChannelApi(opened);
+  const queue = new OrderQueue(port);
   const order = (list: Uint8Array) => queue.order(list);
   const carriers = () => opened.epochs.channel.carriers;
   return {
     order: toOrderCall(order),
     orderSpare: toOrderCall((list) => orderUnlessCarried(list, carriers(), order)),
     probe: async (list: Uint8Array) => (await carriers().watch(list, 'earlier')).includes(true),
+    confirmedHeight: async () => ((await confirmNewestBlocks(port)) ? port.height : undefined),
     async blocksForPeers(from: number, countMax: number, bytesMax: number): Promise<Uint8Array[]> {
       const blocks = await opened.store.blocks(from, countMax, bytesMax);
       return blocks.map((block) => copyForPeers(block, credentials.newest.identity));

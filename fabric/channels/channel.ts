@@ -88,6 +88,8 @@ export interface Channel {
    * `bytesMax`, or before one that is missing.
    */
   blocks(from: BlockNumber, countMax: number, bytesMax: number): Promise<readonly Uint8Array[]>;
+  /** A height that covers all blocks that were certified anywhere before the call; undefined if unknown. */
+  confirmedHeight(): Promise<number | undefined>;
   metrics(): Promise<readonly Metric[]>;
   /** For a restart by the operator. Throws if the channel is not running. */
   readonly calls: RestartSteps;
@@ -98,10 +100,9 @@ export interface Channel {
 /** What Broadcast and Deliver read of a channel. A worker has a copy of it. */
 export type ChannelView = Pick<
   Channel,
-  'name' | 'relation' | 'status' | 'height' | 'config' | 'blocks' | 'onHeight'
+  'name' | 'relation' | 'status' | 'height' | 'config' | 'blocks' | 'confirmedHeight' | 'onHeight'
 > & {
   readonly consenters: Pick<ConsenterStatus, 'hasLostLeader'>;
-  readonly health: Pick<ChannelHealth, 'isRebuilding'>;
 };
 
 export interface RegistrarView extends Pick<Registrar, 'onChange'> {

@@ -33,6 +33,8 @@ export type DeliverClientOptions = {
 const longPollMs = 20_000;
 /** Enough for a full response over a slow connection. */
 const responseTimeoutMs = 30_000;
+/** An orderer tries for a second to rule out newer blocks. */
+const confirmationTimeoutMs = 3_000;
 const hashBytesMax = 32;
 
 const paths = { orderer: '/orderer.AtomicBroadcast/Deliver', peer: '/protos.Deliver/Deliver' };
@@ -64,6 +66,14 @@ export class DeliverClient implements RemoteChain {
     if (height === undefined) throw new Error(`${this.name} has no blocks`);
     if (height > knownHeight) return height;
     return (await this.#heightAfter([height, height], longPollMs)) ?? height;
+  }
+
+  /** An orderer denies a block, unless asked with best effort, only when it has all certified ones. */
+  async confirmedHeight(): Promise<number> {
+    const range = [Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER] as const;
+    const status = await this.#seek(range, failIfNotReady, confirmationTimeoutMs, () => false);
+    if (status !== 404) throw new Error(`${this.name} has not confirmed its height`);
+    return this.height(-1);
   }
 
   async blocks(from: number, countMax: number, bytesMax: number): Promise<readonly Uint8Array[]> {
@@ -127,14 +137,14 @@ export class DeliverClient implements RemoteChain {
 
   /**
    * Calls `onBlock` with each block of a range until it returns false, or the orderer has no more.
-   * Rejects if the orderer refuses the request.
+   * Resolves to the status, if the orderer has sent one. Rejects if it refuses the request.
    */
   #seek(
     [start, stop]: readonly [SeekBound, SeekBound],
     options: Uint8Array,
     timeoutMs: number,
     onBlock: (block: Uint8Array) => boolean,
-  ): Promise<void> {
+  ): Promise<number | undefined> {
     const { channel, identity, isPeer } = this.#options;
     const request = signEnvelope(identity, {
       type: headerTypes.deliverSeekInfo,
@@ -156,16 +166,16 @@ export class DeliverClient implements RemoteChain {
         )
           return;
         call.cancel();
-        const isRefused =
-          response.number === proto.DeliverResponse.status && ![200, 404].includes(response.value);
-        if (isRefused) reject(new Error(`${this.name} answered with status ${response.value}`));
-        else resolve();
+        const status =
+          response.number === proto.DeliverResponse.status ? response.value : undefined;
+        if (status === undefined || status === 200 || status === 404) resolve(status);
+        else reject(new Error(`${this.name} answered with status ${status}`));
       });
       call.on('error', ({ code, details }: ServiceError) => {
-        if (code === codes.DEADLINE_EXCEEDED) resolve();
+        if (code === codes.DEADLINE_EXCEEDED) resolve(undefined);
         else reject(new Error(`${this.name}: ${details}`));
       });
-      call.on('end', resolve);
+      call.on('end', () => resolve(undefined));
       call.write(request);
     });
   }

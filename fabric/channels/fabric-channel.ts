@@ -158,6 +158,11 @@ export class FabricChannel implements Channel {
     }
   }
 
+  async confirmedHeight(): Promise<number | undefined> {
+    // A channel that has stopped cannot rule out newer blocks.
+    return this.hosted.running?.calls.confirmedHeight().catch(() => undefined);
+  }
+
   onHeight(listener: (height: number) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

@@ -130,15 +130,25 @@ async function deliver(
   };
   if (isDenied()) return 403;
   call.stream.port.onAuthenticated();
-  const range = resolveRange(info, channel.height);
-  if (typeof range === 'number') return range === 404 ? missingBlockStatus(feed, info) : range;
+  let range = resolveRange(info, channel.height);
+  /** Once it is known, the blocks from this height on may be denied. */
+  let deniedFrom: number | undefined;
+  if (range === 404) {
+    deniedFrom = await findDeniableHeight(feed, info);
+    if (deniedFrom === undefined) return 503;
+    range = resolveRange(info, deniedFrom);
+  }
+  if (typeof range === 'number') return range;
   let blocks: readonly BlockResponse[] = [];
   for (let number = range.start; ; number++) {
     while (number >= channel.height) {
       // Before the wait: a change of the channel wakes no stream that is sending a block.
       if (call.isClosed || isUnavailable(feed, info)) return 503;
-      if (info.failsIfNotReady) return missingBlockStatus(feed, info);
-      await call.waitFor(feed.waiting);
+      if (info.failsIfNotReady && deniedFrom === undefined) {
+        deniedFrom = await findDeniableHeight(feed, info);
+        if (deniedFrom === undefined) return 503;
+      } else if (info.failsIfNotReady && number >= (deniedFrom as number)) return 404;
+      else await call.waitFor(feed.waiting);
     }
     if (blocks.length === 0) blocks = await feed.read(number);
     const [block, ...following] = blocks;
@@ -153,11 +163,14 @@ async function deliver(
 }
 
 /**
- * After a start, a block that is missing here may have been certified all the same. Other orderers
- * ask with best effort, and only want to know what this one has.
+ * A block that is missing here may be certified elsewhere, so this orderer asks the others before it denies
+ * one. Orderers that copy the chain ask with best effort, and only want to know what this one has.
  */
-function missingBlockStatus({ channel }: BlockFeed, { isBestEffort }: SeekInfo): Status {
-  return channel.health.isRebuilding && !isBestEffort ? 503 : 404;
+async function findDeniableHeight(
+  { channel }: BlockFeed,
+  { isBestEffort }: SeekInfo,
+): Promise<number | undefined> {
+  return isBestEffort ? channel.height : channel.confirmedHeight();
 }
 
 /** True if the client should request the blocks from another orderer. */

@@ -24,7 +24,6 @@ export function createBlockingCalls(parts: MainParts) {
   return {
     /** Serves `port` until the worker ends. */
     mirrorRegistrar: (port: MessagePort): void => void new RegistrarMirror(parts, port),
-    isRebuilding: (name: string) => parts.registrar.find(name)?.health.isRebuilding === true,
     /** Undefined without TLS, and if the files have not changed since the last call. */
     changedTls(): TlsFiles | undefined {
       const before = sentTls;
@@ -126,6 +125,8 @@ class RegistrarMirror {
       const blocks = (await this.#parts.registrar.find(name)?.blocks(...range)) ?? [];
       return blocks.map((block) => Uint8Array.from(block));
     },
+
+    confirmedHeight: async (name: string) => this.#parts.registrar.find(name)?.confirmedHeight(),
 
     waitForRate: (number: number, client: string, organisation: string): Promise<void> =>
       new Promise((resolve) => {

@@ -9,7 +9,6 @@ type MainThread = {
   readonly caller: Caller;
   /** Passes the messages that have arrived to `onChannels` and `onHeight`. */
   readonly receive: () => void;
-  readonly isRebuilding: (channel: string) => boolean;
 };
 
 type ChannelCopy = ChannelView & {
@@ -61,17 +60,13 @@ export class RegistrarProxy implements RegistrarView {
       ? readFabricConfig(fastestCrypto, name, state.config)
       : known!.config;
     if (known !== undefined) return Object.assign(known, { ...state, config });
-    const { caller, isRebuilding } = this.#main;
+    const { caller } = this.#main;
     const listeners: ChannelCopy['listeners'] = new Set();
     return {
       ...state,
       config,
       listeners,
-      health: {
-        get isRebuilding() {
-          return isRebuilding(name);
-        },
-      },
+      confirmedHeight: () => caller.call('confirmedHeight', [name]) as Promise<number | undefined>,
       blocks: (...range) => caller.call('blocks', [name, ...range]) as Promise<Uint8Array[]>,
       onHeight(listener) {
         listeners.add(listener);

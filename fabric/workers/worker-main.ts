@@ -16,8 +16,7 @@ const { port1: port, port2 } = new MessageChannel();
 const metrics = new MetricRegistry();
 const caller = new Caller(port);
 const answerer = new Answerer(port, { takeMetrics: incrementsOf(metrics) });
-const isRebuilding = (channel: string) => ask('isRebuilding', channel);
-const registrar = new RegistrarProxy({ caller, receive, isRebuilding });
+const registrar = new RegistrarProxy({ caller, receive });
 
 function onMessage(message: ToProxy): void {
   if (message.kind === 'answers') caller.onAnswers(message);

@@ -237,22 +237,28 @@ export class Admission {
   /** Looks up the unresolved rows in the ledger, and admits those that are not in the chain. */
   async #admitPossibleDuplicates(
     { list, options, scanned }: Submission,
-    possibleDuplicates: readonly number[],
+    defects: ReadonlyMap<number, RejectionCode | undefined>,
     result: SubmissionResult,
   ): Promise<void> {
     const dependencies = this.#dependencies;
     const { chain, rows } = dependencies;
-    const { places, newRows } = await findPlaces(chain, possibleDuplicates, result);
+    const { places, newRows } = await findPlaces(chain, [...defects.keys()], result);
     for (const [row, place] of places) result.markOrdered(row, place);
     const conflicts = await findConflicts(chain, list, places, options.timeoutMs);
-    for (const { row, place, code } of conflicts) result.reject(row, code, place);
+    for (const { row, place, code } of conflicts) {
+      const defect = code === 'identity-conflict' ? defects.get(row) : undefined;
+      if (defect === undefined) result.reject(row, code, place);
+      else result.reject(row, defect);
+    }
     if (newRows.length === 0) return;
     // Other lists have overwritten `rows` meanwhile.
     scanList(this.#dependencies, list, scanned);
     const isOutdated = dependencies !== this.#dependencies || this.#pause !== undefined;
     for (const row of newRows) {
+      const defect = defects.get(row);
       // Its verdicts belong to another config: the client has to submit it again.
       if (isOutdated) result.reject(row, 'pool-full');
+      else if (defect !== undefined) result.reject(row, defect);
       else if (rows.code[row] === validationCodes.valid)
         admitRun(this.#dependencies, list, row, row + 1, result);
       else admitConfig(this.#dependencies, list, row, result, true);
@@ -260,22 +266,35 @@ export class Admission {
     this.#dependencies.onAdmitted();
   }
 
-  /** Rejects the envelopes that were admitted, and have not taken effect as they were sent. */
+  /**
+   * Finds out what became of envelopes whose batches have not simply taken effect. One is rejected only if
+   * it is certain that it was not ordered. If that is unknown, it stays `admitted`.
+   */
   async #rejectLate(
     { list, options }: Submission,
     result: SubmissionResult,
   ): Promise<SubmissionResult> {
     // The chain is read only after the turn of the channel in which the wait has ended.
     await Promise.resolve();
-    const earlyRejections = result.rejectedCount;
+    const [earlyRejections, hasTimedOut] = [result.rejectedCount, !result.isComplete];
     // An envelope ID that the chain had before may belong to an envelope with other content. Its block
     // may have left the duplicate window.
     const { chain } = this.#dependencies;
-    const { places } = await findPlaces(chain, result.possibleDuplicates(), result);
+    const lateCodes = result.doubtfulRows();
+    const { places, newRows } = await findPlaces(chain, [...lateCodes.keys()], result);
     for (const [row, place] of places) result.markPlaced(row, place);
-    for (const [row, code] of result.lateRejections()) result.reject(row, code);
-    const conflicts = await findConflicts(chain, list, places, options.timeoutMs);
-    for (const { row, place, code } of conflicts) result.reject(row, code, place);
+    for (const row of newRows) {
+      const code = lateCodes.get(row);
+      // A channel that stops may have sent the envelope before.
+      const isUnknown = code === undefined || code === 'shutting-down' || code === 'recovering';
+      if (isUnknown) result.markUnconfirmed(row);
+      else result.reject(row, code);
+    }
+    const timeoutMs = hasTimedOut ? 0 : options.timeoutMs;
+    for (const { row, place, code } of await findConflicts(chain, list, places, timeoutMs)) {
+      if (code === 'catching-up') result.markUnconfirmed(row);
+      else result.reject(row, code, place);
+    }
     if (result.rejectedCount > earlyRejections) this.#explainRejections(result);
     return result;
   }

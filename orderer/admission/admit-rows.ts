@@ -76,9 +76,15 @@ function copyRows(from: Columns, to: Columns): number {
   return from.rowsMax;
 }
 
+/** An envelope with such a code may be in the chain: it is a config, or an earlier config allowed it. */
+const mayBeInChain = (code: number | undefined): boolean =>
+  code === validationCodes.wrongType ||
+  code === validationCodes.tooLarge ||
+  code === validationCodes.notAWriter;
+
 /**
  * Fills `rows` and returns their number, negative if the list cannot be split. The scanner leaves
- * out IDs of envelopes that are not transactions; they may be configs, so they are added here.
+ * out IDs of invalid envelopes. They are added here for those that may be in the chain.
  */
 export function scanList(
   dependencies: AdmissionDependencies,
@@ -91,7 +97,7 @@ export function scanList(
   if (count < 0) trace?.('list rejected', { reason: 'malformed', bytes: list.length });
   if (areAllValid(rows, count)) return count;
   for (let row = 0; row < count; row++) {
-    if (rows.code[row] !== validationCodes.wrongType) continue;
+    if (!mayBeInChain(rows.code[row])) continue;
     rows.envelopeId.set(computeEnvelopeId(sha256, envelopeAt(list, rows, row)), 32 * row);
   }
   return count;
@@ -139,10 +145,14 @@ export function admitRows(
     if (isConfigCandidate && !isSuspect) {
       if (admitConfig(dependencies, list, row, result, configCount < configsPerListMax))
         configCount++;
-    } else if (code !== validationCodes.valid && !isConfigCandidate)
-      result.reject(row, rejectionCodes[code]);
-    else if (hasBadSignature) result.reject(row, 'bad-signature');
-    else result.markUnresolved(row);
+      continue;
+    }
+    const isInvalid = code !== validationCodes.valid && !isConfigCandidate;
+    const signatureDefect = hasBadSignature ? 'bad-signature' : undefined;
+    const defect = isInvalid ? rejectionCodes[code] : signatureDefect;
+    const hasId = code === validationCodes.valid || mayBeInChain(code);
+    if (defect === undefined || (isSuspect && hasId)) result.markUnresolved(row, defect);
+    else result.reject(row, defect);
   }
   admitRun(dependencies, list, from, count, result);
 }
@@ -161,7 +171,7 @@ export function admitConfig(
   const rejection = isConfig && canValidate ? validateConfig(envelope) : undefined;
   if (!isConfig) result.reject(row, 'wrong-type');
   else if (!canValidate) result.reject(row, 'pool-full');
-  else if (rejection !== undefined) result.rejectConfig(row, rejection);
+  else if (rejection !== undefined) result.explainRejection(row, rejection.code, rejection.why);
   else if (pool.openBatch.count > 0 && !sealOpenBatch()) result.reject(row, 'pool-full');
   else {
     admitRun(dependencies, list, row, row + 1, result);

@@ -5,7 +5,6 @@
  */
 import type { RejectionCode } from '../../api/json-types.ts';
 import type { ItemResult } from '../../api/port.ts';
-import type { ConfigRejection } from '../../ledger/config/config.ts';
 import type { Place } from '../../ledger/types.ts';
 import { toHex } from '../encoding/bytes.ts';
 import { type ChainView, findPlace } from './chain-lookup.ts';
@@ -17,7 +16,7 @@ export type EnvelopeResult =
       readonly kind: 'rejected';
       readonly id: string | undefined;
       readonly code: RejectionCode;
-      /** What is wrong with a config. */
+      /** The cause, if the code does not say all. */
       readonly why: string | undefined;
       readonly place: Place | undefined;
     };
@@ -27,7 +26,7 @@ type Run = { readonly from: number; readonly to: number; readonly pending: Pendi
 
 /** What is known of a row that was not simply added to a batch. */
 type Exception =
-  /** `why`: what is wrong with a config. `place`: where the chain has its ID. */
+  /** `why`: the cause, if the code does not say all. `place`: where the chain has its ID. */
   | {
       readonly kind: 'rejected';
       readonly code: RejectionCode;
@@ -40,8 +39,13 @@ type Exception =
   | { readonly kind: 'ordered'; readonly place: Place }
   /** It was added to a batch, and the chain has its ID at this place. */
   | { readonly kind: 'placed'; readonly place: Place }
-  /** Only the ledger can tell if the chain has this envelope already. */
-  | { readonly kind: 'unresolved' };
+  /** It was added to a batch, and whether the chain has it cannot be told yet. */
+  | { readonly kind: 'unconfirmed'; readonly duplicate: boolean }
+  /** Only the ledger can tell if the chain has this envelope already. If not, `defect` rejects it. */
+  | { readonly kind: 'unresolved'; readonly defect: RejectionCode | undefined };
+
+/** Another config may allow an envelope that is rejected with one of these codes. */
+const codesOfConfig: readonly RejectionCode[] = ['not-a-writer', 'too-large', 'config-outdated'];
 
 /** An array that is passed to the addon for the first time is moved out of V8's heap. */
 const itemId = new Uint8Array(32);
@@ -102,7 +106,7 @@ export class SubmissionResult {
     this.#setException(row, { kind: 'rejected', code, why: undefined, place });
   }
 
-  rejectConfig(row: number, { code, why }: ConfigRejection): void {
+  explainRejection(row: number, code: RejectionCode, why: string): void {
     this.#setException(row, { kind: 'rejected', code, why, place: undefined });
   }
 
@@ -115,11 +119,22 @@ export class SubmissionResult {
   }
 
   markPlaced(row: number, place: Place): void {
-    this.#setException(row, { kind: 'placed', place });
+    this.#setException(row, { kind: this.#isDuplicate(row) ? 'ordered' : 'placed', place });
   }
 
-  markUnresolved(row: number): void {
-    this.#setException(row, { kind: 'unresolved' });
+  markUnconfirmed(row: number): void {
+    this.#setException(row, { kind: 'unconfirmed', duplicate: this.#isDuplicate(row) });
+    this.isComplete = false;
+  }
+
+  markUnresolved(row: number, defect?: RejectionCode): void {
+    this.#setException(row, { kind: 'unresolved', defect });
+  }
+
+  #isDuplicate(row: number): boolean {
+    const exception = this.#exceptions?.get(row);
+    if (exception?.kind === 'unconfirmed') return exception.duplicate;
+    return exception?.kind === 'ordered' || exception?.kind === 'pending';
   }
 
   #setException(row: number, exception: Exception): void {
@@ -129,13 +144,23 @@ export class SubmissionResult {
     this.#exceptions.set(row, exception);
   }
 
-  /** Returns the unresolved rows, which the caller resolves. Undefined if there are none. */
-  takeUnresolved(): readonly number[] | undefined {
+  /** Returns the unresolved rows with their defects, which the caller resolves. Undefined if there are none. */
+  takeUnresolved(): ReadonlyMap<number, RejectionCode | undefined> | undefined {
     if (this.#exceptions === undefined) return undefined;
-    const rows: number[] = [];
-    for (const [row, { kind }] of this.#exceptions) if (kind === 'unresolved') rows.push(row);
-    for (const row of rows) this.#exceptions.delete(row);
-    return rows.length > 0 ? rows : undefined;
+    const rows = new Map<number, RejectionCode | undefined>();
+    for (const [row, exception] of this.#exceptions)
+      if (exception.kind === 'unresolved') rows.set(row, exception.defect);
+    for (const row of rows.keys()) this.#exceptions.delete(row);
+    return rows.size > 0 ? rows : undefined;
+  }
+
+  rowsRejectedByConfig(): [number, RejectionCode][] {
+    const rows: [number, RejectionCode][] = [];
+    for (const [row, exception] of this.#exceptions ?? []) {
+      if (exception.kind === 'rejected' && codesOfConfig.includes(exception.code))
+        rows.push([row, exception.code]);
+    }
+    return rows;
   }
 
   rejectionCounts(): ReadonlyMap<RejectionCode, number> {
@@ -157,25 +182,23 @@ export class SubmissionResult {
     return batches.length > 1 ? [...new Set(batches)] : batches;
   }
 
-  /** Rows that were rejected after admission. */
-  lateRejections(): [number, RejectionCode][] {
-    const pendingBatches = this.pendingBatches().filter(({ hasRejections }) => hasRejections);
-    if (pendingBatches.length === 0) return [];
-    const rejections: [number, RejectionCode][] = [];
-    for (let row = 0; row < this.count; row++) {
-      const id = toHex(this.envelopeId(row));
-      const pending = pendingBatches.find(({ rejections }) => rejections.has(id));
-      if (pending !== undefined)
-        rejections.push([row, pending.rejections.get(id) as RejectionCode]);
-    }
-    return rejections;
-  }
-
-  /** Rows whose envelope ID may have been in the chain before their batch took effect. */
-  possibleDuplicates(): readonly number[] {
-    return this.runs.flatMap(({ from, to, pending }) =>
-      pending.hasDuplicates ? Array.from({ length: to - from }, (_, i) => from + i) : [],
-    );
+  /**
+   * The rows whose batches have not simply taken effect: the chain may have had their IDs before, or they
+   * were rejected after admission, with this code.
+   */
+  doubtfulRows(): ReadonlyMap<number, RejectionCode | undefined> {
+    const rows = new Map<number, RejectionCode | undefined>();
+    const addRow = (row: number, pending: PendingBatch): void => {
+      const code = pending.hasRejections
+        ? pending.rejections.get(toHex(this.envelopeId(row)))
+        : undefined;
+      if (code !== undefined || pending.hasDuplicates) rows.set(row, code);
+    };
+    for (const { from, to, pending } of this.runs)
+      for (let row = from; row < to; row++) addRow(row, pending);
+    for (const [row, exception] of this.#exceptions ?? [])
+      if (exception.kind === 'pending') addRow(row, exception.pending);
+    return rows;
   }
 
   item(row: number): EnvelopeResult {
@@ -187,13 +210,13 @@ export class SubmissionResult {
       const { code, why, place } = exception;
       return { kind: 'rejected', id: code === 'bad-envelope' ? undefined : id, code, why, place };
     }
-    const duplicate = exception?.kind === 'ordered' || exception?.kind === 'pending';
+    const duplicate = this.#isDuplicate(row);
     const pending =
       exception?.kind === 'pending'
         ? exception.pending
         : this.runs.find(({ from, to }) => from <= row && row < to)?.pending;
     let place = exception !== undefined && 'place' in exception ? exception.place : undefined;
-    if (pending?.progress !== 'admitted')
+    if (pending?.progress !== 'admitted' && exception?.kind !== 'unconfirmed')
       place ??= findPlace(this.#chain.recentEnvelopeIds, itemId);
     if (place === undefined) return { kind: 'admitted', id, duplicate, status: 'admitted', place };
     const status = place.block < this.#chain.height() ? 'certified' : 'decided';

@@ -13,6 +13,7 @@ import type {
   TransactionStatus,
   Unreadable,
 } from '../../api/port.ts';
+import { confirmNewestBlocks } from '../../api/waits.ts';
 import type { BlockRecord } from '../../ledger/block-record.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
@@ -89,7 +90,7 @@ export class ChannelApi implements MirroredPort {
   }
 
   watchNewestBlocks(): () => boolean {
-    return this.#dependencies.epochs.watchNewestBlocks();
+    return this.#dependencies.epochs.backlog.watch();
   }
 
   get #isPoolFull(): boolean {
@@ -161,8 +162,31 @@ export class ChannelApi implements MirroredPort {
     options: SubmitOptions,
     count?: number,
   ): Promise<ListResult | undefined> {
-    const submitted = this.#activeChannel.admission.queue.submit(list, options, count);
-    return submitted.then((response) => response && this.#toListResult(list, response));
+    const { admission, config } = this.#activeChannel;
+    return admission.queue.submit(list, options, count).then((response) => {
+      if (response === undefined) return undefined;
+      if (response.rejectedCount === 0) return this.#toListResult(list, response);
+      return this.#confirmRejections(response, config).then(() =>
+        this.#toListResult(list, response),
+      );
+    });
+  }
+
+  /**
+   * An orderer that has missed a config would reject envelopes that the others order. So a rejection that
+   * depends on the config stands only if no newer one is certified. `config`: that at the submission.
+   */
+  async #confirmRejections(response: SubmissionResult, config: ChannelConfig): Promise<void> {
+    const rows = response.rowsRejectedByConfig();
+    // Fabric's clients expect the verdict of the config that an orderer has.
+    if (rows.length === 0 || config.fabricConfig !== undefined) return;
+    const isConfirmed = await confirmNewestBlocks(this, this.stopped);
+    const { configs } = this.#dependencies.epochs;
+    if (isConfirmed && configs.newest.block === config.block) return;
+    for (const [row, code] of rows) {
+      const why = `the config of block ${config.block} rejects it (${code}), but may be outdated`;
+      response.explainRejection(row, 'catching-up', why);
+    }
   }
 
   /** Adds to each rejection a sentence that explains it. */
@@ -196,12 +220,14 @@ export class ChannelApi implements MirroredPort {
   async transaction(id: string): Promise<TransactionStatus | undefined> {
     const envelopeId = parseDigest(id);
     if (envelopeId === undefined) return undefined;
-    const { store } = this.#dependencies;
+    const { store, epochs } = this.#dependencies;
     const channel = this.#activeChannel;
     const recent = channel.duplicates.find(envelopeId);
     if (recent !== undefined) {
       const place = { block: recent.high, index: recent.low };
-      return { status: place.block < store.height ? 'certified' : 'decided', place };
+      if (place.block < channel.certifiedHeight) return { status: 'certified', place };
+      // Before the start, this orderer may have answered that the block is certified.
+      return epochs.backlog.isStarting ? undefined : { status: 'decided', place };
     }
     if (channel.pool.pendingEnvelopeIds.find(envelopeId))
       return { status: 'admitted', place: undefined };

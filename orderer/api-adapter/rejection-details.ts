@@ -27,8 +27,7 @@ const rejectionMessages: Record<RejectionCode, string> = {
   'not-a-writer': 'The creator is not a writer of the channel',
   'identity-conflict': 'Another envelope has the same creator and nonce, and was submitted first',
   'pool-full': 'Too many transactions wait to be ordered',
-  'catching-up':
-    'A block that may contain the same transaction is not readable here yet; use another orderer',
+  'catching-up': 'This orderer cannot tell yet whether the transaction is or will be ordered',
   'too-many-waiters': 'Too many clients wait for results; submit without waiting, or later',
   'shutting-down': 'This orderer is stopping; use another one',
   recovering:
@@ -49,7 +48,7 @@ type RejectedItem = {
 
 /** The number of envelopes of a list that are examined. The others get the general message. */
 const examinedMax = 100;
-/** Admission computes no ID for an envelope that is not for this channel, or too large. */
+/** Admission computes no ID for an envelope that is not for this channel. */
 const noId = '0'.repeat(64);
 
 /**
@@ -98,6 +97,7 @@ function findDefect(
   { channel, settings, writers }: ChannelConfig,
 ): string | undefined {
   if (code === 'bad-envelope') return `${findEnvelopeDefect(bytes)} (${bytes.length} bytes in all)`;
+  if (code === 'catching-up') return 'the block with its id is not readable here';
   if (code === 'too-large') {
     return `it has ${bytes.length} bytes, and the channel setting envelopeBytesMax is ${settings.envelopeBytesMax}`;
   }

@@ -16,6 +16,7 @@ import { readSignatures } from '../blocks/signature-frames.ts';
 import { isSuspension } from '../consensus/config.ts';
 import type { ConsensusStatus, PeerStatus } from '../consensus/status.ts';
 import type { DeliverService } from '../deliver/deliver.ts';
+import { ReadIndex } from '../deliver/read-index.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
 import type { Epoch } from '../epoch/epoch.ts';
 import type { RecoveredState } from '../recovery/journal-replay.ts';
@@ -36,6 +37,7 @@ export class Channel implements Receiver {
   readonly carriers: CarrierWatch;
   readonly pool: EnvelopePool;
   readonly deliver: DeliverService;
+  readonly readIndex: ReadIndex;
   readonly #stages: Stages;
   readonly #dependencies: ChannelDependencies;
   readonly #options: NodeOptions;
@@ -76,6 +78,10 @@ export class Channel implements Receiver {
     this.carriers = this.#stages.carriers;
     this.pool = this.#stages.pool;
     this.deliver = this.#stages.deliver;
+    this.readIndex = new ReadIndex(this, {
+      ...dependencies,
+      askForStatus: (peer) => this.#stages.replica.input({ kind: 'ask-for-status', peer }),
+    });
   }
 
   /** Restores the state from the ledger and the journal. Start the transport after it. */
@@ -238,7 +244,11 @@ export class Channel implements Receiver {
         return peers.equivocationDetector.onStatementFrame(peer, bytes);
       default:
         this.#isReportDue = true;
-        return catchUp.onFrame(peer, kind, bytes) ?? replica.onFrame(peer, kind, bytes);
+        return (
+          this.readIndex.onFrame(peer, kind, bytes) ??
+          catchUp.onFrame(peer, kind, bytes) ??
+          replica.onFrame(peer, kind, bytes)
+        );
     }
   }
 

@@ -43,6 +43,8 @@ export type Input<Message> =
   | { readonly kind: 'proposal-due' }
   /** The administrators are about to begin a new epoch: this replica votes no more in this one. */
   | { readonly kind: 'abstain' }
+  /** This peer is to send its status at once. */
+  | { readonly kind: 'ask-for-status'; readonly peer: ReplicaId }
   /** All blocks up to this sequence are certified and durable here. Never goes back. */
   | { readonly kind: 'certified'; readonly sequence: Sequence }
   /** The state transfer is complete: ledger and channel state stand at this certificate. */

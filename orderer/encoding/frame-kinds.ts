@@ -12,4 +12,6 @@ export const frameKinds = {
   stateResponse: 18,
   statement: 21,
   signatureDemand: 26,
+  readIndexRequest: 32,
+  readIndexResponse: 33,
 } as const;

@@ -11,7 +11,7 @@
  *     6  supports 64 consenters, and smaller rings between many (`transport/memory-budget.ts`)
  *     7  tells in the handshake which size of rings all its channels allow (`transport/link-sizes.ts`)
  *     8  accepts a batch before its origin has signed it (`payload/batch-signer.ts`)
- *     9  supports the channel setting `strictBlocks`
+ *     9  supports the channel setting `strictBlocks`, and tells its read index (`deliver/read-index.ts`)
  */
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
@@ -32,6 +32,9 @@ export const sharedBudgetProtocolMin = 7;
 
 /** The first protocol in which an origin is not banned for a batch that it has not signed yet. */
 export const unsignedBatchProtocolMin = 8;
+
+/** The first protocol with the frames `readIndexRequest` and `readIndexResponse`. */
+export const readIndexProtocolMin = 9;
 
 type GatedSettings = {
   readonly strictBlocks: boolean;

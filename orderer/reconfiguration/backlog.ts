@@ -3,15 +3,13 @@
  * here before the start, and work that does not advance. Readers and readiness checks ask it, so that
  * an orderer does not deny a certified block, and is not ready while nothing is ordered.
  */
-import type { Store } from '../../ledger/store/store.ts';
 import type { Channel } from '../channel/channel.ts';
 import { type ConsensusStatus, type PeerStatus, reachedByOthers } from '../consensus/status.ts';
 import type { ReplicaId, Sequence } from '../consensus/types.ts';
+import { FollowerIndex, type FollowerIndexDependencies } from './follower-index.ts';
 import { hasVotingQuorum } from './observer-mode.ts';
 
-export type BacklogDependencies = {
-  readonly store: Pick<Store, 'height'>;
-  readonly clock: () => number;
+export type BacklogDependencies = FollowerIndexDependencies & {
   /** The channel in the running epoch. */
   channel(): Channel;
 };
@@ -23,6 +21,7 @@ const tickGapMsMax = 1_000;
 
 export class Backlog {
   readonly #dependencies: BacklogDependencies;
+  readonly #followerIndexes = new WeakMap<Channel, FollowerIndex>();
   /** Set once the others have answered after the start. */
   #hasBlocksOfStart: (() => boolean) | undefined;
   #isStartOver = false;
@@ -53,12 +52,25 @@ export class Backlog {
   }
 
   /**
-   * Returns a test that is true once the ledger has all blocks that, as far as this orderer can know,
-   * were certified anywhere before this call.
+   * Returns a test to poll. It is true once the ledger has all blocks that were certified anywhere before
+   * this call. The other orderers are asked for that, and again in each new epoch.
    */
   watch(): () => boolean {
-    const hasAccepted = this.#watchAccepted();
-    return () => !this.isStarting && hasAccepted();
+    let watched: { readonly channel: Channel; readonly hasBlocks: () => boolean } | undefined;
+    return () => {
+      const channel = this.#dependencies.channel();
+      if (watched?.channel !== channel)
+        watched = { channel, hasBlocks: this.#readIndexOf(channel).watch() };
+      return watched.hasBlocks();
+    };
+  }
+
+  #readIndexOf(channel: Channel): Pick<FollowerIndex, 'watch'> {
+    if (channel.consensus.self >= 0) return channel.readIndex;
+    const index =
+      this.#followerIndexes.get(channel) ?? new FollowerIndex(channel.config, this.#dependencies);
+    this.#followerIndexes.set(channel, index);
+    return index;
   }
 
   #watchAccepted(): () => boolean {

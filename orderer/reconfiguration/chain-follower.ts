@@ -17,6 +17,8 @@ import { PrunedGap, type PrunedGapDependencies, type PrunedSource } from './prun
 export interface RemoteChain extends PrunedSource {
   /** Resolves with the claimed height once it exceeds `knownHeight`, or after a timeout. */
   height(knownHeight: number): Promise<number>;
+  /** A height that covers all blocks that were certified before the call. Rejects if it cannot tell. */
+  confirmedHeight?(): Promise<number>;
   /** Aborts pending requests. */
   close(): void;
 }

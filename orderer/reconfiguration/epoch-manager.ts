@@ -285,12 +285,6 @@ export class EpochManager {
     return this.channel.isCatchingUp || this.#observerMode.isBehind(this.self >= 0);
   }
 
-  /** As `Backlog.watch`. An orderer that is not a consenter knows only the heights of the others. */
-  watchNewestBlocks(): () => boolean {
-    const hasBlocks = this.backlog.watch();
-    return () => (this.self < 0 ? !this.isCatchingUp : hasBlocks());
-  }
-
   get isBusy(): boolean {
     return this.#channel?.isBusy === true || this.#observerMode.isBusy;
   }

@@ -299,6 +299,15 @@ t.test('remote chain: long-polls the height, and fetches many blocks at once', a
   await t.rejects(pendingHeight, { name: 'AbortError' });
 });
 
+t.test('remote chain: a height is confirmed only by an orderer that has all blocks', async (t) => {
+  const { url, port } = await startTestApi(t);
+  port.main.extend(writer.envelope('a'));
+  const chain = new RemoteChain(url, 'main');
+  t.equal(await chain.confirmedHeight(), 2);
+  port.main.hasNewestBlocks = false;
+  await t.rejects(chain.confirmedHeight(), /has not confirmed/);
+});
+
 t.test('remote chain: the height stays the same when no new block is made in time', async (t) => {
   for (const [status, code] of [
     [503, 'catching-up'],

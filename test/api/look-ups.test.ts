@@ -90,7 +90,7 @@ t.test('creator: only the blocks with its transactions are read', async (t) => {
   const { body } = await app.inject(`/v1/transactions/stream?${query}&from=0&until=19`);
   t.strictSame(idsOf(body), ['8:0', '16:0']);
   t.match(body, /id: 19\n\nevent: end/);
-  t.equal(main.blockReads, 4);
+  t.equal(main.blockReads, 6, 'the last page of the list is read again after its confirmation');
   main.oldest = 9;
   main.blockOverrides.set(2, { kind: 'missing' });
   t.equal((await app.inject(`/v1/transactions?${query}&from=2`)).json().code, 'pruned');

@@ -36,6 +36,15 @@ t.test('HTTP server: slow headers and bodies get 408, and the connection closes'
   t.equal(port.main.height, 1);
 });
 
+t.test('HTTP server: malformed bytes do not reject the submission before them', async (t) => {
+  const { tcpPort, port } = await startTestApi(t, { sealing: 'by hand' });
+  const chunked = submitHeaders('Transfer-Encoding: chunked', '?wait=certified');
+  const connection = new RawHttpConnection(tcpPort);
+  connection.send(`${chunked}${envelope.length.toString(16)}\r\n${envelope}\r\n0\r\n\r\n`);
+  await until(() => port.main.waitingSubmissions === 1);
+  t.equal(await connection.send('hello\r\n\r\n').waitForClose(), '');
+});
+
 t.test('HTTP server: malformed requests get a problem document', async (t) => {
   const { tcpPort } = await startTestApi(t);
   const bad: Record<string, string> = {

@@ -1,10 +1,7 @@
 /** Readiness and readers of whole orderers in one process, while blocks are missing or work stalls. */
 import t, { type Test } from 'tap';
-import { faultModelOf } from '../../ledger/fault-model.ts';
 import type { ApiDependencies } from '../../orderer/api-adapter/dependencies.ts';
 import { readinessChecks } from '../../orderer/api-adapter/readiness-checks.ts';
-import type { Channel } from '../../orderer/channel/channel.ts';
-import { Backlog } from '../../orderer/reconfiguration/backlog.ts';
 import { until } from '../support/test-api.ts';
 import { TestCluster, type TestOrderer } from '../support/test-cluster.ts';
 
@@ -44,7 +41,7 @@ t.test(
       'the block is in the journals only',
     );
     await cluster.start(0, kept[0]);
-    const hasNewestBlocks = cluster.orderers[0]!.epochs.watchNewestBlocks();
+    const hasNewestBlocks = cluster.orderers[0]!.epochs.backlog.watch();
     t.notOk(hasNewestBlocks(), 'alone, an orderer cannot tell which blocks exist');
     for (const self of [1, 2, 3]) await cluster.start(self, kept[self]);
     for (const self of all) cluster.heal(self);
@@ -56,7 +53,7 @@ t.test(
       return heightsWhenReady.size === all.length;
     });
     t.strictSame([...heightsWhenReady.values()], [2, 2, 2, 2]);
-    t.ok(hasNewestBlocks());
+    await until(hasNewestBlocks);
   },
 );
 
@@ -71,31 +68,12 @@ t.test('backlog: an orderer that was down is not ready before it has caught up',
   t.equal(orderer.store.height, 4);
 });
 
-t.test('backlog: in hybrid, the only other orderer that runs is believed', async (t) => {
-  const peers = [
-    { connected: true, status: undefined },
-    { connected: true, status: { accepted: 30 } },
-    { connected: false, status: undefined },
-  ];
-  const faultModel = faultModelOf('hybrid', 3);
-  const consensus = { self: 0, accepted: 0, provenSequence: 0, peers, faultModel };
-  const state = { sequence: 0 };
-  const channel = { consensus, state, heightAt: () => 0 } as unknown as Channel;
-  const backlog = new Backlog({ store: { height: 1 }, clock: () => 0, channel: () => channel });
-  t.intercept(backlog, 'isStarting', { value: false });
-  const hasNewestBlocks = backlog.watch();
-  t.notOk(hasNewestBlocks());
-  state.sequence = 30;
-  t.ok(hasNewestBlocks());
-});
-
 t.test('backlog: connected orderers that take no part are no quorum', async (t) => {
   const cluster = await startCluster(t);
   const orderer = cluster.orderers[0]!;
   for (const self of [2, 3]) cluster.orderers[self]!.channel.onConflict(1);
   void orderer.channel.admission.submit(cluster.list('waits'), { wait: 'admitted', timeoutMs: 0 });
   await until(() => orderer.channel.consensus.accepted === 1);
-  t.notOk(orderer.epochs.watchNewestBlocks()(), 'the others may have certified the proposal');
   const seen = new Set<string>();
   await passTimeUntil(cluster, () => {
     for (const name of failedChecks(orderer)) seen.add(name);

@@ -16,6 +16,7 @@ import type { BlockHead } from '../block-head.ts';
 import { isHash, resolveBlock } from '../block-names.ts';
 import type { ChannelContext } from '../channel-contexts.ts';
 import type { App } from '../context.ts';
+import { atEndOfChain } from '../read-waits.ts';
 import { responses, returnsJson, returnsPage } from '../schemas/operations.ts';
 import {
   blockParams,
@@ -104,7 +105,7 @@ export async function blockRoutes(app: App): Promise<void> {
       readsNewest: ({ from, order }) =>
         from === 'latest' || (from === undefined && order === 'desc'),
     },
-    async handler({ channel, location: { basePath }, query }) {
+    async handler({ channel, location: { basePath }, query, hasNewestBlocks }) {
       const { limit, order, transactions } = query;
       const step = order === 'asc' ? 1 : -1;
       const first = await resolveBlock(
@@ -125,7 +126,8 @@ export async function blockRoutes(app: App): Promise<void> {
         etags.push(block.head.etagPrefix);
         length += block.textLength();
       }
-      const hasMore = next >= oldest && next < height;
+      const isUnconfirmedEnd = order === 'asc' && next >= height && !hasNewestBlocks;
+      const hasMore = isUnconfirmedEnd || (next >= oldest && next < height);
       const nextQuery = `from=${next}&limit=${limit}&order=${order}&transactions=${transactions}`;
       const link = hasMore ? `<${basePath}/blocks?${nextQuery}>; rel="next"` : undefined;
       // From the blocks and not from the body, which may have megabytes.
@@ -139,7 +141,8 @@ export async function blockRoutes(app: App): Promise<void> {
         'content-length': String(length + etags.length + 1),
       };
       const parts = jsonParts(channel, transactions, first, step, etags);
-      return { kind: 'parts' as const, type: jsonType, headers, parts };
+      const page = { kind: 'parts' as const, type: jsonType, headers, parts };
+      return isUnconfirmedEnd ? atEndOfChain(page) : page;
     },
   });
 }

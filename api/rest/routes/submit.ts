@@ -1,7 +1,14 @@
 /** Route that submits one transaction or a list, and waits for the requested stage. */
 
 import type { FastifyRequest } from 'fastify';
-import { isProblem, type Problem, problem, problems, schemaProblem } from '../../http/errors.ts';
+import {
+  isProblem,
+  type Problem,
+  problem,
+  problems,
+  schemaProblem,
+  unknownOutcome,
+} from '../../http/errors.ts';
 import {
   envelopesType,
   jsonType,
@@ -217,16 +224,21 @@ function admittedItemJson(index: number, result: AdmittedItem, wait: Transaction
 }
 
 function rejectionProblem({ code, detail, id, place }: RejectedItem, limit?: number): Problem {
-  return problem(code, detail, {
+  const extensions = {
     id,
     ...(code === 'too-large' && { limit }),
     ...(place && { block: placeJson(place) }),
-  });
+  };
+  return code === 'catching-up'
+    ? unknownOutcome(detail, extensions)
+    : problem(code, detail, extensions);
 }
 
 function refusedItemJson(index: number, { code, detail, extensions }: Problem): ItemJson {
-  const problem = { code, detail } as NonNullable<ItemJson['problem']>;
-  const { id, block } = extensions as Pick<ItemJson, 'id' | 'block'>;
+  const { id, block, outcome } = extensions as Pick<ItemJson, 'id' | 'block'> & {
+    outcome?: 'unknown';
+  };
+  const problem = { code, detail, ...(outcome && { outcome }) } as NonNullable<ItemJson['problem']>;
   const { status } = problems[code];
   return { index, status, ...(id && { id }), ...(block && { block }), problem };
 }

@@ -5,6 +5,7 @@ import { jsonType } from '../../http/media-types.ts';
 import { httpResponse, noStore } from '../../http/responses.ts';
 import { isHash, resolveBlock, resolveStart } from '../block-names.ts';
 import type { App } from '../context.ts';
+import { atEndOfChain, unconfirmedProblem } from '../read-waits.ts';
 import { returnsPage } from '../schemas/operations.ts';
 import {
   blockParams,
@@ -102,7 +103,7 @@ export async function transactionListRoutes(app: App): Promise<void> {
       response: returnsPage('ListedTransaction'),
     },
     config: { isLarge: true, readsNewest: ({ from }) => from === 'latest' },
-    async handler({ channel, location: { basePath }, query, getSignal }) {
+    async handler({ channel, location: { basePath }, query, getSignal, hasNewestBlocks }) {
       const { creator, type, limit, decode } = query;
       const scan = new TransactionScan(app.api.crypto.sha256, {
         creator,
@@ -141,11 +142,14 @@ export async function transactionListRoutes(app: App): Promise<void> {
         if (index >= block.envelopes.length) [from, index] = [from + 1, 0];
       }
       const next = { from, index, creator, type, limit, decode };
+      const isComplete = from >= height && hasNewestBlocks;
       // Not cached: the same transactions may have a next page later, which their ETag would not show.
-      return httpResponse(jsonType, `[${texts.join()}]`, {
+      const page = httpResponse(jsonType, `[${texts.join()}]`, {
         ...noStore,
-        ...(from < height && nextLink(`${basePath}/transactions`, next)),
+        ...(!isComplete && nextLink(`${basePath}/transactions`, next)),
       });
+      if (isComplete || from < height) return page;
+      return atEndOfChain(first < height ? page : unconfirmedProblem(channel.port));
     },
   });
 }

@@ -43,15 +43,24 @@ type CertifiedTransaction = {
   readonly envelope: Uint8Array;
 };
 
+/** An orderer that prunes can speak only for the blocks that it has kept. */
+function unknownProblem(port: ChannelContext['port'], id: string): Problem {
+  const { oldest } = port.chain();
+  if (oldest === 0) return problem('no-such-transaction', `Transaction ${id} is unknown.`, { id });
+  const detail = `Transaction ${id} is in no block from ${oldest} on. It may be in an earlier one, which was pruned.`;
+  return problem('no-such-transaction', detail, { id, oldest: String(oldest) });
+}
+
 /** Finds a certified transaction and its block. */
 async function findCertified(
   { port, blockCache }: ChannelContext,
   id: string,
 ): Promise<CertifiedTransaction | Problem> {
   const status = await port.transaction(id);
-  if (status?.status !== 'certified' || status.place === undefined) {
-    const state = status === undefined ? 'unknown' : `${status.status}, not certified`;
-    return problem('no-such-transaction', `Transaction ${id} is ${state}.`, { id });
+  if (status === undefined) return unknownProblem(port, id);
+  if (status.status !== 'certified' || status.place === undefined) {
+    const detail = `Transaction ${id} is ${status.status}, not certified.`;
+    return problem('no-such-transaction', detail, { id });
   }
   const block = await blockCache.read(status.place.block);
   if (isProblem(block)) return block;
@@ -80,7 +89,7 @@ export async function transactionRoutes(app: App): Promise<void> {
         return httpResponse(octetStreamType, transaction.envelope, noCache);
       }
       const status = await channel.port.transaction(id);
-      if (!status) return problem('no-such-transaction', `Transaction ${id} is unknown.`, { id });
+      if (!status) return unknownProblem(channel.port, id);
       if (decode !== undefined && status.status === 'certified') {
         const transaction = await findCertified(channel, id);
         return isProblem(transaction)

@@ -11,7 +11,7 @@ import {
   uint,
   uint64,
 } from '../../json-schema.ts';
-import { place } from '../../json-types.ts';
+import { outcome, place } from '../../json-types.ts';
 
 const standardMembers = {
   type: described(text, 'The path of the page with meaning and remedy.'),
@@ -25,6 +25,7 @@ const standardMembers = {
 const extensionMembers = {
   id: described(digest, 'The transaction, or the earlier one that it conflicts with.'),
   block: described(place, 'The position of the earlier transaction.'),
+  outcome,
   errors: described(
     arrayOf(object({ pointer: text, detail: text })),
     '`pointer` is a JSON pointer into the body, or the name of a parameter or header.',

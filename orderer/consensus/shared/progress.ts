@@ -11,6 +11,7 @@ import type { Outbox } from './message.ts';
 import { awaitReturningClients } from './proposing.ts';
 import { beginRecovering } from './rollback-check.ts';
 import { isViewActive, type Peer, type SharedSlot, type SharedState } from './state.ts';
+import { askForStatus } from './status.ts';
 import { diskWritesPerDecision, hasPendingWork } from './suspicion.ts';
 
 export type Tick = Extract<Input<never>, { kind: 'tick' }>;
@@ -34,6 +35,9 @@ export function applySharedInput(state: SharedState, input: SharedInput, out: Ou
       return;
     case 'abstain':
       beginRecovering(state, out);
+      return;
+    case 'ask-for-status':
+      askForStatus(state, input.peer, out);
       return;
     case 'certified':
       onCertified(state, input.sequence, out);

@@ -50,6 +50,13 @@ export function sendStatus(state: SharedState, out: Outbox): void {
   out.push({ kind: 'multicast', message });
 }
 
+/** Every version answers the status of a starting replica at once. The second status corrects the first. */
+export function askForStatus(state: SharedState, to: ReplicaId, out: Outbox): void {
+  const message = currentStatus(state);
+  out.push({ kind: 'send', to, message: { ...message, isAwaitingPeerHistory: true } });
+  out.push({ kind: 'send', to, message });
+}
+
 /**
  * Once per status interval, returns the sender's status of one interval ago. The protocol then sends
  * what the sender lacks, if it has made no progress since.

@@ -10,8 +10,6 @@ export type ChannelHealth = {
   readonly checks: readonly Check[];
   /** For how long a check has failed and no block has been added; 0 if the channel is ready. */
   readonly standstillMs: number;
-  /** True after a start, while blocks that were certified before may be missing from `height`. */
-  readonly isRebuilding: boolean;
 };
 
 /** A thread reports each second. After this time without a report, its last one no longer counts. */
@@ -24,7 +22,6 @@ const failed = (observed: string, hint: string): Check[] => [
 ];
 
 export class HealthWatch implements ChannelHealth {
-  isRebuilding = true;
   readonly #now: () => number;
   #checks: readonly Check[] = failed('inactive', 'the channel is being opened');
   /** Undefined while the thread is not expected to report. */
@@ -58,12 +55,11 @@ export class HealthWatch implements ChannelHealth {
     return this.#reportedAtMs === undefined ? 0 : this.#now() - this.#reportedAtMs;
   }
 
-  onChecks(checks: readonly Check[], isRebuilding = false): void {
+  onChecks(checks: readonly Check[]): void {
     const nowMs = this.#now();
     const failures = checks.filter(({ pass }) => !pass);
     const isBlocked = failures.some(({ name }) => orderingChecks.includes(name));
     this.#checks = checks;
-    this.isRebuilding = isRebuilding;
     this.#reportedAtMs = nowMs;
     this.#stillSinceMs = failures.length > 0 ? (this.#stillSinceMs ?? nowMs) : undefined;
     this.#blockedSinceMs = isBlocked ? (this.#blockedSinceMs ?? nowMs) : undefined;
@@ -83,13 +79,13 @@ export class HealthWatch implements ChannelHealth {
 
   /** The channel was closed on request, and may be opened again at once. */
   onStop(): void {
-    this.onChecks(failed('inactive', 'the channel is closed'), true);
+    this.onChecks(failed('inactive', 'the channel is closed'));
     this.#reportedAtMs = undefined;
   }
 
   /** The channel has failed, and will be opened again. */
   onFailure(why: string): void {
-    this.onChecks(failed('failed', why), true);
+    this.onChecks(failed('failed', why));
     this.#reportedAtMs = undefined;
   }
 }

@@ -12,7 +12,7 @@ import type {
   ListResult,
   SubmitOptions,
 } from '../../../api/port.ts';
-import { pollUntil } from '../../../api/waits.ts';
+import { confirmNewestBlocks } from '../../../api/waits.ts';
 import type { ChannelState, MirroredPort } from '../../api-adapter/api-adapter.ts';
 import { describeError } from '../../observability/log-output.ts';
 import { bufferToReturn, smallListBytesMax } from './list-buffers.ts';
@@ -65,9 +65,6 @@ export type ToMirror =
   | { readonly kind: 'readers'; readonly hasReaders: boolean };
 
 export type ToProxy = Answers | { readonly kind: 'state'; readonly changes: Partial<ChannelState> };
-
-/** Longer than a reader waits for the newest blocks. */
-const newestBlocksWaitMs = 2_000;
 
 export class ChannelMirror {
   state: ChannelState;
@@ -152,9 +149,7 @@ export class ChannelMirror {
       return serialize(await Reflect.apply(Reflect.get(target, name), target, deserialize(args)));
     },
 
-    /** True as soon as the test of `watchNewestBlocks` is; false if that takes too long. */
-    waitForNewestBlocks: (): Promise<boolean> =>
-      pollUntil(this.#api.watchNewestBlocks(), newestBlocksWaitMs),
+    confirmNewestBlocks: (): Promise<boolean> => confirmNewestBlocks(this.#api),
   };
 }
 

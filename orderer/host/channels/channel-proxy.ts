@@ -175,7 +175,7 @@ export class ChannelProxy implements MirroredPort {
 
   watchNewestBlocks(): () => boolean {
     let hasNewestBlocks = false;
-    this.call('waitForNewestBlocks').then(
+    this.call('confirmNewestBlocks').then(
       (result) => (hasNewestBlocks = result === true),
       () => {}, // A channel that has stopped cannot rule out newer blocks.
     );

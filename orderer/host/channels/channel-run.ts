@@ -73,7 +73,7 @@ export type RunEvent<Event, Running> =
   | { readonly kind: 'onboarding' }
   | { readonly kind: 'open'; readonly channel: Running }
   /** The readiness checks: each second, and when a result has changed. */
-  | { readonly kind: 'checks'; readonly checks: readonly Check[]; readonly isRebuilding: boolean }
+  | { readonly kind: 'checks'; readonly checks: readonly Check[] }
   | { readonly kind: 'own'; readonly event: Event }
   /** The channel has stopped working. `closed` follows when it has released its folder. */
   | { readonly kind: 'failed'; readonly error: Error }
@@ -146,8 +146,7 @@ export function runChannel<Setup, Event, Calls extends ChannelCalls>(
       consensus: () => epochs.channel.consensus,
       checks,
       log,
-      onReport: (checks) =>
-        onEvent({ kind: 'checks', checks, isRebuilding: epochs.backlog.isStarting }),
+      onReport: (checks) => onEvent({ kind: 'checks', checks }),
     });
     const metrics = async () => [...collectMetrics(dependencies), ...(result.metrics?.() ?? [])];
     port = new ChannelApi(dependencies);

@@ -106,7 +106,7 @@ export class HostedChannel<Event = never, Calls extends ChannelCalls = Record<ne
       case 'checks':
         if (this.height > this.#lastHeight) this.health.onBlock();
         this.#lastHeight = this.height;
-        this.health.onChecks(event.checks, event.isRebuilding);
+        this.health.onChecks(event.checks);
         break;
       case 'onboarding':
         this.health.onOnboarding();

@@ -42,6 +42,17 @@ t.test('deliver client: reads blocks within its limits', async (t) => {
   await t.rejects(client.blocks(2, 4, 100), { message: /larger than 100 bytes/ });
 });
 
+t.test(
+  'deliver client: a height is confirmed only by an orderer that has all blocks',
+  async (t) => {
+    const fixture = await startServer(t);
+    const client = open(t, fixture);
+    t.equal(await client.confirmedHeight(), 1);
+    fixture.channel.isCutOff = true;
+    await t.rejects(client.confirmedHeight(), /status 503/);
+  },
+);
+
 t.test('deliver client: keeps no headers with long hashes', async (t) => {
   const fixture = await startServer(t);
   const client = open(t, fixture);

@@ -268,12 +268,19 @@ t.test('Deliver: a Raft channel without a leader sends peers to other orderers',
   t.same(await deliver(t, fixture, request(seek(0, 0, { isBestEffort: true }))), ['#0', 200]);
 });
 
-t.test('Deliver: denies no block while the channel rebuilds its newest ones', async (t) => {
+t.test('Deliver: denies no block that may be certified elsewhere', async (t) => {
   const fixture = await startChain(t);
   t.same(await deliver(t, fixture, request(seek(9, 9))), [404]);
-  fixture.channel.health = { checks: [], standstillMs: 0, isRebuilding: true };
+  fixture.channel.isCutOff = true;
   t.same(await deliver(t, fixture, request(seek(9, 9))), [503]);
   t.same(await deliver(t, fixture, request(seek(4, 5, { failsIfNotReady: true }))), ['#4', 503]);
+  t.same(await deliver(t, fixture, request(seek(9, 9, { isBestEffort: true }))), [404]);
+  t.capture(fixture.channel, 'confirmedHeight', async () => {
+    setImmediate(() => fixture.channel.append(signedEnvelope({}).serializeBinary()));
+    return 6;
+  });
+  const statuses = await deliver(t, fixture, request(seek(5, 6, { failsIfNotReady: true })));
+  t.same(statuses, ['#5', 404], 'it waits for the block that the others have');
 });
 
 t.test('Deliver: ends streams that are not read when memory is short', async (t) => {

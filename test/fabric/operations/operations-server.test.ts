@@ -25,7 +25,6 @@ const noQuorum = { name: 'quorum', pass: false, observed: '2', hint: 'no connect
 const stillFor = (standstillMs: number) => ({
   checks: [noQuorum],
   standstillMs,
-  isRebuilding: false,
 });
 
 function twoChannels(): [MemoryChannel, MemoryChannel] {

@@ -50,7 +50,10 @@ export class MemoryChannel implements Channel {
     isEvicted: false,
     active: [true, true, true, true],
   };
-  health: ChannelHealth = { checks: [], standstillMs: 0, isRebuilding: false };
+  health: ChannelHealth = { checks: [], standstillMs: 0 };
+  /** True while the other orderers do not answer. */
+  isCutOff = false;
+  readonly confirmedHeight = async () => (this.isCutOff ? undefined : this.height);
   readonly submitted = { transactions: 0, configs: 0, failures: 0 };
   /** If set, `order` returns it. */
   nextResult: OrderResult | undefined;

@@ -1,0 +1,72 @@
+/** What a client is told when its envelope has not simply taken effect: only what is certain. */
+import t from 'tap';
+import type { RejectionCode } from '../../api/json-types.ts';
+import { referenceBulk } from '../../ledger/bulk/reference.ts';
+import { computeEnvelopeId, encodeList } from '../../ledger/envelope.ts';
+import { toHex } from '../../ledger/text.ts';
+import { createAdmission, envelope } from '../support/admission.ts';
+
+const certified = { wait: 'certified', timeoutMs: 60_000 } as const;
+const own = envelope('1');
+const list = encodeList([own]);
+
+/** Two clients submit the envelope. Its batch completes when the chain has `inChain`, one in each block. */
+async function completeBatch(
+  inChain: readonly Uint8Array[],
+  { code, isReadable = true }: { code?: RejectionCode; isReadable?: boolean } = {},
+) {
+  const chain: Uint8Array[] = [];
+  const { admission, dependencies, pool, seal } = createAdmission({}, chain);
+  if (!isReadable) dependencies.chain.envelopes = async () => undefined;
+  const waiting = [admission.submit(list, certified), admission.submit(list, certified)];
+  const pending = pool.openBatch;
+  seal();
+  chain.push(...inChain);
+  pending.hasDuplicates = true;
+  if (code) pending.rejections.set(toHex(computeEnvelopeId(referenceBulk.sha256, own)), code);
+  pending.advanceTo('certified');
+  return (await Promise.all(waiting)).map((result) => ({
+    ...result!.item(0),
+    isComplete: result!.isComplete,
+  }));
+}
+
+const unconfirmed = { kind: 'admitted', status: 'admitted', place: undefined, isComplete: false };
+
+t.test('admission: an admitted envelope whose block cannot be read is not rejected', async (t) => {
+  t.has(await completeBatch([own], { isReadable: false }), [unconfirmed, unconfirmed]);
+});
+
+t.test('admission: a list is not complete while one of its envelopes is in no block', async (t) => {
+  t.has(await completeBatch([]), [unconfirmed, unconfirmed]);
+});
+
+t.test('admission: the next epoch rejects no envelope that the last one has ordered', async (t) => {
+  for (const code of ['not-a-consenter', 'not-a-writer'] as const) {
+    t.has(await completeBatch([own], { code }), [
+      { status: 'certified', duplicate: false },
+      { status: 'certified', duplicate: true },
+    ]);
+    t.has(await completeBatch([], { code }), [{ code }, { code }], 'it rejects the others');
+  }
+});
+
+t.test('admission: a channel that stops rejects no envelope that it has admitted', async (t) => {
+  t.has(await completeBatch([], { code: 'shutting-down' }), [unconfirmed, unconfirmed]);
+});
+
+t.test('admission: a repeat does not get the place of another envelope with its ID', async (t) => {
+  const conflict = { kind: 'rejected', code: 'identity-conflict', place: { block: 1 } };
+  t.has(await completeBatch([envelope('1', 'other data')]), [conflict, conflict]);
+});
+
+t.test(
+  'admission: an ordered envelope is a duplicate although the config now forbids it',
+  async (t) => {
+    const [large, sameId] = [envelope('1', 'x'.repeat(2000)), envelope('1', 'y'.repeat(2000))];
+    const { admission } = createAdmission({}, [large]);
+    const result = await admission.submit(encodeList([large, sameId]), certified);
+    t.has(result?.item(0), { status: 'certified', duplicate: true, place: { block: 1 } });
+    t.has(result?.item(1), { code: 'too-large', place: undefined });
+  },
+);
