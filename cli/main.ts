@@ -7,7 +7,7 @@ import { errorCode, exitCodes, Failure, fileFailure } from './terminal/failure.t
 
 const exitHelp = `
 Exit codes: 0 success · 1 failed, not found or not running · 2 usage · 3 configuration · 4 unreachable ·
-5 timed out · 6 verification failed · 7 rejected · 130 interrupted
+5 timed out, or outcome unknown · 6 verification failed · 7 rejected · 130 interrupted
 VERBATIM_HOME is the folder of the network, VERBATIM_API the URL of an orderer. By default, the folder is
 .verbatim/ in a checkout, and ~/.local/share/verbatim where Verbatim is installed as a package.
 VERBATIM_TOKEN is the token for the orderers (default: client/token in the folder). For TLS, VERBATIM_CA names

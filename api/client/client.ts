@@ -68,7 +68,8 @@ const responseTimeoutMs = 10_000;
 
 /**
  * All methods throw a ProblemError if the request is rejected, and an AggregateError if no orderer
- * returns a valid response.
+ * returns a valid response. The error of a submission that may be ordered nevertheless has the member
+ * `outcome: 'unknown'`.
  */
 export class Client {
   readonly #ranking: OrdererRanking;

@@ -5,11 +5,12 @@ import {
   type FetchOptions,
   fetchSmallJson,
   isRejection,
-  isSafeToRetry,
   isTemporary,
+  mayBeAccepted,
   ProblemError,
   ResponseError,
   totalFailure,
+  withUnknownOutcome,
 } from './request.ts';
 import { pause, retryPauseMs } from './retry-pause.ts';
 
@@ -62,19 +63,20 @@ export async function submitToOne(
           ranking.onKeyHeld(idempotencyKey, orderer);
         return result;
       } catch (error) {
-        const mayBeAccepted =
-          isSent && (signal?.aborted || !(isRejection(error) || isSafeToRetry(error)));
-        if (idempotencyKey && mayBeAccepted) ranking.onKeyHeld(idempotencyKey, orderer);
+        const isUnconfirmed = isSent && (signal?.aborted || mayBeAccepted(error));
+        if (idempotencyKey && isUnconfirmed) ranking.onKeyHeld(idempotencyKey, orderer);
         signal?.throwIfAborted();
         errors.push(error);
         if (isRejection(error)) {
           // Another orderer may not know the key yet, and would order the data.
           const isKeyUsed = idempotencyKey !== undefined && isSent && error.problem.status === 409;
-          if (unconfirmed || isKeyUsed) throw error;
+          if (isKeyUsed) throw error;
+          // The rejection of a repeat says nothing about the first attempt.
+          if (unconfirmed) throw unconfirmedError(unconfirmed.error);
           continue;
         }
         ranking.onFailure(orderer);
-        if (mayBeAccepted) {
+        if (isUnconfirmed) {
           if (idempotencyKey === undefined) throw unconfirmedError(error);
           unconfirmed = { orderer, error };
           break;
@@ -94,8 +96,10 @@ export async function submitToOne(
 
 /** The data may have been accepted. Responses and timeouts keep their type or name. */
 function unconfirmedError(error: unknown): unknown {
-  if (error instanceof ProblemError || error instanceof ResponseError) return error;
+  if (error instanceof ProblemError || error instanceof ResponseError)
+    return withUnknownOutcome(error);
   const message =
     'The connection failed after the data was sent, which may have been accepted: look for it in the chain before you submit it again';
-  return Object.assign(new Error(message, { cause: error }), { name: (error as Error).name });
+  const { name } = error as Error;
+  return withUnknownOutcome(Object.assign(new Error(message, { cause: error }), { name }));
 }

@@ -1,11 +1,23 @@
-/** Submits signed envelopes, and checks that each response is about them. */
+/**
+ * Submits signed envelopes, and checks that each response is about them. An envelope may go to several
+ * orderers, so some can reject it while another one has admitted it. Its outcome is unknown then.
+ */
 import { computeEnvelopeId, encodeList } from '../../ledger/envelope.ts';
 import { portableSha256 } from '../../ledger/portable-hashes.ts';
 import { toHex } from '../../ledger/text.ts';
 import type { ItemJson, ProblemJson, TransactionJson } from '../json-types.ts';
 import { type Attempt, hedgedRequest } from './hedged-request.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
-import { isRejectionStatus, isTemporaryProblem, ProblemError, ResponseError } from './request.ts';
+import {
+  isRejection,
+  isRejectionStatus,
+  isTemporaryProblem,
+  mayBeAccepted,
+  ProblemError,
+  ResponseError,
+  totalFailure,
+  withUnknownOutcome,
+} from './request.ts';
 
 export type Submission = {
   readonly ranking: OrdererRanking;
@@ -21,22 +33,66 @@ function idOf(envelope: Uint8Array): string {
   return toHex(computeEnvelopeId(portableSha256, bytes));
 }
 
+/** What the attempts so far have shown about one envelope. */
+class Attempts {
+  /** Attempts that are under way, or have failed in a way that does not rule out their success. */
+  unconfirmedCount = 0;
+  readonly rejectedBy = new Set<string>();
+  /** The orderers that have rejected the envelope itself, as every correct one does. */
+  readonly #judgedBy = new Set<string>();
+
+  /**
+   * A rejection of the envelope has its id, unless it has none. One of the request, such as for missing
+   * credentials, may differ between orderers. So may a conflict with an envelope that is in no block yet.
+   */
+  onRejection(
+    orderer: string,
+    code: string | undefined,
+    { id, block }: Record<string, unknown>,
+  ): void {
+    this.rejectedBy.add(orderer);
+    const proof = code === 'identity-conflict' ? block : id;
+    if (proof !== undefined || code === 'bad-envelope') this.#judgedBy.add(orderer);
+  }
+
+  mayBeOrdered({ witnessCount }: OrdererRanking): boolean {
+    return this.unconfirmedCount > 0 && this.#judgedBy.size < witnessCount;
+  }
+}
+
+const unknownDetail = 'an orderer may have accepted the transaction, and none has confirmed it';
+
+/** The error of `hedgedRequest`, for envelopes that may be ordered nevertheless. */
+function unknownOutcomeOf(error: unknown): AggregateError {
+  return withUnknownOutcome(
+    error instanceof AggregateError ? error : totalFailure(unknownDetail, [error]),
+  );
+}
+
 export function submitEnvelope(
   { ranking, post, retryMs, signal }: Submission,
   envelope: Uint8Array,
 ): Promise<TransactionJson> {
   const send = post('application/octet-stream', envelope);
-  const attempt: Attempt<TransactionJson> = async (...target) => {
-    const result = (await send(...target)) as TransactionJson | null;
+  const attempts = new Attempts();
+  const attempt: Attempt<TransactionJson> = async (orderer, ...rest) => {
+    attempts.unconfirmedCount++;
+    const result = (await send(orderer, ...rest).catch((error) => {
+      if (!mayBeAccepted(error)) attempts.unconfirmedCount--;
+      if (isRejection(error)) attempts.onRejection(orderer, error.code, error.problem);
+      throw error;
+    })) as TransactionJson | null;
     if (result?.id === idOf(envelope)) return result;
     throw new ResponseError('the response is for another transaction');
   };
-  return hedgedRequest(ranking, attempt, retryMs, signal);
+  return hedgedRequest(ranking, attempt, retryMs, signal).catch((error) => {
+    throw attempts.mayBeOrdered(ranking) && !signal?.aborted ? unknownOutcomeOf(error) : error;
+  });
 }
 
 /**
  * Each attempt sends the items that are open: no orderer has accepted them, and too few have rejected
- * them. An item that stays open has the last result that it got.
+ * them. An item that stays open has the last result that it got, unless it may be ordered.
  */
 export async function submitEnvelopes(
   { ranking, post, retryMs, signal }: Submission,
@@ -44,31 +100,56 @@ export async function submitEnvelopes(
 ): Promise<readonly ItemJson[]> {
   const open = new Map(envelopes.entries());
   const results: ItemJson[] = [];
-  const rejectedBy: Set<string>[] = [];
+  /** By index. Most lists are accepted at the first attempt, and need none. */
+  const failed = new Map<number, Attempts>();
+  /** The indexes of each attempt that has no result for its items, and may have had an effect. */
+  const unanswered = new Set<readonly number[]>();
+  const attemptsOf = (index: number): Attempts =>
+    failed.get(index) ?? (failed.set(index, new Attempts()).get(index) as Attempts);
   const whole = encodeList(envelopes);
   const attempt: Attempt<void> = async (orderer, ...rest) => {
     const [indexes, sent] = [[...open.keys()], [...open.values()]];
     const body = results.length === 0 ? whole : encodeList(sent);
-    const items = await post('application/vnd.verbatim.envelopes', body)(orderer, ...rest);
+    const send = post('application/vnd.verbatim.envelopes', body);
+    unanswered.add(indexes);
+    const items = await send(orderer, ...rest).catch((error) => {
+      if (!mayBeAccepted(error)) unanswered.delete(indexes);
+      throw error;
+    });
     if (!areResultsOf(items, sent))
       throw new ResponseError('the response does not have a result for each transaction');
+    unanswered.delete(indexes);
     ranking.hasResponded = true;
     for (const [at, item] of items.entries()) {
       const index = indexes[at] as number;
       if (!open.has(index)) continue;
       results[index] = { ...item, index };
       if (item.status < 400) open.delete(index);
+      else if (item.problem?.code === 'catching-up') attemptsOf(index).unconfirmedCount++;
       else if (isRejectionStatus(item.status)) {
-        rejectedBy[index] ??= new Set();
-        if (rejectedBy[index].add(orderer).size >= ranking.witnessCount) open.delete(index);
+        attemptsOf(index).onRejection(orderer, item.problem?.code, item);
+        if (attemptsOf(index).rejectedBy.size >= ranking.witnessCount) open.delete(index);
       }
     }
     if (open.size > 0) throw refusalOf(results.filter(({ index }) => open.has(index)));
   };
   await hedgedRequest(ranking, attempt, retryMs, signal).catch((error) => {
-    if (results.length === 0 || signal?.aborted) throw error;
+    if (signal?.aborted) throw error;
+    if (results.length === 0) throw unanswered.size > 0 ? unknownOutcomeOf(error) : error;
   });
-  return results;
+  for (const indexes of unanswered)
+    for (const index of indexes) attemptsOf(index).unconfirmedCount++;
+  return results.map((item) =>
+    item.status >= 400 && failed.get(item.index)?.mayBeOrdered(ranking)
+      ? unknownItem(item, idOf(envelopes[item.index] as Uint8Array))
+      : item,
+  );
+}
+
+/** In the form in which an orderer reports an unknown outcome. */
+function unknownItem({ index, problem }: ItemJson, id: string): ItemJson {
+  const detail = `The outcome is unknown: ${unknownDetail}. The last answer was: ${problem?.detail}`;
+  return { index, status: 503, id, problem: { code: 'catching-up', detail, outcome: 'unknown' } };
 }
 
 function areResultsOf(items: unknown, envelopes: readonly Uint8Array[]): items is ItemJson[] {

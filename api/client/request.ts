@@ -254,3 +254,16 @@ export function isSafeToRetry(error: unknown): boolean {
       cause?.code === 'UND_ERR_CONNECT_TIMEOUT',
   );
 }
+
+/** True if a submission that has failed with this error may be ordered nevertheless. */
+export function mayBeAccepted(error: unknown): boolean {
+  const status = error instanceof ResponseError ? (error.status ?? 0) : 0;
+  const isRejectedByProxy = status >= 400 && status < 500 && status !== 408;
+  return !(isRejection(error) || isRejectedByProxy || isSafeToRetry(error));
+}
+
+/** Marks the error of a submission that may be ordered, or may have been. */
+export const withUnknownOutcome = <Failure extends object>(error: Failure): Failure =>
+  Object.assign(error, { outcome: 'unknown' });
+
+export const hasUnknownOutcome = (error: unknown): boolean => Object(error).outcome === 'unknown';

@@ -5,7 +5,12 @@ import { existsSync } from 'node:fs';
 import { type CommandUnknownOpts, Option } from 'commander';
 import { channelBases } from '../../api/client/arguments.ts';
 import { Client } from '../../api/client/client.ts';
-import { isTlsFailure, ProblemError, ResponseError } from '../../api/client/request.ts';
+import {
+  hasUnknownOutcome,
+  isTlsFailure,
+  ProblemError,
+  ResponseError,
+} from '../../api/client/request.ts';
 import { attempt, succeeds } from '../../ledger/attempt.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
@@ -164,6 +169,15 @@ function readFirstChannel(home: string): string | undefined {
  * they are.
  */
 export function requestFailure(error: unknown): unknown {
+  const failure = explainRequestError(error);
+  if (!hasUnknownOutcome(error) || !(failure instanceof Failure)) return failure;
+  return new Failure(
+    failure.kind === 'unreachable' ? 'unreachable' : 'timeout',
+    `The outcome is unknown: an orderer may have accepted the transaction. ${failure.message}`,
+  );
+}
+
+function explainRequestError(error: unknown): unknown {
   if (error instanceof ProblemError) {
     const { code, detail, status } = error.problem;
     const hint = code === 'no-credentials' ? ' VERBATIM_TOKEN sets the token of this command.' : '';
@@ -172,7 +186,7 @@ export function requestFailure(error: unknown): unknown {
   if (error instanceof AggregateError) {
     const inner =
       error.errors.find((failure) => failure instanceof ProblemError) ?? error.errors[0];
-    if (inner instanceof ProblemError) return requestFailure(inner);
+    if (inner instanceof ProblemError) return explainRequestError(inner);
     if (inner instanceof ResponseError) {
       return new Failure('unreachable', `No orderer returned a valid response: ${inner.message}.`);
     }

@@ -1,9 +1,11 @@
 /** `verbatim keygen | sign | submit`: create keys, sign transactions, and submit them. */
 import { Command, Option } from 'commander';
 import type { Client } from '../../api/client/client.ts';
+import { hasUnknownOutcome } from '../../api/client/request.ts';
 import type { ItemJson } from '../../api/json-types.ts';
-import { generateSigner } from '../../ledger/crypto/node.ts';
-import { toBase64 } from '../../ledger/text.ts';
+import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
+import { computeEnvelopeId } from '../../ledger/envelope.ts';
+import { toBase64, toHex } from '../../ledger/text.ts';
 import { channelOption, createClient, requestFailure } from '../client/connection.ts';
 import { createEnvelopeSigner, groupEnvelopes, readInputs } from '../client/envelopes.ts';
 import { writeDurably } from '../machine/durable-files.ts';
@@ -107,18 +109,27 @@ const submit = signingCommand('submit')
     for await (const envelopes of groupEnvelopes(
       signAll(readInputs(flags.file ?? [], flags), signEnvelope),
     )) {
-      const items = await submitGroup(client, envelopes, flags).catch(rejectUnknownChannel);
+      const items = await submitGroup(client, envelopes, flags).catch((error) => {
+        throw submissionFailure(error, envelopes);
+      });
       for (const item of items) printResult(item, flags);
     }
   });
 
 type SubmitFlags = FlagsOf<typeof submit>;
 
-/** Other commands report an unknown channel as not found. For a transaction it is a rejection. */
-function rejectUnknownChannel(error: unknown): never {
+function submissionFailure(error: unknown, envelopes: readonly Uint8Array[]): unknown {
   const failure = requestFailure(error);
-  const isUnknown = failure instanceof Failure && failure.message.includes('(no-such-channel)');
-  throw isUnknown ? new Failure('rejected', failure.message) : failure;
+  if (!(failure instanceof Failure)) return failure;
+  if (hasUnknownOutcome(error)) {
+    // The same command would sign the data again, and so make another transaction.
+    const ids = envelopes.map((envelope) => toHex(computeEnvelopeId(nodeCrypto.sha256, envelope)));
+    const advice = 'Before you submit the data again, look for it with `verbatim get tx`:';
+    return new Failure(failure.kind, [failure.message, advice, ...ids].join('\n'));
+  }
+  // Other commands report an unknown channel as not found. For a transaction it is a rejection.
+  const isChannelUnknown = failure.message.includes('(no-such-channel)');
+  return isChannelUnknown ? new Failure('rejected', failure.message) : failure;
 }
 
 async function* signAll(
@@ -149,11 +160,14 @@ function printResult(
   { id, status, duplicate, block, problem }: Omit<ItemJson, 'index'>,
   { wait, json }: SubmitFlags,
 ): void {
+  const isUnknown = problem?.outcome === 'unknown';
   if (json) printJson({ id, duplicate, block, problem });
+  else if (isUnknown) console.error(`${id}  ${problem?.detail}`);
   else if (problem) console.error(`Rejected: ${problem.detail} (${problem.code})`);
   else console.log(`${id}  ${block ? `block ${block.number}, index ${block.index}` : 'admitted'}`);
-  if (problem) process.exitCode = exitCodes.rejected;
-  else if (status === 202 && wait !== 'admitted') process.exitCode ??= exitCodes.timeout;
+  if (problem && !isUnknown) process.exitCode = exitCodes.rejected;
+  else if (isUnknown || (status === 202 && wait !== 'admitted'))
+    process.exitCode ??= exitCodes.timeout;
 }
 
 export const commands = [keygen, sign, submit];

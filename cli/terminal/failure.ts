@@ -9,6 +9,7 @@ export const exitCodes = {
   usage: 2,
   configuration: 3,
   unreachable: 4,
+  /** Also a submission whose outcome is unknown. */
   timeout: 5,
   unverified: 6,
   /** Rejected by an orderer, or invalid for the channel. */

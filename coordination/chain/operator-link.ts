@@ -57,7 +57,9 @@ export class OperatorLink {
       silentChecks = sequencer.waitingMs > 0 ? silentChecks + 1 : 0;
       if (selector.isNextBlockPruned) this.#fail(follower.obstacle!);
       else if (silentChecks * checkIntervalMs >= silenceMsMax)
-        this.#fail(`the orderers confirm nothing (${selector.lastFailure})`);
+        this.#fail(
+          `the orderers confirm nothing (${selector.lastFailure}), and the last change may still take effect`,
+        );
     }, checkIntervalMs);
     return new Promise((resolve, reject) => {
       this.#rejecters.add(reject);
