@@ -221,18 +221,18 @@ export class ChannelApi implements MirroredPort {
     const envelopeId = parseDigest(id);
     if (envelopeId === undefined) return undefined;
     const { store, epochs } = this.#dependencies;
-    const channel = this.#activeChannel;
-    const recent = channel.duplicates.find(envelopeId);
-    if (recent !== undefined) {
-      const place = { block: recent.high, index: recent.low };
-      if (place.block < channel.certifiedHeight) return { status: 'certified', place };
-      // Before the start, this orderer may have answered that the block is certified.
-      return epochs.backlog.isStarting ? undefined : { status: 'decided', place };
-    }
-    if (channel.pool.pendingEnvelopeIds.find(envelopeId))
-      return { status: 'admitted', place: undefined };
-    const place = await store.transaction(envelopeId);
-    return place && { status: 'certified', place };
+    // The ledger comes before the pool, which may hold a copy of an envelope that another orderer has ordered.
+    const isRecent = this.#activeChannel.duplicates.find(envelopeId) !== undefined;
+    const stored = isRecent ? undefined : await store.transaction(envelopeId);
+    if (stored !== undefined) return { status: 'certified', place: stored };
+    const { duplicates, pool, certifiedHeight } = this.#activeChannel;
+    const recent = duplicates.find(envelopeId);
+    if (recent === undefined)
+      return pool.pendingEnvelopeIds.find(envelopeId) && { status: 'admitted', place: undefined };
+    const place = { block: recent.high, index: recent.low };
+    if (place.block < certifiedHeight) return { status: 'certified', place };
+    // Before the start, this orderer may have answered that the block is certified.
+    return epochs.backlog.isStarting ? undefined : { status: 'decided', place };
   }
 
   writersAt(number: number): 'listed' | 'anyone' {
