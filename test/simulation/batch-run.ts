@@ -37,31 +37,51 @@ export function printResult(result: RunResult, replayArguments: string): void {
   for (const failure of failures.slice(0, 10)) console.log(`  ${failure}`);
 }
 
+export function caseOf(
+  { seed, kind, faultModel }: Run,
+  ignored: string | undefined,
+): SimulationCase {
+  return { ...createCase(seed, kind, faultModel), ...(ignored !== undefined && { ignored }) };
+}
+
 /** Results of a batch so far. Only counts are stored, because a batch may run for days. */
 class BatchSummary {
-  /** The first failing run of each failure kind. */
-  readonly failedCases = new Map<string, SimulationCase>();
   /** By kind of run and fault model. */
   readonly #coverage = new Map<string, FaultCoverage>();
   readonly #startedAt = performance.now();
   #runs = 0;
-  #failures = 0;
+  #mutations = 0;
+  /** The number of failing runs of each failure kind, and the first of them. */
+  readonly #failures = new Map<string, { count: number; readonly first: Run }>();
 
   add(run: Run, result: RunResult): void {
-    const { seed, kind, faultModel } = run;
+    const { kind, faultModel } = run;
     const title = `${kind} in ${faultModel}`;
     const coverage =
       this.#coverage.get(title) ?? new FaultCoverage(expectedEventsOf(kind, faultModel));
     this.#coverage.set(title, coverage);
     coverage.add(result);
     this.#runs++;
+    this.#mutations += result.eventCounts.get('mutation') ?? 0;
     const [failure] = result.failures;
     if (failure === undefined) return;
-    this.#failures++;
     printResult(result, replayArgumentsOf(run));
     const failureKind = failureKindOf(failure);
-    if (!this.failedCases.has(failureKind))
-      this.failedCases.set(failureKind, createCase(seed, kind, faultModel));
+    const failures = this.#failures.get(failureKind) ?? { count: 0, first: run };
+    failures.count++;
+    this.#failures.set(failureKind, failures);
+  }
+
+  /** The first failing run of each failure kind. */
+  get failedRuns(): Run[] {
+    return [...this.#failures.values()].map(({ first }) => first);
+  }
+
+  get failureLines(): string[] {
+    return [...this.#failures].map(
+      ([kind, { count, first }]) =>
+        `${count} × ${kind}\n  npm run sim -- ${replayArgumentsOf(first)}`,
+    );
   }
 
   missingEvents(): string[] {
@@ -70,37 +90,51 @@ class BatchSummary {
     );
   }
 
-  toString(): string {
+  describe(cpuSeconds: number): string {
+    const failed = [...this.#failures.values()].reduce((sum, { count }) => sum + count, 0);
+    const mutations = this.#mutations > 0 ? ` with ${this.#mutations} mutations` : '';
     const seconds = Math.round((performance.now() - this.#startedAt) / 1000);
-    return `${this.#runs} runs in ${seconds} s, ${this.#failures} failed`;
+    return `${this.#runs} runs${mutations} in ${seconds} s (${Math.round(cpuSeconds)} s of CPU), ${failed} failed`;
   }
 }
+
+type BatchOptions = {
+  readonly jobs: number;
+  /** False: failing runs are only listed. */
+  readonly shrink?: boolean;
+  /** See `SimulationOptions.ignored`. */
+  readonly ignore?: string;
+};
 
 /**
  * Executes all runs, `jobs` at a time. Returns true if all passed, all expected events occurred,
  * and the workers do not leak memory.
  */
-export async function runAll(runs: Iterable<Run>, jobs: number): Promise<boolean> {
+export async function runAll(
+  runs: Iterable<Run>,
+  { jobs, shrink: shrinks = true, ignore }: BatchOptions,
+): Promise<boolean> {
   const workers = new WorkerPool(jobs);
   const summary = new BatchSummary();
-  const printProgress = (): void => console.log(`${summary}${workers.memoryTrend}`);
+  const printProgress = (): void =>
+    console.log(`${summary.describe(workers.cpuSeconds)}${workers.memoryTrend}`);
   const progressTimer = setInterval(printProgress, progressIntervalSeconds * 1000);
   const iterator = runs[Symbol.iterator]();
   const runNextCases = async (): Promise<void> => {
     for (let next = iterator.next(); !next.done; next = iterator.next()) {
-      const { kind, seed, faultModel } = next.value;
-      summary.add(next.value, await workers.run(createCase(seed, kind, faultModel)));
+      summary.add(next.value, await workers.run(caseOf(next.value, ignore)));
     }
   };
   await Promise.all(Array.from({ length: jobs }, runNextCases));
   clearInterval(progressTimer);
+  for (const line of summary.failureLines) console.log(line);
   printProgress();
   const missing = summary.missingEvents();
   if (missing.length > 0) console.log(`events that never occurred: ${missing.join(', ')}`);
   const { isStable } = workers.memoryTrend;
   if (!isStable) console.log('memory leak: the workers use more and more memory');
-  const failedCases = [...summary.failedCases.values()];
-  for (const failing of failedCases.slice(0, shrunkFailuresMax))
+  const failedCases = summary.failedRuns.map((run) => caseOf(run, ignore));
+  for (const failing of failedCases.slice(0, shrinks ? shrunkFailuresMax : 0))
     await shrinkAndSave(failing, workers, jobs);
   workers.close();
   return failedCases.length === 0 && missing.length === 0 && isStable;

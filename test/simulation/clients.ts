@@ -31,11 +31,13 @@ const realWaitMsMax = 60_000;
 /** Clients wait for these in turn. */
 const stages = ['certified', 'admitted', 'decided'] as const;
 
+const abortedSignal = AbortSignal.abort();
+
 /** Tells the orderer which stage a client waits for, but has it answer at once, without a real timer. */
 const announce = (wait: (typeof stages)[number]) => ({
   wait,
   timeoutMs: 0,
-  signal: AbortSignal.abort(),
+  signal: abortedSignal,
 });
 
 export class SimulatedClients {
@@ -56,7 +58,7 @@ export class SimulatedClients {
   }
 
   #createEnvelope(nonce: Uint8Array): Uint8Array {
-    const { random, client, config, checker } = this.#cluster;
+    const { random, client, config, checker, profile } = this.#cluster;
     const payload = encodePayload({
       type: 0,
       channel: config.channel,
@@ -65,7 +67,8 @@ export class SimulatedClients {
       nonce,
       data: random.clients.bytes(random.clients.below(200)),
     });
-    const isUnauthorized = config.settings.writers === 'listed' && random.clients.chance(0.02);
+    const isUnauthorized =
+      config.settings.writers === 'listed' && random.clients.chance(0.02) && !profile.isTimed;
     const signature = isUnauthorized ? random.clients.bytes(32) : client.sign(payload);
     const envelope = encodeEnvelope(payload, signature);
     if (isUnauthorized) return envelope;
@@ -108,18 +111,22 @@ export class SimulatedClients {
   async #submitList(orderer: SimulatedOrderer, envelopes: readonly Uint8Array[]): Promise<boolean> {
     const { channel, startCount } = orderer;
     if (channel === undefined) return false;
-    const { checker } = this.#cluster;
+    const { checker, profile } = this.#cluster;
     const list = encodeList(envelopes);
-    const response = await submitAfterJob(
-      channel.admission,
-      list,
-      announce(stages[this.#listCount++ % stages.length]!),
-    );
+    const onRejected = this.#reportRequests(orderer, envelopes);
+    const wait = stages[this.#listCount++ % stages.length]!;
+    // The timer of such a client is a real one. It cannot fire during a run, which never yields to timers.
+    const isWaiting = profile.areClientsWaiting === true && this.#listCount % 2 === 0;
+    const request = { orderer, startCount };
+    if (isWaiting) this.#pendingReceipts.add(request);
+    const options = isWaiting ? { wait, timeoutMs: 0 } : announce(wait);
+    const response = await submitAfterJob(channel.admission, list, options);
+    this.#pendingReceipts.delete(request);
     if (response === undefined) throw new Error('a valid list was not parsed');
     for (let index = 0; index < response.count; index++) {
       const result = response.item(index);
-      if (result.kind === 'rejected') continue;
-      this.#accepted.push({ orderer, startCount, envelopeId: result.id });
+      if (result.kind === 'rejected') onRejected[index]!(result.code);
+      else this.#accepted.push({ orderer, startCount, envelopeId: result.id });
     }
     this.#reportPlaces(orderer, response, 0, response.count);
     for (const { from, to, pending } of response.runs) {
@@ -138,7 +145,9 @@ export class SimulatedClients {
           // The place may be a later one, if the envelope was ordered again outside the duplicate window.
           const placed = response.item(index).place?.block ?? own;
           const number = placed === undefined ? undefined : Math.min(placed, own ?? placed);
-          if (!pending.rejections.has(id)) checker.onCertifiedReported(orderer.id, id, number);
+          const rejection = pending.rejections.get(id);
+          if (rejection === undefined) checker.onCertifiedReported(orderer.id, id, number);
+          else onRejected[index]!(rejection);
         }
       });
     }
@@ -150,6 +159,12 @@ export class SimulatedClients {
         );
       });
     return response.rejectedCount === 0;
+  }
+
+  /** Returns, for each envelope, the function that reports its rejection. */
+  #reportRequests({ id }: SimulatedOrderer, envelopes: readonly Uint8Array[]) {
+    const { envelopeChecker } = this.#cluster.checker;
+    return envelopes.map((envelope) => envelopeChecker.onRequest(id, envelope));
   }
 
   /** Reports the places that an answer names for the rows [from, to). */
@@ -187,6 +202,7 @@ export class SimulatedClients {
     const random = this.#cluster.random.clients;
     const envelopes = Array.from({ length: count }, () => this.#createEnvelope(random.bytes(24)));
     const waitOptions = announce('certified');
+    this.#reportRequests(orderer, envelopes);
     const response = await orderer.channel?.admission.submit(encodeList(envelopes), waitOptions);
     if (response === undefined || response.rejectedCount > 0) return false;
     for (const { pending } of response.runs)
@@ -197,7 +213,7 @@ export class SimulatedClients {
   /** Number of lists without an answer, at orderers that have not restarted since. */
   get pendingLists(): number {
     return [...this.#pendingReceipts].filter(
-      ({ orderer, startCount }) => orderer.isCorrect && orderer.startCount === startCount,
+      ({ orderer, startCount }) => orderer.mustRecover && orderer.startCount === startCount,
     ).length;
   }
 
@@ -209,7 +225,9 @@ export class SimulatedClients {
     const { checker } = this.#cluster;
     this.#accepted = this.#accepted.filter(
       ({ orderer, startCount, envelopeId }) =>
-        orderer.isCorrect && orderer.startCount === startCount && !checker.isCertified(envelopeId),
+        orderer.mustRecover &&
+        orderer.startCount === startCount &&
+        !checker.isCertified(envelopeId),
     );
     return this.#accepted.length;
   }

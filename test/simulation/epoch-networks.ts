@@ -14,6 +14,8 @@ export class EpochNetworks {
   readonly #networks = new Map<string, EpochNetwork>();
   /** Pairs of orderers that are disconnected in all epochs. */
   readonly #disconnectedPairs = new Map<string, readonly [number, number]>();
+  /** Those of them that are never connected again. */
+  readonly #severedPairs = new Set<string>();
 
   constructor(linkOptions: LinkOptions) {
     this.#linkOptions = linkOptions;
@@ -48,7 +50,18 @@ export class EpochNetworks {
       ifBothMembers(epochNetwork, a, b, (a, b) => epochNetwork.network.disconnect(a, b));
   }
 
+  /** Disconnects a pair for good. */
+  sever(a: number, b: number): void {
+    this.#severedPairs.add(pairKey(a, b));
+    this.disconnect(a, b);
+  }
+
+  isSevered(a: number, b: number): boolean {
+    return this.#severedPairs.has(pairKey(a, b));
+  }
+
   connect(a: number, b: number): void {
+    if (this.isSevered(a, b)) return;
     this.#disconnectedPairs.delete(pairKey(a, b));
     for (const epochNetwork of this.#networks.values())
       ifBothMembers(epochNetwork, a, b, (a, b) => epochNetwork.network.connect(a, b));

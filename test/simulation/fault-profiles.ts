@@ -6,6 +6,7 @@ import { consentersMax } from '../../ledger/config/membership.ts';
 import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 import { faultModelsOf, isPlacement, type Placement, profileFor } from './byzantine/placement.ts';
 import { drawAttacks, type ProfileOverrides } from './run-profile.ts';
+import { drawSearchProfile } from './search-profile.ts';
 import type { SeededRandom } from './seeded-random.ts';
 
 type FaultProfile = {
@@ -221,6 +222,11 @@ export const faultProfiles = {
       'job: batch',
       'job: block',
     ],
+  },
+  search: {
+    description: 'liars without a script, faults that last for good, pruning, and a second chain',
+    drawOverrides: drawSearchProfile,
+    expectedEvents: [...viewChangeEvents, ...fetchEvents, 'blocks pruned'],
   },
   large: {
     description: '10 to 16 orderers, with Byzantine ones and all faults',

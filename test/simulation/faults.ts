@@ -3,7 +3,7 @@
  * that a run can be repeated without some of them.
  */
 import { faultModelOf } from '../../ledger/fault-model.ts';
-import { reconfigure, switchFastPath, switchFaultModel } from './reconfigure.ts';
+import { forgeConfig, reconfigure, switchFastPath, switchFaultModel } from './reconfigure.ts';
 import type { SeededRandom } from './seeded-random.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import { crashMoments } from './simulated-counter.ts';
@@ -162,6 +162,15 @@ const faultInjectors = {
     victim.freeze(durationMs);
     return victim.channel !== undefined;
   },
+  /** An orderer fails for good, and only the others recover. */
+  lost(cluster, victim, incident) {
+    if (victim.isLost || !(victim.mayHaveAmnesia || mayBeFaulty(cluster, victim))) return false;
+    victim.isLost = true;
+    loseOrderer(cluster, victim, incident);
+    return true;
+  },
+  /** A client that is no administrator submits a config update. */
+  forgedConfig: (cluster, victim) => forgeConfig(cluster, victim),
   /** An administrator changes the channel config. */
   reconfigure: (cluster, _victim, { dice }) => reconfigure(cluster, dice),
   /** An administrator switches the fast path on or off. */
@@ -200,6 +209,8 @@ export type Incident = {
   readonly durationMs: number;
   /** 0 ≤ dice < 1. Decides everything else about the incident, such as the other end of a link. */
   readonly dice: number;
+  /** If present, the incident waits until its orderer has sent a frame of this kind. */
+  readonly afterFrame?: number;
 };
 
 /** Draws the faults of each interval of 100 ms. */
@@ -223,14 +234,41 @@ export function drawIncidents(
  * Schedules all incidents of the profile. Incidents that are due after the fault phase are skipped.
  */
 export function scheduleFaults(cluster: SimulatedCluster): void {
-  for (const incident of cluster.profile.incidents) {
-    cluster.eventQueue.schedule(incident.atMs, () => {
-      const victim = cluster.orderers[incident.ordererId];
+  const { eventQueue, orderers, profile } = cluster;
+  for (const incident of profile.incidents) {
+    const { atMs, fault, ordererId, dice, afterFrame } = incident;
+    const inject = (): void => {
+      const victim = orderers[ordererId];
       if (cluster.areFaultsOver || victim === undefined) return;
-      if (faultInjectors[incident.fault](cluster, victim, incident))
-        cluster.countEvent(incident.fault);
+      if (faultInjectors[fault](cluster, victim, incident)) cluster.countEvent(fault);
+    };
+    eventQueue.schedule(atMs, () => {
+      if (afterFrame === undefined) inject();
+      else
+        cluster.atNextFrame(ordererId, afterFrame, () =>
+          eventQueue.schedule(2 * profile.travelMs * ((37 * dice) % 1), inject),
+        );
     });
   }
+}
+
+/** The process dies or hangs, or it loses links: all or some, in both directions or in one. */
+function loseOrderer(
+  cluster: SimulatedCluster,
+  victim: SimulatedOrderer,
+  incident: Incident,
+): void {
+  const { id } = victim;
+  const { dice } = incident;
+  const others = cluster.orderers.filter((other) => other !== victim).map((other) => other.id);
+  const someOther = otherOrderer(cluster, { ...incident, dice: (100 * dice) % 1 });
+  if (dice < 0.4) victim.endForGood('dead');
+  else if (dice < 0.5) victim.endForGood('frozen');
+  else if (dice < 0.6) for (const other of others) cluster.epochNetworks.sever(id, other);
+  else if (dice < 0.7) cluster.epochNetworks.sever(id, someOther);
+  else if (dice < 0.8) cluster.muteLink(id, someOther);
+  else if (dice < 0.9) cluster.muteLink(someOther, id);
+  else for (const other of others) cluster.muteLink(other, id);
 }
 
 function otherOrderer({ orderers }: SimulatedCluster, { ordererId, dice }: Incident): number {
@@ -274,7 +312,7 @@ function canLoseBlocks(
   to: number,
 ): boolean {
   const holders = orderers.filter((orderer) => {
-    if (orderer === victim || !orderer.isCorrect) return false;
+    if (orderer === victim || !orderer.mustRecover) return false;
     for (let number = from; number < to; number++)
       if (!orderer.storage.blockTable.isIntact(number)) return false;
     return true;
@@ -290,12 +328,13 @@ function canLoseBlocks(
  * faulty orderers.
  */
 function allowAmnesia(cluster: SimulatedCluster, victim: SimulatedOrderer): boolean {
-  if (victim.mayHaveAmnesia) return true;
-  const { orderers, profile } = cluster;
-  const countsAsFaulty = ({ id, isCorrect, mayHaveAmnesia }: SimulatedOrderer): boolean =>
-    mayHaveAmnesia || (!isCorrect && !profile.byzantine.has(id));
-  if (!victim.isCorrect || orderers.filter(countsAsFaulty).length >= profile.amnesiaMax)
-    return false;
-  victim.mayHaveAmnesia = true;
-  return true;
+  victim.mayHaveAmnesia ||= mayBeFaulty(cluster, victim);
+  return victim.mayHaveAmnesia;
+}
+
+/** True if this correct orderer may become one of the f faulty ones. */
+function mayBeFaulty({ orderers, profile }: SimulatedCluster, victim: SimulatedOrderer): boolean {
+  const countsAsFaulty = ({ id, isCorrect, mayHaveAmnesia, isLost }: SimulatedOrderer): boolean =>
+    mayHaveAmnesia || isLost || (!isCorrect && !profile.byzantine.has(id));
+  return victim.isCorrect && orderers.filter(countsAsFaulty).length < profile.amnesiaMax;
 }

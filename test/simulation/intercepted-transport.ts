@@ -18,6 +18,8 @@ export interface TransportObserver {
   onRegister(to: PeerId, bytes: Uint8Array): void;
   onFrame(to: PeerId, kind: number, bytes: Uint8Array): void;
   onPayload(bytes: Uint8Array): void;
+  /** What a Byzantine orderer sends after its interceptor. */
+  onIntercepted(message: WireMessage): void;
   onBan(peer: PeerId, reason: string): void;
   /** The interceptor changed, added or dropped a message. */
   onByzantineAction(): void;
@@ -30,6 +32,7 @@ export class InterceptedTransport implements Transport {
   readonly #interceptor: Interceptor | undefined;
   /** Lets an injected bug wrap the channel's receiver. */
   readonly #wrapReceiver: (receiver: Receiver) => Receiver;
+  #receiver: Receiver | undefined;
   #isClosed = false;
 
   constructor(
@@ -46,6 +49,7 @@ export class InterceptedTransport implements Transport {
 
   start(receiver: Receiver): Promise<void> {
     const wrapped = this.#wrapReceiver(receiver);
+    this.#receiver = wrapped;
     return this.#transport.start(
       this.#interceptor === undefined
         ? wrapped
@@ -145,8 +149,22 @@ export class InterceptedTransport implements Transport {
     this.#transport.flush();
   }
 
+  /** Gives the own channel a message of the interceptor, as if this peer had just sent it. */
+  receive(peer: PeerId, message: WireMessage): void {
+    const receiver = this.#receiver;
+    if (this.#isClosed || receiver === undefined) return;
+    const bytes = Uint8Array.from(message.bytes);
+    if (message.lane === 'payload')
+      receiver.onPayload(peer, this.#transport.createPayloadRecord(bytes, message.split));
+    else if (message.lane === 'proposal') receiver.onProposal(peer, bytes);
+    else if (message.lane === 'register') receiver.onRegister(peer, message.register, bytes);
+    else receiver.onFrame(peer, message.kind, bytes);
+    receiver.turn();
+  }
+
   #forward(peer: PeerId, message: WireMessage): boolean {
     const { bytes } = message;
+    if (this.#interceptor !== undefined) this.#observer.onIntercepted(message);
     switch (message.lane) {
       case 'payload':
         this.#transport.push(peer, bytes, message.split);

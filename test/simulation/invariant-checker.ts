@@ -5,11 +5,12 @@
  *
  * Invariants: one block per number; no gap, no rewrite, no lost block; each block has a valid link
  * and certificate; one vote per position over all incarnations of an orderer; votes are sent after
- * their record is durable; blocks are signed after their sequence is decided; every envelope is
- * ordered once, and was submitted; an envelope that was reported as decided was decided by then, and
- * keeps its place. The rules of votes are the protocol's (`VoteChecker`).
+ * their record is durable; blocks are signed after their sequence is decided; an envelope that was
+ * reported as decided was decided by then, and keeps its place; a pruned ledger continues the chain.
+ * `VoteChecker` has the rules of the protocol's votes, and `EnvelopeChecker` those of envelopes.
  */
 import { hash, type ReadBlock, readBlock, signerOf } from '../support/block-reader.ts';
+import { EnvelopeChecker } from './envelope-checker.ts';
 import {
   type CheckedConfig,
   type CheckedEpoch,
@@ -68,8 +69,7 @@ export class InvariantChecker {
   readonly #configs = new Map<string, CheckedConfig>();
   /** The epoch of each orderer's journal. */
   readonly #journalEpochs: string[];
-  /** Number of the latest block that contains each envelope ID. */
-  readonly #blockNumbers = new Map<string, number>();
+  readonly envelopeChecker: EnvelopeChecker;
   /** Height of each orderer's ledger. */
   readonly #heights: number[];
   readonly #statements = new Map<string, string>();
@@ -83,8 +83,8 @@ export class InvariantChecker {
   readonly #pendingSignatures = new Map<number, SignedHeader[]>();
   /** Places that clients were told in blocks that no ledger has yet, by block number. */
   readonly #pendingPlaces = new Map<number, ReportedPlace[]>();
-  /** IDs of the submitted envelopes, by hash. */
-  readonly #submitted = new Map<string, string>();
+  /** The first block that each orderer has not pruned. */
+  readonly #oldest: number[];
   readonly #voteOptions: VoteOptions | undefined;
   /** By epoch. */
   readonly #voteCheckers = new Map<string, VoteChecker>();
@@ -99,6 +99,13 @@ export class InvariantChecker {
     const perOrderer = <T>(createValue: () => T): T[] =>
       Array.from({ length: options.orderers }, createValue);
     this.#heights = perOrderer(() => 1);
+    this.#oldest = perOrderer(() => 0);
+    this.envelopeChecker = new EnvelopeChecker({
+      acceptsUnsent: options.acceptsUnsent,
+      isFaulty: (ordererId) => this.#isFaulty(ordererId),
+      oldestOf: (ordererId) => this.#oldest[ordererId] as number,
+      reportViolation: (ordererId, problem) => this.#reportViolation(ordererId, problem),
+    });
     this.#journalEpochs = perOrderer(() => genesis);
   }
 
@@ -141,7 +148,7 @@ export class InvariantChecker {
   }
 
   get envelopes(): number {
-    return this.#blockNumbers.size;
+    return this.envelopeChecker.count;
   }
 
   #reportViolation(ordererId: number, problem: string): void {
@@ -155,7 +162,7 @@ export class InvariantChecker {
   // Clients.
 
   onEnvelopeSubmitted(envelope: Uint8Array, envelopeId: string): void {
-    this.#submitted.set(hash(envelope), envelopeId);
+    this.envelopeChecker.onSubmitted(envelope, envelopeId);
   }
 
   /** A config update was submitted. If it is ordered in time, this config will be in force. */
@@ -182,7 +189,7 @@ export class InvariantChecker {
   }
 
   isCertified(envelopeId: string): boolean {
-    return this.#blockNumbers.has(envelopeId);
+    return this.envelopeChecker.isOrdered(envelopeId);
   }
 
   /**
@@ -242,9 +249,30 @@ export class InvariantChecker {
 
   /** An orderer started and found a ledger of this height. */
   onLedgerOpened(ordererId: number, height: number): void {
-    if (!this.#isFaulty(ordererId) && height > (this.#heights[ordererId] as number))
+    const known = Math.max(this.#heights[ordererId] as number, this.#oldest[ordererId] as number);
+    if (!this.#isFaulty(ordererId) && height > known)
       this.#reportViolation(ordererId, 'opened a ledger with blocks that it never appended');
     this.#heights[ordererId] = height;
+  }
+
+  /** A ledger begins at `oldest` from now on. If it ended before that block, it continues there. */
+  onPruned(ordererId: number, oldest: number, previousHash: Uint8Array): void {
+    this.#oldest[ordererId] = oldest;
+    const isOnChain = Buffer.from(previousHash).toString('hex') === this.#hashOf(oldest - 1);
+    if (!this.#isFaulty(ordererId) && !isOnChain)
+      this.#reportViolation(ordererId, `continues its ledger on another chain at block ${oldest}`);
+  }
+
+  /** A ledger stores a copy of a block: to repair it, or to keep it while older ones are pruned. */
+  onBlockCopied(ordererId: number, bytes: Uint8Array): void {
+    if (this.#isFaulty(ordererId)) return;
+    const { number, headerHash } = readBlock(Buffer.from(bytes));
+    if (headerHash !== this.#hashOf(number))
+      this.#reportViolation(ordererId, `stored a block ${number} that is not in the chain`);
+  }
+
+  #hashOf(number: number): string | undefined {
+    return number === 0 ? this.#epochs[0]?.configHash : this.#chain[number - 1]?.headerHash;
   }
 
   onBlockAppended(ordererId: number, bytes: Uint8Array): void {
@@ -260,7 +288,9 @@ export class InvariantChecker {
   #checkBlock(ordererId: number, bytes: Uint8Array): void {
     const block = readBlock(Buffer.from(bytes));
     const { number } = block;
-    if (number !== this.#heights[ordererId]) {
+    const height = this.#heights[ordererId] as number;
+    const isAfterGap = number > height && number === this.#oldest[ordererId];
+    if (number !== height && !isAfterGap) {
       this.#reportViolation(
         ordererId,
         `appended block ${number} at height ${this.#heights[ordererId]}`,
@@ -294,31 +324,17 @@ export class InvariantChecker {
   /** Adds a block to the chain. `ordererId` is the first orderer that has it. */
   #extendChain(ordererId: number, block: ReadBlock, bytes: Uint8Array): void {
     const { number } = block;
-    const previousHash =
-      this.#chain.at(-1)?.headerHash ?? Buffer.from(this.#options.genesis).toString('hex');
-    if (block.previousHash !== previousHash)
+    if (block.previousHash !== this.#hashOf(number - 1))
       this.#reportViolation(ordererId, `block ${number} does not link to its predecessor`);
-    const { acceptsUnsent } = this.#options;
-    const envelopeIds = block.envelopes.map((envelope) => {
-      const envelopeHash = hash(envelope);
-      return (
-        this.#submitted.get(envelopeHash) ??
-        (acceptsUnsent || block.lastConfig === number ? envelopeHash : '')
-      );
-    });
-    if (envelopeIds.includes(''))
-      this.#reportViolation(
-        ordererId,
-        `block ${number} holds an envelope that no client submitted`,
-      );
-    this.#checkDuplicates(ordererId, number, envelopeIds);
+    const epoch = this.#epochs.at(-1) as CheckedEpoch;
+    const envelopeIds = this.envelopeChecker.onBlock(ordererId, block, epoch);
     const chainBlock = { ...block, envelopeIds, bytes };
     this.#chain.push(chainBlock);
     if (block.lastConfig === number) {
       const { headerHash: configHash, sequence, envelopes } = block;
       // A config block without a submitted update is an operator's restart, which keeps the
       // consenters.
-      const config = this.#configs.get(hash(...envelopes)) ?? (this.#epochs.at(-1) as CheckedEpoch);
+      const config = this.#configs.get(hash(...envelopes)) ?? epoch;
       this.#addEpoch({ ...config, configHash, block: number, sequence });
     }
     for (const signed of this.#pendingSignatures.get(number) ?? [])
@@ -326,23 +342,6 @@ export class InvariantChecker {
     this.#pendingSignatures.delete(number);
     for (const place of this.#pendingPlaces.get(number) ?? []) this.#checkPlace(place, chainBlock);
     this.#pendingPlaces.delete(number);
-  }
-
-  /** An envelope ID may only be repeated when its block has left the duplicate window. */
-  #checkDuplicates(ordererId: number, number: number, envelopeIds: readonly string[]): void {
-    for (const envelopeId of envelopeIds) {
-      const previousNumber = this.#blockNumbers.get(envelopeId);
-      this.#blockNumbers.set(envelopeId, number);
-      if (previousNumber === undefined) continue;
-      let envelopesSince = 0;
-      for (const block of this.#chain.slice(previousNumber - 1))
-        envelopesSince += block.envelopeIds.length;
-      if (envelopesSince <= (this.#epochs.at(-1) as CheckedEpoch).duplicateWindow)
-        this.#reportViolation(
-          ordererId,
-          `block ${number} repeats an envelope of block ${previousNumber}`,
-        );
-    }
   }
 
   // Journals and messages.

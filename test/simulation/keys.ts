@@ -96,6 +96,15 @@ export class Keyring implements Crypto {
     return expected !== undefined && Buffer.compare(expected, signature) === 0;
   }
 
+  /** The same keys for a Byzantine orderer that takes every signature for valid. */
+  credulous(): Crypto {
+    const publicKey = (pem: Uint8Array | string) => {
+      const key = this.publicKey(pem);
+      return key && { ...key, verify: () => true };
+    };
+    return { sha256, dataHash, envelopeIds, publicKey };
+  }
+
   publicKey(pem: Uint8Array | string): PublicKey | undefined {
     return this.#keys.get(typeof pem === 'string' ? pem : Buffer.from(pem).toString());
   }

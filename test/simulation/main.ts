@@ -5,11 +5,11 @@
 
 import { availableParallelism } from 'node:os';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { printResult, runAll, shrinkAndSave } from './batch-run.ts';
+import { caseOf, printResult, runAll, shrinkAndSave } from './batch-run.ts';
 import { isPlacement, type Placement } from './byzantine/placement.ts';
 import { type FaultModelChoice, faultModelChoices } from './fault-models.ts';
 import { type FaultProfileName, faultProfiles, type RunKind } from './fault-profiles.ts';
-import { createCase, readCase, runCase, type SimulationCase } from './regression-case.ts';
+import { readCase, runCase, type SimulationCase } from './regression-case.ts';
 import { faultModelsFor, replayArgumentsOf, runOf } from './runs.ts';
 import { WorkerPool } from './worker-pool.ts';
 
@@ -22,8 +22,9 @@ type CliOptions = {
   readonly byzantine?: Placement;
   readonly liar?: Placement;
   readonly jobs: number;
+  readonly ignore?: string;
   readonly trace?: true;
-  readonly shrink?: true;
+  readonly shrink?: boolean;
 };
 
 function parseSeed(text: string): bigint {
@@ -97,9 +98,9 @@ async function run(options: CliOptions): Promise<boolean> {
     });
   if (seed !== undefined) {
     const one = runOf(kind, seed, faultModel);
-    return runOne(createCase(seed, kind, one.faultModel), replayArgumentsOf(one), options);
+    return runOne(caseOf(one, options.ignore), replayArgumentsOf(one), options);
   }
-  if (seeds !== undefined) return runAll(runsOf(kind, faultModel, seeds), options.jobs);
+  if (seeds !== undefined) return runAll(runsOf(kind, faultModel, seeds), options);
   return command.error('Missing option: --seed, --seeds or --case.', { exitCode: 2 });
 }
 
@@ -143,8 +144,10 @@ const command = new Command('npm run sim --')
       .argParser(parseJobs)
       .default(availableParallelism()),
   )
+  .option('--ignore <pattern>', 'failures that match this regular expression do not count')
   .option('--trace', 'with one run: print every message, block and log entry')
   .option('--shrink', 'with one run: if it fails, shrink it and save the case')
+  .option('--no-shrink', 'with a range of runs: only list those that fail')
   .addHelpText('after', `\nProfiles:\n${profileLines.join('\n')}`)
   .parse();
 process.exitCode = (await run(command.opts() as CliOptions)) ? 0 : 1;

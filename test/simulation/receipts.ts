@@ -27,4 +27,16 @@ export function verifyReceipts(cluster: SimulatedCluster): void {
     }
     configBlocks.push(...blocks.slice(-1));
   }
+  verifyForeignReceipt(cluster);
+}
+
+/** A receipt for a block of the other chain must not verify against block 0 of this one. */
+function verifyForeignReceipt(cluster: SimulatedCluster): void {
+  const { keys, config, genesisBlock, otherChain } = cluster;
+  const blockBytes = otherChain?.checker.blocksByEpoch()[0]?.blocks.at(-1);
+  if (blockBytes === undefined) return;
+  const genesisHash = toHex(cluster.genesisHash);
+  const source = { channel: config.channel, genesisHash, blockBytes, index: 0, configBlocks: [] };
+  if (verifyReceipt(keys, makeReceipt(keys, source), genesisBlock).ok)
+    cluster.addFailure('a receipt for a block of another chain verifies');
 }

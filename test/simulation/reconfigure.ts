@@ -7,6 +7,7 @@ import { computeEnvelopeId, encodeList, serializedIdentity } from '../../ledger/
 import { type FaultModelName, faultModelNames, faultModelOf } from '../../ledger/fault-model.ts';
 import { consenterOf } from './keys.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
+import type { SimulatedOrderer } from './simulated-orderer.ts';
 
 /** Returns undefined if the change is not possible now. */
 type ConfigChanger = (
@@ -64,8 +65,8 @@ function findNonMember(
   consenters: readonly ConsenterEntry[],
 ): ConsenterEntry | undefined {
   const nonMember = orderers.find(
-    ({ id, isCorrect, mayHaveAmnesia }) =>
-      isCorrect && !mayHaveAmnesia && consenters.every((member) => member.id !== id + 1),
+    ({ id, mustRecover, mayHaveAmnesia }) =>
+      mustRecover && !mayHaveAmnesia && consenters.every((member) => member.id !== id + 1),
   );
   const signer = signers[nonMember?.id ?? -1];
   return nonMember && signer && consenterOf(signer, nonMember.id);
@@ -120,6 +121,20 @@ function withCounters(
     return { ...consenter, counter: listed?.counter ?? cluster.counters[consenter.id - 1]!.entry };
   });
   return { ...change, consenters };
+}
+
+/** Submits a config update in the name of the administrator, with a wrong signature. */
+export function forgeConfig(cluster: SimulatedCluster, { channel }: SimulatedOrderer): boolean {
+  if (channel === undefined) return false;
+  const { keys, client, checker, random } = cluster;
+  const identity = serializedIdentity('ClientMSP', client.publicKeyPem);
+  const forger = { identity, signer: { ...client, sign: () => random.nonces.bytes(32) } };
+  const change = { settings: { depth: 1 + (channel.config.settings.depth % 4) } };
+  const options = { timestampMs: 0, nonce: random.nonces.bytes(24) };
+  const envelope = configUpdate(keys, channel.epoch.configBlock, change, [forger], options);
+  checker.envelopeChecker.onConfigForged(envelope);
+  void channel.admission.submit(encodeList([envelope]), { wait: 'admitted', timeoutMs: 0 });
+  return true;
 }
 
 /** Submits a config update to an orderer that knows the newest config. */

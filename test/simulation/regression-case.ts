@@ -12,11 +12,14 @@ import { type InjectedBugName, injectedBugs } from './injected-bugs.ts';
 import type { ProfileOverrides } from './run-profile.ts';
 import { SeededRandom } from './seeded-random.ts';
 import { type RunResult, simulate } from './simulate.ts';
+import { otherChainPrefix } from './simulated-cluster.ts';
 
 export type SimulationCase = {
   readonly seed: bigint;
   /** Replaces parts of the profile that the seed determines. */
   readonly profile?: ProfileOverrides;
+  /** See `SimulationOptions`. */
+  readonly ignored?: string;
   /** A bug that the checker is expected to find. */
   readonly injectedBug?: InjectedBugName;
 };
@@ -34,11 +37,12 @@ export function createCase(
 }
 
 export function runCase(
-  { seed, profile = {}, injectedBug }: SimulationCase,
+  { seed, profile = {}, injectedBug, ignored }: SimulationCase,
   printLine?: (line: string) => void,
 ): Promise<RunResult> {
   return simulate(seed, {
     profile,
+    ...(ignored && { ignored }),
     ...(injectedBug && { injectedBug: injectedBugs[injectedBug] }),
     ...(printLine && { printLine }),
   });
@@ -50,7 +54,7 @@ export function runCase(
  */
 export function failureKindOf(failure: string): string {
   const [line = ''] = failure.split('\n');
-  return line.replace(/\b[0-9a-f]{16,}\b|\d+/g, '…');
+  return line.replace(otherChainPrefix, '').replace(/\b[0-9a-f]{16,}\b|\d+/g, '…');
 }
 
 export type RegressionCase = SimulationCase & {
@@ -73,15 +77,11 @@ export function readCase(path: string): RegressionCase {
 export function writeCase(path: string, { seed, profile, ...rest }: RegressionCase): void {
   const byzantine = Object.fromEntries(profile?.byzantine ?? []);
   const json = { ...rest, seed: String(seed), profile: { ...profile, byzantine } };
-  // Put each incident and each list of numbers on one line.
-  const text = JSON.stringify(json, undefined, 2)
-    .replace(
-      /\{\s+("atMs"[^}]*\S)\s+\}/g,
-      (_match, members) => `{ ${members.replace(/\s+/g, ' ')} }`,
-    )
-    .replace(
-      /\[\s+([-\d][^\]]*\S)\s+\]/g,
-      (_match, members) => `[${members.replace(/\s+/g, ' ')}]`,
-    );
-  writeFileSync(path, `${text}\n`);
+  writeFileSync(path, `${JSON.stringify(json, undefined, 2).replace(shortParts, onOneLine)}\n`);
 }
+
+/** Incidents, and lists of numbers or names. */
+const shortParts = /\{\s+"atMs"[^}]*\}|\[\s+[-\d"][^\]]*\]/g;
+
+const onOneLine = (text: string): string =>
+  text.replace(/\s+/g, ' ').replace('[ ', '[').replace(' ]', ']');

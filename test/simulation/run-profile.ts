@@ -6,8 +6,9 @@
 
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
+import type { Flood, Mutation } from './adversary/mutation.ts';
 import { attacksOf } from './fault-models.ts';
-import { drawIncidents, type FaultRates, type Incident } from './faults.ts';
+import { drawIncidents, type FaultKind, type FaultRates, type Incident } from './faults.ts';
 import type { SeededRandom } from './seeded-random.ts';
 
 export type RunProfile = {
@@ -57,6 +58,19 @@ export type RunProfile = {
    * cut`, all orderers lose power before that.
    */
   readonly ending?: 'silence' | 'power cut';
+  /** What the orderers do that `byzantine` lists as `unscripted`: during the run, and after its recovery. */
+  readonly mutations?: readonly Mutation[];
+  readonly floods?: readonly Flood[];
+  /** If present, the same orderers run a second chain with the same keys. */
+  readonly otherChain?: 'of another channel' | 'of the same name' | undefined;
+  /** If present, the bytes of blocks that each orderer keeps. The setting `pruning` must allow that. */
+  readonly retentionBytes?: readonly number[] | undefined;
+  /** True if some clients wait for a stage. Otherwise all are answered at once, and watch their batch. */
+  readonly areClientsWaiting?: boolean;
+  /** True if Byzantine orderers are the only fault. Then no correct primary may be replaced. */
+  readonly isUndisturbed?: boolean;
+  /** True if the run has default settings and a steady load, and latencies are checked (`timed-run.ts`). */
+  readonly isTimed?: boolean;
 };
 
 /** Values that replace drawn ones. `faultRates`: the rates from which the incidents are drawn. */
@@ -97,6 +111,24 @@ export function drawProfile(random: SeededRandom, overrides: ProfileOverrides = 
   const mayBeHybrid =
     faultModel === 'hybrid' || incidents.some(({ fault }) => fault === 'switchFaultModel');
   return mayBeHybrid && overrides.clocks === undefined ? withClocksAsFaults(complete) : complete;
+}
+
+/** The faults that strike a process or a link, and so all channels of an orderer. */
+const faultsOfAllChannels: readonly FaultKind[] = [
+  'crash',
+  'powerCut',
+  'stop',
+  'freeze',
+  'cut',
+  'partition',
+  'stall',
+  'lost',
+];
+
+/** The other chain of a run has more load, so that it has blocks that the first one lacks. */
+export function otherChainProfile(profile: RunProfile): RunProfile {
+  const incidents = profile.incidents.filter(({ fault }) => faultsOfAllChannels.includes(fault));
+  return { ...profile, incidents, floods: [], rate: 1.5 * profile.rate, otherChain: undefined };
 }
 
 /** In `hybrid` a wrong clock is one of the f faults. So a run has either those, or the other ones. */

@@ -15,9 +15,13 @@ export class SeededRandom {
 
   /** An integer below 2^32 (Chris Doty-Humphrey's sfc32). */
   #nextUint32(): number {
-    const [a = 0, b = 0, c = 0, count = 0] = this.#state;
-    const result = (a + b + count) >>> 0;
-    this.#state.set([b ^ (b >>> 9), c + (c << 3), ((c << 21) | (c >>> 11)) + result, count + 1]);
+    const state = this.#state;
+    const b = state[1]!;
+    const c = state[2]!;
+    const result = (state[0]! + b + state[3]!++) >>> 0;
+    state[0] = b ^ (b >>> 9);
+    state[1] = c + (c << 3);
+    state[2] = ((c << 21) | (c >>> 11)) + result;
     return result;
   }
 
@@ -44,6 +48,8 @@ export class SeededRandom {
   }
 
   bytes(count: number): Uint8Array {
-    return Uint8Array.from({ length: count }, () => this.#nextUint32() & 255);
+    const bytes = new Uint8Array(count);
+    for (let i = 0; i < count; i++) bytes[i] = this.#nextUint32();
+    return bytes;
   }
 }

@@ -3,6 +3,7 @@
  * Large parts come first, such as half of the incidents; single incidents and delays come last.
  */
 import { faultModelOf } from '../../ledger/fault-model.ts';
+import type { Mutation } from './adversary/mutation.ts';
 import { failureKindOf, type SimulationCase } from './regression-case.ts';
 import { drawProfile, type RunProfile } from './run-profile.ts';
 import { SeededRandom } from './seeded-random.ts';
@@ -53,22 +54,52 @@ function expandProfile({ seed, profile }: SimulationCase): RunProfile {
 
 /** Profiles with a little less in them, the largest reductions first. */
 function simplifications(profile: RunProfile): RunProfile[] {
-  const { n, byzantine, incidents, safetyMs, rate, clocks } = profile;
+  const { n, byzantine, incidents, safetyMs, rate, clocks, mutations = [], floods = [] } = profile;
   const withChange = (change: Partial<RunProfile>): RunProfile => ({ ...profile, ...change });
   const candidates = [
     ...sublistsOf(incidents).map((sublist) => withChange({ incidents: sublist })),
+    ...sublistsOf(mutations).map((sublist) => withChange({ mutations: sublist })),
+    ...sublistsOf(floods).map((sublist) => withChange({ floods: sublist })),
+    withChange({ otherChain: undefined }),
+    withChange({ retentionBytes: undefined }),
+    ...mutations.flatMap((mutation, i) =>
+      simplerMutations(mutation).map((simpler) =>
+        withChange({ mutations: mutations.with(i, simpler) }),
+      ),
+    ),
     ...sublistsOf([...byzantine]).map((sublist) => withChange({ byzantine: new Map(sublist) })),
     ...(profile.faultModel === 'byzantine' ? [4, 7, 10] : [3, 5, 7])
-      .filter((fewer) => fewer < n)
+      // A mutation names its peers.
+      .filter((fewer) => fewer < n && mutations.length === 0)
       .map((fewer) => withClusterSize(fewer, profile)),
-    ...[safetyMs / 4, safetyMs / 2].map((ms) => withChange({ safetyMs: Math.ceil(ms) })),
-    ...[rate / 4, rate / 2].map((lowerRate) => withChange({ rate: Math.ceil(lowerRate) })),
-    withChange({ clocks: clocks.map(() => 0) }),
-    ...(profile.ending === 'power cut' ? [withChange({ ending: 'silence' })] : []),
-    ...simplerValues.map((change) => withChange(change)),
   ];
+  // The bounds of a timed run hold for its load and its delays.
+  if (!profile.isTimed) {
+    candidates.push(
+      ...[safetyMs / 4, safetyMs / 2].map((ms) => withChange({ safetyMs: Math.ceil(ms) })),
+      ...[rate / 4, rate / 2].map((lowerRate) => withChange({ rate: Math.ceil(lowerRate) })),
+      withChange({ clocks: clocks.map(() => 0) }),
+      ...(profile.ending === 'power cut' ? [withChange({ ending: 'silence' })] : []),
+      ...simplerValues.map((change) => withChange(change)),
+    );
+  }
   const original = serialize(profile);
   return candidates.filter((candidate) => serialize(candidate) !== original);
+}
+
+function simplerMutations(mutation: Mutation): Mutation[] {
+  const { kinds = [], forgery } = mutation;
+  const simplerForgeries = [{ companions: [] }, { copies: 1 }, { changes: 0 }, { delayMs: 0 }];
+  const changes: Partial<Mutation>[] = [
+    { forgery: undefined },
+    { aftermath: undefined },
+    { isExclusive: undefined },
+    ...kinds.map((kind) => ({ kinds: [kind] })),
+    ...(forgery === undefined ? [] : simplerForgeries).map((change) => ({
+      forgery: { ...forgery!, ...change },
+    })),
+  ];
+  return changes.map((change) => ({ ...mutation, ...change }));
 }
 
 const simplerValues: readonly Partial<RunProfile>[] = [

@@ -14,6 +14,8 @@ import type { ProfileOverrides, RunProfile } from './run-profile.ts';
 import { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedOrderer } from './simulated-orderer.ts';
 import type { SimulatedProtocol } from './simulated-protocol.ts';
+import { flood } from './state-bounds.ts';
+import { runTimed } from './timed-run.ts';
 
 export type RunResult = {
   readonly seed: bigint;
@@ -48,6 +50,8 @@ export type SimulationOptions = {
   readonly protocol?: SimulatedProtocol;
   /** Receives every line of the trace. */
   readonly printLine?: (line: string) => void;
+  /** Failures that match this regular expression do not count, so that a known fault hides no other. */
+  readonly ignored?: string;
   /** A bug that the checker is expected to find. */
   readonly injectedBug?: InjectedBug;
   /** Byzantine orderers besides those of the profile, with attacks written for one test. */
@@ -59,25 +63,12 @@ export async function simulate(seed: bigint, options: SimulationOptions = {}): P
   // in another order than between promises.
   await undefined;
   const cluster = new SimulatedCluster(seed, options);
-  const clients = new SimulatedClients(cluster);
   const onRejection = (error: unknown): void =>
     cluster.addFailure(`unhandled rejection: ${error instanceof Error ? error.stack : error}`);
   process.on('unhandledRejection', onRejection);
   let recoveryMs: number;
   try {
-    for (const orderer of cluster.orderers)
-      cluster.eventQueue.schedule(cluster.random.faults.between(0, 100), () => orderer.start());
-    scheduleFaults(cluster);
-    startWorkload(cluster, clients);
-    await cluster.run(cluster.profile.safetyMs, () => cluster.checker.height > blocksMax);
-    const { ending, mode } = cluster.profile;
-    if (ending === 'power cut' && mode === 'sync') await cutPowerAfterDecision(cluster);
-    if (ending !== undefined) await recoverWithoutClients(cluster, clients);
-    recoveryMs = await recover(cluster, clients);
-    if (cluster.failures.length === 0) verifyReceipts(cluster);
-    for (const { channel } of cluster.orderers)
-      if (channel?.consensus.fastDecisions) cluster.countEvent('orderer decided fast');
-    if (cluster.failures.length === 0) await checkIdleTraffic(cluster);
+    recoveryMs = await runPhases(cluster);
   } finally {
     process.off('unhandledRejection', onRejection);
   }
@@ -96,6 +87,49 @@ export async function simulate(seed: bigint, options: SimulationOptions = {}): P
   };
 }
 
+/** Returns the time that the recovery took. */
+async function runPhases(cluster: SimulatedCluster): Promise<number> {
+  const { profile, chains } = cluster;
+  const clientsOf = new Map(chains.map((chain) => [chain, new SimulatedClients(chain)]));
+  const clients = clientsOf.get(cluster) as SimulatedClients;
+  const hasPassed = (): boolean => cluster.failures.length === 0;
+  if (profile.isTimed) await runTimed(cluster, clients);
+  else await runWithFaults(cluster, clientsOf);
+  let recoveryMs = 0;
+  for (const [chain, chainClients] of clientsOf) {
+    if (profile.ending !== undefined) await recoverWithoutClients(chain, chainClients);
+    recoveryMs = Math.max(recoveryMs, await recover(chain, chainClients));
+    if (hasPassed()) verifyReceipts(chain);
+  }
+  for (const { channel } of cluster.orderers)
+    if (channel?.consensus.fastDecisions) cluster.countEvent('orderer decided fast');
+  // A measurement is slow, so each run takes one orderer.
+  const measured = cluster.random.faults.pick(
+    cluster.orderers.filter(({ mustRecover }) => mustRecover),
+  );
+  if (hasPassed()) await flood(cluster, measured);
+  if (hasPassed() && profile.floods?.length) await recover(cluster, clients);
+  // A mutation that lasts for good can keep correct orderers busy with each other.
+  if (hasPassed() && profile.mutations === undefined) await checkIdleTraffic(cluster);
+  return recoveryMs;
+}
+
+async function runWithFaults(
+  cluster: SimulatedCluster,
+  clientsOf: ReadonlyMap<SimulatedCluster, SimulatedClients>,
+): Promise<void> {
+  for (const [chain, clients] of clientsOf) {
+    for (const orderer of chain.orderers)
+      chain.eventQueue.schedule(chain.random.faults.between(0, 100), () => orderer.start());
+    scheduleFaults(chain);
+    startWorkload(chain, clients);
+  }
+  const { safetyMs, ending, mode } = cluster.profile;
+  await cluster.run(safetyMs, () => cluster.checker.height > blocksMax);
+  if (ending === 'power cut' && mode === 'sync') await cutPowerAfterDecision(cluster);
+  cluster.otherChain?.endFaults();
+}
+
 /** Cuts the power of all orderers just after a decision, and starts them again. */
 async function cutPowerAfterDecision(cluster: SimulatedCluster): Promise<void> {
   const { orderers, profile, random } = cluster;
@@ -112,7 +146,7 @@ async function cutPowerAfterDecision(cluster: SimulatedCluster): Promise<void> {
 
 /**
  * Ends all faults, and waits while no client submits. So no new proposal can carry earlier ones along:
- * each block that was signed or reported must reach all ledgers by itself.
+ * each block that was signed or reported, and each admitted envelope, must reach all ledgers by itself.
  */
 export async function recoverWithoutClients(
   cluster: SimulatedCluster,
@@ -121,19 +155,28 @@ export async function recoverWithoutClients(
   cluster.endFaults();
   // Starting orderers schedule their first events in promise callbacks.
   await new Promise(process.nextTick);
-  const isComplete = (): boolean => cluster.checker.signedBlocks === 0 && hasWholeChain(cluster);
-  if (!(await cluster.run(recoveryTimeoutMs, isComplete)) && cluster.failures.length === 0)
+  const isOrdered = (): boolean =>
+    cluster.checker.signedBlocks === 0 && clients.uncertifiedEnvelopes === 0;
+  if (!(await waitForWholeChain(cluster, isOrdered)) && cluster.failures.length === 0)
     cluster.addFailure(`without new transactions, ${describeStall(cluster, clients)}`);
 }
 
-/** True if each block that a client was told of is in the ledger of each correct orderer. */
-function hasWholeChain({ checker, orderers }: SimulatedCluster): boolean {
-  return (
-    checker.promisedBlocks === 0 &&
-    orderers.every(
-      ({ isCorrect, channel }) => !isCorrect || channel?.deliver.height === checker.height,
-    )
-  );
+/**
+ * Waits until the condition is true, and each block that a client was told of is in the ledger of each
+ * correct orderer. A Byzantine orderer can keep the chain growing, so the ledgers need only reach the height
+ * at which the condition became true.
+ */
+function waitForWholeChain(cluster: SimulatedCluster, isDone: () => boolean): Promise<boolean> {
+  const { checker, orderers, profile } = cluster;
+  let height: number | undefined;
+  return cluster.run(recoveryTimeoutMs, () => {
+    if (profile.mutations === undefined) height = undefined;
+    if (height === undefined && checker.promisedBlocks === 0 && isDone()) height = checker.height;
+    return orderers.every(
+      ({ mustRecover, channel }) =>
+        !mustRecover || (channel?.deliver.height ?? 0) >= (height ?? Number.POSITIVE_INFINITY),
+    );
+  });
 }
 
 /**
@@ -208,7 +251,7 @@ async function waitUntilRecovered(
   cluster: SimulatedCluster,
   clients: SimulatedClients,
 ): Promise<boolean> {
-  const correctOrderers = cluster.orderers.filter(({ isCorrect }) => isCorrect);
+  const correctOrderers = cluster.orderers.filter(({ mustRecover }) => mustRecover);
   const unserved = new Set(correctOrderers);
   const submit = (): void => {
     for (const orderer of unserved) {
@@ -222,13 +265,12 @@ async function waitUntilRecovered(
     if (unserved.size > 0) cluster.eventQueue.schedule(500, submit);
   };
   cluster.eventQueue.schedule(100, submit);
-  return cluster.run(
-    recoveryTimeoutMs,
+  return waitForWholeChain(
+    cluster,
     () =>
       unserved.size === 0 &&
       clients.uncertifiedEnvelopes === 0 &&
       clients.pendingLists === 0 &&
-      hasWholeChain(cluster) &&
       correctOrderers.every(({ storage }) => storage.isLedgerIntact) &&
       isInOneView(cluster) &&
       isIdle(cluster),
@@ -238,7 +280,7 @@ async function waitUntilRecovered(
 /** True if all correct consenters are in the same view, even when nothing is ordered any more. */
 function isInOneView({ orderers }: SimulatedCluster): boolean {
   const views = orderers
-    .filter(({ isCorrect, mayHaveAmnesia }) => isCorrect && !mayHaveAmnesia)
+    .filter(({ mustRecover, mayHaveAmnesia }) => mustRecover && !mayHaveAmnesia)
     .flatMap(({ channel }) => (channel?.consensus.self === -1 ? [] : [channel?.consensus.view]));
   return new Set(views).size <= 1;
 }
@@ -248,9 +290,9 @@ function isInOneView({ orderers }: SimulatedCluster): boolean {
  * have lost their votes, or suspicions of a primary keep others busy.
  */
 function isIdle({ orderers }: SimulatedCluster): boolean {
-  const isUndisturbed = ({ isCorrect, mayHaveAmnesia, channel }: SimulatedOrderer): boolean => {
+  const isUndisturbed = ({ mustRecover, mayHaveAmnesia, channel }: SimulatedOrderer): boolean => {
     const { view = 0, requestedView = 0, suspectedView = -1 } = channel?.consensus ?? {};
-    return isCorrect && !mayHaveAmnesia && requestedView === view && suspectedView < view;
+    return mustRecover && !mayHaveAmnesia && requestedView === view && suspectedView < view;
   };
   return (
     !orderers.every(isUndisturbed) || orderers.every(({ channel }) => channel?.isBusy === false)
@@ -258,12 +300,15 @@ function isIdle({ orderers }: SimulatedCluster): boolean {
 }
 
 function describeStall(cluster: SimulatedCluster, clients: SimulatedClients): string {
-  const ordererLines = cluster.orderers.map(({ id, isCorrect, mayHaveAmnesia, channel }) => {
-    const state = isCorrect ? (mayHaveAmnesia ? 'amnesia' : 'correct') : 'Byzantine';
-    if (channel === undefined) return `${id} (${state}) is down`;
-    const { view, requestedView, lowWatermark, decided, accepted, certified } = channel.consensus;
-    const { height } = channel.deliver;
-    return `${id} (${state}): view ${view}/${requestedView} low ${lowWatermark} certified ${certified} decided ${decided} accepted ${accepted} height ${height}${channel.isCatchingUp ? ', catching up' : ''}${channel.isBusy ? ', busy' : ''}`;
-  });
+  const ordererLines = cluster.orderers.map(
+    ({ id, isCorrect, isLost, mayHaveAmnesia, channel }) => {
+      let state = isCorrect ? 'correct' : 'Byzantine';
+      if (isCorrect && (isLost || mayHaveAmnesia)) state = isLost ? 'lost' : 'amnesia';
+      if (channel === undefined) return `${id} (${state}) is down`;
+      const { view, requestedView, lowWatermark, decided, accepted, certified } = channel.consensus;
+      const { height } = channel.deliver;
+      return `${id} (${state}): view ${view}/${requestedView} low ${lowWatermark} certified ${certified} decided ${decided} accepted ${accepted} height ${height}${channel.isCatchingUp ? ', catching up' : ''}${channel.isBusy ? ', busy' : ''}`;
+    },
+  );
   return `not recovered after ${recoveryTimeoutMs} ms: ${clients.uncertifiedEnvelopes} envelopes not certified, ${clients.pendingLists} lists without answer, ${cluster.checker.promisedBlocks} decided blocks missing\n  ${ordererLines.join('\n  ')}`;
 }

@@ -3,9 +3,12 @@
  * checker that observes them. Everything runs in one thread and in virtual time, and no code reads
  * a real clock or real randomness. So the same seed gives the same run, and its trace the same
  * hash.
+ *
+ * A cluster is one chain. If the profile has another chain, that is a second cluster with the same clock,
+ * keys and faulty orderers, and with a checker of its own.
  */
 
-import { createHash } from 'node:crypto';
+import { createHash, type Hash } from 'node:crypto';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { makeReferenceBulk } from '../../ledger/bulk/reference.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
@@ -18,6 +21,7 @@ import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import { type Epoch, epochFromBlock } from '../../orderer/epoch/epoch.ts';
+import { MessageMemory } from './adversary/message-memory.ts';
 import { type Attack, Coalition } from './byzantine/interceptor.ts';
 import { EpochNetworks } from './epoch-networks.ts';
 import { EventQueue } from './event-queue.ts';
@@ -26,7 +30,8 @@ import type { InjectedBug } from './injected-bugs.ts';
 import type { TransportObserver } from './intercepted-transport.ts';
 import { InvariantChecker } from './invariant-checker.ts';
 import { consenterOf, Keyring } from './keys.ts';
-import { drawProfile, type RunProfile } from './run-profile.ts';
+import { PrimaryChecker } from './primary-checker.ts';
+import { drawProfile, otherChainProfile, type RunProfile } from './run-profile.ts';
 import { SeededRandom } from './seeded-random.ts';
 import type { SimulationOptions } from './simulate.ts';
 import { SimulatedCounter } from './simulated-counter.ts';
@@ -49,39 +54,54 @@ const streams = {
 /** A banned peer may reconnect after this time. */
 const banMs = 300;
 
+/** Begins the failures and the lines of the trace that concern the other chain. */
+export const otherChainPrefix = 'other chain: ';
+
 export class SimulatedCluster {
-  readonly eventQueue = new EventQueue();
+  readonly eventQueue: EventQueue;
+  /** Each of two chains is the other one's. */
+  readonly otherChain: SimulatedCluster | undefined;
   readonly random: Readonly<Record<keyof typeof streams, SeededRandom>>;
   readonly profile: RunProfile;
   /** That of block 0. */
   readonly protocol: SimulatedProtocol;
   readonly work = createWorkCounts();
-  readonly keys = new Keyring(this.work);
+  readonly keys: Keyring;
   readonly signers: readonly Signer[];
   readonly client: Signer;
   readonly genesisBlock: Uint8Array;
   readonly genesisHash: Uint8Array;
   readonly config: ChannelConfig;
   readonly genesisEpoch: Epoch;
-  readonly bulk: BulkOperations = makeReferenceBulk(this.keys.sha256);
+  readonly bulk: BulkOperations;
   readonly checker: InvariantChecker;
+  readonly primaryChecker: PrimaryChecker;
   readonly epochNetworks: EpochNetworks;
   readonly coalition: Coalition;
+  /** What the unscripted adversary has seen of this chain. */
+  readonly messageMemory = new MessageMemory();
   /** Byzantine orderers, and orderers that lost votes without noticing. */
   readonly faultyIds: Set<number>;
   readonly orderers: readonly SimulatedOrderer[];
   /** By orderer. Only the fault model `hybrid` calls them. */
   readonly counters: readonly SimulatedCounter[];
   /** Number of occurrences of each event. */
-  readonly eventCounts = new Map<string, number>();
+  readonly eventCounts: Map<string, number>;
   /** Number of frames that each orderer sent to correct ones. */
   readonly framesSent: number[];
   areFaultsOver = false;
   readonly #failures: string[] = [];
-  readonly #traceHasher = createHash('sha256');
+  readonly #ignored: RegExp | undefined;
+  readonly #traceHasher: Hash;
+  /** The cluster that the seed describes, if this one is its other chain. */
+  readonly #main: SimulatedCluster | undefined;
   readonly #printLine: ((line: string) => void) | undefined;
   /** Stalled directions of links (`from to`), and the time when each resumes. */
   readonly #stalledLinks = new Map<string, number>();
+  /** Directions of links on which nothing arrives any more. */
+  readonly #mutedLinks = new Set<string>();
+  /** By orderer and kind of frame; see `atNextFrame`. */
+  readonly #frameActions = new Map<string, () => void>();
   /** Each waits for a decision of its own; see `atNextDecision`. */
   readonly #decisionActions: (() => void)[] = [];
 
@@ -90,14 +110,31 @@ export class SimulatedCluster {
 
   constructor(
     seed: bigint,
-    { profile, protocol, printLine, injectedBug = {}, attacks = new Map() }: SimulationOptions,
+    {
+      profile,
+      protocol,
+      printLine,
+      ignored,
+      injectedBug = {},
+      attacks = new Map(),
+    }: SimulationOptions,
+    main?: SimulatedCluster,
   ) {
+    this.#main = main;
+    this.eventQueue = main?.eventQueue ?? new EventQueue();
+    this.eventCounts = main?.eventCounts ?? new Map();
+    this.keys = main?.keys ?? new Keyring(this.work);
+    this.bulk = makeReferenceBulk(this.keys.sha256);
+    this.#traceHasher = main === undefined ? createHash('sha256') : main.#traceHasher;
     this.#printLine = printLine;
+    this.#ignored = ignored === undefined ? undefined : new RegExp(ignored);
     this.injectedBug = injectedBug;
     this.scriptedAttacks = attacks;
-    const random = Object.entries(streams).map(
-      ([name, stream]) => [name, new SeededRandom(seed, stream)] as const,
-    );
+    const random = Object.entries(streams).map(([name, stream]) => {
+      // The counters of both chains draw the same instances.
+      const isShared = main === undefined || name === 'counters';
+      return [name, new SeededRandom(seed, isShared ? stream : `other ${stream}`)] as const;
+    });
     this.random = Object.fromEntries(random) as SimulatedCluster['random'];
     this.profile = drawProfile(this.random.profile, profile);
     this.protocol = protocol ?? protocolOf(this.profile.faultModel);
@@ -109,7 +146,7 @@ export class SimulatedCluster {
     this.client = this.keys.signer('client');
     const creator = serializedIdentity('ClientMSP', this.client.publicKeyPem);
     this.genesisBlock = makeGenesis({
-      channel: 'main',
+      channel: main?.profile.otherChain === 'of another channel' ? 'other' : 'main',
       consenters: this.signers
         .slice(0, n)
         .map((signer, id) => ({ ...consenterOf(signer, id), counter: this.counters[id]!.entry })),
@@ -117,7 +154,7 @@ export class SimulatedCluster {
       administrators: [creator],
       settings: { ...settings, faultModel },
       timestampMs: 0,
-      nonce: new Uint8Array(24),
+      nonce: new Uint8Array(24).fill(main === undefined ? 0 : 1),
     });
     const { config, hash } = readGenesis(this.keys, this.genesisBlock);
     this.config = config;
@@ -139,6 +176,11 @@ export class SimulatedCluster {
         onDecidable: () => this.#decisionActions.shift()?.(),
       },
     );
+    this.primaryChecker = new PrimaryChecker({
+      isFaulty: (ordererId) => this.faultyIds.has(ordererId),
+      areLiarsTheOnlyFault: this.profile.isUndisturbed === true,
+      reportViolation: (problem) => this.addFailure(problem),
+    });
     this.epochNetworks = new EpochNetworks({
       sha256: this.keys.sha256,
       random: this.random.network,
@@ -154,6 +196,28 @@ export class SimulatedCluster {
     this.coalition = new Coalition(new Set(this.faultyIds));
     this.framesSent = Array.from({ length: orderers }, () => 0);
     this.orderers = Array.from({ length: orderers }, (_, id) => new SimulatedOrderer(this, id));
+    this.otherChain = main ?? this.#createOtherChain(seed);
+  }
+
+  #createOtherChain(seed: bigint): SimulatedCluster | undefined {
+    if (this.profile.otherChain === undefined) return undefined;
+    const options = {
+      profile: otherChainProfile(this.profile),
+      protocol: this.protocol,
+      injectedBug: this.injectedBug,
+      ...(this.#printLine && { printLine: this.#printLine }),
+    };
+    const other = new SimulatedCluster(seed, options, this);
+    const hasSameName = other.config.channel === this.config.channel;
+    const [first, second] = [this.checker.envelopeChecker, other.checker.envelopeChecker];
+    first.otherChain = { checker: second, hasSameName };
+    second.otherChain = { checker: first, hasSameName };
+    return other;
+  }
+
+  /** This cluster, and its other chain if it has one. */
+  get chains(): SimulatedCluster[] {
+    return this.otherChain === undefined ? [this] : [this, this.otherChain];
   }
 
   protocolOf(faultModel: FaultModelName): SimulatedProtocol {
@@ -163,13 +227,15 @@ export class SimulatedCluster {
   /** The parts of a channel config that the checker needs. */
   checkedConfigOf(
     consenters: readonly ConsenterEntry[],
-    { faultModel, duplicateWindow, fastPath }: ChannelSettings,
+    { faultModel, duplicateWindow, fastPath, strictBlocks, pruning }: ChannelSettings,
   ): CheckedConfig {
     return {
       members: consenters.map(({ id }) => id - 1),
       faultModel,
       duplicateWindow,
       fastPath,
+      strictBlocks: strictBlocks && this.profile.mutations !== undefined,
+      pruning,
       isSignedBy: (orderer, message, signature) => {
         const { identity = '' } = consenters.find(({ id }) => id === orderer + 1) ?? {};
         return this.keys.isSignedBy(identity, message, signature);
@@ -177,9 +243,15 @@ export class SimulatedCluster {
     };
   }
 
-  /** All failures and invariant violations so far. */
+  /** All failures and invariant violations so far, of both chains. */
   get failures(): readonly string[] {
-    return [...this.#failures, ...this.checker.violations];
+    const failures = this.chains.flatMap((chain) =>
+      [...chain.#failures, ...chain.checker.violations].map((failure) =>
+        chain.#main === undefined ? failure : `${otherChainPrefix}${failure}`,
+      ),
+    );
+    const ignored = (this.#main ?? this).#ignored;
+    return ignored === undefined ? failures : failures.filter((failure) => !ignored.test(failure));
   }
 
   addFailure(failure: string): void {
@@ -195,7 +267,7 @@ export class SimulatedCluster {
     this.#traceHasher.update(`${this.eventQueue.now} ${ordererId} ${event}`);
     if (bytes !== undefined) this.#traceHasher.update(bytes);
     this.#printLine?.(
-      `${this.eventQueue.now.toFixed(3).padStart(11)} ${ordererId} ${event} ${Buffer.from(bytes?.subarray(0, 48) ?? []).toString('hex')}`,
+      `${this.eventQueue.now.toFixed(3).padStart(11)} ${this.#main ? otherChainPrefix : ''}${ordererId} ${event} ${Buffer.from(bytes?.subarray(0, 48) ?? []).toString('hex')}`,
     );
   }
 
@@ -229,11 +301,19 @@ export class SimulatedCluster {
     this.#decisionActions.push(action);
   }
 
+  /** Calls `action` when this orderer next sends a frame of this kind, from within its turn. */
+  atNextFrame(ordererId: number, kind: number, action: () => void): void {
+    this.#frameActions.set(`${ordererId} ${kind}`, action);
+  }
+
   // Links.
 
   /** Latency of a write that leaves now. */
   #drawLatencyMs(from: number, to: number): number {
-    const stalledMs = (this.#stalledLinks.get(`${from} ${to}`) ?? 0) - this.eventQueue.now;
+    if (this.#mutedLinks.size > 0 && this.#mutedLinks.has(`${from} ${to}`))
+      return Number.POSITIVE_INFINITY;
+    const resumesAtMs = this.#stalledLinks.size > 0 && this.#stalledLinks.get(`${from} ${to}`);
+    const stalledMs = (resumesAtMs || 0) - this.eventQueue.now;
     const latencyMsMax = this.areFaultsOver ? 1 : this.profile.travelMs;
     const { sitesMs = [0] } = this.profile;
     const distanceMs = Math.abs(sitesMs[from % sitesMs.length]! - sitesMs[to % sitesMs.length]!);
@@ -249,7 +329,18 @@ export class SimulatedCluster {
     this.#stalledLinks.set(`${from} ${to}`, this.eventQueue.now + durationMs);
   }
 
-  /** Ends all faults, except those of Byzantine orderers. */
+  /** From now on nothing arrives in this direction, although the connection stays open. */
+  muteLink(from: number, to: number): void {
+    this.#mutedLinks.add(`${from} ${to}`);
+  }
+
+  /** False if the link has failed for good. Shorter faults concern only the transport, and not the API. */
+  hasLink(a: number, b: number): boolean {
+    const isMuted = this.#mutedLinks.has(`${a} ${b}`) || this.#mutedLinks.has(`${b} ${a}`);
+    return !isMuted && !this.epochNetworks.isSevered(a, b);
+  }
+
+  /** Ends all faults, except those of Byzantine orderers and those that last for good. */
   endFaults(): void {
     this.areFaultsOver = true;
     this.#stalledLinks.clear();
@@ -258,7 +349,7 @@ export class SimulatedCluster {
     for (const orderer of this.orderers) {
       orderer.thaw();
       orderer.counter.endFaults();
-      if (!orderer.isCorrect) continue;
+      if (!orderer.mustRecover) continue;
       orderer.start();
       void orderer.scrub();
     }
@@ -276,8 +367,20 @@ export class SimulatedCluster {
     const epoch = Buffer.from(id).toString('hex');
     const protocol = this.protocolOf(config.faultModel.name);
     const ordererAt = (position: number): number => (config.consenters[position]?.id ?? 0) - 1;
+    /** The position of the origin follows the epoch's ID. */
+    const onBatch = (bytes: Uint8Array): void => {
+      if (config.settings.pruning === 'allowed')
+        checker.envelopeChecker.onBatchSent(ordererAt(bytes[32] ?? -1), bytes);
+    };
     return {
-      onPayload: (bytes) => this.trace(ordererId, 'payload', bytes),
+      onPayload: (bytes) => {
+        this.trace(ordererId, 'payload', bytes);
+        onBatch(bytes);
+      },
+      onIntercepted: (message) => {
+        const isResponse = message.lane === 'frame' && message.kind === frameKinds.payloadResponse;
+        if (isResponse || message.lane === 'payload') onBatch(Uint8Array.from(message.bytes));
+      },
       onByzantineAction: () => this.onByzantineAction(ordererId),
       onProposal: (to, bytes) => {
         this.trace(ordererId, `proposal to ${to}`, bytes);
@@ -293,6 +396,9 @@ export class SimulatedCluster {
         checker.onFrameSent(ordererId, epoch, kind, bytes);
         const event = frameEvents.get(kind) ?? protocol.frameEvents.get(kind);
         if (event !== undefined) this.countEvent(event);
+        if (this.#frameActions.size === 0) return;
+        this.#frameActions.get(`${ordererId} ${kind}`)?.();
+        this.#frameActions.delete(`${ordererId} ${kind}`);
       },
       onBan: (position, reason) => {
         const peer = ordererAt(position);
@@ -306,8 +412,8 @@ export class SimulatedCluster {
 
   onLogEntry(ordererId: number, entry: Readonly<Record<string, unknown>>): void {
     this.trace(ordererId, JSON.stringify(entry));
-    if (entry['message'] === 'caught up') this.countEvent('state transfer');
-    if (entry['message'] === 'another config is in force') this.countEvent('config in force');
+    const event = logEvents.get(entry['message']);
+    if (event !== undefined) this.countEvent(event);
     if (entry['message'] !== 'suspicion') return;
     const { what, orderer } = entry;
     this.countEvent(String(what));
@@ -319,6 +425,13 @@ export class SimulatedCluster {
       this.addFailure(`orderer ${ordererId} diverged`);
   }
 }
+
+const logEvents = new Map<unknown, string>([
+  ['caught up', 'state transfer'],
+  ['another config is in force', 'config in force'],
+  ['old blocks pruned', 'blocks pruned'],
+  ['chain follower: skipped pruned blocks', 'pruned blocks skipped'],
+]);
 
 /** Frames of the stages that are only sent in exceptional situations. */
 const frameEvents = new Map<number, string>([

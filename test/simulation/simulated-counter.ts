@@ -32,7 +32,6 @@ type Connection = {
 };
 type Request = { readonly call: CounterCall; readonly connection: Connection };
 
-const channel = 'main';
 const unreachable = { kind: 'unreachable', cause: 'no process listens' } as const;
 /** A socket is faster than the network. */
 const socketShare = 0.1;
@@ -216,7 +215,7 @@ export class SimulatedCounter {
   /** Starts the process unless it is running. */
   start(): void {
     if (this.#counter !== undefined) return;
-    const counter = new Counter(this.#platform, channel, this.#durable);
+    const counter = new Counter(this.#platform, this.#cluster.config.channel, this.#durable);
     this.#counter = counter;
     this.#inOrderer(this.#connection, () => this.#counter === counter && this.#onConnected());
   }

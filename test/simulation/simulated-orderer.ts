@@ -7,16 +7,18 @@ import { allocateColumns } from '../../ledger/bulk/bulk.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { isSameCounter } from '../../ledger/counters.ts';
 import type { Store } from '../../ledger/store/store.ts';
+import { Pruner } from '../../orderer/blocks/pruner.ts';
 import type { Channel } from '../../orderer/channel/channel.ts';
 import { codecContext, type Epoch } from '../../orderer/epoch/epoch.ts';
 import { Metrics } from '../../orderer/observability/metrics.ts';
-import type { RemoteChain } from '../../orderer/reconfiguration/chain-follower.ts';
 import type { Environment } from '../../orderer/reconfiguration/environment.ts';
 import { EpochManager } from '../../orderer/reconfiguration/epoch-manager.ts';
 import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
 import type { Transport } from '../../orderer/transport/transport.ts';
+import { Adversary } from './adversary/adversary.ts';
 import { type AttackSetup, createInterceptor, type Interceptor } from './byzantine/interceptor.ts';
 import { InterceptedTransport } from './intercepted-transport.ts';
+import { openPublicChain } from './public-chain.ts';
 import {
   createBlockVerifier,
   createJobs,
@@ -26,12 +28,19 @@ import type { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedCounter } from './simulated-counter.ts';
 import type { AttackPlan, SimulatedProtocol } from './simulated-protocol.ts';
 import { type OpenedStorage, SimulatedStorage } from './simulated-storage.ts';
+import { measureState, type StateSize } from './state-size.ts';
 
 const tickMs = 10;
 /** Delay before a process that exited by itself is restarted. */
 const restartDelayMs = 200;
+/** Far shorter than in the product, so that a run of some seconds prunes many times. */
+const pruningIntervalMs = 100;
 
-type RunningProcess = Pick<OpenedStorage, 'journal' | 'store'> & { readonly epochs: EpochManager };
+type RunningProcess = Pick<OpenedStorage, 'journal' | 'store'> & {
+  readonly epochs: EpochManager;
+  /** What the simulator has given the channel, and is no part of its state. */
+  readonly surroundings: object[];
+};
 
 /** Overwrites released buffers, so that a use after release becomes visible. */
 class OverwritingBufferPool extends BufferPool {
@@ -45,6 +54,8 @@ export class SimulatedOrderer {
   readonly id: number;
   readonly #cluster: SimulatedCluster;
   readonly #attackPlan: AttackPlan | undefined;
+  /** Only for an orderer that is Byzantine without a script. */
+  readonly adversary: Adversary | undefined;
   /** The epoch for which the interceptor was made. */
   #attackedConfig: ChannelConfig | undefined;
   #interceptor: Interceptor | undefined;
@@ -61,6 +72,10 @@ export class SimulatedOrderer {
   isRunning = false;
   /** True if the orderer may have lost votes and has not recovered yet. */
   mayHaveAmnesia = false;
+  /** True if it has a fault that lasts for good. It is one of the f faulty ones then, but does not lie. */
+  isLost = false;
+  /** Such a fault of the process itself. */
+  #lastingFault: 'dead' | 'frozen' | undefined;
 
   constructor(cluster: SimulatedCluster, id: number) {
     this.#cluster = cluster;
@@ -69,21 +84,24 @@ export class SimulatedOrderer {
     this.counter = cluster.counters[id]!;
     const { profile, protocol, genesisEpoch } = cluster;
     this.#attackPlan = protocol.attacks[profile.byzantine.get(id) ?? ''];
+    this.adversary = Adversary.of(cluster, this);
     this.#prepareAttack(genesisEpoch);
   }
 
   /**
    * Gives a Byzantine orderer its strategy for an epoch. In `hybrid` each epoch needs its own, because
-   * chains begin with its ID. One strategy continues through successive epochs of PBFT.
+   * chains begin with its ID. One script continues through successive epochs of PBFT.
    */
   #prepareAttack(epoch: Epoch): void {
     const { profile, scriptedAttacks, coalition } = this.#cluster;
     const [{ config }, attacked] = [epoch, this.#attackedConfig];
     const isPbftAgain = [config, attacked].every((each) => each?.faultModel.name === 'byzantine');
-    if (!coalition.members.has(this.id) || isPbftAgain || config.block === attacked?.block) return;
+    if (!coalition.members.has(this.id) || config.block === attacked?.block) return;
+    if (isPbftAgain && this.adversary === undefined) return;
     const protocol = this.#cluster.protocolOf(config.faultModel.name);
     const attackPlan = protocol.attacks[profile.byzantine.get(this.id) ?? ''];
-    const attack = scriptedAttacks.get(this.id) ?? attackPlan?.attack ?? (() => ({}));
+    const attack =
+      scriptedAttacks.get(this.id) ?? attackPlan?.attack ?? this.adversary?.attack ?? (() => ({}));
     this.#attackedConfig = config;
     this.#interceptor = createInterceptor(
       attack,
@@ -110,6 +128,7 @@ export class SimulatedOrderer {
           : undefined) as never,
       callCounter: (call) => this.counter.callAtOnce(call),
       send: (to, message) => this.#transport?.inject(to, message),
+      receive: (from, message) => this.#transport?.receive(from, message),
       now: () => eventQueue.now,
       schedule: (delayMs, action) => this.schedule(delayMs, action),
       restartWithAmnesia: () => {
@@ -131,6 +150,22 @@ export class SimulatedOrderer {
     return !this.#cluster.faultyIds.has(this.id);
   }
 
+  /** True if the orderer must order envelopes and have the whole chain once the faults have ended. */
+  get mustRecover(): boolean {
+    return this.isCorrect && !this.isLost;
+  }
+
+  /** The ledger as the API serves it. Undefined while the process does not answer. */
+  get servedStore(): Store | undefined {
+    return this.#lastingFault === undefined ? this.#process?.store : undefined;
+  }
+
+  /** The size of all that the channel keeps in memory, except for its ledger and journal. */
+  measureState(): StateSize | undefined {
+    const { epochs, surroundings = [] } = this.#process ?? {};
+    return epochs && measureState(epochs, surroundings);
+  }
+
   /**
    * Executes an action in this process after a delay. While the process is suspended, the action
    * waits.
@@ -138,6 +173,7 @@ export class SimulatedOrderer {
   schedule(delayMs: number, action: () => void): void {
     const { eventQueue } = this.#cluster;
     eventQueue.schedule(delayMs, () => {
+      if (this.#lastingFault === 'frozen') return;
       if (eventQueue.now < this.#frozenUntilMs)
         this.schedule(this.#frozenUntilMs - eventQueue.now, action);
       else this.#runGuarded(action);
@@ -174,7 +210,7 @@ export class SimulatedOrderer {
 
   /** Starts the process unless it is running. */
   start(): void {
-    if (this.isRunning) return;
+    if (this.isRunning || this.#lastingFault !== undefined) return;
     this.startCount++;
     this.isRunning = true;
     this.counter.start();
@@ -208,13 +244,20 @@ export class SimulatedOrderer {
         cluster.addFailure(`orderer ${this.id} lost its votes: ${state.why}`);
     }
     const { profile, bulk, keys, random, injectedBug } = cluster;
+    const retentionBytes = profile.retentionBytes?.[this.id];
+    const surroundings: object[] = [];
+    const keepOutside = <T extends object>(part: T): T => {
+      surroundings.push(part);
+      return part;
+    };
     const environment: Environment = {
+      mayPrune: retentionBytes !== undefined,
       isSelf: ({ id }) => id === this.id + 1,
       options: {
         incarnation,
         viewTimeoutTicks: 15,
-        paceTicks: this.#attackPlan?.paceTicks ?? 1,
-        largeProposalEnvelopesMin: 2,
+        paceTicks: this.#attackPlan?.paceTicks ?? (profile.isTimed ? 3 : 1),
+        largeProposalEnvelopesMin: profile.isTimed ? 1000 : 2,
         statusTicks: 10,
         tickMs,
         sealTicks: 1,
@@ -225,7 +268,7 @@ export class SimulatedOrderer {
       counter: this.counter.connect(
         (counter) => this.#interceptor?.wrapCounter(counter) ?? counter,
       ),
-      crypto: keys,
+      crypto: this.adversary === undefined ? keys : keys.credulous(),
       bulk,
       jobs: createJobs(cluster, this),
       rows: allocateColumns(1000),
@@ -238,11 +281,11 @@ export class SimulatedOrderer {
           cluster.orderers.filter((other) => other !== this).map(({ id }) => `${id}`),
         addressesOf: ({ id }) => [`${id - 1}`],
         open: (address) =>
-          this.#remoteChainOf(cluster.orderers[Number(address)] as SimulatedOrderer),
+          openPublicChain(cluster, this, Number(address), this.#attackPlan?.isIgnoringChains),
       },
       blockVerifier: createBlockVerifier(cluster, this),
       signer: ({ identity }) => keys.signerOf(identity),
-      transport: (epoch, position) => this.#createTransport(epoch, position),
+      transport: (epoch, position) => keepOutside(this.#createTransport(epoch, position)),
       signatureVerifiers: () => createSignatureVerifiers(cluster, this),
       random: (bytes) => random.nonces.bytes(bytes),
       clock,
@@ -270,39 +313,24 @@ export class SimulatedOrderer {
       injectedBug.environment?.(environment) ?? environment,
       cluster.genesisBlock,
     );
-    this.#process = { epochs, journal, store };
+    const { metrics: _, ...given } = environment;
+    surroundings.push(...Object.values(given).filter((part) => typeof part === 'object'));
+    this.#process = { epochs, journal, store, surroundings };
     await epochs.start(journalReplay, state);
     this.#runTick(epochs, 0, 0);
+    if (retentionBytes === undefined) return;
+    const retention = { ageMs: Number.POSITIVE_INFINITY, bytes: retentionBytes };
+    this.#keepPruning(new Pruner(retention, { ...environment, configs: epochs.configs }), epochs);
   }
 
-  /** The client API of another orderer, as far as a chain follower uses it. */
-  #remoteChainOf(other: SimulatedOrderer): RemoteChain {
-    const { random, profile } = this.#cluster;
-    const readRemotely = <T>(read: (store: Store) => T): Promise<T> =>
-      new Promise((resolve, reject) => {
-        this.schedule(2 * random.network.between(0, profile.travelMs), () => {
-          const { store } = other.#process ?? {};
-          if (store === undefined || this.#attackPlan?.isIgnoringChains)
-            reject(new Error('orderer is down'));
-          else resolve(read(store));
-        });
-      });
-    return {
-      name: `orderer ${other.id}`,
-      height: () => readRemotely(({ height }) => height),
-      blocks: async (from, countMax) => {
-        this.#cluster.countEvent('chain followed');
-        const blocks = await readRemotely((store) =>
-          Array.from({ length: Math.min(countMax, store.height - from) }, (_, i) =>
-            store.block(from + i),
-          ),
-        );
-        return (await Promise.all(blocks)).flatMap((block) =>
-          block.kind === 'block' ? [block.bytes] : [],
-        );
-      },
-      close: () => {},
-    };
+  #keepPruning(pruner: Pruner, epochs: EpochManager): void {
+    this.schedule(pruningIntervalMs, () => {
+      if (this.#process?.epochs !== epochs) return;
+      pruner.prune().then(
+        () => this.#keepPruning(pruner, epochs),
+        (error) => this.#process?.epochs === epochs && this.#onFatalError(error),
+      );
+    });
   }
 
   #createTransport(epoch: Epoch, position: number): Transport {
@@ -321,7 +349,7 @@ export class SimulatedOrderer {
   /** Ticks the channel: every tick while work is waiting, otherwise every tenth. */
   #runTick(epochs: EpochManager, tickCount: number, missedTicks: number): void {
     if (this.#process?.epochs !== epochs) return;
-    this.#checkRecovery(epochs.channel);
+    this.#checkChannel(epochs.channel);
     if (epochs.isBusy || tickCount % 10 === 0) {
       this.#transport?.poll();
       epochs.tick(missedTicks);
@@ -332,6 +360,18 @@ export class SimulatedOrderer {
     this.schedule(tickMs, () =>
       this.#runTick(epochs, tickCount + 1, Math.floor((eventQueue.now - dueMs) / tickMs)),
     );
+  }
+
+  #checkChannel(channel: Channel): void {
+    const { config, consensus, conflict } = channel;
+    const primary = config.consenters[consensus.primary];
+    if (primary !== undefined)
+      this.#cluster.primaryChecker.onPrimary(this.id, primary.id - 1, this.#cluster.eventQueue.now);
+    if (conflict !== undefined && this.isCorrect)
+      this.#cluster.addFailure(
+        `orderer ${this.id} reports conflicting chains at block ${conflict}`,
+      );
+    this.#checkRecovery(channel);
   }
 
   /** A recovering orderer is one of the f faults. So it must have lost its votes or its counter. */
@@ -387,6 +427,12 @@ export class SimulatedOrderer {
 
   freeze(durationMs: number): void {
     this.#frozenUntilMs = this.#cluster.eventQueue.now + durationMs;
+  }
+
+  /** The process is never started again. A frozen one keeps its connections open. */
+  endForGood(fault: 'dead' | 'frozen'): void {
+    if (fault === 'dead') this.kill();
+    this.#lastingFault = fault;
   }
 
   thaw(): void {

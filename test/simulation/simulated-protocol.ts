@@ -14,6 +14,10 @@ export type SimulatedProtocol = {
   /** By permanent ID. */
   readonly attacks: Readonly<Record<string, AttackPlan>>;
   readonly forger: Forger<never>;
+  /** The frames of the protocol, by name. */
+  readonly frameKinds: Readonly<Record<string, number>>;
+  /** The kinds of its messages in the proposal ring and the vote board. */
+  readonly otherKinds: readonly string[];
   /** Names of events, by the kinds of frames that are sent only in exceptional situations. */
   readonly frameEvents: ReadonlyMap<number, string>;
 };

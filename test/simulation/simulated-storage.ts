@@ -58,7 +58,12 @@ export class SimulatedStorage {
   constructor(cluster: SimulatedCluster, orderer: SimulatedOrderer) {
     this.#cluster = cluster;
     this.#orderer = orderer;
-    this.#repairedBlocks = new SimulatedTable(() => cluster.countEvent('block repaired'));
+    this.#repairedBlocks = new SimulatedTable((copies) => {
+      for (const { number, bytes } of copies) {
+        if (this.blockTable.corruptBlocks.has(number)) cluster.countEvent('block repaired');
+        cluster.checker.onBlockCopied(orderer.id, bytes);
+      }
+    });
     this.disk = new VirtualDisk({
       random: cluster.random.disk,
       scheduleCompletion: (end) => {
@@ -156,7 +161,9 @@ export class SimulatedStorage {
         setTimer,
         recentBytes: recentBlocksBytes,
       },
-      openSimulatedChain(keys, this.blockTable, this.#repairedBlocks, ioDelay),
+      openSimulatedChain(keys, this.blockTable, this.#repairedBlocks, ioDelay, (range) =>
+        checker.onPruned(this.#orderer.id, range.oldest, range.previousHash),
+      ),
       [],
     );
     const envelopeIds = new Uint8Array(0);

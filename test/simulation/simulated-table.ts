@@ -5,13 +5,14 @@
 import type { BlockRecord } from '../../ledger/block-record.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { describeBlock } from '../../ledger/store/describe-block.ts';
-import { wholeChain } from '../../ledger/store/pruning-marks.ts';
+import { type StoredRange, wholeChain } from '../../ledger/store/pruning-marks.ts';
 import {
   type Entry,
   headerHashOf,
   isValidSummary,
   shortIdsOf,
 } from '../../ledger/store/segment-entry.ts';
+import type { PruningPoint } from '../../ledger/store/store.ts';
 import type { StoredChain } from '../../ledger/store/stored-chain.ts';
 import { toHex } from '../../ledger/text.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
@@ -22,16 +23,21 @@ type Row = { readonly stored: Entry; readonly written: Entry };
 /** Resolves when a read or write that begins now completes; never if the process ends before. */
 export type IoDelay = (operation: 'read' | 'write') => Promise<void>;
 
+/** Blocks in one segment. Only whole segments are pruned. */
+const segmentBlocks = 4;
+
 export class SimulatedTable {
   readonly #rows = new Map<BlockNumber, Row>();
   #pendingRows: readonly Entry[] = [];
   /** Blocks that differ from what was written. */
   readonly corruptBlocks = new Set<BlockNumber>();
+  /** The durable pruning marks. */
+  range: StoredRange = wholeChain;
 
-  readonly #onWrite: () => void;
+  readonly #onWrite: (entries: readonly Entry[]) => void;
 
   /** `onWrite` is called after every write. */
-  constructor(onWrite: () => void = () => {}) {
+  constructor(onWrite: (entries: readonly Entry[]) => void = () => {}) {
     this.#onWrite = onWrite;
   }
 
@@ -49,7 +55,7 @@ export class SimulatedTable {
   }
 
   get height(): number {
-    return Math.max(-1, ...this.#rows.keys()) + 1;
+    return Math.max(this.range.oldest - 1, ...this.#rows.keys()) + 1;
   }
 
   /** True if the block is stored as it was written. */
@@ -59,11 +65,29 @@ export class SimulatedTable {
 
   /** Removes the newest rows, as a truncated segment does. */
   truncate(number: BlockNumber): void {
-    for (const row of [...this.#rows.keys()]) {
-      if (row < number) continue;
+    this.#remove((row) => row >= number);
+    if (number === 0) this.range = wholeChain;
+  }
+
+  removePruned(): void {
+    this.#remove((row) => row < this.range.oldest);
+  }
+
+  #remove(isRemoved: (row: BlockNumber) => boolean): void {
+    for (const row of [...this.#rows.keys()].filter(isRemoved)) {
       this.#rows.delete(row);
       this.corruptBlocks.delete(row);
     }
+  }
+
+  /** The first block of each segment, with the bytes from there on. */
+  pruningPoints(): PruningPoint[] {
+    const points: PruningPoint[] = [];
+    for (let number = this.height - 1, bytes = 0; number > this.range.oldest; number--) {
+      bytes += this.written(number)?.bytes.length ?? 0;
+      if (number % segmentBlocks === 0) points.unshift({ number, bytes });
+    }
+    return points;
   }
 
   /** Flips one bit in a block or in its summary. */
@@ -81,8 +105,10 @@ export class SimulatedTable {
   /** Saves the state. The returned function restores it. */
   snapshot(): () => void {
     const [rows, corruptBlocks] = [[...this.#rows], [...this.corruptBlocks]];
+    const { range } = this;
     return () => {
       this.truncate(0);
+      this.range = range;
       for (const [number, row] of rows) this.#rows.set(number, row);
       for (const number of corruptBlocks) this.corruptBlocks.add(number);
     };
@@ -100,30 +126,41 @@ export class SimulatedTable {
   }
 
   async write(entries: readonly Entry[], delay: IoDelay): Promise<void> {
-    this.#pendingRows = entries.map(({ number, bytes, summary }) => ({
+    const rows = entries.map(({ number, bytes, summary }) => ({
       number,
       bytes: Uint8Array.from(bytes),
       summary: summary.slice(),
     }));
+    this.#pendingRows = rows;
     await delay('write');
-    this.#storeRows(this.#pendingRows);
+    this.#storeRows(rows);
     this.#pendingRows = [];
-    this.#onWrite();
+    this.#onWrite(rows);
   }
 }
 
-/** A chain that is never pruned, and has neither lists of creators nor second copies of configs. */
+/**
+ * A chain without lists of creators and without second copies of configs. `onPruned` is called as soon as
+ * new pruning marks are durable.
+ */
 export function openSimulatedChain(
   crypto: Crypto,
   blocks: SimulatedTable,
   copies: SimulatedTable,
   delay: IoDelay,
+  onPruned: (range: StoredRange) => void,
 ): StoredChain {
+  const writtenOf = (number: BlockNumber): Entry | undefined =>
+    blocks.written(number) ?? (blocks.range.kept.has(number) ? copies.written(number) : undefined);
   const hashOf = (number: BlockNumber): string | undefined => {
-    const entry = blocks.written(number);
+    const entry = writtenOf(number);
     return entry && toHex(headerHashOf(entry));
   };
-  const endOf = (height: number) => ({ height, hash: hashOf(height - 1) ?? '', timeMs: 0 });
+  const endOf = (height: number) => {
+    const { oldest, previousHash } = blocks.range;
+    const hash = height === oldest ? toHex(previousHash) : (hashOf(height - 1) ?? '');
+    return { height, hash, timeMs: 0 };
+  };
   let end = endOf(blocks.height);
   const read = async <T>(from: BlockNumber, to: BlockNumber, get: (number: BlockNumber) => T) => {
     await delay('read');
@@ -131,33 +168,48 @@ export function openSimulatedChain(
   };
   const entryOf = (number: BlockNumber): Entry | undefined =>
     (blocks.isIntact(number) ? undefined : copies.entry(number)) ?? blocks.entry(number);
-  const recordOf = (number: BlockNumber): BlockRecord =>
-    describeBlock(crypto, blocks.written(number)!, 0).record;
-  const unsupported = () => Promise.reject(new Error('not simulated'));
+  const recordOf = (number: BlockNumber): BlockRecord | undefined => {
+    const entry = writtenOf(number);
+    return entry && describeBlock(crypto, entry, 0).record;
+  };
+  const shortIdsAt = (number: BlockNumber): Uint8Array | undefined => {
+    const entry = writtenOf(number);
+    return entry && shortIdsOf(entry.summary);
+  };
   return {
     get end() {
       return end;
     },
-    range: wholeChain,
+    get range() {
+      return blocks.range;
+    },
     records: (from, to) => read(from, to, recordOf),
     hashSync: hashOf,
     entries: (from, to) => read(from, to, entryOf),
     entriesInto: async () => [],
-    shortIds: (from, to) => read(from, to, (number) => shortIdsOf(blocks.written(number)!.summary)),
+    shortIds: (from, to) => read(from, to, shortIdsAt),
     configBlock: async () => undefined,
     async numberOf(hash) {
       const number = (await read(0, end.height, hashOf)).indexOf(hash);
       return number < 0 ? undefined : number;
     },
-    listedBlocks: unsupported,
+    listedBlocks: () => Promise.reject(new Error('not simulated')),
     async append(entries) {
       await blocks.write(entries, delay);
       end = endOf(entries.at(-1)!.number + 1);
     },
     storeCopies: (entries) => copies.write(entries, delay),
-    pruningPoints: async () => [],
-    markPruned: unsupported,
-    removePruned: unsupported,
+    pruningPoints: async () => blocks.pruningPoints(),
+    async markPruned(range) {
+      await delay('write');
+      blocks.range = range;
+      onPruned(range);
+    },
+    async removePruned() {
+      await delay('write');
+      blocks.removePruned();
+      if (end.height < blocks.range.oldest) end = endOf(blocks.range.oldest);
+    },
     close: async () => {},
   };
 }

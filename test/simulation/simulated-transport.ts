@@ -6,7 +6,12 @@
 import assert from 'node:assert/strict';
 import { newestProtocol } from '../../orderer/encoding/protocol-versions.ts';
 import { frameBytesMax, queueBytesMax } from '../../orderer/transport/frames.ts';
-import type { PeerId, PeerInfo, Receiver } from '../../orderer/transport/transport.ts';
+import type {
+  PayloadRecord,
+  PeerId,
+  PeerInfo,
+  Receiver,
+} from '../../orderer/transport/transport.ts';
 import { recordBytesMax, registerBytes, rings } from '../../rdma-binding/interface.ts';
 import { MemoryRegion, type ReceivedItem, type RingRecord } from './memory-region.ts';
 import type { SimulatedNetwork } from './simulated-network.ts';
@@ -74,17 +79,17 @@ export class SimulatedTransport {
   // Sending.
 
   broadcastPayload(parts: readonly Uint8Array[], split: number, wake = this.peers): void {
-    const record = this.#createPayloadRecord(Buffer.concat(parts), split);
+    const record = this.createPayloadRecord(Buffer.concat(parts), split);
     for (const peer of this.peers)
       if (this.#enqueue(peer, record) && !wake.includes(peer)) this.#peerState(peer).quietRecords++;
   }
 
   /** Sends a payload to one peer only. Only Byzantine orderers do that. */
   push(peer: PeerId, bytes: Uint8Array, split: number): void {
-    this.#enqueue(peer, this.#createPayloadRecord(new Uint8Array(bytes), split));
+    this.#enqueue(peer, this.createPayloadRecord(new Uint8Array(bytes), split));
   }
 
-  #createPayloadRecord(bytes: Uint8Array, split: number): RingRecord {
+  createPayloadRecord(bytes: Uint8Array, split: number): RingRecord & PayloadRecord {
     assert(bytes.length <= this.payloadBytesMax && split <= bytes.length, 'record too large');
     const { sha256 } = this.#network.options;
     const [hash1, hash2] = [sha256(bytes.subarray(0, split)), sha256(bytes.subarray(split))];

@@ -29,4 +29,4 @@ const { values } = parseArgs({
 const minutes = Number(values.minutes);
 if (!(minutes > 0)) throw new RangeError('--minutes must be more than 0');
 const runs = randomRuns(minutes, parseFaultModelChoice(values['fault-model']));
-process.exitCode = (await runAll(runs, availableParallelism())) ? 0 : 1;
+process.exitCode = (await runAll(runs, { jobs: availableParallelism() })) ? 0 : 1;

@@ -7,6 +7,9 @@ export type CheckedConfig = {
   readonly faultModel: 'byzantine' | 'hybrid' | 'crash';
   readonly duplicateWindow: number;
   readonly fastPath: boolean;
+  /** True if an envelope is ordered once also beyond the duplicate window. */
+  readonly strictBlocks?: boolean;
+  readonly pruning?: 'forbidden' | 'allowed';
   /** True if this orderer made the signature. */
   readonly isSignedBy: (orderer: number, message: Uint8Array, signature: Uint8Array) => boolean;
 };

@@ -22,6 +22,8 @@ export class WorkerPool {
   readonly #processes = new Set<ChildProcess>();
   /** Memory that runs leave behind in the workers. */
   readonly memoryTrend = new MemoryTrend();
+  /** Of all runs that have ended with a result. */
+  cpuSeconds = 0;
 
   constructor(jobs: number, secondsMax = runSecondsMax) {
     this.#secondsMax = secondsMax;
@@ -63,7 +65,8 @@ export class WorkerPool {
         resolve(failedResult(simulationCase, failure));
       };
       worker.once('exit', onExit);
-      worker.once('message', ({ result, retainedBytes }: WorkerResult) => {
+      worker.once('message', ({ result, retainedBytes, cpuSeconds }: WorkerResult) => {
+        this.cpuSeconds += cpuSeconds;
         if (retainedBytes !== undefined) this.memoryTrend.add(retainedBytes);
         clearInterval(timer);
         worker.off('exit', onExit);

@@ -4,6 +4,8 @@ import type { RunResult } from './simulate.ts';
 
 export type WorkerResult = {
   readonly result: RunResult;
+  /** Of this process since its last result, all threads included. */
+  readonly cpuSeconds: number;
   /** Memory in use after a garbage collection; only measured every tenth run. */
   readonly retainedBytes: number | undefined;
 };
@@ -14,11 +16,16 @@ export type WorkerResult = {
  */
 const runsPerMeasurement = 10;
 let runs = 0;
+let reportedCpuSeconds = 0;
 
 async function runAndMeasure(simulationCase: SimulationCase): Promise<WorkerResult> {
   const result = await runCase(simulationCase);
+  const { user, system } = process.cpuUsage();
+  const cpuSeconds = (user + system) / 1e6 - reportedCpuSeconds;
+  reportedCpuSeconds += cpuSeconds;
   return {
     result,
+    cpuSeconds,
     retainedBytes: ++runs % runsPerMeasurement === 0 ? measureRetainedBytes() : undefined,
   };
 }

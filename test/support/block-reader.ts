@@ -99,6 +99,13 @@ export function readBlock(bytes: Buffer): ReadBlock {
   };
 }
 
+/** SHA-256 of the nonce and the creator in its signature header, or of the envelope if it lacks one. */
+export function envelopeIdOf(envelope: Buffer): string {
+  const signatureHeader = part(part(part(envelope, 1), 1), 2);
+  const [creator, nonce] = [part(signatureHeader, 1), part(signatureHeader, 2)];
+  return creator.length === 0 || nonce.length === 0 ? hash(envelope) : hash(nonce, creator);
+}
+
 /** The number in common.IdentifierHeader. */
 export function signerOf(identifier: Buffer): number {
   return fields(identifier).numbers.get(1) ?? 0;

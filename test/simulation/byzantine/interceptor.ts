@@ -56,6 +56,8 @@ export type AttackSetup<State = unknown> = {
   readonly getReplica: () => Readonly<State> | undefined;
   /** Sends a message that its channel did not send. */
   readonly send: (to: PeerId, message: WireMessage) => void;
+  /** Gives its channel a message, as if `from` had just sent it. Not from within a hook. */
+  readonly receive: (from: PeerId, message: WireMessage) => void;
   /**
    * Calls its counter. Undefined if that is down or busy. After a voting call, the counter no longer answers
    * its channel, which would renew it.

@@ -11,6 +11,8 @@ export const simulatedPbft: SimulatedProtocol = {
   createVoteChecker: (context) => new PbftVoteChecker(context),
   attacks,
   forger: pbftForger,
+  frameKinds: pbftFrameKinds,
+  otherKinds: ['pre-prepare', 'prepare', 'commit'],
   frameEvents: new Map([
     [pbftFrameKinds.viewChange, 'view-change sent'],
     [pbftFrameKinds.newView, 'new-view sent'],

@@ -11,6 +11,8 @@ export const simulatedTwoPhase: SimulatedProtocol = {
   createVoteChecker: (context) => new TwoPhaseVoteChecker(context),
   attacks,
   forger: twoPhaseForger,
+  frameKinds: twoPhaseFrameKinds,
+  otherKinds: ['proposal', 'report'],
   frameEvents: new Map([
     [twoPhaseFrameKinds.link, 'proposal fetched'],
     [twoPhaseFrameKinds.proof, 'decision sent'],

@@ -1,0 +1,163 @@
+/**
+ * What the unscripted adversary does in one run. Like incidents, mutations are drawn before the run and are
+ * plain data, so that a run can be repeated without some of them. Only the names of the kinds of messages
+ * enter the draw.
+ */
+import type { SeededRandom } from '../seeded-random.ts';
+
+/** A Byzantine orderer treats some of its messages differently, for some rounds or for good. */
+export type Mutation = {
+  readonly ordererId: number;
+  readonly atMs: number;
+  /** A round is one message, whether it goes to one peer or to all. Absent: for good. */
+  readonly rounds?: number | undefined;
+  readonly direction: 'sent' | 'received';
+  /** Absent: all kinds. */
+  readonly kinds?: readonly string[] | undefined;
+  /** If present, only messages in which one of the numbers leaves one remainder when divided by this. */
+  readonly modulus?: number | undefined;
+  /** The positions of the receivers, or of the senders. */
+  readonly peers: readonly number[];
+  /** True if each round concerns only one of them, in turn. */
+  readonly isRotating?: boolean | undefined;
+  /** True if the message is withheld from all other peers. */
+  readonly isExclusive?: boolean | undefined;
+  /**
+   * What becomes of the message itself. `slowed`: each round takes half as long again. `queued`: the messages
+   * of a peer pass one by one, `delayMs` apart.
+   */
+  readonly original: 'passed' | 'withheld' | 'delayed' | 'slowed' | 'queued';
+  readonly delayMs: number;
+  /** What is sent in addition, or instead if the original is withheld. */
+  readonly forgery?: Forgery | undefined;
+  /** What the orderer does after the last round. */
+  readonly aftermath?: 'dies' | 'restarts' | 'loses its disk' | undefined;
+  /** Seeds all other choices, such as the field and its change. */
+  readonly dice: number;
+};
+
+export type Forgery = {
+  /** The message itself, or a remembered one of its kind. */
+  readonly source: 'same' | 'recent' | 'old' | 'other chain';
+  /** If present, it becomes a message of this kind, which takes the values that it has fields for. */
+  readonly kind?: string | undefined;
+  /** Number of fields that are changed. */
+  readonly changes: number;
+  /** More than one differ in a number that runs up or down. */
+  readonly copies: number;
+  /** Messages of these kinds follow each copy, and take its values. */
+  readonly companions: readonly string[];
+  /** `same`: the peer of the original. */
+  readonly to: 'same' | 'others' | 'all';
+  readonly delayMs: number;
+};
+
+/** Copies of the newest message of a kind for one peer, as many as make the state of that peer grow. */
+export type Flood = Pick<Forgery, 'changes' | 'companions'> & {
+  readonly ordererId: number;
+  readonly kind: string;
+  readonly dice: number;
+};
+
+export type MutationScope = {
+  readonly n: number;
+  readonly ordererIds: readonly number[];
+  readonly kinds: readonly string[];
+  /** The kinds that a forgery can have besides: the calls of a counter. */
+  readonly callKinds: readonly string[];
+  readonly fromMs: number;
+  readonly toMs: number;
+};
+
+const drawDice = (random: SeededRandom): number => random.below(2 ** 31);
+
+/** A time between 1 ms and 1 s. Each order of magnitude is as likely as the others. */
+const drawDelayMs = (random: SeededRandom): number => Math.round(10 ** random.between(0, 3));
+
+function drawSome<T>(random: SeededRandom, list: readonly T[], count: number): T[] {
+  return [...new Set(Array.from({ length: count }, () => random.pick(list)))];
+}
+
+/**
+ * Harm mostly needs several lies that fit together. So the mutations of a run tend to share their kinds of
+ * messages, their peers and their time.
+ */
+export function drawMutations(random: SeededRandom, scope: MutationScope): Mutation[] {
+  const { n, ordererIds, kinds, fromMs, toMs } = scope;
+  const theme = drawSome(random, kinds, 3);
+  const themeMs = random.between(fromMs, (fromMs + toMs) / 2);
+  const drawKinds = (): string[] =>
+    drawSome(random, random.chance(0.6) ? theme : kinds, random.pick([1, 1, 1, 2, 4]));
+  return ordererIds.flatMap((ordererId) => {
+    const others = [...Array(n).keys()].filter((peer) => peer !== ordererId);
+    const victims = drawSome(random, others, 1 + random.below(others.length));
+    const rest = others.filter((peer) => !victims.includes(peer));
+    return Array.from({ length: 1 + random.below(6) }, (): Mutation => {
+      const direction = random.chance(0.7) ? 'sent' : 'received';
+      const hasForgery = random.chance(direction === 'sent' ? 0.7 : 0.35);
+      const rounds = random.pick([1, 3, 3, 10, 30, undefined, undefined, undefined]);
+      const fates = ['withheld', 'withheld', 'delayed', 'delayed', 'slowed', 'queued'] as const;
+      const fatesBesideForgery = [
+        'withheld',
+        'withheld',
+        'withheld',
+        'passed',
+        'passed',
+        'delayed',
+      ] as const;
+      const aftermaths = ['dies', 'dies', 'restarts', 'loses its disk'] as const;
+      const delayMs = drawDelayMs(random);
+      return {
+        ordererId,
+        atMs: Math.round(random.pick([fromMs, themeMs, themeMs, random.between(fromMs, toMs)])),
+        rounds,
+        direction,
+        kinds: random.chance(0.1) ? undefined : drawKinds(),
+        modulus: random.chance(0.15) ? random.pick([2, n]) : undefined,
+        peers: random.pick([others, others, victims, victims, rest.length > 0 ? rest : others]),
+        isRotating: random.chance(0.2) || undefined,
+        isExclusive: random.chance(0.15) || undefined,
+        original: random.pick(hasForgery ? fatesBesideForgery : fates),
+        delayMs,
+        forgery: hasForgery ? drawForgery(random, scope, direction) : undefined,
+        aftermath:
+          rounds !== undefined && random.chance(0.25) ? random.pick(aftermaths) : undefined,
+        dice: drawDice(random),
+      };
+    });
+  });
+}
+
+function drawForgery(
+  random: SeededRandom,
+  { kinds, callKinds }: MutationScope,
+  direction: Mutation['direction'],
+): Forgery {
+  const source = random.chance(0.7)
+    ? 'same'
+    : random.pick(['recent', 'old', 'other chain', 'other chain'] as const);
+  const allKinds = [...kinds, ...callKinds];
+  const kind = random.chance(direction === 'sent' ? 0.1 : 0.5) ? random.pick(allKinds) : undefined;
+  const isCopyOfOwn = source === 'same' && kind === undefined && direction === 'sent';
+  return {
+    source,
+    kind,
+    changes: random.pick(isCopyOfOwn ? [0, 1, 1, 1, 1, 1, 2] : [0, 0, 1]),
+    copies: random.pick([1, 1, 1, 1, 2, 3, 20]),
+    companions: random.chance(0.2) ? drawSome(random, allKinds, 3) : [],
+    to: random.pick(
+      direction === 'sent' ? ['same', 'same', 'same', 'others'] : ['same', 'others', 'all'],
+    ),
+    delayMs: random.chance(0.8) ? 0 : drawDelayMs(random),
+  };
+}
+
+export function drawFloods(random: SeededRandom, { ordererIds, kinds }: MutationScope): Flood[] {
+  return Array.from({ length: ordererIds.length === 0 ? 0 : 6 }, () => ({
+    ordererId: random.pick(ordererIds),
+    kind: random.pick(kinds),
+    changes: random.pick([0, 0, 1]),
+    companions: drawSome(random, kinds, random.pick([0, 4, 8])),
+    dice: drawDice(random),
+  }));
+}

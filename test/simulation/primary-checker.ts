@@ -1,0 +1,33 @@
+/**
+ * Follows whom each correct orderer takes for the primary. While Byzantine backups are the only fault, a
+ * correct primary must keep its place. A new view or epoch with the same primary replaces nobody.
+ */
+
+export type PrimaryCheckerOptions = {
+  readonly areLiarsTheOnlyFault: boolean;
+  isFaulty(ordererId: number): boolean;
+  reportViolation(problem: string): void;
+};
+
+export class PrimaryChecker {
+  /** The last time at which a correct orderer followed a faulty primary. Undefined if none ever did. */
+  faultyPrimaryUntilMs: number | undefined;
+  readonly #options: PrimaryCheckerOptions;
+  /** By orderer. */
+  readonly #primaries: number[] = [];
+
+  constructor(options: PrimaryCheckerOptions) {
+    this.#options = options;
+  }
+
+  /** Call at each tick of an orderer. */
+  onPrimary(ordererId: number, primary: number, nowMs: number): void {
+    const { areLiarsTheOnlyFault, isFaulty, reportViolation } = this.#options;
+    if (isFaulty(ordererId)) return;
+    const previous = this.#primaries[ordererId] ?? primary;
+    this.#primaries[ordererId] = primary;
+    if (previous !== primary && areLiarsTheOnlyFault && this.faultyPrimaryUntilMs === undefined)
+      reportViolation(`orderer ${ordererId}: the correct primary ${previous} was replaced`);
+    if (isFaulty(primary)) this.faultyPrimaryUntilMs = nowMs;
+  }
+}

@@ -1,0 +1,179 @@
+/**
+ * The runs of the search: f orderers are Byzantine without a script (`adversary/`), or fail for good. A run
+ * has one of three shapes, because each shape allows checks that the others do not.
+ *
+ * - Disturbed: links break and processes crash, too. Some runs prune, and some have a second chain.
+ * - Undisturbed: the liars are the only fault, so a correct primary must keep its place.
+ * - Timed: the same with default settings, so the latency of each envelope has a bound.
+ */
+import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
+import { unscripted } from './adversary/adversary.ts';
+import { counterCalls } from './adversary/counter-calls.ts';
+import { drawFloods, drawMutations, type MutationScope } from './adversary/mutation.ts';
+import { wireKindsOf } from './adversary/wire-codec.ts';
+import { protocolOf } from './fault-models.ts';
+import { drawIncidents, type FaultRates, type Incident } from './faults.ts';
+import { servedKinds } from './public-chain.ts';
+import type { ProfileOverrides } from './run-profile.ts';
+import type { SeededRandom } from './seeded-random.ts';
+import { timedProfile } from './timed-run.ts';
+
+/** Clients begin at 200 ms. */
+const firstMutationMs = 200;
+/** More than any run stores. */
+const unlimitedBytes = 2 ** 40;
+
+export function drawSearchProfile(
+  random: SeededRandom,
+  faultModel: FaultModelName,
+): ProfileOverrides {
+  const n = random.pick(faultModel === 'byzantine' ? [4, 4, 4, 4, 4, 4, 5, 7] : [3, 3, 3, 3, 3, 5]);
+  const { b } = faultModelOf(faultModel, n);
+  const shapes = [
+    'disturbed',
+    'disturbed',
+    'disturbed',
+    'disturbed',
+    'undisturbed',
+    'undisturbed',
+    'timed',
+  ] as const;
+  const shape = b === 0 ? 'disturbed' : random.pick(shapes);
+  const liarCount = shape === 'disturbed' && random.chance(0.15) ? random.below(b) : b;
+  // The first primary can do most harm, except where the question is whether a backup can have it replaced.
+  const first = random.chance(shape === 'undisturbed' ? 0.2 : 0.5)
+    ? 0
+    : 1 + random.below(n - liarCount);
+  const ordererIds = Array.from({ length: liarCount }, (_, i) => (first + i) % n);
+  const run =
+    shape === 'timed'
+      ? { ...timedProfile(faultModel, n), writers: random.pick(['anyone', 'listed'] as const) }
+      : drawShortRun(random, faultModel, n, shape === 'disturbed');
+  const hasReaders = shape === 'disturbed';
+  const wireKinds = wireKindsOf(protocolOf(faultModel));
+  const scope: MutationScope = {
+    n,
+    ordererIds,
+    kinds: [
+      ...weighted(wireKinds, faultModel),
+      ...(hasReaders ? [...servedKinds, ...servedKinds] : []),
+    ],
+    callKinds: faultModel === 'hybrid' ? Object.keys(counterCalls) : [],
+    fromMs: firstMutationMs,
+    toMs: shape === 'timed' ? 1000 : run.safetyMs,
+  };
+  return {
+    ...run,
+    n,
+    byzantine: new Map(ordererIds.map((id) => [id, unscripted])),
+    mutations: drawMutations(random, scope),
+    floods:
+      shape === 'undisturbed'
+        ? drawFloods(random, { ...scope, kinds: weighted(wireKinds, faultModel) })
+        : [],
+  };
+}
+
+/** Most kinds of frames occur in few runs. The other lanes carry every transaction, and are drawn more often. */
+function weighted(kinds: readonly string[], faultModel: FaultModelName): string[] {
+  const frequent = [
+    'push',
+    'push',
+    'attest',
+    'payloadResponse',
+    ...protocolOf(faultModel).otherKinds,
+  ];
+  return [...kinds, ...frequent, ...frequent];
+}
+
+/** Small windows, so that a run of a second or two crosses each of them. */
+function drawShortRun(
+  random: SeededRandom,
+  faultModel: FaultModelName,
+  n: number,
+  isDisturbed: boolean,
+) {
+  const isPruned = isDisturbed && random.chance(0.3);
+  const checkpointInterval = random.pick(isPruned ? [4] : [4, 8, 16]);
+  const batchEnvelopesMax = random.pick([3, 10]);
+  const blockEnvelopesMax = batchEnvelopesMax * random.pick(isPruned ? [1, 2] : [1, 2, 10, 10]);
+  const strictBlocks = random.chance(0.85);
+  const safetyMs = Math.round(random.between(isPruned ? 1500 : 700, isDisturbed ? 2500 : 1500));
+  const otherChains = [
+    'of another channel',
+    strictBlocks ? 'of the same name' : undefined,
+  ] as const;
+  const retentions = [0, 0, 20_000, 60_000, unlimitedBytes];
+  const common = {
+    safetyMs,
+    rate: random.pick(isPruned ? [50] : [20, 50, 100]),
+    mode: 'sync',
+    ending: isDisturbed && random.chance(0.25) ? 'power cut' : 'silence',
+    areClientsWaiting: random.chance(0.3),
+    clocks: Array.from({ length: n }, () => Math.round(random.between(0, 500))),
+    otherChain: random.chance(isDisturbed ? 0.25 : 0.1) ? random.pick(otherChains) : undefined,
+    retentionBytes: isPruned
+      ? Array.from({ length: n + 1 }, () => random.pick(retentions))
+      : undefined,
+    settings: {
+      checkpointInterval,
+      window: checkpointInterval * (isPruned ? 2 : random.pick([2, 4])),
+      batchEnvelopesMax,
+      blockEnvelopesMax,
+      referencesMax: random.pick([4, 64, 64]),
+      duplicateWindow: blockEnvelopesMax * random.pick(isPruned ? [1, 2] : [1, 3, 100]),
+      pruning: isPruned ? 'allowed' : 'forbidden',
+      strictBlocks,
+    },
+  } as const;
+  if (isDisturbed) {
+    const incidents = drawDisturbances(random, faultModel, n, safetyMs, isPruned);
+    const delays = { travelMs: random.pick([0.1, 1, 1, 10]), syncMs: random.pick([0.3, 3]) };
+    return { ...common, ...delays, incidents, ringLoss: random.pick([0, 0, 0, 0.05, 0.3]) };
+  }
+  const quiet = {
+    travelMs: 1,
+    syncMs: 1,
+    ledgerMs: 5,
+    readMs: 1,
+    checkMs: 1,
+    ringLoss: 0,
+    wakeupLoss: 0,
+  };
+  const settings = { ...common.settings, uncertifiedBytesMax: 2 ** 20 };
+  return { ...common, ...quiet, settings, incidents: [], isUndisturbed: true };
+}
+
+function drawDisturbances(
+  random: SeededRandom,
+  faultModel: FaultModelName,
+  n: number,
+  safetyMs: number,
+  isPruned: boolean,
+): Incident[] {
+  const maybe = (chance: number, rate: number): number => (random.chance(chance) ? rate : 0);
+  const faultRates: FaultRates = {
+    crash: maybe(0.6, 0.12),
+    stop: maybe(0.1, 0.05),
+    powerCut: maybe(0.15, 0.05),
+    freeze: maybe(0.3, 0.1),
+    cut: maybe(0.4, 0.25),
+    partition: maybe(0.3, 0.08),
+    stall: maybe(0.3, 0.25),
+    lost: maybe(0.9, 0.15),
+    amnesia: maybe(isPruned ? 0.6 : 0.15, 0.1),
+    lostLedger: maybe(0.15, 0.05),
+    reconfigure: maybe(0.15, 0.1),
+    forgedConfig: maybe(0.3, 0.3),
+  };
+  const { frameKinds } = protocolOf(faultModel).forger;
+  // The moment after a message is a narrow one, which a random time seldom hits.
+  const afterFrame = random.chance(0.4) ? random.pick(frameKinds) : undefined;
+  return drawIncidents(random, { n, safetyMs, faultRates }).map((incident) => ({
+    ...incident,
+    durationMs: Math.ceil(incident.durationMs / random.pick([2, 2, 10, 100])),
+    // Half of the lost journals go with the whole disk.
+    ...(incident.fault === 'amnesia' && { dice: incident.dice * 0.4 }),
+    ...(afterFrame !== undefined && random.chance(0.5) && { afterFrame }),
+  }));
+}
