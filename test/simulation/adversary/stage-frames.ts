@@ -132,6 +132,8 @@ const codecs: Partial<Record<keyof typeof frameKinds, FrameCodec>> = {
   stateResponse: layout({ sequence: 'u64', channelState: 'rest' }),
   statement: layout({ signer: 'u32', signed: 'bytes', signature: 'bytes' }),
   signatureDemand: layout({ demand: 'u8' }),
+  readIndexRequest: layout({ round: 'u64' }),
+  readIndexResponse: layout({ round: 'u64', sequence: 'u64' }),
 };
 
 /** By the name of the frame. */
