@@ -1,8 +1,9 @@
 /**
  * Block certificates: a quorum of signatures over the block header, in the form that Fabric peers
  * verify (common.Metadata with identifier headers, in the first metadata slot of the block). Anyone
- * with the channel config can verify one. Two valid certificates for one block number always
- * certify the same header, because a correct orderer signs only decided blocks.
+ * with the channel config can verify one. Two valid certificates for one block number of an epoch
+ * certify the same header, because a correct orderer signs only decided blocks. `epoch-nonce.ts`
+ * explains how a signature names its epoch.
  */
 
 import { allocateBytes, joinBytes } from './allocate-bytes.ts';
@@ -90,7 +91,7 @@ export function metadataValue(lastConfig: BlockNumber, consenterMetadata: Uint8A
     .finish();
 }
 
-/** common.IdentifierHeader. `nonce24` is 24 random bytes, by Fabric's convention. */
+/** common.IdentifierHeader. `nonce24` has 24 bytes, by Fabric's convention. */
 export function identifierHeader(consenterId: number, nonce24: Uint8Array): Uint8Array {
   const length =
     uintFieldLength(proto.IdentifierHeader.identifier, consenterId) +

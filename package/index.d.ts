@@ -911,6 +911,10 @@ type BlockNumber = number;
 type ChannelConfig = NextConfig & {
     /** The block that contains this config. */
     readonly block: BlockNumber;
+    /** The header hash of that block. It identifies the chain, and the epoch that the config begins. */
+    readonly hash: Uint8Array;
+    /** True if Fabric's own orderers ordered that block, so that they may have ordered the next ones. */
+    readonly isOrderedByFabric: boolean;
 };
 
 /** A config whose block does not exist yet. */

@@ -14,11 +14,15 @@ ECDSA = ec.ECDSA(hashes.SHA256())
 # The field of the setting `faultModel`, and its values.
 FAULT_MODEL_FIELD = 1013
 ABSENT, BYZANTINE, HYBRID, CRASH = range(4)
+STRICT_BLOCKS_FIELD = 1014
 
 # `signatures`: pairs of identifier header and signature.
 Block = namedtuple("Block", "number previous_hash data_hash envelopes value signatures")
-# `consenters` and `administrators`: the PEM of each by its id. `quorum`: of the consenters.
-Config = namedtuple("Config", "block channel sequence consenters quorum administrators")
+# `consenters` and `administrators`: the PEM of each by its id. `quorum` and `liars`: of the
+# consenters. `nonce`: what a signature under this config has as its nonce.
+Config = namedtuple(
+    "Config", "block channel sequence consenters quorum liars administrators nonce is_strict"
+)
 
 
 def require(condition, reason):
@@ -56,11 +60,11 @@ def entry(group, number, name):
     return next((get(item, 2) for item in repeated(group, number) if get(item, 1) == name), b"")
 
 
-def quorum_of(fault_model, n):
+def quorum_and_liars(fault_model, n):
     if fault_model in (HYBRID, CRASH):
-        return n // 2 + 1
+        return n // 2 + 1, (n - 1) // 2 if fault_model == HYBRID else 0
     require(fault_model in (ABSENT, BYZANTINE), "step 5: the fault model is unknown")
-    return (n + (n - 1) // 3 + 2) // 2
+    return (n + (n - 1) // 3 + 2) // 2, (n - 1) // 3
 
 
 def read_config(block):
@@ -74,13 +78,18 @@ def read_config(block):
     orderers = repeated(get(entry(orderer_group, 3, b"Orderers"), 2), 1)
     metadata = get(entry(orderer_group, 3, b"ConsensusType"), 2, 2)
     admins = repeated(get(entry(group, 4, b"Admins"), 2, 2), 3)
+    quorum, liars = quorum_and_liars(get_integer(metadata, FAULT_MODEL_FIELD), len(orderers))
+    fabric_rule = get(entry(orderer_group, 4, b"VerbatimStrictBlocks"), 2, 2, 1)
     return Config(
         block=block.number,
         channel=get(channel_header, 4),
         sequence=get_integer(config, 1),
         consenters={get_integer(item, 1): get(item, 5) for item in orderers},
-        quorum=quorum_of(get_integer(metadata, FAULT_MODEL_FIELD), len(orderers)),
+        quorum=quorum,
+        liars=liars,
         administrators={index + 1: get(item, 2, 2) for index, item in enumerate(admins)},
+        nonce=b"epoch:" + sha256(header_der(block)).digest()[:18],
+        is_strict=get_integer(metadata, STRICT_BLOCKS_FIELD) == 1 or fabric_rule == b"true",
     )
 
 
@@ -101,6 +110,18 @@ def verify_signature(pem, message, signature):
     return key.public_bytes(
         serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo
     )
+
+
+def verify_chain(config, block, liars):
+    """The part of step 5 that refuses a block that the same keys signed for another chain."""
+    require(block.number > config.block, "step 5: the block is older than its config")
+    channel = get(block.envelopes[0], 1, 1, 1, 4)
+    require(channel == config.channel, "step 5: the block is of another channel")
+    nonces = [get(header, 2) for header, _ in block.signatures]
+    others = [nonce for nonce in nonces if nonce != config.nonce]
+    foreign = [nonce for nonce in others if len(nonce) == 24 and nonce.startswith(b"epoch:")]
+    is_own = not others if config.is_strict else len(foreign) <= liars
+    require(is_own, "step 5: the block is not signed for this chain and epoch")
 
 
 def verify_block(config, block):
@@ -124,10 +145,10 @@ def verify_block(config, block):
     new_config = read_config(block)
     if new_config and creator_and_nonce(block.envelopes[0]) == (b"", block.previous_hash):
         signers = config.administrators
-        needed = len(signers) // 2 + 1
+        needed, liars = len(signers) // 2 + 1, 0
         require(new_config.administrators == signers, "step 3: a restart changes administrators")
     else:
-        signers, needed = config.consenters, config.quorum
+        signers, needed, liars = config.consenters, config.quorum, config.liars
 
     keys = set()
     for header, signature in block.signatures:
@@ -140,8 +161,9 @@ def verify_block(config, block):
 
     require(last_config == (new_config or config).block, "step 5: the last config block is wrong")
     if new_config:
-        is_next = (new_config.channel, new_config.sequence) == (config.channel, config.sequence + 1)
+        is_next = new_config.sequence == config.sequence + 1
         require(is_next, "step 5: the config does not follow the present one")
+    verify_chain(config, block, liars)
     return new_config or config
 
 

@@ -4,8 +4,9 @@
  * its organisations may do (`../fabric/config.ts`).
  */
 
-import { type Block, parseBlock } from '../block.ts';
+import { type Block, headerHash, parseBlock } from '../block.ts';
 import {
+  type Certificate,
   type ConsenterMetadata,
   isOwnCertificate,
   parseCertificate,
@@ -48,6 +49,10 @@ import { type ChannelSettings, fabricSettings, readSettings } from './settings.t
 export type ChannelConfig = NextConfig & {
   /** The block that contains this config. */
   readonly block: BlockNumber;
+  /** The header hash of that block. It identifies the chain, and the epoch that the config begins. */
+  readonly hash: Uint8Array;
+  /** True if Fabric's own orderers ordered that block, so that they may have ordered the next ones. */
+  readonly isOrderedByFabric: boolean;
 };
 
 /** A config whose block does not exist yet. */
@@ -127,11 +132,20 @@ export function channelConfig(crypto: Crypto, configBlockBytes: Uint8Array): Cha
   const [envelope = empty, ...others] = block?.data ?? [];
   if (!block || others.length > 0) throw new Error('not a config block');
   const { number } = block.header;
+  const config = readConfig(crypto, getBytes(envelope, proto.Envelope.payload), timeOfBlock(block));
   return {
-    ...readConfig(crypto, getBytes(envelope, proto.Envelope.payload), timeOfBlock(block)),
+    ...config,
     block: number,
+    hash: Uint8Array.from(headerHash(crypto.sha256, block.header)),
+    isOrderedByFabric: number > 0 && isSignedByFabric(config, parseCertificate(block.metadata)),
   };
 }
+
+/** True for a certificate of Fabric's own orderers, in a channel that they can order. */
+export const isSignedByFabric = (
+  { kind }: ChannelRules,
+  certificate: Certificate | undefined,
+): boolean => kind === 'fabric' && (certificate === undefined || !isOwnCertificate(certificate));
 
 /** True if orderers of this project ordered the block, and not Fabric's own. */
 export function isOwnBlock(bytes: Uint8Array): boolean {

@@ -17,6 +17,7 @@ import {
   signBlock,
 } from '../certificate.ts';
 import type { Crypto, Signer } from '../crypto-interface.ts';
+import { epochNonce } from '../epoch-nonce.ts';
 import { hasSameContent } from '../fabric/config-tree.ts';
 import { empty, equalBytes } from '../protobuf.ts';
 import { channelConfig, orderOf } from './config.ts';
@@ -77,15 +78,18 @@ export function isSameRestart(a: Block, b: Block): boolean {
   return equalBytes(unsigned(a), unsigned(b));
 }
 
-/** Adds the signature of a consenter to a block that `restartBlockError` has accepted. */
+/**
+ * Adds the signature of a consenter to a block that `restartBlockError` has accepted. `epoch`: the header
+ * hash of the config block in force.
+ */
 export function signRestartBlock(
   { header, data, metadata }: Block,
   consenter: SignerName & { readonly signer: Signer },
-  nonce24: Uint8Array,
+  epoch: Uint8Array,
 ): Uint8Array {
   const { value, signatures } = parseCertificate(metadata)!;
   const others = signatures.filter((each) => !isSignerHeader(consenter, each.identifierHeader));
-  const own = signBlock(consenter, nonce24, value, headerDer(header));
+  const own = signBlock(consenter, epochNonce(epoch), value, headerDer(header));
   const signed = certificateMetadata(value, [...others, own], header.number);
   return encodeBlock({ header, data, metadata: signed });
 }

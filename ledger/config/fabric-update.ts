@@ -6,10 +6,12 @@ import { parseEnvelope, parseHeaders, serializedIdentity } from '../envelope.ts'
 import { type FabricConfig, fabricConfigInUse } from '../fabric/config.ts';
 import { hasSameContent } from '../fabric/config-tree.ts';
 import { carryCounters, countersOf } from '../fabric/counters-in-force.ts';
-import { restartUpdate } from '../fabric/restart.ts';
+import { parseConfigEnvelope } from '../fabric/envelopes.ts';
+import { readRestart, restartUpdate } from '../fabric/restart.ts';
 import { proposeUpdate, validateWrappedConfig, wrapConfig } from '../fabric/update.ts';
 import { empty, getMessage } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
+import { toHex } from '../text.ts';
 import {
   type ChannelConfig,
   type ConfigVerdict,
@@ -82,7 +84,15 @@ export function validateFabricConfig(
   // The channel would leave Fabric's rules, which its peers continue to follow.
   if (config.kind !== 'fabric')
     return rejection('config-invalid', 'the Orderer group would have no organisation');
+  if (current.settings.strictBlocks && isRestartOfOtherEpoch(current, headers.data))
+    return rejection('config-unauthorised', 'the restart was requested for another chain or epoch');
   return { kind: 'update', config };
+}
+
+/** `data`: a valid common.ConfigEnvelope. Two chains can have the same name and the same config. */
+function isRestartOfOtherEpoch({ hash }: ChannelConfig, data: Uint8Array): boolean {
+  const restart = readRestart(parseConfigEnvelope(data).lastUpdate!);
+  return restart !== undefined && restart.epoch !== toHex(hash);
 }
 
 /** True if `next` keeps the counters in force, except for the instance of a restarted consenter. */
@@ -125,7 +135,11 @@ export function fabricRestartRequest(
 ): Uint8Array {
   const fabric = rulesOf(crypto, current);
   const hasIdentity = mspId !== '';
-  const lastUpdate = restartUpdate(fabric, { id, nonce }, hasIdentity ? undefined : signer);
+  const lastUpdate = restartUpdate(
+    fabric,
+    { id, nonce, epoch: toHex(current.hash) },
+    hasIdentity ? undefined : signer,
+  );
   const update = proposeUpdate(crypto, fabric, lastUpdate);
   if (update.kind === 'rejected') throw new Error(`restart of ${id}: ${update.why}`);
   const own = { creator: serializedIdentity(mspId, identity), signer };

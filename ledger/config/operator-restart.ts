@@ -17,6 +17,7 @@ import {
 } from '../certificate.ts';
 import type { Crypto, PublicKey, Signer } from '../crypto-interface.ts';
 import { encodeEnvelope, encodePayload, headerTypes } from '../envelope.ts';
+import { epochNonce } from '../epoch-nonce.ts';
 import { bytesField, concat, empty, equalBytes, getBytes, toUtf8 } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { publicKeyId } from '../public-key.ts';
@@ -116,7 +117,7 @@ export function operatorRestartBlock(
     consenterMetadata({ ...lastOrdered, sequence: lastOrdered.sequence + 1 }),
   );
   const signatures = administrators.map((administrator) =>
-    signBlock(administrator, empty, value, headerDer(header)),
+    signBlock(administrator, epochNonce(config.hash), value, headerDer(header)),
   );
   return encodeBlock({
     header,

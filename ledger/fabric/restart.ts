@@ -6,7 +6,8 @@
  * signature for it. The cost is a config block for each restart, at most one in ten seconds.
  *
  * Only the consenter itself can order its restart: it wraps the update with its identity. If the channel lists
- * its TLS certificate only, it signs the update with that key.
+ * its TLS certificate only, it signs the update with that key. The transaction ID of the update, which
+ * peers do not read, names the chain and the epoch.
  */
 
 import type { PublicKey, Signer } from '../crypto-interface.ts';
@@ -23,6 +24,8 @@ export type NamedRestart = {
   readonly id: number;
   /** 24 random bytes, chosen by the consenter for this restart. */
   readonly nonce: Uint8Array;
+  /** Header hash of the config block in force, in hex. Empty in the restarts of earlier versions. */
+  readonly epoch: string;
 };
 
 export type ReadRestart = NamedRestart & {
@@ -39,7 +42,7 @@ const policyPattern = /^VerbatimRestart\.([1-9]\d{0,9})\.([0-9a-f]{48})$/;
  */
 export function restartUpdate(
   config: Pick<FabricConfig, 'channel' | 'channelGroup' | 'sequence'>,
-  { id, nonce }: NamedRestart,
+  { id, nonce, epoch }: NamedRestart,
   tlsSigner?: Signer,
 ): Uint8Array {
   const { channel, sequence } = config;
@@ -49,6 +52,7 @@ export function restartUpdate(
   const payload = encodePayload({
     type: headerTypes.configUpdate,
     channel,
+    txId: epoch,
     timestampMs: 0,
     creator: empty,
     nonce: tlsSigner ? sequenceNonce(sequence + 1) : empty,
@@ -82,5 +86,5 @@ export function readRestart(updateEnvelope: Uint8Array): ReadRestart | undefined
   const nonce = fromHex(digits);
   return id === undefined || nonce === undefined
     ? undefined
-    : { id: Number(id), nonce, payload, signature };
+    : { id: Number(id), nonce, epoch: parseHeaders(payload)?.txId ?? '', payload, signature };
 }

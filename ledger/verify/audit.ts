@@ -1,7 +1,7 @@
 /**
  * Verifies a chain offline, from block 0 and the blocks alone: block numbers, hash links, data
  * hashes, canonical encoding, and for each block a quorum of signatures by the consenters that were
- * configured before it. Blocks that Fabric's Raft orderers wrote have the signatures that its peers
+ * configured before it, for this chain (`foreign-blocks.ts`). Blocks that Fabric's Raft orderers wrote have the signatures that its peers
  * require. `auditNextBlock` follows a chain; `auditBlock` checks a single block.
  */
 import {
@@ -9,7 +9,6 @@ import {
   encodeBlock,
   hashData,
   headerDer,
-  headerHash,
   parseBlock,
   parseRawDataBlock,
   splitBlockData,
@@ -30,6 +29,7 @@ import { isConfigEnvelope } from '../envelope.ts';
 import { isRaftConfig, verifyRaftBlock } from '../fabric/block-signatures.ts';
 import { empty, equalBytes } from '../protobuf.ts';
 import type { NewBlock } from '../store/store.ts';
+import { checkChannelName, checkEpoch } from './foreign-blocks.ts';
 
 /** The newest verified block of a chain, and the config for the block after it. */
 export type ChainHead = {
@@ -83,8 +83,9 @@ export function readGenesis(crypto: Crypto, blockBytes: Uint8Array): Genesis {
     throw new Error('not a valid genesis block');
   }
   const read = channelConfig(crypto, blockBytes);
-  const config = isRaftConfig(crypto, read) ? { ...read, acceptsRaftBlocks: true } : read;
-  const hash = headerHash(crypto.sha256, block.header);
+  const mayBeOfRaft = !read.settings.strictBlocks && isRaftConfig(crypto, read);
+  const config = mayBeOfRaft ? { ...read, acceptsRaftBlocks: true } : read;
+  const { hash } = config;
   const newBlock = { number: 0, headerHash: hash, parts: [blockBytes], envelopeIds: empty };
   return { config, hash, head: { height: 1, tip: hash, config }, newBlock };
 }
@@ -148,6 +149,13 @@ export function auditBlock(
   }
   const next = isConfig ? readNextConfig(crypto, config, block) : config;
   if (typeof next === 'string') return next;
+  if (header.number <= config.block)
+    return `${name} does not come after config block ${config.block}`;
+  const liarsMax = isRestart ? 0 : config.faultModel.b;
+  const foreign =
+    checkChannelName(config, data) ??
+    (isRaftBlock ? undefined : checkEpoch(config, certificate, liarsMax));
+  if (foreign !== undefined) return `${name} ${foreign}`;
   // Only the first blocks of a chain can be of Fabric's orderers.
   const isAccepting = next.acceptsRaftBlocks === true;
   const inForce = isRaftBlock === isAccepting ? next : { ...next, acceptsRaftBlocks: isRaftBlock };

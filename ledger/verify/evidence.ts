@@ -6,7 +6,7 @@
  * There can be no evidence against a correct orderer. Each statement names its chain (by the config
  * block in force, or by the parent of its block), so that statements about two chains do not
  * contradict each other. And a correct orderer stores what it signed; if it may have lost that, it
- * stops signing.
+ * stops signing. Evidence counts only in the epoch of its statements (`evidence-scope.ts`).
  *
  * In the fault model `hybrid`, votes are reports that a trusted counter signs. A sound counter has one
  * head for each vote of an epoch, whatever its orderer asks of it. Two heads prove that the counter was
@@ -23,6 +23,7 @@ import { ed25519Pem } from '../public-key.ts';
 import { fromBase64, toBase64, toHex } from '../text.ts';
 import type { BlockNumber } from '../types.ts';
 import { auditBlocks, readGenesis } from './audit.ts';
+import { areOfEpoch } from './evidence-scope.ts';
 
 /** Signed bytes, and the signature of an orderer or its counter. */
 export type SignedStatement = { readonly signed: Uint8Array; readonly signature: Uint8Array };
@@ -56,6 +57,8 @@ export type ParsedStatement = {
   /** Kind, chain and subject. A correct orderer never signs two contents for the same subject. */
   readonly subject: string;
   readonly content: string;
+  /** Of a block: the header that names the signer, and by its nonce the epoch. */
+  readonly signerHeader: Uint8Array | undefined;
 };
 
 const hashBytes = 32;
@@ -117,22 +120,24 @@ export function parseStatement(signed: Uint8Array): ParsedStatement | undefined 
   const layout = locateStatement(signed);
   if (layout === undefined) return undefined;
   const { kind, subjectAt, subjectEnd, contentAt } = layout;
-  if (kind === 'block' && !isBlockStatement(signed)) return undefined;
+  const signerHeader = kind === 'block' ? readBlockSigner(signed) : undefined;
+  if (kind === 'block' && signerHeader === undefined) return undefined;
   const text = (from: number, to?: number): string => toHex(signed.subarray(from, to));
   return {
     kind,
     chain: text(subjectAt, subjectAt + hashBytes),
     subject: `${kind} ${text(subjectAt, subjectEnd)}`,
     content: text(contentAt),
+    signerHeader,
   };
 }
 
 /**
- * True for a concatenation of metadata value, identifier header and block header. Its parts must
- * re-encode to the same bytes: otherwise a client could have an orderer sign an envelope that reads
- * like a block.
+ * The identifier header in a concatenation of metadata value, identifier header and block header. Undefined
+ * unless these parts re-encode to the same bytes: otherwise a client could have an orderer sign an envelope
+ * that reads like a block.
  */
-function isBlockStatement(signed: Uint8Array): boolean {
+function readBlockSigner(signed: Uint8Array): Uint8Array | undefined {
   const fields = new FieldReader(signed);
   const lastConfig = new FieldReader(
     fields.message(proto.OrdererBlockMetadata.lastConfig) ?? empty,
@@ -149,9 +154,9 @@ function isBlockStatement(signed: Uint8Array): boolean {
   const number = der.subarray(4, 4 + (der[3] ?? 0)).reduce((sum, byte) => 256 * sum + byte, 0);
   const previousHash = der.slice(-2 * hashBytes - 2, -hashBytes - 2);
   const dataHash = der.slice(-hashBytes);
-  if (!Number.isSafeInteger(number) || previousHash.length < hashBytes) return false;
+  if (!Number.isSafeInteger(number) || previousHash.length < hashBytes) return undefined;
   const header = headerDer({ number, previousHash, dataHash });
-  return equalBytes(signedBytes(value, identifier, header), signed);
+  return equalBytes(signedBytes(value, identifier, header), signed) ? identifier : undefined;
 }
 
 /** The key that verifies the reports of a consenter's counter; undefined if it has none. */
@@ -211,6 +216,8 @@ export function verifyEvidence(
     const configBlocks = [...(members?.blocks ?? [])].map(decodeBytes);
     const head = auditBlocks(crypto, readGenesis(crypto, genesisBlockBytes).head, configBlocks);
     if (typeof head === 'string') throw new Error(head);
+    if (head.config.block !== head.height - 1)
+      throw new Error(`block ${head.height - 1} is not a config block`);
     const signer = head.config.consenters.find(({ id }) => id === consenter);
     if (signer === undefined)
       throw new Error(`consenter ${consenter} is not in the channel config`);
@@ -224,11 +231,8 @@ export function verifyEvidence(
     if (!first || !second || others.length > 0) throw new Error('expected two valid statements');
     const isContradiction = first.subject === second.subject && first.content !== second.content;
     if (!isContradiction) throw new Error('the two statements do not contradict each other');
-    // Two blocks with one parent, or two heads for one vote, are a fault under any config.
-    const namesConfig = first.kind !== 'block' && first.kind !== 'report';
-    if (namesConfig && first.chain !== toHex(head.tip)) {
+    if (!areOfEpoch(crypto, configBlocks.at(-1) ?? genesisBlockBytes, [first, second]))
       throw new Error('the statements were signed under another config');
-    }
     return { ok: true, consenter: consenter as number, kind: first.kind };
   } catch (error) {
     return { ok: false, why: (error as Error).message };

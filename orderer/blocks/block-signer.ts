@@ -5,13 +5,16 @@
  * made in different views can be combined. Next step: `certifier.ts` collects a quorum.
  */
 import { type SignerName, signBlock } from '../../ledger/certificate.ts';
+import { epochNonce } from '../../ledger/epoch-nonce.ts';
 import type { BlockSignature } from '../../ledger/types.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import type { Services } from '../services/services.ts';
 import type { SignatureDemand } from './signature-demand.ts';
-import { nonceBytes, type SignedBlock, signatureFrame } from './signature-frames.ts';
+import { type SignedBlock, signatureFrame } from './signature-frames.ts';
 
-export type SignerDependencies = Pick<Services, 'signer' | 'random'> & {
+export type SignerDependencies = Pick<Services, 'signer'> & {
+  /** Each signature names the epoch by this ID. */
+  readonly epoch: { readonly id: Uint8Array };
   readonly signatories: readonly SignerName[];
   readonly demand: Pick<SignatureDemand, 'isUrgent'>;
   readonly port: {
@@ -33,6 +36,7 @@ export class BlockSigner {
   readonly #self: ReplicaId;
   readonly #others: readonly ReplicaId[];
   readonly #dependencies: SignerDependencies;
+  readonly #nonce: Uint8Array;
   /** Those of the blocks since the last `signAll`, oldest first. */
   #recent: OwnSignature[] = [];
   /** How many of them were compared with the present demand. */
@@ -42,6 +46,7 @@ export class BlockSigner {
     this.#self = self;
     this.#others = [...dependencies.signatories.keys()].filter((peer) => peer !== self);
     this.#dependencies = dependencies;
+    this.#nonce = epochNonce(dependencies.epoch.id);
   }
 
   /** True while a later tick may have signatures to send. */
@@ -58,15 +63,10 @@ export class BlockSigner {
   /** Signs the block, unless that was done before. */
   sign(own: OwnSignature): BlockSignature {
     if (own.signature !== undefined) return own.signature;
-    const { signatories, signer, random } = this.#dependencies;
+    const { signatories, signer } = this.#dependencies;
     const { id, creator } = signatories[this.#self] as SignerName;
     const { metadataValue, headerDer } = own.block;
-    own.signature = signBlock(
-      { id, creator, signer },
-      random(nonceBytes),
-      metadataValue,
-      headerDer,
-    );
+    own.signature = signBlock({ id, creator, signer }, this.#nonce, metadataValue, headerDer);
     return own.signature;
   }
 

@@ -23,9 +23,9 @@ export type CertificationOptions = CertifierOptions & SigningPaceOptions & { rea
 
 export type CertificationDependencies = Pick<
   CertifierDependencies,
-  'signatories' | 'equivocationDetector' | 'trace' | 'verifyAll'
+  'signatories' | 'epoch' | 'equivocationDetector' | 'trace' | 'verifyAll'
 > &
-  Pick<Services, 'store' | 'signer' | 'random' | 'afterAnswers' | 'bufferPool'> & {
+  Pick<Services, 'store' | 'signer' | 'afterAnswers' | 'bufferPool'> & {
     readonly port: CertificationPort;
   };
 

@@ -7,6 +7,7 @@
 import { joinBytes } from '../../ledger/allocate-bytes.ts';
 import { type SignerName, signedBytes, signerHeader } from '../../ledger/certificate.ts';
 import { type PublicKey, verifyEach } from '../../ledger/crypto-interface.ts';
+import { epochNonce, nonceBytes } from '../../ledger/epoch-nonce.ts';
 import { equalBytes, hasBytesAt } from '../../ledger/protobuf.ts';
 import type { BlockSignature } from '../../ledger/types.ts';
 import type { ReplicaId } from '../consensus/types.ts';
@@ -15,7 +16,6 @@ import type { Services } from '../services/services.ts';
 import type { DecidedBlock } from './assembler.ts';
 import type { BlockSigner, OwnSignature } from './block-signer.ts';
 import {
-  nonceBytes,
   noSignature,
   readSignatureFrame,
   type SignatureFrame,
@@ -26,6 +26,7 @@ export type Signatory = SignerName & { readonly key: PublicKey };
 
 export type CertifierDependencies = Pick<Services, 'trace' | 'verifyAll'> & {
   readonly signatories: readonly Signatory[];
+  readonly epoch: { readonly id: Uint8Array };
   readonly equivocationDetector: EquivocationDetector;
   readonly blockSigner: Pick<BlockSigner, 'sign'>;
   /** This replica has sent a signature in its own name that is not valid. */
@@ -36,6 +37,8 @@ export type CertifierOptions = {
   readonly self: ReplicaId;
   readonly quorum: number;
   readonly window: number;
+  /** The channel setting: only signatures that name this epoch count. */
+  readonly strictBlocks?: boolean;
 };
 
 type ReceivedSignature = { readonly replica: ReplicaId; readonly frame: SignatureFrame };
@@ -92,6 +95,8 @@ export class Certifier {
   /** By replica: the header that names it, without the nonce. */
   readonly #prefixes: readonly Uint8Array[];
   readonly #headerBytesMax: number;
+  /** Undefined if a signature counts whatever its nonce is. */
+  readonly #requiredNonce: Uint8Array | undefined;
   /**
    * Both lists are by block number, from `#nextNumber` on. They are no Maps: the tables that a Map has
    * outgrown keep their values alive until the next full garbage collection, which were 4 kB for each block.
@@ -110,6 +115,7 @@ export class Certifier {
       signerHeader(signatory, new Uint8Array(nonceBytes)).slice(0, -nonceBytes),
     );
     this.#headerBytesMax = nonceBytes + Math.max(0, ...this.#prefixes.map(({ length }) => length));
+    this.#requiredNonce = options.strictBlocks ? epochNonce(dependencies.epoch.id) : undefined;
     this.#nextNumber = height;
   }
 
@@ -226,6 +232,11 @@ export class Certifier {
     const { metadataValue, headerDer, number } = uncertified.block;
     if (uncertified.signers.includes(replica) || this.#isComplete(uncertified)) {
       this.#explain('duplicate, or a quorum has signed', replica, number);
+      return false;
+    }
+    const [header, nonce] = [frame.identifierHeader, this.#requiredNonce];
+    if (nonce !== undefined && !hasBytesAt(header, header.length - nonceBytes, nonce)) {
+      this.#explain('the signature does not name this epoch', replica, number);
       return false;
     }
     if (equalBytes(frame.headerDer, headerDer) && equalBytes(frame.metadataValue, metadataValue))

@@ -8,9 +8,9 @@
  */
 import { copyBytes } from '../../ledger/allocate-bytes.ts';
 import { headerDer, parseBlock } from '../../ledger/block.ts';
-import { parseCertificate } from '../../ledger/certificate.ts';
-import { empty, FieldReader } from '../../ledger/protobuf.ts';
-import { proto } from '../../ledger/protobuf-fields.ts';
+import { isSignerHeader, parseCertificate, type SignerName } from '../../ledger/certificate.ts';
+import { nonceBytes, nonceOf } from '../../ledger/epoch-nonce.ts';
+import { empty } from '../../ledger/protobuf.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import type { BlockSignature } from '../../ledger/types.ts';
 import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
@@ -34,7 +34,6 @@ const bytesPerResponseMax = 4 * 2 ** 20;
 const metadataValueBytesMax = 128;
 const headerDerBytesMax = 128;
 const signatureBytesMax = 80;
-export const nonceBytes = 24;
 /** Block number, flag, and four lengths. */
 const fixedBytes = 8 + 1 + 4 * 4;
 /** The longest frame, without the header that names the signer. */
@@ -83,24 +82,28 @@ export function readSignatureFrame(
 }
 
 /**
- * True if the nonce has the usual length. A Byzantine replica can put a signature with a longer
- * nonce into a certificate without invalidating it. Such a signature must not be forwarded: the
- * receiver would take this replica for faulty.
+ * True if a replica of this epoch accepts a frame with this signature. A valid certificate can have others:
+ * those of an administrator or of another epoch's consenter, or one to which a Byzantine replica gave a
+ * longer nonce. The receiver would take the replica that forwards them for faulty.
  */
-function hasStandardNonce({ consenter, identifierHeader }: BlockSignature): boolean {
-  const header = new FieldReader(identifierHeader);
-  if (consenter === 0) header.bytes(proto.SignatureHeader.creator);
-  else header.uint(proto.IdentifierHeader.identifier);
-  return header.bytes(proto.IdentifierHeader.nonce).length === nonceBytes;
+function isForwardable(
+  { identifierHeader }: BlockSignature,
+  signatories: readonly SignerName[],
+): boolean {
+  return (
+    nonceOf(identifierHeader).length === nonceBytes &&
+    signatories.some((signatory) => isSignerHeader(signatory, identifierHeader))
+  );
 }
 
 /**
  * Answers a request for signatures: returns those of the requested block and of the following ones,
- * as frames.
+ * as frames. `signatories`: the consenters of the running epoch.
  */
 export async function readSignatures(
   request: Uint8Array,
   store: Pick<Store, 'block'>,
+  signatories: readonly SignerName[],
 ): Promise<Uint8Array[]> {
   const frames: Uint8Array[] = [];
   const first = new ByteReader(request).u64();
@@ -112,7 +115,8 @@ export async function readSignatures(
     const { value: metadataValue, signatures } = certificate;
     const signed = { number, metadataValue, headerDer: headerDer(block.header) };
     for (const signature of signatures)
-      if (hasStandardNonce(signature)) frames.push(signatureFrame(signed, signature, false));
+      if (isForwardable(signature, signatories))
+        frames.push(signatureFrame(signed, signature, false));
     bytes += found.bytes.length;
     if (bytes >= bytesPerResponseMax) break;
   }

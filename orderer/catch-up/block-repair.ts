@@ -1,6 +1,6 @@
 /**
  * Replaces damaged blocks of the ledger by copies from other orderers. A copy is accepted if it is
- * signed by a quorum, which signs only one block of each number. The store never returns a damaged
+ * signed by a quorum and fits the hashes that the ledger still has. The store never returns a damaged
  * block; a reader can await its repair with `waitForRepair`.
  */
 import type { BlockNumber } from '../../ledger/types.ts';
@@ -10,7 +10,7 @@ import { ByteWriter } from '../encoding/bytes.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
 import type { Services } from '../services/services.ts';
 import type { Transport } from '../transport/transport.ts';
-import { type VerificationContext, verifyBlock } from '../verification/received-blocks.ts';
+import { type VerificationContext, verifyCopy } from '../verification/received-blocks.ts';
 import { blocksPerResponseMax, decodeBlocksResponse } from './peer-source.ts';
 
 export type BlockRepairDependencies = VerificationContext &
@@ -136,7 +136,12 @@ export class BlockRepair {
       if (!this.#isConfigKnown(response.from + i, verified)) break;
       // A copy, because the config in a block keeps views of it.
       const copy = new Uint8Array(bytes);
-      const block = verifyBlock(this.#dependencies, response.from + i, copy);
+      const block = verifyCopy(
+        this.#dependencies,
+        response.from + i,
+        copy,
+        verified.at(-1)?.newBlock,
+      );
       if (typeof block === 'string') {
         const { log } = this.#dependencies;
         log({

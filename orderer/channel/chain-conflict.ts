@@ -11,9 +11,10 @@ import {
 } from '../blocks/signature-frames.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
 import type { ReplicaRunner } from '../replica/replica-runner.ts';
-import type { Services } from '../services/services.ts';
-import type { TurnPort } from './dependencies.ts';
+import type { ChannelDependencies, TurnPort } from './dependencies.ts';
 import type { Peers } from './peers.ts';
+
+type ConflictServices = Pick<ChannelDependencies, 'store' | 'log' | 'epoch'>;
 
 type ConflictStages = {
   readonly replica: ReplicaRunner;
@@ -25,10 +26,10 @@ export class ChainConflict {
   /** The number of a certified block that differs from that of the other orderers. */
   number: BlockNumber | undefined;
   readonly #stages: ConflictStages;
-  readonly #services: Pick<Services, 'store' | 'log'>;
+  readonly #services: ConflictServices;
   readonly #port: TurnPort;
 
-  constructor(stages: ConflictStages, services: Pick<Services, 'store' | 'log'>, port: TurnPort) {
+  constructor(stages: ConflictStages, services: ConflictServices, port: TurnPort) {
     this.#stages = stages;
     this.#services = services;
     this.#port = port;
@@ -51,7 +52,8 @@ export class ChainConflict {
     const { blocks, peers } = this.#stages;
     // The chains may have separated earlier.
     const request = signatureRequest(Math.max(1, number + 1 - blocksPerResponseMax));
-    for (const frame of await readSignatures(request, this.#services.store))
+    const { store, epoch } = this.#services;
+    for (const frame of await readSignatures(request, store, epoch.config.consenters))
       blocks.certification.onSignature(peers.self, frame);
     peers.broadcast(frameKinds.blockSignature, request);
     this.#port.scheduleTurn();

@@ -257,8 +257,8 @@ export class Channel implements Receiver {
     const outcome = blocks.certification.onSignature(peer, frame);
     if (outcome === 'request') {
       const request = Uint8Array.from(frame);
-      const { store } = this.#dependencies;
-      catchUp.serve(peer, frameKinds.blockSignature, () => readSignatures(request, store));
+      const read = () => readSignatures(request, this.#dependencies.store, this.config.consenters);
+      catchUp.serve(peer, frameKinds.blockSignature, read);
     }
     return outcome !== 'malformed';
   }

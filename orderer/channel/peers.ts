@@ -1,6 +1,7 @@
 /** The other orderers of an epoch: sends frames to all, and reports and disconnects faulty ones. */
 
 import { counterKeyOf } from '../../ledger/verify/evidence.ts';
+import { areOfEpoch } from '../../ledger/verify/evidence-scope.ts';
 import type { ConsensusStatus } from '../consensus/status.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
@@ -19,7 +20,7 @@ export class Peers {
   readonly #dependencies: ChannelDependencies;
 
   constructor(consensus: ConsensusStatus, dependencies: ChannelDependencies) {
-    const { config, protocol } = dependencies.epoch;
+    const { config, configBlock, protocol } = dependencies.epoch;
     const keys = config.consenters.map(({ key }) => key);
     this.#consensus = consensus;
     this.#dependencies = dependencies;
@@ -30,6 +31,7 @@ export class Peers {
       keys,
       protocol.statementsMax,
       {
+        areOfEpoch: (statements) => areOfEpoch(dependencies.crypto, configBlock, statements),
         onEquivocation: (equivocation) => this.#onEquivocation(equivocation),
         broadcast: (frame) => this.broadcast(frameKinds.statement, frame),
       },

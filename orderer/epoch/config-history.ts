@@ -10,7 +10,7 @@ import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
-import { keptBlocks } from './chain-start.ts';
+import { type ChainStartContext, keptBlocks } from './chain-start.ts';
 
 export class ConfigHistory {
   /** Ascending. */
@@ -26,6 +26,20 @@ export class ConfigHistory {
   at(number: BlockNumber): ChannelConfig {
     const config = this.#configs.findLast(({ block }) => block < number);
     return config ?? (this.#configs[0] as ChannelConfig);
+  }
+
+  /** What the ledger knows that the blocks from this number on must fit. */
+  async contextAt(
+    crypto: Crypto,
+    store: Pick<Store, 'block'>,
+    number: BlockNumber,
+  ): Promise<ChainStartContext> {
+    const found = await store.block(number - 1);
+    return {
+      crypto,
+      config: this.at(number),
+      previous: found.kind === 'block' ? found.bytes : undefined,
+    };
   }
 
   /** The configs up to the one in this block, ascending. */

@@ -6,7 +6,7 @@
  * while the connections are set up again and the waiting envelopes are validated and sealed again.
  */
 
-import { headerHash, parseBlock } from '../../ledger/block.ts';
+import { parseBlock } from '../../ledger/block.ts';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { type ChannelConfig, channelConfig, orderOf } from '../../ledger/config/config.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
@@ -36,10 +36,9 @@ export function epochFromBlock(
 ): Epoch {
   const config = channelConfig(crypto, configBlock);
   const block = parseBlock(configBlock)!;
-  const id = headerHash(crypto.sha256, block.header);
   const protocol = select(config);
   const board = new VoteBoard(protocol.votes, config.faultModel.n, config.settings.window);
-  return { id, configBlock, config, protocol, board, ...orderOf(block) };
+  return { id: config.hash, configBlock, config, protocol, board, ...orderOf(block) };
 }
 
 /** The parameters for encoding and decoding messages of this epoch. */

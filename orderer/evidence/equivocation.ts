@@ -11,6 +11,7 @@
 import type { PublicKey } from '../../ledger/crypto-interface.ts';
 import {
   locateStatement,
+  type ParsedStatement,
   parseStatement,
   type SignedStatement,
   type StatementKind,
@@ -46,6 +47,8 @@ export type Equivocation = {
 };
 
 export interface EquivocationPort {
+  /** False for statements of another chain or epoch, which a Byzantine orderer can forward. */
+  areOfEpoch(statements: readonly [ParsedStatement, ParsedStatement]): boolean;
   /** The first evidence of this kind against this orderer. */
   onEquivocation(equivocation: Equivocation): void;
   /** Sends a statement frame to all other orderers. */
@@ -129,6 +132,7 @@ export class EquivocationDetector {
     // The previous statement may be a forgery: its signature has not been verified yet.
     known.set(index, statement);
     if (!this.#isAuthentic(signer, previous)) return;
+    if (!this.#port.areOfEpoch([parseStatement(previous.signed)!, parseStatement(signed)!])) return;
     this.#reported.add(known);
     this.#broadcast(signer, previous);
     this.#broadcast(signer, statement);

@@ -10,7 +10,7 @@ import { empty } from '../../ledger/protobuf.ts';
 import { Download } from '../catch-up/download.ts';
 import { type BlockTarget, type FetchListener, ledgerPort } from '../catch-up/ledger-port.ts';
 import type { Services } from '../services/services.ts';
-import { verifyBlock } from '../verification/received-blocks.ts';
+import { verifyCopy } from '../verification/received-blocks.ts';
 import { PrunedGap, type PrunedGapDependencies, type PrunedSource } from './pruned-gap.ts';
 
 /** The chain as another orderer serves it. */
@@ -199,7 +199,7 @@ export class ChainFollower {
     for (const number of configs.unreadableBlocks) {
       const { blockBytesMax } = configs.at(number).settings;
       const [bytes = empty] = await chain.blocks(number, 1, 2 * blockBytesMax);
-      const verified = verifyBlock(this.#dependencies, number, bytes);
+      const verified = verifyCopy(this.#dependencies, number, bytes);
       if (typeof verified === 'string') throw new Error(verified);
       // A response of another orderer may have repaired it meanwhile.
       if (this.#isClosed || !configs.unreadableBlocks.includes(number)) continue;

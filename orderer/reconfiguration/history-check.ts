@@ -2,7 +2,8 @@
  * Before an orderer votes after a start, it reads from the public chains of the others whether they
  * have blocks that it signed and has forgotten. Then its folder is an old copy, such as a restored
  * snapshot of its disk (protocol.md §9). Its own signature proves that, so that a single orderer
- * with newer blocks is enough, even one in a later epoch.
+ * with newer blocks is enough, even one in a later epoch. But the same key signs the blocks of other
+ * channels, so the block must be shown to belong to this chain.
  */
 import { headerDer, parseRawDataBlock } from '../../ledger/block.ts';
 import {
@@ -12,7 +13,9 @@ import {
   signedBytes,
 } from '../../ledger/certificate.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
+import { epochNamedBy } from '../../ledger/epoch-nonce.ts';
 import type { Sequence } from '../consensus/types.ts';
+import { type ChainStartContext, verifyChainStart } from '../epoch/chain-start.ts';
 import type { Log } from '../observability/log.ts';
 import type { RemoteChain, RemoteChains } from './chain-follower.ts';
 
@@ -37,6 +40,8 @@ export type HistoryCheckDependencies = Pick<RemoteChains, 'addressesOf' | 'open'
   readonly responsesMin: number;
   /** The first block that may be a forgotten one. */
   readonly height: number;
+  /** What the own ledger knows of the chain below `height`. */
+  readonly readContext: () => Promise<ChainStartContext>;
   /** The highest sequence in the own journal. The replica signs no later one during the check. */
   readonly lastSequence: Sequence;
   /**
@@ -54,6 +59,8 @@ export class HistoryCheck {
   /** Orderers that have not responded. */
   readonly #missing: Set<Consenter>;
   readonly #pending = new Set<Consenter>();
+  /** The addresses whose foreign blocks are in the log. */
+  readonly #reported = new Set<string>();
   /** The ticks in which `lacksQuorum` was false. Only these count towards the timeouts. */
   #ticks = 0;
   #ticksWithoutQuorum = 0;
@@ -110,7 +117,7 @@ export class HistoryCheck {
         this.#missing.delete(consenter);
         break;
       } catch {
-        // It is down or still starting; or another address works.
+        // It is down or still starting, or its blocks prove nothing; or another address works.
       }
       chain.close();
       this.#chains.delete(chain);
@@ -124,29 +131,76 @@ export class HistoryCheck {
     if (remoteHeight <= height) return false;
     for (const from of new Set([height, Math.max(height, remoteHeight - blocksMax)])) {
       const blocks = await chain.blocks(from, blocksMax, bytesMax);
-      if (blocks.some((bytes) => isForgotten(bytes, this.#dependencies))) return true;
+      for (const bytes of blocks) {
+        const forgotten = findForgotten(bytes, this.#dependencies);
+        if (forgotten === undefined) continue;
+        await this.#requireOwnChain(chain, forgotten);
+        return true;
+      }
     }
     return false;
   }
+
+  /**
+   * Throws unless the signature is for this chain. If it is for a later epoch or names none, the config
+   * blocks of the source must connect its block to the own ledger.
+   */
+  async #requireOwnChain(
+    chain: RemoteChain,
+    { number, bytes, signerHeader }: Forgotten,
+  ): Promise<void> {
+    const { height, readContext, log } = this.#dependencies;
+    const context = await readContext();
+    if (epochNamedBy(signerHeader, context.config.hash) === 'this') return;
+    const start = await verifyChainStart(context, height, number, async (other) =>
+      other === number ? bytes : (await chain.blocks(other, 1, bytesMax))[0],
+    );
+    if (
+      typeof start !== 'string' &&
+      epochNamedBy(signerHeader, start.head.config.hash) !== 'another'
+    )
+      return;
+    const why =
+      typeof start === 'string' ? start : `block ${number} is signed for another chain or epoch`;
+    if (!this.#reported.has(chain.name))
+      log({
+        level: 'warn',
+        message: 'history check: blocks of another chain',
+        from: chain.name,
+        why,
+      });
+    this.#reported.add(chain.name);
+    throw new Error(why);
+  }
 }
 
-/** True if `self` has signed this block, and neither its ledger nor its journal accounts for that. */
-export function isForgotten(
+/** A block, and the header of this orderer's signature in it. */
+type Forgotten = {
+  readonly number: number;
+  readonly bytes: Uint8Array;
+  readonly signerHeader: Uint8Array;
+};
+
+type Remembered = Pick<HistoryCheckDependencies, 'self' | 'height' | 'lastSequence'>;
+
+/** True if `self` has signed this block of the own chain, and neither its ledger nor its journal accounts for that. */
+export const isForgotten = (bytes: Uint8Array, remembered: Remembered): boolean =>
+  findForgotten(bytes, remembered) !== undefined;
+
+function findForgotten(
   bytes: Uint8Array,
-  {
-    self,
-    height,
-    lastSequence,
-  }: Pick<HistoryCheckDependencies, 'self' | 'height' | 'lastSequence'>,
-): boolean {
+  { self, height, lastSequence }: Remembered,
+): Forgotten | undefined {
   const block = parseRawDataBlock(bytes);
   const certificate = block && parseCertificate(block.metadata);
-  if (block === undefined || certificate === undefined) return false;
+  if (block === undefined || certificate === undefined) return undefined;
   const { value, consenterMetadata, signatures } = certificate;
   const sequence = parseConsenterMetadata(consenterMetadata)?.sequence ?? 0;
   const { number } = block.header;
-  if (sequence <= lastSequence || number < height) return false;
+  if (sequence <= lastSequence || number < height) return undefined;
   const own = signatures.find(({ identifierHeader }) => isSignerHeader(self, identifierHeader));
-  const signed = own && signedBytes(value, own.identifierHeader, headerDer(block.header));
-  return own !== undefined && self.key.verify(signed as Uint8Array, own.signature);
+  if (own === undefined) return undefined;
+  const signerHeader = own.identifierHeader;
+  const signed = signedBytes(value, signerHeader, headerDer(block.header));
+  return self.key.verify(signed, own.signature) ? { number, bytes, signerHeader } : undefined;
 }

@@ -108,7 +108,7 @@ export class OperatorRestart {
     proposed?: Uint8Array,
     counters?: readonly CounterEntry[],
   ): Promise<Uint8Array | string> {
-    const { crypto, store, clock, random, counter } = this.#dependencies;
+    const { crypto, store, clock, counter } = this.#dependencies;
     const { height } = store;
     const found = await store.block(height - 1);
     if (found.kind !== 'block') return `block ${height - 1} is damaged`;
@@ -134,7 +134,7 @@ export class OperatorRestart {
       counter.findMismatch(channelConfig(crypto, encodeBlock(block)));
     if (error !== undefined) return error;
     this.#expect(block);
-    return signRestartBlock(block, { ...own, signer: channel.signer }, random(nonceBytes));
+    return signRestartBlock(block, { ...own, signer: channel.signer }, channel.epoch.id);
   }
 
   /**

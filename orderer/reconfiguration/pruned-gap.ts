@@ -130,8 +130,8 @@ export class PrunedGap {
     const { crypto, configs, store, log } = this.#dependencies;
     if (configs.unreadableBlocks.length > 0) return 'a config block in the ledger is damaged';
     const [from, oldest] = [store.height, source.oldest!];
-    const config = configs.at(from);
-    const start = await verifyChainStart({ crypto, config }, from, oldest, async (number) =>
+    const context = await configs.contextAt(crypto, store, from);
+    const start = await verifyChainStart(context, from, oldest, async (number) =>
       attempt.isAbandoned ? undefined : (await source.blocks(number, 1, responseBytesMax))[0],
     );
     if (typeof start === 'string') return start;

@@ -15,7 +15,7 @@ import { HistoryCheck, type HistoryCheckDependencies, isForgotten } from './hist
 
 export type RollbackGuardDependencies = Pick<
   Environment,
-  'remoteChains' | 'store' | 'log' | 'mayBeSnapshot' | 'isSelf' | 'signer'
+  'remoteChains' | 'crypto' | 'store' | 'log' | 'mayBeSnapshot' | 'isSelf' | 'signer'
 > & {
   readonly configs: ConfigHistory;
   /** The channel in the running epoch. */
@@ -47,7 +47,7 @@ export class RollbackGuard {
 
   /** Call when an epoch begins. */
   onEpoch(): void {
-    const { remoteChains, store, log, mayBeSnapshot = true } = this.#dependencies;
+    const { remoteChains, crypto, configs, store, log, mayBeSnapshot = true } = this.#dependencies;
     const { config, consensus } = this.#dependencies.channel();
     this.#check?.close();
     this.#isOldCopy = false;
@@ -61,10 +61,12 @@ export class RollbackGuard {
       height: Math.max(this.#heightAtStart, config.block + 1),
       lastSequence: consensus.lastJournalled,
     };
+    const { height } = this.#remembered;
     const { n, f, b, quorum } = config.faultModel;
     this.#check = new HistoryCheck({
       ...remoteChains,
       ...this.#remembered,
+      readContext: () => configs.contextAt(crypto, store, height),
       self,
       // If this orderer has forgotten votes, at most min(b, f − 1) others are Byzantine. So among
       // `responsesMin` orderers, a correct one has co-signed each block that this orderer signed.

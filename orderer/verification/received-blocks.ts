@@ -7,12 +7,15 @@
  * this is up to half of the cost of fetching, so worker threads do it.
  */
 
+import { parseBlockHeader, parseRawDataBlock } from '../../ledger/block.ts';
+import { parseCertificate } from '../../ledger/certificate.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
-import { equalBytes } from '../../ledger/protobuf.ts';
+import { concat, equalBytes } from '../../ledger/protobuf.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import { type AuditedBlock, auditBlock, readGenesis } from '../../ledger/verify/audit.ts';
+import { isSignedForEpoch } from '../../ledger/verify/foreign-blocks.ts';
 import type { VerifiedBlocks } from '../../ledger/verify/verify-blocks.ts';
 import type { ConfigHistory } from '../epoch/config-history.ts';
 
@@ -27,8 +30,8 @@ export type VerificationContext = {
 /**
  * Appends the new blocks of a verified run and puts the configs among them in force. Returns why the
  * run does not fit the chain or why the block after it is invalid; undefined if there is no such
- * error. `onConflict`: a quorum has signed this block, and it follows another one than the newest of
- * the ledger.
+ * error. `onConflict`: a quorum of this epoch has signed the block after this one, and it follows another
+ * one than the newest of the ledger.
  */
 export function appendRun(
   { previousHash, blocks, configBlocks, error }: VerifiedBlocks,
@@ -41,30 +44,44 @@ export function appendRun(
   for (const block of blocks) {
     if (block.number === store.height) {
       if (!equalBytes(tip, store.tip)) {
-        onConflict?.(block.number - 1);
+        // Signatures that name no epoch may be those of another chain with the same name and keys.
+        const certificate = parseCertificate(parseRawDataBlock(concat(block.parts))!.metadata)!;
+        if (isSignedForEpoch(configs.at(block.number), certificate)) onConflict?.(block.number - 1);
         return `block ${block.number} does not follow the local chain`;
       }
       append(block);
     }
     tip = block.headerHash;
   }
-  for (const block of configBlocks) configs.add(channelConfig(crypto, block));
+  // The ledger may have passed the run meanwhile. Then nothing has linked its blocks to this chain.
+  if (equalBytes(tip, store.tip))
+    for (const block of configBlocks) configs.add(channelConfig(crypto, block));
   return error;
 }
 
 /**
- * Verifies a single block anywhere in the chain by its certificate: a quorum signs only one block
- * for each number. Returns an error message if the block is invalid.
+ * Verifies the copy of a damaged block of the ledger by its certificate, and by the hashes that the ledger
+ * still has of it and of the block before it. `previous`: the verified copy of that one, if it is damaged
+ * too. Returns an error message if the copy is invalid.
  */
-export function verifyBlock(
-  context: VerificationContext,
+export function verifyCopy(
+  context: VerificationContext & { readonly store: Pick<Store, 'conflictsWith'> },
   number: BlockNumber,
   bytes: Uint8Array,
+  previous?: NewBlock,
 ): AuditedBlock | string {
   if (number === 0) return verifyGenesis(context, bytes);
-  const audited = auditBlock(context.crypto, context.configs.at(number), bytes);
-  if (typeof audited === 'string' || audited.newBlock.number === number) return audited;
-  return `expected block ${number}, received ${audited.newBlock.number}`;
+  const { crypto, configs, store } = context;
+  const audited = auditBlock(crypto, configs.at(number), bytes);
+  if (typeof audited === 'string') return audited;
+  const { newBlock } = audited;
+  if (newBlock.number !== number) return `expected block ${number}, received ${newBlock.number}`;
+  const parent = { number: number - 1, headerHash: parseBlockHeader(bytes)!.previousHash };
+  const isForeign =
+    store.conflictsWith(newBlock) ||
+    store.conflictsWith(parent) ||
+    (previous?.number === parent.number && !equalBytes(previous.headerHash, parent.headerHash));
+  return isForeign ? `block ${number} is not that of the local chain` : audited;
 }
 
 /** Block 0 has no signatures and is identified by its hash. */

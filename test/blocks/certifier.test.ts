@@ -5,6 +5,7 @@ import { encodeBlock, headerDer, parseBlock } from '../../ledger/block.ts';
 import { certificateMetadata, parseCertificate, signBlock } from '../../ledger/certificate.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { verifyEach } from '../../ledger/crypto-interface.ts';
+import { epochNonce } from '../../ledger/epoch-nonce.ts';
 import { verifyBlocks } from '../../ledger/verify/verify-blocks.ts';
 import type { DecidedBlock } from '../../orderer/blocks/assembler.ts';
 import { Certifier } from '../../orderer/blocks/certifier.ts';
@@ -14,6 +15,7 @@ import { noopEquivocationDetector } from '../support/noop-equivocation.ts';
 import { SignedChain } from '../support/signed-chain.ts';
 
 const unusedPorts = {
+  epoch: { id: randomBytes(32) },
   blockSigner: { sign: () => assert.fail('no block is decided') },
   onInvalidSignature: () => assert.fail('no signature is verified'),
 };
@@ -37,9 +39,13 @@ t.test(
     );
 
     const request = new ByteWriter(8).u64(1).finish();
-    const frames = await readSignatures(request, {
-      block: async (number) => (number === 1 ? { kind: 'block', bytes } : { kind: 'missing' }),
-    });
+    const frames = await readSignatures(
+      request,
+      {
+        block: async (number) => (number === 1 ? { kind: 'block', bytes } : { kind: 'missing' }),
+      },
+      config.consenters,
+    );
     const dependencies = {
       signatories: config.consenters,
       ...unusedPorts,
@@ -137,4 +143,50 @@ t.test('certifier: waiting blocks are verified together, and a forgery is replac
   t.equal(takeSigners(), undefined, 'four valid signatures are no certificate');
   t.strictSame(groupSizes, [15, 2]);
   t.strictSame(forgers, [1, 0, 5]);
+});
+
+t.test('certifier: under strictBlocks only signatures that name the epoch count', async (t) => {
+  const { config, signers } = new SignedChain(4);
+  const own = epochNonce(unusedPorts.epoch.id);
+  const nonces = [randomBytes(24), epochNonce(randomBytes(32)), own, own];
+  const dependencies = {
+    signatories: config.consenters,
+    ...unusedPorts,
+    equivocationDetector: noopEquivocationDetector(),
+  };
+  for (const strictBlocks of [true, false]) {
+    const certifier = new Certifier(
+      { self: 3, quorum: 2, window: 8, strictBlocks },
+      dependencies,
+      1,
+    );
+    const block = { number: 1, headerDer: randomBytes(8), metadataValue: randomBytes(8) };
+    certifier.addBlock(block as unknown as DecidedBlock, undefined);
+    for (const [replica, nonce] of nonces.entries()) {
+      const named = { id: replica + 1, signer: signers[replica]! };
+      const signature = signBlock(named, nonce, block.metadataValue, block.headerDer);
+      t.equal(certifier.onSignature(replica, signatureFrame(block, signature, false)), 'handled');
+    }
+    const counted = certifier.takeCertified()?.signatures.map(({ consenter }) => consenter);
+    t.strictSame(counted, strictBlocks ? [3, 4] : [1, 2]);
+  }
+});
+
+t.test('certifier: signatures of the consenters of another epoch are not forwarded', async (t) => {
+  const chain = new SignedChain(4);
+  const signatories = chain.config.consenters;
+  chain.reconfigure(7);
+  chain.extend('signed by the consenters 1 to 5');
+  const block = async (number: number) => {
+    const bytes = chain.blocks[number];
+    return bytes ? ({ kind: 'block', bytes } as const) : ({ kind: 'missing' } as const);
+  };
+  const frames = await readSignatures(new ByteWriter(8).u64(1).finish(), { block }, signatories);
+  const dependencies = {
+    signatories,
+    ...unusedPorts,
+    equivocationDetector: noopEquivocationDetector(),
+  };
+  const certifier = new Certifier({ self: 3, quorum: 3, window: 8 }, dependencies, 1);
+  t.strictSame([...new Set(frames.map((frame) => certifier.onSignature(1, frame)))], ['handled']);
 });

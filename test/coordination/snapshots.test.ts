@@ -4,9 +4,12 @@ import { brotliDecompressSync } from 'node:zlib';
 import t, { type Test } from 'tap';
 import { AppliedChain } from '../../coordination/chain/applied-chain.ts';
 import { readSnapshot, writeSnapshot } from '../../coordination/chain/snapshot-file.ts';
+import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
+import { serializedIdentity } from '../../ledger/envelope.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { until } from '../support/test-api.ts';
+import { TwinChain } from '../support/twin-chain.ts';
 import { MemoryChain } from './memory-chain.ts';
 import { sendWord } from './raw-client.ts';
 import { connectClient, startGateway, textOf } from './service.ts';
@@ -69,6 +72,22 @@ t.test('snapshots: damaged, foreign and untrusted ones are not used', async (t) 
   t.strictSame(accepted, []);
   const { logged } = await startWithSnapshots(t, chain, folder);
   t.match(logged, [{ message: 'snapshot not used', why: 'damaged' }]);
+});
+
+t.test('snapshots: the config block of another chain lists no gateway for this one', async (t) => {
+  const { signer } = generateSigner('ed25519');
+  const creator = serializedIdentity('ClientMSP', signer.publicKeyPem);
+  const own = new TwinChain({ strictBlocks: true });
+  const other = new TwinChain().reconfigure({
+    settings: { writers: 'listed' },
+    writers: [creator],
+  });
+  const credentials = { crypto: nodeCrypto, genesis: own.genesis, signer, creator };
+  const forged = AppliedChain.initial(nodeCrypto, own.genesis);
+  forged.configBlocks.push(other.configBlock);
+  const file = join(await makeTempFolder(t), 'snapshot');
+  await writeSnapshot(file, forged, credentials);
+  await t.rejects(readSnapshot(file, { ...credentials, creator: new Uint8Array(1) }), /damaged/);
 });
 
 t.test('snapshots: a tree that only grows gets them, too', async (t) => {

@@ -1,8 +1,9 @@
 /** Two heads for one vote of a counter are evidence. The reports of a sound counter never are. */
 import t from 'tap';
 import type { Report } from '../../counter/interface.ts';
-import { signedBytesOf } from '../../counter/report.ts';
+import { epochDigestOf, signedBytesOf } from '../../counter/report.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { toBase64 } from '../../ledger/text.ts';
 import {
   counterKeyOf,
   makeEvidence,
@@ -10,15 +11,21 @@ import {
   type SignedStatement,
   verifyEvidence,
 } from '../../ledger/verify/evidence.ts';
+import { areOfEpoch } from '../../ledger/verify/evidence-scope.ts';
+import { counterEpochOf } from '../../orderer/epoch/counter-epoch.ts';
+import { epochFromBlock } from '../../orderer/epoch/epoch.ts';
 import { type Equivocation, EquivocationDetector } from '../../orderer/evidence/equivocation.ts';
 import { ModelChain, members } from '../support/model-chain.ts';
 
 const chain = new ModelChain('hybrid', members.slice(0, 3));
 const [first, second] = ['a'.repeat(64), 'b'.repeat(64)] as const;
+const digestOf = ({ configBlock }: ModelChain) =>
+  epochDigestOf(nodeCrypto.sha256, counterEpochOf(epochFromBlock(nodeCrypto, configBlock))!);
+const ownEpoch = digestOf(chain);
 
 function report(
   fields: Partial<Report>,
-  epoch = first,
+  epoch = ownEpoch,
   key: 'signer' | 'counterSigner' = 'counterSigner',
 ) {
   const report = { replica: 0, view: 3, votedView: 3, sequence: 7, head: first, ...fields };
@@ -35,6 +42,19 @@ t.test('evidence: two heads for one vote of a counter are proof, in any view', a
   t.strictSame(verify(report({}), report({ head: second, view: 4 })), proof);
 });
 
+t.test('evidence: two heads are proof only in the epoch in which they were signed', async (t) => {
+  const later = new ModelChain('hybrid', members.slice(0, 3));
+  later.appendConfig(later.update({ settings: { depth: 8 } }));
+  const statements = [
+    report({}, digestOf(later)),
+    report({ head: second }, digestOf(later)),
+  ] as const;
+  t.match(verify(...statements), { why: /another config/ });
+  const blocks = [toBase64(later.configBlock)];
+  const evidence = { ...makeEvidence(1, 'report', statements, 1), members: { blocks } };
+  t.match(verifyEvidence(nodeCrypto, evidence, later.blocks[0]!), { ok: true });
+});
+
 t.test('evidence: the reports of a sound counter are no proof', async (t) => {
   const others = {
     'the same report': report({}),
@@ -43,7 +63,7 @@ t.test('evidence: the reports of a sound counter are no proof', async (t) => {
     'a later view': report({ view: 4, votedView: 4, head: second }),
     'another epoch': report({ head: second }, second),
     'another counter': report({ replica: 1, head: second }),
-    'a report that its orderer signed': report({ head: second }, first, 'signer'),
+    'a report that its orderer signed': report({ head: second }, ownEpoch, 'signer'),
   };
   for (const [title, other] of Object.entries(others))
     t.match(verify(report({}), other), { ok: false }, title);
@@ -62,7 +82,11 @@ t.test('equivocation: a copied counter is found although each backup sees one he
     const detector = new EquivocationDetector(
       consenters.map(({ key }) => key),
       { report: 8 },
-      { onEquivocation: (item) => found.push(item), broadcast: (frame) => broadcasts.push(frame) },
+      {
+        areOfEpoch: (pair) => areOfEpoch(nodeCrypto, chain.configBlock, pair),
+        onEquivocation: (item) => found.push(item),
+        broadcast: (frame) => broadcasts.push(frame),
+      },
       consenters.map((consenter) => counterKeyOf(nodeCrypto, consenter)),
     );
     const observe = (replica: number, head: string) => {
@@ -72,6 +96,11 @@ t.test('equivocation: a copied counter is found although each backup sees one he
     return { found, broadcasts, detector, observe };
   };
   const [one, two] = [createDetector(), createDetector()];
+  for (const head of [first, second]) {
+    const { signed, signature } = report({ head }, second);
+    two.detector.observe(0, signed, signature);
+  }
+  t.strictSame([two.found, two.broadcasts], [[], []], 'two heads in another channel are ignored');
   one.observe(0, first);
   one.observe(1, first);
   two.observe(0, second);

@@ -29,6 +29,7 @@ function createDetector() {
   const equivocations: Equivocation[] = [];
   const broadcasts: Uint8Array[] = [];
   const detector = new EquivocationDetector(keys, pbft.statementsMax, {
+    areOfEpoch: () => true,
     onEquivocation: (equivocation) => equivocations.push(equivocation),
     broadcast: (frame) => broadcasts.push(frame),
   });
@@ -83,6 +84,7 @@ t.test('equivocation: forged statements cost little, and are not broadcast', asy
   }));
   const broadcasts: Uint8Array[] = [];
   const detector = new EquivocationDetector(counting, pbft.statementsMax, {
+    areOfEpoch: () => true,
     onEquivocation: () => t.fail('no orderer equivocated'),
     broadcast: (frame) => broadcasts.push(frame),
   });

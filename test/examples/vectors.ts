@@ -15,7 +15,9 @@ import {
   computeEnvelopeId,
   encodeEnvelope,
   encodePayload,
+  parseHeaders,
   serializedIdentity,
+  signedEnvelope,
 } from '../../ledger/envelope.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { bytesField, concat, getBytes } from '../../ledger/protobuf.ts';
@@ -74,7 +76,8 @@ function headerVector(number: number) {
 }
 
 // The chain. Orderer 2 has a P-256 key. Block 2 adds orderer 5, and block 4 replaces 4 and 5.
-// Block 6 changes the fault model to `crash`, and block 8 changes it back.
+// Block 6 changes the fault model to `crash`, and block 8 changes it back. Block 10 sets
+// `strictBlocks`. The orderers' signatures before it name no epoch, as those of earlier versions.
 const client = fixedSigner(1);
 const orderer = (id: number): BlockSigner => ({
   id,
@@ -95,14 +98,15 @@ const transaction = (text: string, nonceByte: number) =>
 const after = (previous: Uint8Array, data: Uint8Array[], signers: BlockSigner[], lastConfig = 0) =>
   certifiedBlock(previous, data, signers, { lastConfig, timeMs });
 
-const genesis = makeGenesis({
+const genesisOptions = {
   channel,
   consenters: consenters(1, 2, 3, 4),
   writers: [serializedIdentity('ClientMSP', client.publicKeyPem)],
   administrators: admins.map(({ identity }) => identity),
   timestampMs: timeMs,
   nonce: filled(24, 0),
-});
+};
+const genesis = makeGenesis(genesisOptions);
 const [hello, world] = [transaction('hello', 2), transaction('world', 3)];
 const block1 = after(genesis, [hello, world], orderers(1, 2, 3));
 const update = configUpdate(
@@ -130,6 +134,26 @@ const block6 = after(block5, [changeModel(block4, 'crash')], orderers(1, 2, 3, 6
 const block7 = after(block6, [transaction('crash', 7)], orderers(1, 3, 6), 6);
 const block8 = after(block7, [changeModel(block6, 'byzantine')], orderers(2, 3, 7), 8);
 const block9 = after(block8, [transaction('byzantine', 8)], orderers(1, 2, 3, 7), 8);
+const strictUpdate = configUpdate(
+  nodeCrypto,
+  block8,
+  { settings: { strictBlocks: true } },
+  [admins[0]!, admins[1]!],
+  { timestampMs: timeMs, nonce: filled(24, 10) },
+);
+/** As `after`, with signatures that name the epoch of `configBlock`. */
+function inEpoch(
+  configBlock: Uint8Array,
+  ...[previous, data, signers, lastConfig = 0]: Parameters<typeof after>
+) {
+  const epoch = channelConfig(nodeCrypto, configBlock).hash;
+  return certifiedBlock(previous, data, signers, { lastConfig, timeMs, epoch });
+}
+const block10 = inEpoch(block8, block9, [strictUpdate], orderers(1, 2, 3, 7), 10);
+const afterBlock10 = [block10, [transaction('strict', 9)], orderers(1, 2, 6, 7), 10] as Parameters<
+  typeof after
+>;
+const block11 = inEpoch(block10, ...afterBlock10);
 
 function receiptOf(blockBytes: Uint8Array, configBlocks: Uint8Array[] = [], index = 0): Receipt {
   const genesisHash = toHex(headerHash(sha256, parseBlock(genesis)!.header));
@@ -144,6 +168,7 @@ const receipts = {
   restarted: receiptOf(block5, [block2, block4]),
   crash: receiptOf(block7, [block2, block4, block6]),
   returned: receiptOf(block9, [block2, block4, block6, block8]),
+  strict: receiptOf(block11, [block2, block4, block6, block8, block10]),
 };
 
 function forgery(
@@ -194,6 +219,19 @@ function createForgeries() {
   const [one, two, three] = [first.signatures[0]!, first.signatures[1]!, first.signatures[2]!];
   const other = transaction('forged', 2);
   const otherAdmins = { administrators: [admins[0]!.identity] } as RestartChange;
+  const twin = makeGenesis({ ...genesisOptions, nonce: filled(24, 1) });
+  const { creator } = parseHeaders(getBytes(hello, 1))!;
+  const fields = {
+    type: 0,
+    timestampMs: timeMs,
+    creator,
+    nonce: filled(24, 2),
+    data: Buffer.from('hello'),
+  };
+  const ofOtherChannel = signedEnvelope(client, { ...fields, channel: 'other' });
+  const withOneOf = (block: Uint8Array) => ({
+    signatures: [receiptOf(block).signatures[0]!, ...receipts.strict.signatures.slice(1)],
+  });
   return [
     forgery(
       1,
@@ -273,6 +311,30 @@ function createForgeries() {
     forgery(5, 'the first config block is left out', 'restarted', {
       members: { ...restarted.members, blocks: restarted.members.blocks.slice(1) },
     }),
+    forgery(
+      5,
+      'the block is of another channel',
+      'first',
+      receiptOf(after(twin, [ofOtherChannel], orderers(1, 2, 3))),
+    ),
+    forgery(
+      5,
+      'the block is of another chain with the same name',
+      'first',
+      receiptOf(inEpoch(twin, twin, [hello], orderers(1, 2, 3))),
+    ),
+    forgery(
+      5,
+      'a signature under a strict config names no epoch',
+      'strict',
+      withOneOf(after(...afterBlock10)),
+    ),
+    forgery(
+      5,
+      'a signature under a strict config names an earlier epoch',
+      'strict',
+      withOneOf(inEpoch(block8, ...afterBlock10)),
+    ),
     forgery(6, 'the index is that of another envelope', 'first', { index: 1 }),
     forgery(6, 'the id is that of another envelope', 'first', { id: changed.id }),
     forgery(7, 'the channel has another name', 'first', { channel: 'other' }),

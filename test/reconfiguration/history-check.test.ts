@@ -31,6 +31,7 @@ async function countTicks(
     open,
     height: 5,
     lastSequence: 0,
+    readContext: () => Promise.reject(new Error('no block has the own signature')),
     lacksQuorum: () => ticks < ticksWithoutQuorum,
     log: () => {},
     onDone: (isOldCopy) => results.push(isOldCopy),

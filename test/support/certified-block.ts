@@ -8,15 +8,24 @@ import {
 } from '../../ledger/certificate.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
+import { epochNonce } from '../../ledger/epoch-nonce.ts';
 
 export type BlockSigner = { readonly id: number; readonly signer: Signer };
+
+type BlockOptions = {
+  readonly lastConfig?: number;
+  readonly timeMs?: number;
+  readonly sequence?: number;
+  /** The hash of the config block in force. Without it the signatures name none, as those of earlier versions. */
+  readonly epoch?: Uint8Array | undefined;
+};
 
 /** The block after `previous`, with these envelopes and signatures. */
 export function certifiedBlock(
   previous: Uint8Array,
   envelopes: readonly Uint8Array[],
   signers: readonly BlockSigner[],
-  { lastConfig = 0, timeMs = 0, sequence = 0 } = {},
+  { lastConfig = 0, timeMs = 0, sequence = 0, epoch }: BlockOptions = {},
 ): Uint8Array {
   const { header: previousHeader } = parseBlock(previous)!;
   const header = {
@@ -29,7 +38,12 @@ export function certifiedBlock(
     consenterMetadata({ sequence: sequence || header.number, timeMs }),
   );
   const signatures = signers.map((signer) =>
-    signBlock(signer, new Uint8Array(24).fill(signer.id), value, headerDer(header)),
+    signBlock(
+      signer,
+      epoch ? epochNonce(epoch) : new Uint8Array(24).fill(signer.id),
+      value,
+      headerDer(header),
+    ),
   );
   const metadata = certificateMetadata(value, signatures, lastConfig);
   return encodeBlock({ header, data: envelopes, metadata });

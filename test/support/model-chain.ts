@@ -60,7 +60,10 @@ export class ModelChain {
   /** The next block, with the signatures of the first `signerCount` members. It is not appended. */
   certify(envelope: Uint8Array, signerCount: number, lastConfig = this.config.block): Uint8Array {
     const signers = members.slice(0, signerCount);
-    return certifiedBlock(this.blocks.at(-1)!, [envelope], signers, { lastConfig });
+    return certifiedBlock(this.blocks.at(-1)!, [envelope], signers, {
+      lastConfig,
+      epoch: this.config.hash,
+    });
   }
 
   /** Throws unless the config envelope is valid. */

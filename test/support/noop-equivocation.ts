@@ -6,6 +6,7 @@ export function noopEquivocationDetector(): EquivocationDetector {
     [],
     {},
     {
+      areOfEpoch: () => true,
       onEquivocation: () => undefined,
       broadcast: () => undefined,
     },

@@ -57,7 +57,7 @@ export class SignedChain {
   #append(data: readonly Uint8Array[], lastConfig: number): void {
     const signers = this.signers.slice(0, byzantineFaultModel(this.signers.length).quorum);
     const consenting = signers.map((signer, i) => ({ id: i + 1, signer }));
-    const options = { lastConfig, timeMs: this.height };
+    const options = { lastConfig, timeMs: this.height, epoch: this.config.hash };
     this.blocks.push(certifiedBlock(this.blocks.at(-1)!, data, consenting, options));
   }
 }

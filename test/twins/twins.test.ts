@@ -71,6 +71,7 @@ t.test('twins: a fork by a copied counter yields evidence against its replica', 
         keys,
         twoPhase.statementsMax,
         {
+          areOfEpoch: () => true,
           onEquivocation: (equivocation) => {
             found[self] = equivocation;
           },

@@ -67,7 +67,10 @@ t.test('received blocks: each config of a run is put in force at its block', asy
   const { config, hash } = readGenesis(nodeCrypto, chain.blocks[0]!);
   const run = verifyBlocks({ crypto: nodeCrypto, config }, 1, chain.blocks.slice(1));
   const configs = new ConfigHistory(config);
-  appendRun(run, { crypto: nodeCrypto, configs }, { height: 1, tip: hash }, () => {});
+  const store = { height: 1, tip: hash };
+  appendRun(run, { crypto: nodeCrypto, configs }, store, ({ number, headerHash }) =>
+    Object.assign(store, { height: number + 1, tip: headerHash }),
+  );
   t.strictSame(
     [1, 2, 3, 4].map((number) => configs.at(number).block),
     [0, 1, 1, 3],

@@ -83,7 +83,7 @@ t.test(
       t.match(result, { kind: 'update', config: { ...change, sequence: 1 } });
       t.strictSame(validateUpdate(portableCrypto, genesis, envelope, 0).kind, 'update');
       const block = certifiedBlock(genesis, [envelope], firstFour, { lastConfig: 1 });
-      const { consenters, ...config } = channelConfig(nodeCrypto, block);
+      const { consenters, hash, isOrderedByFabric, ...config } = channelConfig(nodeCrypto, block);
       t.match(result, { config: { ...config, block: undefined } });
       t.match({ consenters, ...config }, { ...change, sequence: 1, block: 1 });
     }

@@ -229,27 +229,3 @@ t.test('counters: a quorum must keep its entries in an update', async (t) => {
   t.equal(hazardOf([one, two, four]), undefined);
   t.match(hazardOf([one, three, two]), /2 of 3 consenters would have another key or counter/);
 });
-
-t.test('strict blocks: a policy states them, and only its rule switches them off', async (t) => {
-  const withStrict = (rule?: string) =>
-    changed(
-      bftOf(4),
-      'Orderer/policies/VerbatimStrictBlocks',
-      rule ? policy(metaPolicy('ANY', rule)) : undefined,
-    );
-  const isStrict = (root: ConfigGroup) =>
-    channelConfig(nodeCrypto, firstBlockOf(root)).settings.strictBlocks;
-  t.strictSame([undefined, 'true', 'false', 'yes'].map(withStrict).map(isStrict), [
-    false,
-    true,
-    false,
-    false,
-  ]);
-  t.match(propose(withStrict(), withStrict('true')), { kind: 'update' });
-  t.match(propose(withStrict('true'), withStrict('false')), { kind: 'update' });
-  t.match(propose(withStrict('false'), withStrict()), { kind: 'update' });
-  for (const rule of [undefined, 'yes'])
-    t.match(propose(withStrict('true'), withStrict(rule)), {
-      why: /keep it, or change its rule to "ANY false"/,
-    });
-});

@@ -55,7 +55,12 @@ function validate(
     creator: empty,
     data: messageField(1, encodeConfig({ sequence: 0, channelGroup: before })),
   });
-  const current = { ...readConfig(nodeCrypto, firstPayload, 0), block: 0 };
+  const current = {
+    ...readConfig(nodeCrypto, firstPayload, 0),
+    block: 0,
+    hash: empty,
+    isOrderedByFabric: false,
+  };
   return validateFabricUpdate(nodeCrypto, current, 0, wrapped, 20_000);
 }
 

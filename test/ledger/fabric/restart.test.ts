@@ -21,7 +21,7 @@ import { updateEnvelope } from './test-update.ts';
 
 const current = read(testChannelGroup());
 const [first, second] = consenters as [TestConsenter, TestConsenter];
-const restart = { id: 2, nonce: new Uint8Array(24).fill(9) };
+const restart = { id: 2, nonce: new Uint8Array(24).fill(9), epoch: 'ab'.repeat(32) };
 const timeMs = 1_700_000_000_000;
 
 /** The restarted consenters after an orderer has wrapped the update. */

@@ -1,0 +1,105 @@
+/** Chains with the same members and keys, as the channels of one network have. */
+import { randomBytes } from 'node:crypto';
+import { channelConfig } from '../../ledger/config/config.ts';
+import { makeGenesis } from '../../ledger/config/genesis.ts';
+import { operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
+import { type ConfigChange, configUpdate } from '../../ledger/config/update.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { headerTypes, signedEnvelope } from '../../ledger/envelope.ts';
+import type { FaultModelName } from '../../ledger/fault-model.ts';
+import { certifiedBlock } from './certified-block.ts';
+import { administrator, members } from './model-chain.ts';
+
+export type TwinOptions = {
+  readonly channel?: string;
+  readonly strictBlocks?: boolean;
+  readonly faultModel?: FaultModelName;
+  /** True if its signatures name no epoch. */
+  readonly isOfEarlierVersion?: boolean;
+  /** The time of all its blocks. */
+  readonly timeMs?: number;
+};
+
+/** The own chain and another one, for each way in which a verifier can tell them apart. */
+export const twinCases: Readonly<Record<string, readonly [own: TwinOptions, other: TwinOptions]>> =
+  {
+    'another name': [{}, { channel: 'other', isOfEarlierVersion: true }],
+    'the same name': [{}, {}],
+    'the same name, strict': [{ strictBlocks: true }, { strictBlocks: true }],
+    'the same name, strict, of an earlier version': [
+      { strictBlocks: true },
+      { isOfEarlierVersion: true },
+    ],
+  };
+
+export class TwinChain {
+  readonly blocks: Uint8Array[];
+  configBlock: Uint8Array;
+  readonly #options: TwinOptions;
+
+  constructor(options: TwinOptions = {}) {
+    const { channel = 'main', strictBlocks = false, faultModel = 'byzantine' } = options;
+    this.#options = options;
+    this.configBlock = makeGenesis({
+      ...{ channel, consenters: members.slice(0, 4), writers: 'anyone' },
+      administrators: [administrator.identity],
+      settings: { strictBlocks, faultModel, pruning: 'allowed' },
+      ...{ timestampMs: 0, nonce: randomBytes(24) },
+    });
+    this.blocks = [this.configBlock];
+  }
+
+  get genesis(): Uint8Array {
+    return this.blocks[0]!;
+  }
+
+  get config() {
+    return channelConfig(nodeCrypto, this.configBlock);
+  }
+
+  /** Appends blocks with one transaction each. */
+  extend(count = 1): this {
+    const { channel, block } = this.config;
+    const { signer, identity: creator } = administrator;
+    for (let index = 0; index < count; index++) {
+      const fields = {
+        channel,
+        creator,
+        timestampMs: 0,
+        nonce: randomBytes(24),
+        data: randomBytes(4),
+      };
+      this.#append(signedEnvelope(signer, { ...fields, type: headerTypes.message }), block);
+    }
+    return this;
+  }
+
+  reconfigure(change: ConfigChange = {}): this {
+    const options = { timestampMs: 0, nonce: randomBytes(24) };
+    this.#append(
+      configUpdate(nodeCrypto, this.configBlock, change, [administrator], options),
+      this.blocks.length,
+    );
+    this.configBlock = this.blocks.at(-1)!;
+    return this;
+  }
+
+  restart(): this {
+    this.configBlock = operatorRestartBlock(nodeCrypto, this.config, this.blocks.at(-1)!, [
+      administrator,
+    ]);
+    this.blocks.push(this.configBlock);
+    return this;
+  }
+
+  /** The consenters 1 to 3 sign. */
+  #append(envelope: Uint8Array, lastConfig: number): void {
+    const { isOfEarlierVersion, timeMs = 1_700_000_000_000 } = this.#options;
+    const options = {
+      lastConfig,
+      timeMs,
+      epoch: isOfEarlierVersion ? undefined : this.config.hash,
+    };
+    this.blocks.push(certifiedBlock(this.blocks.at(-1)!, [envelope], members.slice(0, 3), options));
+  }
+}
