@@ -10,21 +10,19 @@ import { Client } from '../../api/client/client.ts';
 import { type Attempt, hedgedRequest } from '../../api/client/hedged-request.ts';
 import { OrdererRanking } from '../../api/client/orderer-ranking.ts';
 import { ProblemError } from '../../api/client/request.ts';
-import { fetchStoredBlock } from '../../api/client/stored-blocks.ts';
-import { hashData, parseBlock } from '../../ledger/block.ts';
 import { identityPem } from '../../ledger/config/approval.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import { type ConfigChange, configUpdate, validateUpdate } from '../../ledger/config/update.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
-import { equalBytes } from '../../ledger/protobuf.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
+import { toHex } from '../../ledger/text.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
-import { verifyStart } from '../client/block-source.ts';
 import { fetchChain } from '../network/health.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import { requireQuorum } from './quorum-check.ts';
+import { fetchVerifiedConfigBlock, selectChain } from './verified-config.ts';
 
 /** Maximum time without a new block until an orderer that responds uses the new config. */
 const activationTimeoutMs = 60_000;
@@ -46,21 +44,36 @@ export type CreateChange = (
 ) => ConfigChange | undefined | Promise<ConfigChange | undefined>;
 
 /**
- * Fetches the newest config block that one of the orderers has. Its certificate is not verified: an
- * update is signed for the header of one config block, and has no effect on another chain.
+ * Fetches the newest config block that one of the orderers has, and verifies it from block 0 on.
+ * `genesis`: the trusted block 0. Without it, `selectChain` chooses one.
  */
-export async function fetchConfigBlock(urls: readonly string[]): Promise<Uint8Array> {
+export async function fetchConfigBlock(
+  urls: readonly string[],
+  genesis?: Uint8Array,
+): Promise<Uint8Array> {
   const ranking = new OrdererRanking(channelBases(urls, undefined), silenceMs);
   const chains = await Promise.all(urls.map((url) => fetchChain(url).catch(() => undefined)));
   if (!chains.some(Boolean))
     chains.push(await new Client({ orderers: urls, firstRetryMs: 0 }).chain());
-  const claims = chains.map((chain) => chain?.lastConfigBlock).filter(isBlockNumber);
+  const trusted = genesis
+    ? { genesisHash: toHex(channelConfig(nodeCrypto, genesis).hash), channel: undefined }
+    : selectChain(
+        urls[0]!,
+        chains.flatMap((chain) => chain?.genesis ?? []),
+        ranking.witnessCount,
+      );
+  const own = chains.filter((chain) => chain?.genesis === trusted.genesisHash);
+  if (own.length === 0)
+    throw new Failure('unverified', 'The orderers have another block 0 than the trusted one.');
+  const claims = own.map((chain) => chain?.lastConfigBlock).filter(isBlockNumber);
   const numbers = claims.map(Number).sort((a, b) => b - a);
   let failure: unknown = new Failure('unverified', 'No orderer names its config block.');
   // One of these numbers is from a correct orderer, so a lower one is outdated.
   for (const number of new Set(numbers.slice(0, ranking.witnessCount))) {
     try {
-      return await hedgedRequest(ranking, configBlockAttempt(number), 0);
+      const attempt: Attempt<Uint8Array> = (orderer, signal) =>
+        fetchVerifiedConfigBlock(orderer, trusted, number, signal);
+      return await hedgedRequest(ranking, attempt, 0);
     } catch (error) {
       const errors = error instanceof AggregateError ? error.errors : [];
       failure = errors.find((each) => each instanceof Failure) ?? error;
@@ -69,45 +82,12 @@ export async function fetchConfigBlock(urls: readonly string[]): Promise<Uint8Ar
   throw failure;
 }
 
-function configBlockAttempt(number: number): Attempt<Uint8Array> {
-  return async (orderer, signal) => {
-    const bytes = await fetchStoredBlock(orderer, number, signal);
-    if (!hasDataOfHeader(bytes))
-      throw new Failure(
-        'unverified',
-        `The data of config block ${number} does not match its header.`,
-      );
-    if (channelConfig(nodeCrypto, bytes).block === number) return bytes;
-    throw new Failure('unverified', `${orderer} served another block than config block ${number}.`);
-  };
-}
-
-export function hasDataOfHeader(blockBytes: Uint8Array): boolean {
-  const block = parseBlock(blockBytes);
-  if (block === undefined) return false;
-  return equalBytes(block.header.dataHash, hashData(nodeCrypto.sha256, block.data));
-}
-
-export async function fetchConfig(urls: readonly string[]): Promise<ChannelConfig> {
-  return channelConfig(nodeCrypto, await fetchConfigBlock(urls));
-}
-
-/** The config in force, verified by the chain of config blocks from the trusted block 0 on. */
-export async function fetchVerifiedConfig(
+/** Takes the arguments of `fetchConfigBlock`. */
+export async function fetchConfig(
   urls: readonly string[],
-  genesis: Uint8Array,
+  genesis?: Uint8Array,
 ): Promise<ChannelConfig> {
-  const first = channelConfig(nodeCrypto, genesis);
-  const bytes = await fetchConfigBlock(urls);
-  const config = channelConfig(nodeCrypto, bytes);
-  if (equalBytes(bytes, genesis)) return first;
-  if (config.block === 0)
-    throw new Failure('unverified', 'The orderers have another block 0 than the trusted one.');
-  const client = new Client({ orderers: urls, firstRetryMs: 0 });
-  await verifyStart(first, config.block, async (number) =>
-    number === config.block ? bytes : client.blockBytes(number),
-  );
-  return config;
+  return channelConfig(nodeCrypto, await fetchConfigBlock(urls, genesis));
 }
 
 /**

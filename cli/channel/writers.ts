@@ -13,7 +13,8 @@ import { loadIdentity } from '../../orderer/files/identity.ts';
 import { listedWriters } from '../network/create-network.ts';
 import { keyFile, networkHome } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
-import { fetchConfigBlock, hasDataOfHeader } from './config-change.ts';
+import { fetchConfigBlock } from './config-change.ts';
+import { hasDataOfHeader } from './verified-config.ts';
 
 export type Writer = Creator & {
   /** The consenter that has this key; null for a client. */

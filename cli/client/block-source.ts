@@ -123,16 +123,5 @@ async function verifyAhead(
   return undefined;
 }
 
-/** Verifies block `number` by the config blocks before it. Returns the chain before that block. */
-export async function verifyStart(
-  config: ChainHead['config'],
-  number: number,
-  read: ReadBlock,
-): Promise<ChainHead> {
-  const start = await verifyChainStart({ crypto: nodeCrypto, config }, 1, number, read);
-  if (typeof start !== 'string') return start.head;
-  throw verificationFailure(start);
-}
-
 export const verificationFailure = (why: string): Failure =>
   new Failure('unverified', `Verification failed: ${why}.`);

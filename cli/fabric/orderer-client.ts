@@ -10,6 +10,7 @@ import type { CounterEntry } from '../../ledger/counters.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { headerTypes } from '../../ledger/envelope.ts';
 import {
+  channelOfConfigBlock,
   countersOfBlock,
   type FabricConfig,
   fabricConfigOfBlock,
@@ -56,7 +57,14 @@ export function fetchConfigBlock(
 ): Promise<Uint8Array> {
   return fetchConfirmedBlock(access, timeoutMs, async (address, signal) => {
     const orderer = { ...access, address };
-    return fetchBlock(orderer, lastConfigOf(await fetchBlock(orderer, 'newest', signal)), signal);
+    const newest = await fetchBlock(orderer, 'newest', signal);
+    const block = await fetchBlock(orderer, lastConfigOf(newest), signal);
+    // An update that was built on it would be valid in that other channel.
+    if (channelOfConfigBlock(block) === access.channel) return block;
+    throw new Failure(
+      'unverified',
+      `The orderer at ${address} delivers the config of another channel than "${access.channel}".`,
+    );
   });
 }
 

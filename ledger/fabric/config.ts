@@ -176,6 +176,10 @@ export function fabricConfigOfBlock(crypto: Crypto, configBlock: Uint8Array): Fa
   return readFabricConfig(crypto, channel, config);
 }
 
+/** Throws unless it is a config block. */
+export const channelOfConfigBlock = (configBlock: Uint8Array): string =>
+  openConfigBlock(configBlock).channel;
+
 /** The envelope of type CONFIG_UPDATE that made the config of this block; block 0 has none. */
 export function lastUpdateOfBlock(configBlock: Uint8Array): Uint8Array | undefined {
   return openConfigBlock(configBlock).lastUpdate;

@@ -8,6 +8,7 @@ import { verifyChain } from '../../cli/client/block-source.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { concat, toUtf8 } from '../../ledger/protobuf.ts';
+import { toHex } from '../../ledger/text.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { makeEvidence } from '../../ledger/verify/evidence.ts';
 import { verbatim } from '../support/command-line.ts';
@@ -35,6 +36,7 @@ async function mockOrderers(t: Test, claims: readonly Claim[]) {
   for (const data of 'abcde') port.main.extend(new Writer().envelope(data));
   const blocks = await new Client({ orderers: [url] }).storedBlocks(0);
   const urls = claims.map((_, index) => `${url}/${index}`);
+  const hash = toHex(readGenesis(nodeCrypto, blocks[0]!).hash);
   const counts = claims.map(() => 0);
   process.env['VERBATIM_HOME'] = await makeTempFolder(t);
   process.env['VERBATIM_API'] = urls.join();
@@ -42,7 +44,7 @@ async function mockOrderers(t: Test, claims: readonly Claim[]) {
     const { pathname, searchParams } = new URL(String(target));
     const index = Number(pathname.split('/')[1]);
     const chain = claims[index]!(counts[index]!++);
-    if (pathname.endsWith('/chain')) return Response.json(chain);
+    if (pathname.endsWith('/chain')) return Response.json({ genesis: hash, ...chain });
     const number = Number(searchParams.get('from') ?? pathname.split('/').at(-1));
     const block = blocks[number];
     const status = number < Number(chain.oldest) ? 410 : 404;
