@@ -6,6 +6,7 @@
 import { mkdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { root } from '../support/sources.ts';
+import { isPlacement, timedProfileFor } from './byzantine/placement.ts';
 import { FaultCoverage } from './fault-coverage.ts';
 import { expectedEventsOf } from './fault-profiles.ts';
 import {
@@ -18,6 +19,7 @@ import {
 import { type Run, replayArgumentsOf } from './runs.ts';
 import { shrink } from './shrink.ts';
 import type { RunResult } from './simulate.ts';
+import { describeLatencies } from './timed-run.ts';
 import { WorkerPool } from './worker-pool.ts';
 
 const progressIntervalSeconds = 20;
@@ -33,15 +35,17 @@ export function printResult(result: RunResult, replayArguments: string): void {
   console.log(
     `  ${blocks} blocks, ${envelopes} envelopes, recovered in ${Math.round(recoveryMs)} ms`,
   );
+  if (result.latencies !== undefined) console.log(`  ${describeLatencies(result.latencies)}`);
   console.log(`  ${counts.map(([event, count]) => `${event} ${count}`).join(' · ')}`);
   for (const failure of failures.slice(0, 10)) console.log(`  ${failure}`);
 }
 
-export function caseOf(
-  { seed, kind, faultModel }: Run,
-  ignored: string | undefined,
-): SimulationCase {
-  return { ...createCase(seed, kind, faultModel), ...(ignored !== undefined && { ignored }) };
+export function caseOf({ seed, kind, faultModel, isTimed }: Run, ignored?: string): SimulationCase {
+  const simulationCase =
+    isTimed && isPlacement(kind)
+      ? { seed, profile: timedProfileFor(kind, seed, faultModel) }
+      : createCase(seed, kind, faultModel);
+  return { ...simulationCase, ...(ignored !== undefined && { ignored }) };
 }
 
 /** Results of a batch so far. Only counts are stored, because a batch may run for days. */

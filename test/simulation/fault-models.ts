@@ -17,6 +17,12 @@ export function attacksOf(faultModel: FaultModelName): SimulatedProtocol['attack
   return faultModel === 'crash' ? {} : protocolOf(faultModel).attacks;
 }
 
+/** Those of them that runs with faults draw from. */
+export function drawnAttacksOf(faultModel: FaultModelName): SimulatedProtocol['attacks'] {
+  const plans = Object.entries(attacksOf(faultModel));
+  return Object.fromEntries(plans.filter(([, { onlySlows }]) => onlySlows !== true));
+}
+
 export function parseFaultModelChoice(text: string): FaultModelChoice {
   const choice = faultModelChoices.find((candidate) => candidate === text);
   if (choice === undefined)

@@ -23,6 +23,7 @@ type CliOptions = {
   readonly liar?: Placement;
   readonly jobs: number;
   readonly ignore?: string;
+  readonly timed?: true;
   readonly trace?: true;
   readonly shrink?: boolean;
 };
@@ -66,8 +67,9 @@ function* runsOf(
   kind: RunKind,
   choice: FaultModelChoice,
   [first, last]: readonly [bigint, bigint],
+  isTimed: boolean,
 ) {
-  for (let seed = first; seed <= last; seed++) yield runOf(kind, seed, choice);
+  for (let seed = first; seed <= last; seed++) yield { ...runOf(kind, seed, choice), isTimed };
 }
 
 async function runOne(
@@ -90,6 +92,9 @@ async function runOne(
 async function run(options: CliOptions): Promise<boolean> {
   const { seed, seeds, faultModel } = options;
   const kind = options.byzantine ?? options.liar ?? options.profile;
+  const isTimed = options.timed === true;
+  if (isTimed && !isPlacement(kind))
+    return command.error('The option --timed needs --byzantine.', { exitCode: 2 });
   if (options.case !== undefined)
     return runOne(readCase(options.case), `--case ${options.case}`, options);
   if (faultModelsFor(kind, faultModel).length === 0)
@@ -97,10 +102,10 @@ async function run(options: CliOptions): Promise<boolean> {
       exitCode: 2,
     });
   if (seed !== undefined) {
-    const one = runOf(kind, seed, faultModel);
+    const one = { ...runOf(kind, seed, faultModel), isTimed };
     return runOne(caseOf(one, options.ignore), replayArgumentsOf(one), options);
   }
-  if (seeds !== undefined) return runAll(runsOf(kind, faultModel, seeds), options);
+  if (seeds !== undefined) return runAll(runsOf(kind, faultModel, seeds, isTimed), options);
   return command.error('Missing option: --seed, --seeds or --case.', { exitCode: 2 });
 }
 
@@ -143,6 +148,10 @@ const command = new Command('npm run sim --')
     new Option('--jobs <count>', 'number of parallel runs')
       .argParser(parseJobs)
       .default(availableParallelism()),
+  )
+  .option(
+    '--timed',
+    'with --byzantine: default settings, no other faults, and bounds on the latency',
   )
   .option('--ignore <pattern>', 'failures that match this regular expression do not count')
   .option('--trace', 'with one run: print every message, block and log entry')

@@ -7,7 +7,7 @@
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 import type { Flood, Mutation } from './adversary/mutation.ts';
-import { attacksOf } from './fault-models.ts';
+import { drawnAttacksOf } from './fault-models.ts';
 import { drawIncidents, type FaultKind, type FaultRates, type Incident } from './faults.ts';
 import type { SeededRandom } from './seeded-random.ts';
 
@@ -148,7 +148,7 @@ export function drawAttacks(
   faultModel: FaultModelName,
 ): Map<number, string> {
   const first = random.below(n);
-  const names = Object.keys(attacksOf(faultModel));
+  const names = Object.keys(drawnAttacksOf(faultModel));
   return new Map(
     Array.from({ length: count }, (_, i) => [(first + i) % n, random.pick(names)] as const),
   );

@@ -13,13 +13,15 @@ export type Run = {
   readonly kind: RunKind;
   readonly seed: bigint;
   readonly faultModel: FaultModelName;
+  /** Only with given strategies: true to measure what they cost, without other faults. */
+  readonly isTimed?: boolean;
 };
 
 /** The arguments of `npm run sim` that repeat a run. */
-export function replayArgumentsOf({ kind, seed, faultModel }: Run): string {
+export function replayArgumentsOf({ kind, seed, faultModel, isTimed }: Run): string {
   const run = `--seed ${seed}${faultModel === 'byzantine' ? '' : ` --fault-model ${faultModel}`}`;
   if (kind === 'swarm') return run;
-  return `${run} ${isPlacement(kind) ? '--byzantine' : '--profile'} ${kind}`;
+  return `${run} ${isPlacement(kind) ? '--byzantine' : '--profile'} ${kind}${isTimed ? ' --timed' : ''}`;
 }
 
 /** The fault models of a choice in which this kind of run exists. */

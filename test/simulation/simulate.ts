@@ -15,7 +15,7 @@ import { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedOrderer } from './simulated-orderer.ts';
 import type { SimulatedProtocol } from './simulated-protocol.ts';
 import { flood } from './state-bounds.ts';
-import { runTimed } from './timed-run.ts';
+import { type LatencySummary, runTimed } from './timed-run.ts';
 
 export type RunResult = {
   readonly seed: bigint;
@@ -31,6 +31,8 @@ export type RunResult = {
   readonly envelopes: number;
   /** Virtual ms from the end of all faults until the cluster had recovered. */
   readonly recoveryMs: number;
+  /** Only of a timed run. */
+  readonly latencies?: LatencySummary | undefined;
 };
 
 /** The fault phase ends after this many blocks, which are enough to cross every window. */
@@ -66,9 +68,9 @@ export async function simulate(seed: bigint, options: SimulationOptions = {}): P
   const onRejection = (error: unknown): void =>
     cluster.addFailure(`unhandled rejection: ${error instanceof Error ? error.stack : error}`);
   process.on('unhandledRejection', onRejection);
-  let recoveryMs: number;
+  let measured: Measured;
   try {
-    recoveryMs = await runPhases(cluster);
+    measured = await runPhases(cluster);
   } finally {
     process.off('unhandledRejection', onRejection);
   }
@@ -83,18 +85,19 @@ export async function simulate(seed: bigint, options: SimulationOptions = {}): P
     eventCounts,
     blocks: height - 1,
     envelopes,
-    recoveryMs,
+    ...measured,
   };
 }
 
-/** Returns the time that the recovery took. */
-async function runPhases(cluster: SimulatedCluster): Promise<number> {
+type Measured = Pick<RunResult, 'recoveryMs' | 'latencies'>;
+
+async function runPhases(cluster: SimulatedCluster): Promise<Measured> {
   const { profile, chains } = cluster;
   const clientsOf = new Map(chains.map((chain) => [chain, new SimulatedClients(chain)]));
   const clients = clientsOf.get(cluster) as SimulatedClients;
   const hasPassed = (): boolean => cluster.failures.length === 0;
-  if (profile.isTimed) await runTimed(cluster, clients);
-  else await runWithFaults(cluster, clientsOf);
+  const latencies = profile.isTimed ? await runTimed(cluster, clients) : undefined;
+  if (!profile.isTimed) await runWithFaults(cluster, clientsOf);
   let recoveryMs = 0;
   for (const [chain, chainClients] of clientsOf) {
     if (profile.ending !== undefined) await recoverWithoutClients(chain, chainClients);
@@ -104,14 +107,14 @@ async function runPhases(cluster: SimulatedCluster): Promise<number> {
   for (const { channel } of cluster.orderers)
     if (channel?.consensus.fastDecisions) cluster.countEvent('orderer decided fast');
   // A measurement is slow, so each run takes one orderer.
-  const measured = cluster.random.faults.pick(
+  const victim = cluster.random.faults.pick(
     cluster.orderers.filter(({ mustRecover }) => mustRecover),
   );
-  if (hasPassed()) await flood(cluster, measured);
+  if (hasPassed()) await flood(cluster, victim);
   if (hasPassed() && profile.floods?.length) await recover(cluster, clients);
   // A mutation that lasts for good can keep correct orderers busy with each other.
   if (hasPassed() && profile.mutations === undefined) await checkIdleTraffic(cluster);
-  return recoveryMs;
+  return { recoveryMs, latencies };
 }
 
 async function runWithFaults(

@@ -35,6 +35,8 @@ export type AttackPlan = {
   readonly faultRates?: FaultRates;
   /** Channel settings without which it would make no difference. */
   readonly settings?: Partial<ChannelSettings>;
+  /** True if it costs only time. Then only timed runs have it, unless it is asked for by name. */
+  readonly onlySlows?: boolean;
   /** True if its channel cannot read the chains of others. */
   readonly isIgnoringChains?: boolean;
   /** Ticks between two proposals of its own channel, unless no sequence is in flight. */

@@ -92,12 +92,38 @@ async function measureHealthyMedian(profile: RunProfile): Promise<number> {
   return healthyMedians.get(key) as number;
 }
 
+/** Of the clients of correct orderers, after the first second. */
+export type LatencySummary = {
+  readonly healthyMedianMs: number;
+  /** At the orderer where it is highest. */
+  readonly medianMs: number;
+  readonly longestMs: number;
+  readonly hasFaultyPrimary: boolean;
+};
+
+export function describeLatencies(summary: LatencySummary): string {
+  const { healthyMedianMs, medianMs, longestMs, hasFaultyPrimary } = summary;
+  const primary = hasFaultyPrimary ? ', faulty primary in place' : '';
+  return `median ${medianMs.toFixed(1)} ms (healthy ${healthyMedianMs.toFixed(1)}), longest ${longestMs.toFixed(0)} ms${primary}`;
+}
+
 /** Starts the cluster, puts it under load, and adds a failure if the liars cost too much. */
-export async function runTimed(cluster: SimulatedCluster, clients: SimulatedClients) {
+export async function runTimed(
+  cluster: SimulatedCluster,
+  clients: SimulatedClients,
+): Promise<LatencySummary> {
   const healthyMedianMs = await measureHealthyMedian(cluster.profile);
   const latencies = await measureLatencies(cluster, clients, measuredFromMs);
   const { faultyPrimaryUntilMs } = cluster.primaryChecker;
   const violation = findLatencyViolation(latencies, { healthyMedianMs, faultyPrimaryUntilMs });
   if (violation !== undefined && cluster.failures.length === 0) cluster.addFailure(violation);
-  return { healthyMedianMs, latencies };
+  const medians = cluster.orderers.map(({ id }) =>
+    medianOf(latencies.filter(({ ordererId }) => ordererId === id)),
+  );
+  return {
+    healthyMedianMs,
+    medianMs: Math.max(...medians),
+    longestMs: Math.max(...latencies.map(({ ms }) => ms)),
+    hasFaultyPrimary: (faultyPrimaryUntilMs ?? 0) > cluster.profile.safetyMs - 100,
+  };
 }

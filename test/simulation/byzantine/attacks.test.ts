@@ -3,7 +3,7 @@
  * `npm run byzantine` runs all strategies in all roles.
  */
 import t from 'tap';
-import { attacksOf } from '../fault-models.ts';
+import { drawnAttacksOf } from '../fault-models.ts';
 import { createCase, runCase } from '../regression-case.ts';
 import { replayArgumentsOf } from '../runs.ts';
 import { type Placement, singleAttackPlacements } from './placement.ts';
@@ -11,7 +11,7 @@ import { type Placement, singleAttackPlacements } from './placement.ts';
 /** Some strategies do not find an opportunity in every run. */
 const seedsMax = 8;
 
-const [pbftAttacks, hybridAttacks] = [attacksOf('byzantine'), attacksOf('hybrid')];
+const [pbftAttacks, hybridAttacks] = [drawnAttacksOf('byzantine'), drawnAttacksOf('hybrid')];
 
 for (const [i, attackName] of Object.keys({ ...pbftAttacks, ...hybridAttacks }).entries()) {
   if (i % 3 !== 0 && attackName in pbftAttacks) continue;

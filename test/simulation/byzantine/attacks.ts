@@ -31,6 +31,14 @@ import {
   varyProposalEncoding,
 } from './proposals.ts';
 import { forgetVotes, omitOneStep, sendSelectively, withholdPayload } from './selective-sending.ts';
+import {
+  dripBatches,
+  lengthenTimeout,
+  proposeJustInTime,
+  pushToPrimaryOnly,
+  skipOneOrigin,
+  voteBeforeTicks,
+} from './slowdowns.ts';
 import { forgeCheckpoints, serveBlocksSlowly, serveCorruptBlocks } from './state-transfer.ts';
 import { overstateProgress, reportDifferentViews, suspectEveryPrimary } from './status.ts';
 import { delayVotes, equivocateBlockSignatures, withholdBlockSignatures } from './votes.ts';
@@ -78,6 +86,12 @@ const commonAttacks: Attacks = {
   B41: { attack: releasePayloadLate, roles: primaryRoles },
   B42: { attack: voteForDroppedBatches, roles: primaryRoles, faultRates: { freeze: 0.3 } },
   B44: { attack: corruptBatchSignatures, roles: voterRoles, faultRates: { cut: 0.3 } },
+  B55: { attack: voteBeforeTicks, roles: ['backup'], onlySlows: true },
+  B56: { attack: pushToPrimaryOnly, roles: ['origin'], onlySlows: true },
+  B57: { attack: skipOneOrigin, roles: ['backup'], onlySlows: true },
+  B58: { attack: proposeJustInTime, roles: ['primary'], onlySlows: true },
+  B59: { attack: dripBatches, roles: ['primary'], onlySlows: true },
+  B60: { attack: lengthenTimeout, roles: ['primary'], onlySlows: true },
   S1: { attack: equivocateBatches, roles: ['primary', 'origin'] },
   S4: { attack: withholdPayload, roles: ['primary', 'origin'] },
 };

@@ -1,7 +1,7 @@
 /**
  * `npm run byzantine` runs every Byzantine strategy in every role and prints one table row for
  * each. `--runs N` sets the number of runs of each, `--from SEED` the first seed, `--pairs N` adds
- * pairs of strategies, `--only B5,B6` selects strategies, `--costs` adds what each costs clients.
+ * pairs of strategies, `--only B5,B6` selects strategies, `--costs` checks what each costs clients.
  * `--fault-model` is `byzantine`, `hybrid`, or `mixed`, which divides the rows between the two.
  * The older names `npm run liars` and `--worlds` still work.
  */
@@ -9,15 +9,15 @@
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import type { FaultModelName } from '../../../ledger/fault-model.ts';
-import { printResult } from '../batch-run.ts';
-import { attacksOf, parseFaultModelChoice } from '../fault-models.ts';
+import { caseOf, printResult } from '../batch-run.ts';
+import { attacksOf, drawnAttacksOf, parseFaultModelChoice } from '../fault-models.ts';
 import { createCase } from '../regression-case.ts';
 import { faultModelsFor, replayArgumentsOf } from '../runs.ts';
 import { SeededRandom } from '../seeded-random.ts';
 import type { RunResult } from '../simulate.ts';
+import { describeLatencies } from '../timed-run.ts';
 import { WorkerPool } from '../worker-pool.ts';
-import { measureService, sizeOf } from './impact.ts';
-import { attacksByOrderer, type Placement, singleAttackPlacements } from './placement.ts';
+import { type Placement, singleAttackPlacements } from './placement.ts';
 
 const { values } = parseArgs({
   options: {
@@ -35,7 +35,6 @@ if (models.length === 0) throw new RangeError('the fault model crash has no Byza
 
 type Row = { readonly placement: Placement; readonly faultModel: FaultModelName };
 
-const measuredMs = 2000;
 const extraSeedsMax = 30;
 
 /** Pairs that attack different parts of a protocol at once, such as views, votes and blocks. */
@@ -48,7 +47,7 @@ const fixedPairs: readonly Placement[] = [
 
 /** Pairs of any two strategies in random roles. The order is the same in each call. */
 function drawPairs(count: number, faultModel: FaultModelName): Placement[] {
-  const attacks = attacksOf(faultModel);
+  const attacks = drawnAttacksOf(faultModel);
   const random = new SeededRandom(1n, 'pairs');
   const names = Object.keys(attacks);
   const placeRandomly = (name: string): Placement =>
@@ -62,19 +61,10 @@ function drawPairs(count: number, faultModel: FaultModelName): Placement[] {
   return [...fixedPairs, ...drawnPairs].slice(0, count);
 }
 
-/**
- * Throughput relative to a cluster without Byzantine orderers, the longest wait, and the number of
- * views.
- */
-async function formatImpact({ placement, faultModel }: Row): Promise<string> {
-  const byzantine = attacksByOrderer(placement, sizeOf(faultModel));
-  const excludedIds = [...byzantine.keys()];
-  const [baseline, attacked] = [
-    await measureService(measuredMs, excludedIds, undefined, faultModel),
-    await measureService(measuredMs, excludedIds, byzantine, faultModel),
-  ];
-  const servedPercent = Math.round((100 * attacked.envelopes) / baseline.envelopes);
-  return ` ${servedPercent} % | ${Math.round(attacked.longestWaitMs)} ms | ${attacked.views} |`;
+/** One timed run with listed writers, and one in which anyone may write. */
+function runTimed({ placement, faultModel }: Row): Promise<RunResult[]> {
+  const runs = [1n, 2n].map((seed) => ({ kind: placement, seed, faultModel, isTimed: true }));
+  return Promise.all(runs.map((run) => workers.run(caseOf(run))));
 }
 
 /** Each placement once. One that applies in several of the fault models takes them in turn. */
@@ -82,7 +72,7 @@ function selectRows(): Row[] {
   const modelsByPlacement = new Map<Placement, FaultModelName[]>();
   for (const model of models)
     for (const placement of [
-      ...singleAttackPlacements(model),
+      ...singleAttackPlacements(model, values.costs ? attacksOf(model) : undefined),
       ...drawPairs(Number(values.pairs), model),
     ])
       modelsByPlacement.set(placement, [...(modelsByPlacement.get(placement) ?? []), model]);
@@ -119,7 +109,7 @@ async function runPlacement({ placement, faultModel }: Row): Promise<RunResult[]
 }
 
 let hasPassed = true;
-const costColumns = values.costs ? ' served | longest wait | views |' : '';
+const costColumns = values.costs ? ' listed writers | anyone |' : '';
 console.log(`| strategy | fault model | runs | runs with attack | failed runs |${costColumns}`);
 const pendingRuns = rows.map((row) => ({ row, pendingResults: runPlacement(row) }));
 for (const { row, pendingResults } of pendingRuns) {
@@ -127,13 +117,19 @@ for (const { row, pendingResults } of pendingRuns) {
   const results = await pendingResults;
   const failed = results.filter(({ failures }) => failures.length > 0);
   const attackedRuns = results.filter(hasAttacked).length;
-  const impactColumns = values.costs ? await formatImpact(row) : '';
+  const timed = values.costs ? await runTimed(row) : [];
+  const impactColumns = timed
+    .map(({ latencies }) => ` ${latencies === undefined ? '' : describeLatencies(latencies)} |`)
+    .join('');
+  const tooSlow = timed.filter(({ failures }) => failures.length > 0);
   console.log(
     `| ${placement} | ${faultModel} | ${results.length} | ${attackedRuns} | ${failed.length} |${impactColumns}`,
   );
-  for (const result of failed)
-    printResult(result, replayArgumentsOf({ kind: placement, seed: result.seed, faultModel }));
-  hasPassed &&= failed.length === 0 && attackedRuns > 0;
+  for (const result of [...failed, ...tooSlow]) {
+    const run = { kind: placement, seed: result.seed, faultModel, isTimed: timed.includes(result) };
+    printResult(result, replayArgumentsOf(run));
+  }
+  hasPassed &&= failed.length + tooSlow.length === 0 && attackedRuns > 0;
 }
 workers.close();
 process.exitCode = hasPassed ? 0 : 1;

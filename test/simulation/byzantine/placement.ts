@@ -1,11 +1,12 @@
 /** Simulation runs for one or two given Byzantine strategies, in given roles. */
 
 import { type FaultModelName, faultModelNames } from '../../../ledger/fault-model.ts';
-import { attacksOf } from '../fault-models.ts';
+import { attacksOf, drawnAttacksOf } from '../fault-models.ts';
 import { drawIncidents } from '../faults.ts';
 import type { ProfileOverrides } from '../run-profile.ts';
 import type { SeededRandom } from '../seeded-random.ts';
 import { type Role, roles } from '../simulated-protocol.ts';
+import { timedProfile } from '../timed-run.ts';
 
 /** `B5@primary`, or `B1@primary+B20@backup`. */
 export type Placement = `${string}@${string}`;
@@ -47,10 +48,27 @@ export function attacksByOrderer(placement: Placement, n = 4): Map<number, strin
 }
 
 /** Every strategy in every role that makes a difference for it. */
-export function singleAttackPlacements(faultModel: FaultModelName): Placement[] {
-  return Object.entries(attacksOf(faultModel)).flatMap(([attackName, { roles }]) =>
+export function singleAttackPlacements(
+  faultModel: FaultModelName,
+  attacks = drawnAttacksOf(faultModel),
+): Placement[] {
+  return Object.entries(attacks).flatMap(([attackName, { roles }]) =>
     roles.map((role): Placement => `${attackName}@${role}`),
   );
+}
+
+/** The fewest orderers that tolerate a Byzantine one. */
+const sizeOf = (faultModel: FaultModelName): number => (faultModel === 'byzantine' ? 4 : 3);
+
+/** A run that measures what the strategies cost. Anyone may write in the runs of even seeds. */
+export function timedProfileFor(
+  placement: Placement,
+  seed: bigint,
+  faultModel: FaultModelName,
+): ProfileOverrides {
+  const n = parsePlacement(placement).length * (sizeOf(faultModel) - 1) + 1;
+  const writers = seed % 2n === 0n ? 'anyone' : 'listed';
+  return { ...timedProfile(faultModel, n), writers, byzantine: attacksByOrderer(placement, n) };
 }
 
 /** Short runs with few faults, so that many can be executed. */
