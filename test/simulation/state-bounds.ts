@@ -3,6 +3,7 @@
  * The bound follows from the settings alone, so it does not grow with the length of a run.
  */
 import { copyIntervalMs } from './adversary/adversary.ts';
+import type { Flood } from './adversary/mutation.ts';
 import type { RunProfile } from './run-profile.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedOrderer } from './simulated-orderer.ts';
@@ -10,7 +11,7 @@ import type { StateSize } from './state-size.ts';
 
 const firstCopies = 24;
 
-export function stateBoundOf(
+function stateBoundOf(
   { n, poolBytesMax }: Pick<RunProfile, 'n' | 'poolBytesMax'>,
   { window, duplicateWindow }: { readonly window: number; readonly duplicateWindow: number },
 ): Pick<StateSize, 'items' | 'bytes'> {
@@ -23,7 +24,7 @@ export function stateBoundOf(
 }
 
 /** Adds a failure if the state of this orderer exceeds its bound. Returns the number of its items. */
-export function checkStateSize(cluster: SimulatedCluster, orderer: SimulatedOrderer): number {
+function checkStateSize(cluster: SimulatedCluster, orderer: SimulatedOrderer): number {
   const [size, { channel }] = [orderer.measureState(), orderer];
   if (size === undefined || channel === undefined) return 0;
   const { consenters, settings } = channel.config;
@@ -39,25 +40,30 @@ export function checkStateSize(cluster: SimulatedCluster, orderer: SimulatedOrde
 }
 
 /**
- * Sends all floods of the profile to one correct orderer. While that makes its state grow, they are sent
- * again with four times as many copies: so the state either stops growing, or exceeds its bound.
+ * Sends all floods of the profile to one correct orderer. A flood that makes its state grow goes on while the
+ * growth keeps its pace: so the state either levels off, or exceeds its bound.
  */
 export async function flood(cluster: SimulatedCluster, victim: SimulatedOrderer): Promise<void> {
-  let floods = cluster.profile.floods ?? [];
+  const { floods = [] } = cluster.profile;
   let items = checkStateSize(cluster, victim);
-  for (let [from, to] = [0, firstCopies]; floods.length > 0; [from, to] = [to, 4 * to]) {
-    const growing = [];
-    // The first time all at once, because most floods have no effect, and a measurement is slow.
-    for (const group of from === 0 ? [floods] : floods.map((each) => [each])) {
-      if (cluster.failures.length > 0) return;
-      for (const each of group) {
-        cluster.orderers[each.ordererId]?.adversary?.flood(each, victim.id, from, to);
-        await cluster.run((to - from) * copyIntervalMs + 2);
-      }
-      const before = items;
-      items = checkStateSize(cluster, victim);
-      if (items - before > to - from) growing.push(...group);
+  /** Returns the items by which the state has grown for each copy. */
+  const send = async (some: readonly Flood[], from: number, to: number): Promise<number> => {
+    for (const each of some) {
+      cluster.orderers[each.ordererId]?.adversary?.flood(each, victim.id, from, to);
+      await cluster.run((to - from) * copyIntervalMs + 2);
     }
-    floods = growing;
+    const before = items;
+    items = checkStateSize(cluster, victim);
+    return (items - before) / (to - from);
+  };
+  // At first all together, because most floods have no effect, and a measurement is slow.
+  if (floods.length === 0 || (await send(floods, 0, firstCopies)) < 1) return;
+  for (const each of floods) {
+    let paceMin = 1;
+    for (let from = firstCopies; cluster.failures.length === 0; from *= 3) {
+      const pace = await send([each], from, 3 * from);
+      if (pace < paceMin) break;
+      paceMin = Math.max(1, 0.7 * pace);
+    }
   }
 }
