@@ -201,6 +201,7 @@ export class OpenFolder {
   async close(): Promise<void> {
     try {
       this.#writer.sync();
+      await this.#writer.flushMark();
       const channels = new Map<string, CounterState>();
       for (const [channel, { state }] of this.#counters) channels.set(channel, state);
       // A file that took the place of this one may hold the votes of a later instance.

@@ -7,7 +7,8 @@
  *     channel  name · instance 24 · 0, or 1 · epoch's number u64 · epoch's digest 32 · position 48
  *     free     an empty name
  *
- * Each is followed by zeros, and ends with the SHA-256 of its index (u32) and its other bytes.
+ * Each is followed by zeros, by the number of writes of this sector since the file was created (u64), and
+ * by the SHA-256 of its index (u32) and its other bytes. `write-mark.ts` has the sum of those numbers.
  *
  * The mark tells the file from its copies. Each start and each stop write a new file with a new mark, so
  * that the content of an earlier file is recognised even if it is written over the present one. The
@@ -21,6 +22,7 @@ import {
   ftruncateSync,
   openSync,
   readFileSync,
+  readSync,
   renameSync,
   rmSync,
   statSync,
@@ -34,6 +36,7 @@ import { FieldReader, FieldWriter, toHex } from '../fields.ts';
 import { digestBytes, instanceBytes } from '../interface.ts';
 import { readPosition, writePosition } from '../report.ts';
 import { sha256 } from './platform.ts';
+import { readMarkedWrites, removeWriteMarks, WriteMark } from './write-mark.ts';
 
 /** Twice as many as an orderer serves at a time. */
 export const channelsMax = 2000;
@@ -42,6 +45,7 @@ const label = 'verbatim/counter-state/1';
 const sectorBytes = 512;
 const sectorsPerPage = 8;
 const contentBytes = sectorBytes - digestBytes;
+const writesOffset = contentBytes - 8;
 const fileBytes = (1 + channelsMax) * sectorBytes;
 /** Longer than a step of the clock that gives files their times. */
 const timeStampMs = 20;
@@ -58,7 +62,7 @@ export type Content = {
 };
 
 /** Why a state cannot be continued. */
-export type Loss = 'missing' | 'damaged' | 'a copy';
+export type Loss = 'missing' | 'damaged' | 'a copy' | 'outdated';
 
 export function readState(folder: string): Content | Loss {
   let file: number | undefined;
@@ -77,12 +81,16 @@ export function readState(folder: string): Content | Loss {
 }
 
 function readSectors(folder: string, file: number): Content | Loss {
+  // First the marks: a running counter renames them after its writes.
+  const markedWrites = readMarkedWrites(folder);
   const bytes = readFileSync(file);
   const readers: FieldReader[] = [];
+  let writes = 0;
   for (let index = 0; index <= channelsMax; index++) {
     const sector = bytes.subarray(index * sectorBytes, (index + 1) * sectorBytes);
     if (!sector.equals(sectorOf(index, sector.subarray(0, contentBytes)))) return 'damaged';
     readers.push(new FieldReader(sector));
+    writes += Number(sector.readBigUInt64LE(writesOffset));
   }
   const header = readers.shift()!;
   if (header.text() !== label)
@@ -91,6 +99,7 @@ function readSectors(folder: string, file: number): Content | Loss {
   const markKind = markKinds[header.u8()];
   if (markKind === undefined) return 'damaged';
   if (header.hex(digestBytes) !== markOf(markKind, folder, file)) return 'a copy';
+  if (writes < (markedWrites.get(idOf(bytes)) ?? 0)) return 'outdated';
   const channels = new Map<string, CounterState>();
   for (const reader of readers) {
     const channel = reader.text();
@@ -113,9 +122,13 @@ function encodeChannel(channel: string, { instance, epoch }: CounterState): Uint
   return writePosition(writer, epoch.position).finish();
 }
 
-function sectorOf(index: number, content: Uint8Array): Uint8Array {
+/** Tells this file from earlier and later ones: a part of the checksum of its header. */
+const idOf = (bytes: Uint8Array): string => toHex(bytes.subarray(sectorBytes - 8, sectorBytes));
+
+function sectorOf(index: number, content: Uint8Array, writes?: number): Uint8Array {
   const sector = Buffer.alloc(sectorBytes);
   sector.set(content);
+  if (writes !== undefined) sector.writeBigUInt64LE(BigInt(writes), writesOffset);
   const checksum = sha256(new FieldWriter().u32(index).finish(), sector.subarray(0, contentBytes));
   sector.set(checksum, contentBytes);
   return sector;
@@ -161,6 +174,7 @@ export async function writeState(
     fsyncSync(file);
     renameSync(unfinished, join(folder, stateFileName));
     syncFolder(folder);
+    removeWriteMarks(folder);
   } finally {
     closeSync(file);
     rmSync(unfinished, { force: true });
@@ -180,11 +194,18 @@ export function syncFolder(folder: string): void {
 export class StateWriter {
   readonly #file: number;
   readonly #indexes: Map<string, number>;
+  readonly #mark: WriteMark;
+  /** By sector, and in all. */
+  readonly #sectorWrites: number[] = [];
+  #writes = 0;
   #hasWritten = false;
 
   constructor(folder: string, channels: Iterable<string>) {
     this.#file = openSync(join(folder, stateFileName), 'r+');
     this.#indexes = new Map([...channels].map((channel, index) => [channel, 1 + index]));
+    const header = Buffer.alloc(sectorBytes);
+    readSync(this.#file, header, 0, sectorBytes, 0);
+    this.#mark = new WriteMark(folder, idOf(header));
   }
 
   /** False if the channel has no sector, and none is free. */
@@ -193,7 +214,9 @@ export class StateWriter {
     if (index > channelsMax) return false;
     this.#indexes.set(channel, index);
     this.#hasWritten = true;
-    const sector = sectorOf(index, encodeChannel(channel, state));
+    this.#writes++;
+    this.#sectorWrites[index] = (this.#sectorWrites[index] ?? 0) + 1;
+    const sector = sectorOf(index, encodeChannel(channel, state), this.#sectorWrites[index]);
     if (writeSync(this.#file, sector, 0, sectorBytes, index * sectorBytes) !== sectorBytes)
       throw new Error('a sector was written in part');
     return true;
@@ -206,6 +229,12 @@ export class StateWriter {
     // The next start would read another file, which lacks these writes.
     if (!this.isLinked) throw new Error('the file was removed or replaced');
     this.#hasWritten = false;
+    this.#mark.advance(this.#writes);
+  }
+
+  /** Resolves when the mark counts all writes that were synced. */
+  flushMark(): Promise<void> {
+    return this.#mark.flush();
   }
 
   /** Call when a new file has durably taken its place. No other name can then bring it back. */

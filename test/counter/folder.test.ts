@@ -16,6 +16,7 @@ import fs, {
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import type { CounterState } from '../../counter/counter.ts';
 import { type CounterCall, identityOf } from '../../counter/interface.ts';
 import {
   callStoppedCounter,
@@ -24,7 +25,12 @@ import {
   readCounter,
 } from '../../counter/process/folder.ts';
 import { lockFolder } from '../../counter/process/lock.ts';
-import { channelsMax, type Loss } from '../../counter/process/state-file.ts';
+import {
+  channelsMax,
+  type Loss,
+  readState,
+  StateWriter,
+} from '../../counter/process/state-file.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { channel, digestOf, epochWith, reportOf } from './counters.ts';
 
@@ -62,6 +68,14 @@ const changeBytes = (file: string, change: (bytes: Buffer) => void): void => {
   change(bytes);
   writeFileSync(file, bytes);
 };
+/** Writes the state of the channel as a running counter does, and leaves the files as its crash would. */
+async function writeAndCrash(folder: string, state: CounterState): Promise<void> {
+  const writer = new StateWriter(folder, [channel]);
+  writer.write(channel, state);
+  writer.sync();
+  await writer.flushMark();
+  writer.close();
+}
 const losses: Record<string, [Loss, (files: Files) => unknown]> = {
   'a removed file': ['missing', ({ state }) => rmSync(state)],
   'a shortened file': ['damaged', ({ state }) => truncateSync(state, 512)],
@@ -121,6 +135,14 @@ const losses: Record<string, [Loss, (files: Files) => unknown]> = {
       writeFileSync(state, earlier);
     },
   ],
+  'earlier content, written over the file after a crash': [
+    'outdated',
+    async ({ folder, state, member }) => {
+      const earlier = readFileSync(state);
+      await writeAndCrash(folder, { instance: member.instance });
+      writeFileSync(state, earlier);
+    },
+  ],
 };
 
 for (const [name, [loss, cause]] of Object.entries(losses)) {
@@ -134,6 +156,25 @@ for (const [name, [loss, cause]] of Object.entries(losses)) {
     t.equal(readCounter(folder, channel).key, member.key);
   });
 }
+
+t.test('counter folder: a view that was left stays left after a stop', async (t) => {
+  const { folder, run } = await create(t);
+  await run(folder, propose, { kind: 'leave', view: 2 });
+  t.match(await run(folder), { answer: { report: { view: 2, votedView: 0, sequence: 101 } } });
+  t.match(await run(folder, propose), { answer: { kind: 'refusal', code: 'not-primary' } });
+});
+
+t.test('counter folder: the whole state outlives a crash', async (t) => {
+  const { folder, member, run } = await create(t);
+  await run(folder, propose);
+  const position = { view: 5, votedView: 3, sequence: 107, head: digestOf(0xbb) };
+  const state = { instance: member.instance, epoch: { number: 8, digest: digestOf(1), position } };
+  await writeAndCrash(folder, state);
+  t.strictSame(readState(folder), {
+    firstInstance: member.instance,
+    channels: new Map([[channel, state]]),
+  });
+});
 
 t.test('counter folder: each loss gives another instance', async (t) => {
   const { folder, state, member } = await create(t);

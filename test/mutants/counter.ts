@@ -219,4 +219,20 @@ export const counterBugs: readonly Mutant[] = [
     becomes: 'false',
     tests: ['counter/session'],
   },
+  {
+    id: 'M291',
+    bug: 'stores the view of its last vote in place of its view',
+    file: 'counter/process/state-file',
+    was: 'writePosition(writer, epoch.position)',
+    becomes: 'writePosition(writer, { ...epoch.position, view: epoch.position.votedView })',
+    tests: ['counter/folder'],
+  },
+  {
+    id: 'M292',
+    bug: 'continues a state that has fewer writes than its mark',
+    file: 'counter/process/state-file',
+    was: 'writes < (markedWrites.get(idOf(bytes)) ?? 0)',
+    becomes: 'false',
+    tests: ['counter/folder'],
+  },
 ];
