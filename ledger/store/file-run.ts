@@ -57,11 +57,12 @@ export class FileRun implements Run {
     this.#summary = summary;
   }
 
-  /** Opens a run. Undefined if the file is unfinished or damaged. */
+  /** Opens a run. Undefined if the file is unfinished or damaged, or has the content of another one. */
   static async open(folder: Folder, name: string): Promise<FileRun | undefined> {
     const file = await folder.open(name, 'r');
     const summary = await readSummary(file);
-    if (summary !== undefined) return new FileRun(folder, name, file, summary);
+    if (summary !== undefined && name === runName({ ...summary, isComplete: true }))
+      return new FileRun(folder, name, file, summary);
     await file.close();
     return undefined;
   }

@@ -79,9 +79,9 @@ export class HashIndex {
       const run = isCurrent
         ? await readUnlessDamaged(folder, () => FileRun.open(folder, name))
         : undefined;
-      if (run !== undefined) runs.push(run);
-      // The file was merged into a larger one, or is unfinished, incomplete, damaged or pruned.
-      else await folder.remove(name);
+      if (run !== undefined && (await isOfThisChain(run, readShortIds))) runs.push(run);
+      // The file was merged into a larger one, or is unfinished, incomplete, damaged, pruned or foreign.
+      else await (run?.remove() ?? folder.remove(name));
     }
     return new HashIndex(folder, runs, readShortIds, onFatal, oldest);
   }
@@ -274,4 +274,17 @@ export class HashIndex {
     await run.closeWhenIdle();
     for (const number of missing) this.onMissingBlock(number);
   }
+}
+
+/**
+ * False if the run lacks a transaction of its last block. Nothing in a run names its chain, and each channel
+ * has runs with the same names. The filter is no proof, but rules out nearly all other chains.
+ */
+async function isOfThisChain({ to, filter }: Run, readShortIds: ReadShortIds): Promise<boolean> {
+  const [shortIds = empty] = await readShortIds(to - 1, to);
+  for (let at = 0; at < shortIds.length; at += shortIdBytes) {
+    const { high, low } = entryKey(shortIds, at);
+    if (!filter.has(high, low)) return false;
+  }
+  return true;
 }

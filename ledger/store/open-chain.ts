@@ -79,5 +79,7 @@ async function compareWithTip(chain: StoredChain, tip: SlotValue, notes: string[
   if (height < tip.height || tip.height === 0) return;
   const [record] = await chain.records(tip.height - 1, tip.height);
   if (record !== undefined && record.hash !== toHex(tip.hash))
-    throw new Error(`block ${tip.height - 1} in the ledger does not match the tip file`);
+    throw new Error(
+      `block ${tip.height - 1} in the ledger does not match the tip file, so one of the two is of another chain: if the ledger is the right one, delete the file "${fileNames.tip}"`,
+    );
 }

@@ -3,6 +3,7 @@
  * config blocks. Everything here is derived from the files of blocks. So most writes are not synced,
  * which would delay the syncs of the journal: the next start adds what a power failure has undone.
  */
+import type { BlockRecord } from '../block-record.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import type { BlockNumber, Digest } from '../types.ts';
 import { type BlockDescription, describeBlock } from './describe-block.ts';
@@ -114,6 +115,7 @@ export class RecordDatabase {
   add(blocks: readonly FoundBlock[], isSynced = false): Promise<void> {
     return this.#change(async () => {
       let { height, hash, timeMs, newestEntry } = this.#head;
+      let isHashKnown = newestEntry?.number === height - 1;
       const changes: Change[] = [];
       const lists = new Map<string, BlockNumber[]>();
       const addTo = (list: string): unknown =>
@@ -124,8 +126,11 @@ export class RecordDatabase {
         if (typeof block === 'number') {
           changes.push(put(blockKey(height), { number: height, timeMs, lists: [unlisted] }));
           addTo(unlisted);
+          isHashKnown = false;
         } else {
           const description = describeBlock(this.#crypto, block, timeMs);
+          if (isHashKnown) requireLink(block, description.record, hash);
+          isHashKnown = true;
           changes.push(...putBlock(block, description, description.lists));
           description.lists.forEach(addTo);
           ({ hash, timeMs } = description.record);
@@ -200,6 +205,14 @@ export class RecordDatabase {
 
 const numberOf = (block: FoundBlock): BlockNumber =>
   typeof block === 'number' ? block : block.number;
+
+/** The files are trusted when the database is built, and may have come from another channel. */
+function requireLink({ place }: PlacedEntry, { number, header }: BlockRecord, hash: Digest): void {
+  if (encodeText(header.previousHash, 'hex') === hash) return;
+  throw new Error(
+    `block ${number} in the ledger's file ${place.file} does not follow block ${number - 1}, so the ledger has a file of another chain: move the folder "ledger" away, and the orderer fetches its blocks from the others`,
+  );
+}
 
 function putBlock(
   { number, bytes, place }: PlacedEntry,

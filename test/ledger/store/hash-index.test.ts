@@ -165,3 +165,21 @@ t.test('hash index: a run that is rebuilt without its pruned blocks is complete'
   t.ok((await subject.open()) < blocks);
   await subject.index.close();
 });
+
+t.test('hash index: a file of another chain, or of other blocks, is built again', async (t) => {
+  const subject = new Subject();
+  await subject.open();
+  await subject.untilWritten();
+  await subject.index.close();
+  const restore = subject.disk.snapshot();
+  const idsOf = (chain: string) => async (from: number, to: number) =>
+    Array.from({ length: to - from }, (_, i) => hashOf(`${chain} ${from + i}`).subarray(0, 8));
+  const heightIn = async (chain: string): Promise<number> =>
+    (await HashIndex.open(subject.disk.mount(), blocks, idsOf(chain), assert.fail)).height;
+  const height = await heightIn('envelope');
+  t.ok(height > 0);
+  t.equal(await heightIn('another chain'), 0);
+  restore('image');
+  await subject.disk.mount().rename(`run-0-${height}`, `run-0-${height - 1}`);
+  t.equal(await heightIn('envelope'), 0);
+});
