@@ -114,6 +114,7 @@ const longTests = [
   'reconfiguration/updates/fabric-updates',
   'reconfiguration/updates/hazards-in-order',
   'reconfiguration/updates/own-updates',
+  'recovery/damaged-files',
   'simulation/byzantine/impact',
   'simulation/catch-up',
   'simulation/costs',

@@ -10,7 +10,7 @@ import { readTextFile } from './text-file.ts';
 export const formatFileName = 'format';
 
 /** The latest format that this version can read. */
-export const newestFormat = 13;
+export const newestFormat = 14;
 
 /**
  * Undefined if the folder has no such file. Throws a FileError if a later version has written the

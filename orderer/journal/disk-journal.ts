@@ -14,14 +14,18 @@ import {
   withDefaults,
 } from './journal-options.ts';
 import { JournalWriter } from './journal-writer.ts';
+import { PositionMark } from './position-mark.ts';
 import { replayGroup } from './scan.ts';
 import {
   createSentinel,
+  listSegments,
   openSegment,
   prepareSegment,
   quarantineSegments,
   readSegment,
-  writeZeros,
+  removeUnusedFiles,
+  segmentName,
+  writeFiller,
 } from './segment-files.ts';
 import { createSegment, type FullSegment, SegmentLog } from './segment-log.ts';
 import {
@@ -50,21 +54,22 @@ export async function createJournal(location: JournalLocation): Promise<void> {
  * opening returns `amnesia` again.
  *
  * `isCut`: the last write was incomplete and was removed. Its records had not been reported
- * durable. Throws if the folder holds the journal of another orderer or channel.
+ * durable. `isEarlierFormat`: see `JournalVerification`. Throws if the folder holds the journal of another orderer or channel.
  */
 export async function openJournal(
   options: JournalOptions,
   visit: (record: JournalRecord) => void,
-): Promise<{ journal: Journal; state: JournalState; isCut: boolean }> {
+): Promise<{ journal: Journal; state: JournalState; isCut: boolean; isEarlierFormat: boolean }> {
   const { folder, mode, lossCause } = options;
   const settings = withDefaults(options);
   const { allocate, free } = createAllocator();
-  let result = await verifyJournal(folder, options, allocate);
+  const mark = options.mark && (await PositionMark.open(options.mark));
+  let result = await verifyJournal(folder, options, allocate, mark?.found);
   if (lossCause !== undefined) result = { kind: 'amnesia', why: lossCause };
   let state: JournalState = { kind: 'intact' };
   if (result.kind === 'amnesia') {
     state = result;
-    await startFreshJournal(settings, markers.amnesia);
+    await startFreshJournal(settings, markers.amnesia, mark?.found?.serial);
     result = await verifyJournal(folder, options, allocate);
     if (result.kind === 'amnesia') throw new Error(`cannot read a new journal: ${result.why}`);
   } else if (result.isLossUnrecorded) {
@@ -74,20 +79,29 @@ export async function openJournal(
   const arena = new Arena(folder);
   const segmentLog = await openSegmentLog(settings, result, sequencesMax, allocate, arena);
   if (mode === 'memory') await segmentLog.writeMarker(markers.memory, arena);
-  const journal = new JournalWriter(segmentLog, arena, settings);
+  await mark?.follow(() => segmentLog.lastGroup);
+  const journal = new JournalWriter(segmentLog, arena, settings, mark);
   free();
   const isCut = result.segments.some(({ scan }) => scan.tail.kind === 'torn');
-  return { journal, state, isCut };
+  return { journal, state, isCut, isEarlierFormat: result.isEarlierFormat };
 }
 
-/** Begins a new journal, after moving the segments of an old one to `aside/`. */
-async function startFreshJournal(settings: JournalSettings, marker: Marker): Promise<void> {
+/**
+ * Begins a new journal, after moving the segments of an old one to `aside/`. Its serial numbers continue
+ * those of the old one and of the mark, so that the mark is ahead of the old files if they are put back.
+ */
+async function startFreshJournal(
+  settings: JournalSettings,
+  marker: Marker,
+  markedSerial = 0,
+): Promise<void> {
   const { folder, segmentBytesMin } = settings;
   await folder.make();
+  const serial = Math.max(markedSerial, ...(await listSegments(folder))) + 1;
   await quarantineSegments(folder);
-  await prepareSegment(folder, 1, segmentBytesMin);
-  await createSentinel(folder, 2);
-  const segment = createSegment(1, await openSegment(folder, 1), segmentBytesMin, 0);
+  await prepareSegment(folder, serial, segmentBytesMin);
+  await createSentinel(folder, serial + 1);
+  const segment = createSegment(serial, await openSegment(folder, serial), segmentBytesMin, 0);
   const segmentLog = new SegmentLog(settings, segment);
   await segmentLog.writeMarker(marker, new Arena(folder));
   await segmentLog.close();
@@ -128,8 +142,9 @@ async function openSegmentLog(
   arena: Arena,
 ): Promise<SegmentLog> {
   const { folder } = settings;
-  for (const segment of result.segments) await eraseTornGroup(folder, segment);
   const newest = result.segments.findLastIndex(({ scan }) => scan.groups.length > 0);
+  await removeUnusedFiles(folder, result.segments[0]!.serial, result.segments[newest]!.serial);
+  for (const segment of result.segments.slice(0, newest + 1)) await fillTail(folder, segment);
   const full: FullSegment[] = result.segments
     .slice(0, newest)
     .map(({ serial, scan }, i) => ({ serial, bytes: scan.end, sequenceMax: sequencesMax[i]! }));
@@ -145,13 +160,16 @@ async function openSegmentLog(
     end: scan.end,
     sequenceMax: sequencesMax[newest]!,
   };
-  return new SegmentLog(settings, current, full, [...result.spares]);
+  return new SegmentLog(settings, current, full);
 }
 
-/** Overwrites a torn group with zeros, so that its sectors cannot be taken for the next group. */
-async function eraseTornGroup(folder: Folder, { serial, scan }: ScannedSegment): Promise<void> {
-  if (scan.tail.kind === 'torn')
-    await writeZeros(folder, serial, scan.end, wholePages(scan.tail.to));
+/**
+ * Overwrites a torn group, so that its sectors cannot be taken for the next group, and the zeros of an
+ * earlier version, so that they cannot be taken for damage.
+ */
+async function fillTail(folder: Folder, { serial, scan }: ScannedSegment): Promise<void> {
+  const to = Math.max(scan.zerosEnd, scan.tail.kind === 'torn' ? scan.tail.to : 0);
+  if (to > scan.end) await writeFiller(folder, segmentName(serial), scan.end, wholePages(to));
 }
 
 /**

@@ -14,7 +14,7 @@
  */
 import { type NativeStorage, nativeStorage } from '../../ledger/bulk/native.ts';
 import { crc32 } from '../../ledger/io/crc32.ts';
-import { wholePages } from '../../ledger/io/direct-io.ts';
+import { pageBytes, wholePages } from '../../ledger/io/direct-io.ts';
 import { type Arena, type Chunk, chunkBytes } from './arena.ts';
 
 export const sectorBytes = 512;
@@ -48,6 +48,8 @@ export type GroupHeader = {
   /** Bytes of all records. */
   readonly bytes: number;
   readonly marker: number;
+  /** Size of the segment's file; 0 if the group does not state it, as those of earlier versions. */
+  readonly segmentBytes: number;
   /** Oldest segment that was still needed when this group was written. */
   readonly oldestSegment: number;
   /** Number of groups in the previous segment. */
@@ -80,6 +82,15 @@ const groupHeader = new Uint8Array(headerBytes);
 const groupHeaderView = new DataView(groupHeader.buffer);
 const groupHeaderFields = groupHeader.subarray(0, 68);
 
+/**
+ * The marker is the lowest byte of a word, and the other three have the size of the segment in pages.
+ * Earlier versions compare the whole word with the markers that they act on, so these go without a size.
+ */
+function markerWord(marker: Marker, segmentBytes: number): number {
+  const statesSize = marker === markers.none || marker === markers.created;
+  return marker + (statesSize ? 256 * (segmentBytes / pageBytes) : 0);
+}
+
 /** The result is valid until the next call. */
 function encodeHeader(place: GroupPlace, bytes: number, marker: Marker, crc: number): Uint8Array {
   const view = groupHeaderView;
@@ -87,7 +98,7 @@ function encodeHeader(place: GroupPlace, bytes: number, marker: Marker, crc: num
   view.setUint32(4, place.serial, true);
   view.setUint32(8, place.group, true);
   view.setUint32(12, bytes, true);
-  view.setUint32(16, marker, true);
+  view.setUint32(16, markerWord(marker, place.segmentBytes), true);
   view.setUint32(20, place.oldestSegment, true);
   view.setUint32(24, place.previousGroups, true);
   view.setUint32(28, place.owner.orderer, true);
@@ -108,7 +119,8 @@ export function decodeHeader(sector: Uint8Array): GroupHeader | undefined {
     serial: word(1),
     group: word(2),
     bytes: word(3),
-    marker: word(4),
+    marker: word(4) % 256,
+    segmentBytes: pageBytes * Math.floor(word(4) / 256),
     oldestSegment: word(5),
     previousGroups: word(6),
     owner: { orderer: word(7), genesis: sector.slice(stampBytes + 32, stampBytes + 64) },

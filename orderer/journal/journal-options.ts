@@ -1,5 +1,6 @@
 /** The options of a journal, and their defaults. */
 import type { Folder } from '../../ledger/io/disk.ts';
+import type { PositionMarkOptions } from './position-mark.ts';
 
 export type JournalLocation = {
   /** Must hold nothing else. Created if it is missing. */
@@ -19,6 +20,8 @@ export type JournalOptions = JournalLocation & {
   readonly mode: 'sync' | 'memory';
   /** Set if the journal may lack records although it is intact: it is treated as lost. */
   readonly lossCause?: string | undefined;
+  /** Without a mark, an older version of the newest segment passes as intact. */
+  readonly mark?: PositionMarkOptions | undefined;
   /**
    * Called when a write or a callback has failed. The channel must end: the journal writes nothing more and calls
    * no more `whenDurable` callbacks. Default: throws an uncaught exception.

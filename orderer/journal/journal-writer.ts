@@ -11,6 +11,7 @@ import type { Arena } from './arena.ts';
 import { Group, groupSize, markers, recordHeaderBytes } from './group.ts';
 import type { Journal } from './journal.ts';
 import type { JournalSettings } from './journal-options.ts';
+import type { PositionMark } from './position-mark.ts';
 import type { SegmentLog } from './segment-log.ts';
 
 /** A group is closed before it exceeds this. A larger record gets a group of its own. */
@@ -29,6 +30,7 @@ export class JournalWriter implements Journal {
   readonly #segmentLog: SegmentLog;
   readonly #arena: Arena;
   readonly #options: JournalSettings;
+  readonly #mark: PositionMark | undefined;
   #state: 'open' | 'closing' | 'failed' = 'open';
   #openGroup: Group;
   /** Full groups, in order. */
@@ -45,10 +47,11 @@ export class JournalWriter implements Journal {
   #writeStartedAt = 0;
   readonly #lastWrite = { endedAt: 0, durationMs: 0 };
 
-  constructor(segmentLog: SegmentLog, arena: Arena, options: JournalSettings) {
+  constructor(segmentLog: SegmentLog, arena: Arena, options: JournalSettings, mark?: PositionMark) {
     this.#segmentLog = segmentLog;
     this.#arena = arena;
     this.#options = options;
+    this.#mark = mark;
     this.mode = options.mode;
     this.#openGroup = new Group(arena);
   }
@@ -134,6 +137,7 @@ export class JournalWriter implements Journal {
       });
     }
     if (this.#state === 'closing') await this.#segmentLog.writeMarker(markers.closed, this.#arena);
+    await this.#mark?.flush();
     await this.#segmentLog.close();
   }
 
@@ -206,6 +210,7 @@ export class JournalWriter implements Journal {
       this.#fail(error as Error);
       return;
     }
+    this.#mark?.onWritten();
     this.#options.onWritten?.(durationMs);
     this.#writing = undefined;
     group.release();

@@ -30,11 +30,15 @@ export type SegmentScan = {
     | { readonly kind: 'nothing' }
     | { readonly kind: 'torn'; readonly to: number }
     | { readonly kind: 'damaged' };
+  /** Offset after the last sector whose stamp is zeros; 0 if there is none. */
+  readonly zerosEnd: number;
 };
 
 /** Scans the bytes of a segment. Overwrites the stamps in `bytes`. */
-export function scanSegment(bytes: Uint8Array, serial: number): SegmentScan {
+export function scanSegment(file: Uint8Array, serial: number): SegmentScan {
+  const bytes = file.subarray(0, file.length - (file.length % sectorBytes));
   const words = new Uint32Array(bytes.buffer, bytes.byteOffset, bytes.length / 4);
+  const zerosEnd = findZerosEnd(words);
   const groups: { offset: number; header: GroupHeader }[] = [];
   let end = 0;
   let isDamaged = false;
@@ -53,14 +57,21 @@ export function scanSegment(bytes: Uint8Array, serial: number): SegmentScan {
     // stamps.
     const mismatches = stampSectors(words, end, end + group.length, serial, number);
     if (group.length !== size || crc32(group.subarray(recordsOffset)) !== header.crc) {
-      isDamaged = mismatches === 0;
+      // No write goes beyond the end of the file.
+      isDamaged = mismatches === 0 || group.length !== size;
       break;
     }
     groups.push({ offset: end, header });
     end += size;
   }
-  if (isDamaged) return { groups, end, tail: { kind: 'damaged' } };
-  return { groups, end, tail: findTail(words, end, serial, groups.length + 1) };
+  if (isDamaged) return { groups, end, tail: { kind: 'damaged' }, zerosEnd };
+  return { groups, end, tail: findTail(words, end, serial, groups.length + 1), zerosEnd };
+}
+
+function findZerosEnd(words: Uint32Array): number {
+  for (let at = 4 * words.length - sectorBytes; at >= 0; at -= sectorBytes)
+    if (words[at / 4] === 0 && words[at / 4 + 1] === 0) return at + sectorBytes;
+  return 0;
 }
 
 /**

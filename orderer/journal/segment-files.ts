@@ -2,8 +2,9 @@
  * File operations in the journal's folder: segment files with ascending serial numbers, an empty
  * file after the newest one, and `aside/` with the segments of the last damaged journal.
  *
- * Files that are no longer needed are reused, and a new file is filled with zeros before its first
- * use: a write into blocks that the file system must still allocate takes twice as long.
+ * Files that are no longer needed are reused, and a new file is filled before its first use: a write
+ * into blocks that the file system must still allocate takes twice as long. The filler is not zeros. A
+ * power failure leaves each sector as it was or as it was written, so a sector of zeros is always damage.
  */
 import { type DiskFile, type Folder, readFileSize, withFile } from '../../ledger/io/disk.ts';
 
@@ -36,39 +37,65 @@ export async function readSegment(
   });
 }
 
-/** Creates the file of segment `serial`: renames a spare one if there is any, else writes zeros. */
+/** A new file has this name until it is filled. */
+const unfinishedName = 'unfinished';
+
+/**
+ * Puts a file of this size in the place of segment `serial`: a spare one if that fits, and else a new
+ * one. At no time does that name have a file that is filled in part.
+ */
 export async function prepareSegment(
   folder: Folder,
   serial: number,
   bytes: number,
   spares: number[] = [],
 ): Promise<void> {
-  const name = segmentName(serial);
-  if ((await readFileSize(folder, name)) === bytes) return;
   const spare = spares.shift();
-  if (spare !== undefined) await folder.rename(segmentName(spare), name);
-  if ((await readFileSize(folder, name)) === bytes) return;
-  await (await folder.open(name, 'w+')).close();
-  await writeZeros(folder, serial, 0, bytes);
+  let source = spare === undefined ? undefined : segmentName(spare);
+  if (source === undefined || (await readFileSize(folder, source)) !== bytes) {
+    if (source !== undefined) await folder.remove(source);
+    source = unfinishedName;
+    await (await folder.open(source, 'w+')).close();
+    await writeFiller(folder, source, 0, bytes);
+  }
+  await folder.rename(source, segmentName(serial));
+  // A sentinel after an empty file would look as if that file had been truncated.
+  await folder.sync();
 }
 
-const zeroBytes = 1 << 16;
+/** No segment has the serial number of a stamp that consists of this byte. */
+export const fillerByte = 0xff;
+const fillerBytes = 1 << 16;
 /** Votes wait for the same disk meanwhile. */
-const zeroBytesPerWrite = 2 << 20;
+const fillerBytesPerWrite = 2 << 20;
 
-/** Durably overwrites the bytes [from, to) of a segment. */
-export async function writeZeros(folder: Folder, serial: number, from: number, to: number) {
-  const zeros = folder.allocateAligned(zeroBytes).fill(0);
+/** Durably overwrites the bytes [from, to) of a file. */
+export async function writeFiller(folder: Folder, name: string, from: number, to: number) {
+  const filler = folder.allocateAligned(fillerBytes).fill(fillerByte);
   // Direct writes: filling the page cache would take more CPU than all later writes of the file.
-  await withFile(await openSegment(folder, serial), async (file) => {
-    for (let at = from; at < to; at += zeroBytesPerWrite) {
-      const length = Math.min(zeroBytesPerWrite, to - at);
-      const pieces = Array.from({ length: Math.ceil(length / zeroBytes) }, (_, i) =>
-        zeros.subarray(0, length - i * zeroBytes),
+  await withFile(await folder.openDurable(name), async (file) => {
+    for (let at = from; at < to; at += fillerBytesPerWrite) {
+      const length = Math.min(fillerBytesPerWrite, to - at);
+      const pieces = Array.from({ length: Math.ceil(length / fillerBytes) }, (_, i) =>
+        filler.subarray(0, length - i * fillerBytes),
       );
       await file.write(at, ...pieces);
     }
   });
+}
+
+/**
+ * Deletes all files except the segments from `oldest` to `newest`, and leaves a sentinel after them.
+ * The others have no records that are needed. They may be damaged, or hold the zeros of an earlier version,
+ * so they are not reused.
+ */
+export async function removeUnusedFiles(folder: Folder, oldest: number, newest: number) {
+  await folder.remove(unfinishedName);
+  for (const serial of (await listSegments(folder)).toReversed())
+    if (serial < oldest || serial > newest + 1) await folder.remove(segmentName(serial));
+  await folder.sync();
+  await withFile(await folder.open(segmentName(newest + 1), 'w+'), (file) => file.sync());
+  await folder.sync();
 }
 
 /**

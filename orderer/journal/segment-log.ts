@@ -53,7 +53,7 @@ export function createSegment(
 export class SegmentLog {
   readonly #options: JournalSettings;
   readonly #full: FullSegment[];
-  readonly #spares: number[];
+  readonly #spares: number[] = [];
   /**
    * Segments that are no longer needed, but still named as needed (`oldestSegment`) by the last
    * durable group. They can be reused after the next write.
@@ -64,23 +64,25 @@ export class SegmentLog {
   #activeSinceMs: number;
   #next: { readonly bytes: number; readonly file: Promise<DiskFile> } | undefined;
 
-  constructor(
-    options: JournalSettings,
-    active: ActiveSegment,
-    full: FullSegment[] = [],
-    spares: number[] = [],
-  ) {
+  constructor(options: JournalSettings, active: ActiveSegment, full: FullSegment[] = []) {
     this.#options = options;
     this.#active = active;
     // A file that was almost full at the start has not filled quickly.
     this.#activeSinceMs = options.clock() - resizing.growBelowMs;
     this.#full = full;
-    this.#spares = spares;
   }
 
   /** Bytes held. */
   get bytes(): number {
     return this.#full.reduce((sum, segment) => sum + segment.bytes, this.#active.end);
+  }
+
+  /** The newest durable group. */
+  get lastGroup(): Stamp {
+    const { serial, groupCount, previousGroups } = this.#active;
+    return groupCount > 0
+      ? { serial, group: groupCount }
+      : { serial: serial - 1, group: previousGroups };
   }
 
   /** The stamp of the group that follows this many unwritten ones, if all fit into the active segment. */
@@ -107,6 +109,7 @@ export class SegmentLog {
       group: active.groupCount + 1,
       oldestSegment: this.#full[0]?.serial ?? active.serial,
       previousGroups: active.previousGroups,
+      segmentBytes: active.bytes,
       owner: this.#options,
     });
     const { file, end } = active;
@@ -158,7 +161,7 @@ export class SegmentLog {
   #recycle(count: number): void {
     this.#spares.push(...this.#trimmed.splice(0, count));
     while (this.#spares.length > sparesMax) {
-      // If removing fails, the next start finds the file and treats it as a spare one.
+      // If removing fails, the next start removes the file.
       this.#options.folder.remove(segmentName(this.#spares.pop()!)).catch(() => {});
     }
   }

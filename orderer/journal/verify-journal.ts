@@ -4,21 +4,30 @@
  * - at the beginning: each group names the oldest segment that was needed when it was written
  * - inside: each group names the number of groups in the previous segment
  * - at the end: an empty file follows the newest segment
+ * - at the end of a segment: each group names the size of its file, and no unused sector is zeros
+ * - by an older version of a file: a mark outside of the journal names a recent group
  */
+import { pageBytes } from '../../ledger/io/direct-io.ts';
 import { type Folder, readUnlessDamaged } from '../../ledger/io/disk.ts';
-import { type GroupHeader, markers, type Owner } from './group.ts';
+import { type GroupHeader, markers, type Owner, type Stamp } from './group.ts';
+import { compareStamps } from './position-mark.ts';
 import { type SegmentScan, scanSegment } from './scan.ts';
 import { listSegments, readSegment } from './segment-files.ts';
 
-export type ScannedSegment = { readonly serial: number; readonly scan: SegmentScan };
+export type ScannedSegment = {
+  readonly serial: number;
+  /** Size of the file. */
+  readonly bytes: number;
+  readonly scan: SegmentScan;
+};
 
 export type JournalVerification =
   | {
       readonly kind: 'intact';
       /** The needed segments in order, and the empty file after them. */
       readonly segments: readonly ScannedSegment[];
-      /** Serial numbers of files that are no longer needed. */
-      readonly spares: readonly number[];
+      /** True if a version before stored format 14 wrote the newest records. */
+      readonly isEarlierFormat: boolean;
       /** True if this journal replaced a lost one and has no record yet. */
       readonly isLossUnrecorded: boolean;
     }
@@ -45,11 +54,15 @@ export function createAllocator(): { readonly allocate: Allocate; free(): void }
   return { allocate, free };
 }
 
-/** Scans all needed segments. Throws if the journal belongs to another orderer or channel. */
+/**
+ * Scans all needed segments. `marked`: a group that is known to have been durable. Throws if the journal
+ * belongs to another orderer or channel.
+ */
 export async function verifyJournal(
   folder: Folder,
   owner: Owner,
   allocate: Allocate,
+  marked?: Stamp,
 ): Promise<JournalVerification> {
   const serials = await listSegments(folder);
   const segments: ScannedSegment[] = [];
@@ -66,19 +79,24 @@ export async function verifyJournal(
     const result = scanSegment(bytes, serial);
     for (const { header } of result.groups) checkOwner(folder, owner, header.owner);
     newest ??= result.groups.at(-1)?.header;
-    segments.unshift({ serial, scan: result });
+    segments.unshift({ serial, bytes: bytes.length, scan: result });
   }
   if (unreadable !== undefined)
     return { kind: 'amnesia', why: `the disk cannot read segment ${unreadable}` };
   if (newest === undefined) return { kind: 'amnesia', why: 'the journal is missing' };
   const headers = segments.flatMap(({ scan }) => scan.groups.map(({ header }) => header));
-  const why = findDamage(segments, newest) ?? findUncleanStop(headers);
+  const isEarlierFormat = !headers.findLast((header) => header.bytes + header.segmentBytes > 0)
+    ?.segmentBytes;
+  const why =
+    (isEarlierFormat ? undefined : findLostEnd(segments)) ??
+    findDamage(segments, newest) ??
+    findRollback(newest, marked) ??
+    findUncleanStop(headers);
   if (why !== undefined) return { kind: 'amnesia', why };
-  const { oldestSegment } = newest;
   return {
     kind: 'intact',
     segments,
-    spares: serials.filter((serial) => serial < oldestSegment),
+    isEarlierFormat,
     isLossUnrecorded:
       headers[0]?.marker === markers.amnesia && headers.every(({ bytes }) => bytes === 0),
   };
@@ -106,6 +124,29 @@ function findDamage(segments: readonly ScannedSegment[], newest: GroupHeader): s
     }
   }
   return undefined;
+}
+
+/**
+ * Describes the first segment that is truncated, or ends in zeros. Earlier versions filled their files
+ * with zeros, and could leave one unfinished.
+ */
+function findLostEnd(segments: readonly ScannedSegment[]): string | undefined {
+  for (const [i, { serial, bytes, scan }] of segments.entries()) {
+    const stated = scan.groups.find(({ header }) => header.segmentBytes > 0)?.header.segmentBytes;
+    const isSentinel = i === segments.length - 1;
+    if (bytes < (stated ?? 0) || bytes % pageBytes !== 0 || (bytes === 0 && !isSentinel))
+      return `segment ${serial} is truncated to ${bytes} bytes`;
+    if (scan.zerosEnd > scan.end) return `segment ${serial} has zeros after byte ${scan.end}`;
+  }
+  return undefined;
+}
+
+function findRollback(newest: Stamp, marked: Stamp | undefined): string | undefined {
+  if (marked === undefined || compareStamps(newest, marked) >= 0) return undefined;
+  const [end, mark] = [newest, marked].map(
+    ({ serial, group }) => `group ${group} of segment ${serial}`,
+  );
+  return `the journal ends with ${end}, but it had been written up to ${mark}`;
 }
 
 /** A run in `memory` mode writes its votes only if it shuts down cleanly. */

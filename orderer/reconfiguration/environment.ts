@@ -38,6 +38,8 @@ export type Environment = Omit<
      * this orderer.
      */
     readonly mayBeSnapshot?: boolean;
+    /** True if a version before stored format 14 wrote the newest records of the journal. */
+    readonly hasEarlierJournal?: boolean;
     /** True if this orderer need not keep the whole chain. */
     readonly mayPrune?: boolean;
     /** The private key for this orderer's entry in a config; undefined if there is none. */

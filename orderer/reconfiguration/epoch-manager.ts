@@ -130,6 +130,7 @@ export class EpochManager {
     const epoch = isJournalOutdated ? ledgerEpoch : journalEpoch;
     // The config block may be damaged in the ledger.
     this.configs.markRepaired(epoch.config.block, epoch.config);
+    await this.#rollbackGuard.examineLedger(epoch.config);
     const standbyCause = await this.#environment.findStandbyCause?.(epoch, store);
     if (this.#isClosed) return;
     if (isJournalOutdated) this.#journalEpochStart(epoch, journalEpoch);

@@ -2,20 +2,35 @@
  * Keeps an old copy of a folder from voting, whichever epochs it passes through (protocol.md §9). A
  * `HistoryCheck` begins with each epoch in which this orderer is a consenter, until one has ended. The
  * blocks of a download are examined, too: once one is in the ledger, no later start would take it for forgotten.
+ * The own ledger is examined at the start: if it has such a block, the journal has lost its end.
  */
 import { attempt } from '../../ledger/attempt.ts';
+import {
+  isOwnCertificate,
+  isSignerHeader,
+  parseCertificate,
+  parseConsenterMetadata,
+} from '../../ledger/certificate.ts';
 import { type ChannelConfig, isOwnBlock } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { concat } from '../../ledger/protobuf.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';
 import type { Channel } from '../channel/channel.ts';
+import { versionGateOf } from '../encoding/protocol-versions.ts';
 import type { ConfigHistory } from '../epoch/config-history.ts';
 import type { Environment } from './environment.ts';
 import { HistoryCheck, type HistoryCheckDependencies, isForgotten } from './history-check.ts';
 
 export type RollbackGuardDependencies = Pick<
   Environment,
-  'remoteChains' | 'crypto' | 'store' | 'log' | 'mayBeSnapshot' | 'isSelf' | 'signer'
+  | 'remoteChains'
+  | 'crypto'
+  | 'store'
+  | 'log'
+  | 'mayBeSnapshot'
+  | 'hasEarlierJournal'
+  | 'isSelf'
+  | 'signer'
 > & {
   readonly configs: ConfigHistory;
   /** The channel in the running epoch. */
@@ -24,6 +39,9 @@ export type RollbackGuardDependencies = Pick<
   onDone(isOldCopy: boolean): void;
 };
 
+/** An orderer's signature is in nearly all certificates that it has collected itself. */
+const examinedBlocksMax = 256;
+
 export class RollbackGuard {
   readonly #dependencies: RollbackGuardDependencies;
   #check: HistoryCheck | undefined;
@@ -31,6 +49,8 @@ export class RollbackGuard {
   #heightAtStart: number | undefined;
   /** What the folder accounted for when the first check began. */
   #remembered: Pick<HistoryCheckDependencies, 'height' | 'lastSequence'> | undefined;
+  /** The newest block of the ledger that this orderer has signed in the epoch in which it starts. */
+  #lastSigned: { readonly block: number; readonly sequence: number } | undefined;
   /** True if a forgotten block was found in this epoch. */
   #isOldCopy = false;
   /** The entry of this orderer in the config of the last fetched block, if it has the key. */
@@ -45,6 +65,24 @@ export class RollbackGuard {
     return this.#isCheckDue;
   }
 
+  /** Call before the first epoch of this process begins under this config. */
+  async examineLedger(config: ChannelConfig): Promise<void> {
+    const { store, hasEarlierJournal } = this.#dependencies;
+    // The versions before the first gate could sign a block of which their journal had no record.
+    if (hasEarlierJournal && versionGateOf(config.settings) === undefined) return;
+    const self = this.#ownEntryIn(config);
+    const oldest = Math.max(config.block + 1, store.height - examinedBlocksMax);
+    for (let block = store.height - 1; self !== undefined && block >= oldest; block--) {
+      const [record] = await store.records(block, 1);
+      const certificate = record && parseCertificate(record.metadata);
+      if (certificate === undefined || !isOwnCertificate(certificate)) continue;
+      const { signatures, consenterMetadata } = certificate;
+      if (!signatures.some((each) => isSignerHeader(self, each.identifierHeader))) continue;
+      this.#lastSigned = { block, sequence: parseConsenterMetadata(consenterMetadata)!.sequence };
+      return;
+    }
+  }
+
   /** Call when an epoch begins. */
   onEpoch(): void {
     const { remoteChains, crypto, configs, store, log, mayBeSnapshot = true } = this.#dependencies;
@@ -52,11 +90,20 @@ export class RollbackGuard {
     this.#check?.close();
     this.#isOldCopy = false;
     this.#heightAtStart ??= store.height;
+    const lastSigned = this.#lastSigned;
+    this.#lastSigned = undefined;
     const self = config.consenters[consensus.self];
     if (self === undefined) return;
     // A recovering replica needs no check: it votes only in an epoch that it knows to be new.
     this.#isCheckDue = consensus.isCheckingChains;
     if (!this.#isCheckDue) return;
+    // A replica journals each sequence before it signs the block.
+    if (lastSigned && lastSigned.sequence > consensus.lastJournalled && !consensus.recovering) {
+      const why = `this orderer has signed block ${lastSigned.block}, and its journal ends before that`;
+      log({ level: 'error', message: 'the ledger is ahead of the journal', why });
+      this.#finish(true);
+      return;
+    }
     this.#remembered ??= {
       height: Math.max(this.#heightAtStart, config.block + 1),
       lastSequence: consensus.lastJournalled,

@@ -6,12 +6,13 @@
  *     <height of the ledger>-<time at which this file was created, ns>
  *
  * A copy brings back an earlier name as a new file, or leaves a name that is ahead of the ledger. A
- * change of the owner or of the mode does neither. The file has a folder of its own so that a program
- * that copies a running orderer rarely finds it renamed after it has listed it.
+ * change of the owner or of the mode does neither. The marks have a folder of their own so that a program
+ * that copies a running orderer rarely finds one renamed after it has listed it.
  */
 import type { Folder } from '../../ledger/io/disk.ts';
 
-const folderName = 'mark';
+/** The journal has its mark there, too. Earlier versions, which do not rename that one, delete it. */
+export const markFolderName = 'mark';
 const newName = 'new';
 const namePattern = /^(\d{1,16})-(\d{1,20})$/;
 
@@ -23,7 +24,7 @@ export async function isOverwrittenFolder(
   home: Folder,
   ledgerHeight: number | undefined,
 ): Promise<boolean> {
-  const folder = home.folder(folderName);
+  const folder = home.folder(markFolderName);
   for (const name of await folder.list()) {
     const [, height, createdAt] = namePattern.exec(name) ?? [];
     if (createdAt === undefined) continue;
@@ -56,8 +57,9 @@ export class HeightMark {
     home: Folder,
     onError: (error: Error) => void,
   ): Promise<HeightMark | undefined> {
-    const folder = home.folder(folderName);
-    for (const name of await folder.list()) await folder.remove(name);
+    const folder = home.folder(markFolderName);
+    for (const name of await folder.list())
+      if (name === newName || namePattern.test(name)) await folder.remove(name);
     try {
       await folder.make();
       const mark = new HeightMark(folder, await birthTimeOf(folder, newName, 'wx+'), onError);

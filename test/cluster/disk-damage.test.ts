@@ -25,6 +25,7 @@ import { writePidFile } from '../../cli/machine/processes.ts';
 import { apiUrl, genesisFile, ordererHome } from '../../cli/network/home.ts';
 import { ordererProgram, supervise } from '../../cli/network/orderers.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { fillerByte } from '../../orderer/journal/segment-files.ts';
 import { Auditor } from '../support/auditor.ts';
 import { verbatim } from '../support/command-line.ts';
 import { openLedger } from '../support/damaged-ledger.ts';
@@ -244,9 +245,11 @@ t.test('journal: an incomplete last write loses no votes', async (t) => {
     change(segment, (bytes) => {
       // Keep only the first sector of the last group. A group of one sector stays complete.
       let last = 0;
-      while (bytes.subarray(last, last + 4096).some((byte) => byte !== 0)) last += 4096;
-      bytes.fill(0, last - 4096 + 512, last);
+      while (bytes.subarray(last, last + 4096).some((byte) => byte !== fillerByte)) last += 4096;
+      bytes.fill(fillerByte, last - 4096 + 512, last);
     });
+    // The mark would not name a write that has not ended.
+    for (const mark of filesOf('mark', /^journal/)) rmSync(mark);
   });
   t.notMatch(log, /recovering|may have been lost/);
 });

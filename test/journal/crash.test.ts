@@ -12,6 +12,12 @@ const location = { orderer: 2, genesis: new Uint8Array(32).fill(7), segmentBytes
 const unlimited = Number.POSITIVE_INFINITY;
 const crashKinds = ['killed process', 'power failure', 'disk error'] as const;
 
+/** The mark of the journal is never earlier than this. */
+function atOnce(action: () => void): () => void {
+  queueMicrotask(action);
+  return () => {};
+}
+
 class Machine {
   readonly #disk: VirtualDisk;
   /** Writes and syncs until the interruption. */
@@ -64,10 +70,12 @@ class Machine {
 
   async #appendRecords(records: number): Promise<void> {
     const found: number[] = [];
+    const home = this.#disk.mount();
     const { journal, state } = await openJournal(
       {
         ...location,
-        folder: this.#disk.mount().folder('journal'),
+        folder: home.folder('journal'),
+        mark: { folder: home.folder('mark'), setTimer: atOnce, onError: () => {} },
         mode: 'sync',
         onFatal: () => {},
       },

@@ -7,6 +7,7 @@ import { type DiskFile, diskFolder } from '../../ledger/io/disk.ts';
 import { createJournal, openJournal } from '../../orderer/journal/disk-journal.ts';
 import type { Journal, JournalState } from '../../orderer/journal/journal.ts';
 import type { JournalOptions } from '../../orderer/journal/journal-options.ts';
+import { fillerByte } from '../../orderer/journal/segment-files.ts';
 import { type JournalUnderTest, journalSuite } from '../conformance/journal.ts';
 import { SeededRandom } from '../simulation/seeded-random.ts';
 import { VirtualDisk } from '../simulation/virtual-disk.ts';
@@ -129,12 +130,13 @@ t.test(
     const options = await createSmallJournal(t);
     for (const round of [1, 2]) {
       await appendRecords(options, 1, 3);
-      const file = join(options.folder.path, 'segment-0000000001');
+      const [name] = (await readdir(options.folder.path)).filter((name) => name !== 'aside').sort();
+      const file = join(options.folder.path, name!);
       const bytes = await readFile(file);
       bytes[5_000]! ^= 1;
       await writeFile(file, bytes);
       t.equal((await readSequences(options)).state.kind, 'amnesia', `round ${round}`);
-      const aside = await readFile(join(options.folder.path, 'aside', 'segment-0000000001'));
+      const aside = await readFile(join(options.folder.path, 'aside', name!));
       t.ok(aside.equals(bytes));
     }
   },
@@ -148,7 +150,7 @@ t.test(
     const file = join(options.folder.path, 'segment-0000000001');
     const bytes = await readFile(file);
     // Groups: created, 1, 2, closed; a page each. Erase the last one and half of the one before.
-    bytes.fill(0, 3 * 4096 - 2048, 4 * 4096);
+    bytes.fill(fillerByte, 3 * 4096 - 2048, 4 * 4096);
     await writeFile(file, bytes);
     const { journal, isCut } = await openJournal(options, () => {});
     t.equal(isCut, true);
@@ -353,7 +355,7 @@ t.test('journal: segments stay small while they fill slowly, and grow under load
     }
     const names = (await readdir(folder.path)).sort();
     const files = await Promise.all(names.map((name) => readFile(join(folder.path, name))));
-    return files.findLast((file) => file.some((byte) => byte !== 0))!.length;
+    return files.findLast((file) => file.some((byte) => byte !== fillerByte))!.length;
   };
   t.equal(await write(20, 1_000), 1 << 15);
   t.equal(await write(50, 1), 1 << 19, 'under load');
@@ -388,4 +390,48 @@ t.test('disk journal: a segment is prepared once more after a shortage', async (
   t.equal(await fill('EMFILE'), 12);
   t.strictSame(await fill('ENOSPC', 'EDQUOT'), { code: 'EDQUOT' });
   t.strictSame(await fill('EIO'), { code: 'EIO' });
+});
+
+t.test('disk journal: a lost end is noticed at any length, also without the mark', async (t) => {
+  const disk = new VirtualDisk({
+    random: new SeededRandom(1n, 'disk'),
+    scheduleCompletion: queueMicrotask,
+  });
+  const options = () =>
+    ({ folder: disk.mount(), orderer: 2, genesis, segmentBytes: 16_384, mode: 'sync' }) as const;
+  await createJournal(options());
+  const { journal } = await openJournal(options(), () => {});
+  for (const sequence of [1, 2, 3, 4, 5]) {
+    journal.append(1, sequence, 0, [new Uint8Array(3_900).fill(sequence)]);
+    await untilDurable(journal);
+  }
+  const restore = disk.snapshot();
+  const damages = {
+    truncated: (bytes: Uint8Array, at: number) => bytes.subarray(0, at),
+    zeroed: (bytes: Uint8Array, at: number) => bytes.fill(0, at),
+  };
+  const unnoticed: string[] = [];
+  for (const [damage, apply] of Object.entries(damages))
+    for (let at = 0; at < 16_384; at += at % 512 === 0 ? 30 : 482) {
+      restore('image');
+      const [folder, name] = [disk.mount(), 'segment-0000000002'];
+      const bytes = await (await folder.open(name, 'r')).read(0, new Uint8Array(16_384));
+      await (await folder.open(name, 'w+')).write(0, apply(bytes, at));
+      const { state, found } = await readSequences(options());
+      if (state.kind === 'intact' && found.length < 5) unnoticed.push(`${damage} at ${at}`);
+    }
+  t.strictSame(unnoticed, []);
+});
+
+t.test('disk journal: a lost journal that is put back later is not continued', async (t) => {
+  const plain = await createSmallJournal(t);
+  const { path } = plain.folder;
+  const mark = { folder: diskFolder(`${path}-mark`), setTimer: () => () => {}, onError: t.error };
+  const options = { ...plain, mark };
+  await appendRecords(options, 1, 25);
+  await rename(path, `${path}-lost`);
+  await appendRecords(options, 26, 27);
+  await rm(path, { recursive: true });
+  await rename(`${path}-lost`, path);
+  t.match((await readSequences(options)).state, { why: /but it had been written up to group/ });
 });

@@ -7,7 +7,7 @@ import { SeededRandom } from '../simulation/seeded-random.ts';
 const random = new SeededRandom(1n, 'groups');
 const arena = new Arena({ allocateAligned: (bytes) => new Uint8Array(bytes) });
 const owner = { orderer: 1, genesis: new Uint8Array(32).fill(1) };
-const place = { serial: 5, group: 1, oldestSegment: 1, previousGroups: 0, owner };
+const place = { serial: 5, group: 1, oldestSegment: 1, previousGroups: 0, segmentBytes: 0, owner };
 const stamps = [undefined, place, { serial: 4, group: 1 }, { serial: 5, group: 2 }];
 
 function encode(records: readonly Uint8Array[], expected: readonly (Stamp | undefined)[]): Buffer {

@@ -25,6 +25,7 @@ function write(bytes: Uint8Array, serial: number, lengths: readonly number[]): n
       group: i + 1,
       oldestSegment: 1,
       previousGroups: 0,
+      segmentBytes,
       owner,
     })) {
       bytes.set(piece, end);

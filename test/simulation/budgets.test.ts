@@ -34,7 +34,7 @@ const budgets: Record<WorkKind | 'signedBeforeAnswer', readonly number[]> = {
   frames:               [    12.6,    12.6,          12.6,      6.3,    6.3,   6.3],
   wakeups:              [    20.5,    19.0,          32.9,     17.8,   11.5,  11.5],
   yields:               [     0.0,     9.3,           0.0,      0.0,    0.0,   0.0],
-  fileWrites:           [     4.5,     4.5,           8.7,      6.6,    3.4,   3.4],
+  fileWrites:           [     4.7,     4.7,           9.0,      6.8,    3.5,   3.5],
   ledgerWrites:         [    0.13,    0.13,          0.13,      0.1,    0.1,   0.1],
   blockSignatures:      [     4.0,     4.0,           4.0,      3.0,    3.0,   3.0],
   otherSignatures:      [     0.1,     0.1,           0.1,      1.1,    1.1,   0.1],

@@ -83,6 +83,16 @@ export class SimulatedStorage {
     );
   }
 
+  readonly #setTimer: SetTimer = (action, delayMs) => {
+    let isCancelled = false;
+    this.#orderer.scheduleIfAlive(delayMs, () => {
+      if (!isCancelled) action();
+    });
+    return () => {
+      isCancelled = true;
+    };
+  };
+
   /** Creates the files as `network init` does. No fault occurs meanwhile. */
   async #initialize(): Promise<void> {
     const folder = this.disk.mount();
@@ -118,6 +128,7 @@ export class SimulatedStorage {
         mode: profile.mode,
         clock: () => this.#cluster.eventQueue.now,
         lossCause: (await isCopiedFolder(folder)) ? 'the folder was copied' : undefined,
+        mark: { folder: folder.folder('mark'), setTimer: this.#setTimer, onError: () => {} },
         onFatal,
       },
       (record) => {
@@ -138,15 +149,6 @@ export class SimulatedStorage {
 
   async #openObservedStore(folder: Folder, onFatal: (error: Error) => void): Promise<Store> {
     const { profile, keys, checker, genesisHash, genesisBlock } = this.#cluster;
-    const setTimer: SetTimer = (action, delayMs) => {
-      let isCancelled = false;
-      this.#orderer.scheduleIfAlive(delayMs, () => {
-        if (!isCancelled) action();
-      });
-      return () => {
-        isCancelled = true;
-      };
-    };
     const ioDelay = (operation: 'read' | 'write'): Promise<void> =>
       new Promise((resolve) => {
         if (operation === 'write') this.#cluster.work.ledgerWrites++;
@@ -158,7 +160,7 @@ export class SimulatedStorage {
         crypto: keys,
         onFatal,
         onNote: () => {},
-        setTimer,
+        setTimer: this.#setTimer,
         recentBytes: recentBlocksBytes,
       },
       openSimulatedChain(keys, this.blockTable, this.#repairedBlocks, ioDelay, (range) =>

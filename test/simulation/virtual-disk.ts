@@ -105,8 +105,9 @@ export class VirtualDisk {
     for (const [path, content] of this.#files) {
       if (!path.startsWith(`/${prefix}`) || path.startsWith('/journal/aside')) continue;
       for (let offset = 0; offset < content.durable.length; offset += sectorBytes) {
-        if (content.durable.subarray(offset, offset + sectorBytes).every((byte) => byte === 0))
-          continue;
+        const sector = content.durable.subarray(offset, offset + sectorBytes);
+        // Unused sectors are zeros, or the journal's filler.
+        if (sector.every((byte) => byte === sector[0])) continue;
         const position =
           offset + random.below(Math.min(sectorBytes, content.durable.length - offset));
         const bit = 1 << random.below(8);
@@ -157,11 +158,7 @@ export class VirtualDisk {
    * `prefix`.
    */
   isDurable(prefix: string): boolean {
-    const unfinished = new Set(
-      [...this.#pendingWrites]
-        .filter((write) => !appendsZeros(write))
-        .map(({ content }) => content),
-    );
+    const unfinished = new Set([...this.#pendingWrites].map(({ content }) => content));
     for (const [path, content] of this.#files) {
       if (!path.startsWith(`/${prefix}`)) continue;
       if (unfinished.has(content) || !content.isDurable) return false;
@@ -301,11 +298,6 @@ export class VirtualDisk {
       this.#flushContent(content, offset, end);
     });
   }
-}
-
-/** True for a write that only reserves space: nothing is lost with it. */
-function appendsZeros({ content, offset, buffers }: PendingWrite): boolean {
-  return offset >= content.cached.length && buffers.every((bytes) => bytes.every((byte) => !byte));
 }
 
 function* pages(offset: number, buffers: readonly Uint8Array[]): Generator<[number, Uint8Array]> {

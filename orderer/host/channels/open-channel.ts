@@ -104,7 +104,7 @@ export async function openChannel(
   const onJournalWrite = (ms: number) => metrics.onDuration?.('journalWrite', ms);
   const jobs =
     settings.workers > 0 && bulk.name === 'native' ? nativeJobs(settings.workers) : undefined;
-  const { store, journal, evidence, incarnation, mayBeSnapshot, journalReplay, journalState } =
+  const { store, journal, evidence, incarnation, journalReplay, journalState, ...folder } =
     await openStorage(settings, genesisBlock, { log, onFatal, onJournalWrite, jobs, onOpened });
   const toTicks = (ms: number): number => Math.max(1, Math.round(ms / settings.tickMs));
   const ticker = new Ticker(settings.tickMs, onFatal);
@@ -115,7 +115,7 @@ export async function openChannel(
     {
       ...host,
       isSelf: host.isSelf ?? (({ id }) => id === settings.id),
-      mayBeSnapshot,
+      ...folder,
       mayPrune: retention !== undefined,
       options: {
         incarnation,

@@ -15,7 +15,7 @@ import { FileError } from '../../files/stored-file.ts';
 import { readStoredFormat } from '../../files/stored-format.ts';
 import { openJournal } from '../../journal/disk-journal.ts';
 import type { Log } from '../../observability/log.ts';
-import { HeightMark, isOverwrittenFolder } from '../../recovery/height-mark.ts';
+import { HeightMark, isOverwrittenFolder, markFolderName } from '../../recovery/height-mark.ts';
 import {
   isCopiedFolder,
   isSameMachineStart,
@@ -25,6 +25,7 @@ import {
 } from '../../recovery/incarnation.ts';
 import { JournalReplay } from '../../recovery/journal-replay.ts';
 import { repeatAligned } from '../../runtime/aligned-timers.ts';
+import { systemTimers } from '../../runtime/system-timers.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
 
 /** `home` is the folder of the channel. */
@@ -74,7 +75,7 @@ export async function openStorage(
   const isCopy =
     settings.copiedFolder === 'recover' &&
     ((await isCopiedFolder(home)) || (await isOverwrittenFolder(home, intactHeight)));
-  const { journal, state, isCut } = await openJournal(
+  const { journal, state, isCut, isEarlierFormat } = await openJournal(
     {
       folder: home.folder('journal'),
       orderer: settings.id,
@@ -82,6 +83,12 @@ export async function openStorage(
       mode: settings.durability,
       segmentBytesMin: settings.segmentBytesMin,
       lossCause: isCopy ? copyCause : undefined,
+      mark: {
+        folder: home.folder(markFolderName),
+        setTimer: (action, delayMs) => systemTimers.after(delayMs, action),
+        onError: ({ message: why }) =>
+          log({ level: 'warn', message: 'mark of the journal not renamed', why }),
+      },
       onFatal,
       onWritten: onJournalWrite,
     },
@@ -125,6 +132,7 @@ export async function openStorage(
     evidence,
     incarnation,
     mayBeSnapshot,
+    hasEarlierJournal: isEarlierFormat,
   };
 }
 
