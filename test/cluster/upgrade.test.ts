@@ -108,8 +108,14 @@ async function offences(): Promise<string[]> {
   );
 }
 
+t.test('upgrade: an orderer confirms a 404 with orderers of the earlier version', async (t) => {
+  await restart(1, ordererProgram);
+  const client = new Client({ orderers: [apiUrl(network, 1)] });
+  await t.rejects(client.transaction('0'.repeat(64)), { code: 'no-such-transaction' });
+});
+
 t.test('upgrade: the fast path is switched on after the last orderer', async (t) => {
-  for (const id of [1, 2, 3]) await restart(id, ordererProgram);
+  for (const id of [2, 3]) await restart(id, ordererProgram);
   t.match(await setFastPath(true), { code: 1, stderr: /run an earlier version: 4\./ });
   await t.rejects(submitSwitch(1), { message: /orderer 4 runs an earlier version/ });
   await restart(4, ordererProgram);
