@@ -5,7 +5,7 @@
  *
  *     1  commit abe81dc, which does not announce its version
  *     2  announces it in the handshake (`transport/handshake.ts`)
- *     3  authenticates the largest frames by a MAC instead of a hash (`transport/late-mac.ts`)
+ *     3  announces the largest frames without a hash, up to protocol 8 (`transport/rendezvous.ts`)
  *     4  supports the channel setting `fastPath`, and block signatures on demand
  *     5  supports the fault models `crash` and `hybrid`
  *     6  supports 64 consenters, and smaller rings between many (`transport/memory-budget.ts`)

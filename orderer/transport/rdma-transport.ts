@@ -240,7 +240,6 @@ class RdmaTransport implements Transport {
     );
     const { frameWriter } = state;
     state.rendezvous = new RendezvousBuffer(device, connectionId, rendezvousTokens, {
-      protocol: this.peerInfo(peer).protocol,
       send: (kind, bytes) => frameWriter.send(kind, bytes),
       onFrame: (kind, bytes) => {
         this.#count('framesRead');

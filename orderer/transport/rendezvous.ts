@@ -5,11 +5,12 @@
  *    it by a small `ready` frame in the ring.
  * 2. The peer fetches the frame by RDMA READ, checks its hash, and answers `done`.
  *
- * From protocol 3 on, the largest frames are announced by `readyForMac`, without a hash. The sender
- * answers `done` with `mac`, and the peer checks the frame then (`late-mac.ts`).
- *
  * The buffer holds one frame at a time. While it is in use, other large frames go through the ring
  * in parts.
+ *
+ * Orderers of the protocols 3 to 8 announce their largest frames without a hash. Such a frame is not read and
+ * not answered. Its sender's buffer then stays in use, so that all its later frames come through the ring. The
+ * one frame is lost as if with a connection, and is requested again.
  */
 import { createHash } from 'node:crypto';
 import {
@@ -18,20 +19,15 @@ import {
   type RegionToken,
   readBytesMax,
 } from '../../rdma-binding/interface.ts';
-import { createLateMac, matchesLateMac } from './late-mac.ts';
 
 /** For a smaller frame the ring is faster than the additional round trip. */
 export const rendezvousBytesMin = 64 << 10;
-/** For a smaller frame a hash is faster than the round trip for a MAC. */
-const macFrameBytesMin = 512 << 10;
-const macProtocolMin = 3;
 
 /** Frame kinds of this protocol. Those of `encoding/frame-kinds.ts` are small numbers. */
 export const rendezvousFrameKinds = {
   ready: 0xffff_fff0,
   done: 0xffff_fff1,
-  readyForMac: 0xffff_fff2,
-  mac: 0xffff_fff3,
+  readyWithoutHash: 0xffff_fff2,
 } as const;
 
 /** `local`: the buffer that the peer reads; `remote`: the peer's buffer; `bytes`: the size of each. */
@@ -42,8 +38,6 @@ export type RendezvousTokens = {
 };
 
 export type RendezvousPort = {
-  /** The protocol that is spoken with the peer (`encoding/protocol-versions.ts`). */
-  readonly protocol: number;
   /** Sends a small frame through the ring. False if its queue is full. */
   send(kind: number, bytes: Uint8Array): boolean;
   /** A frame was read completely, and is authentic. `bytes` is valid during the call. */
@@ -52,8 +46,7 @@ export type RendezvousPort = {
 
 type IncomingFrame = {
   readonly kind: number;
-  /** Undefined if a MAC follows the read. */
-  readonly hash: Buffer | undefined;
+  readonly hash: Buffer;
   readonly frame: Uint8Array;
   filledBytes: number;
 };
@@ -65,8 +58,6 @@ export class RendezvousBuffer {
   readonly #tokens: RendezvousTokens;
   readonly #port: RendezvousPort;
   #isFree = true;
-  /** Of the frame in the buffer, if it has no hash. */
-  #mac: Uint8Array | undefined;
   #incoming: IncomingFrame | undefined;
   /** Holds each incoming frame in turn: a new buffer for each keeps the garbage collector busy. */
   #frameBuffer: Uint8Array | undefined;
@@ -91,11 +82,8 @@ export class RendezvousBuffer {
     const header = Buffer.alloc(8);
     header.writeUInt32LE(kind, 0);
     header.writeUInt32LE(bytes.length, 4);
-    const hasMac = bytes.length >= macFrameBytesMin && this.#port.protocol >= macProtocolMin;
-    const isSent = hasMac
-      ? this.#port.send(rendezvousFrameKinds.readyForMac, header)
-      : this.#port.send(rendezvousFrameKinds.ready, Buffer.concat([header, sha256(bytes)]));
-    if (isSent && hasMac) this.#mac = createLateMac(bytes);
+    const announcement = Buffer.concat([header, sha256(bytes)]);
+    const isSent = this.#port.send(rendezvousFrameKinds.ready, announcement);
     this.#isFree = !isSent;
     return isSent;
   }
@@ -108,12 +96,10 @@ export class RendezvousBuffer {
     switch (kind) {
       case rendezvousFrameKinds.ready:
         return bytes.length === 40 && this.#onReady(Buffer.from(bytes));
-      case rendezvousFrameKinds.readyForMac:
-        return bytes.length === 8 && this.#onReady(Buffer.from(bytes));
+      case rendezvousFrameKinds.readyWithoutHash:
+        return bytes.length === 8;
       case rendezvousFrameKinds.done:
         return bytes.length === 0 && this.#onDone();
-      case rendezvousFrameKinds.mac:
-        return this.#onMac(bytes);
       default:
         return undefined;
     }
@@ -122,17 +108,6 @@ export class RendezvousBuffer {
   #onDone(): boolean {
     if (this.#isFree) return false;
     this.#isFree = true;
-    if (this.#mac !== undefined) this.#port.send(rendezvousFrameKinds.mac, this.#mac);
-    this.#mac = undefined;
-    return true;
-  }
-
-  #onMac(mac: Uint8Array): boolean {
-    const incoming = this.#incoming;
-    if (incoming === undefined || incoming.filledBytes < incoming.frame.length) return false;
-    this.#incoming = undefined;
-    if (!matchesLateMac(incoming.frame, mac)) return false;
-    this.#port.onFrame(incoming.kind, incoming.frame);
     return true;
   }
 
@@ -142,8 +117,7 @@ export class RendezvousBuffer {
     if (length < rendezvousBytesMin || length > this.#tokens.bytes) return false;
     this.#frameBuffer ??= new Uint8Array(this.#tokens.bytes);
     const frame = this.#frameBuffer.subarray(0, length);
-    const hash = bytes.length > 8 ? bytes.subarray(8) : undefined;
-    this.#incoming = { kind, hash, frame, filledBytes: 0 };
+    this.#incoming = { kind, hash: bytes.subarray(8), frame, filledBytes: 0 };
     return this.#readNext(this.#incoming);
   }
 
@@ -161,10 +135,6 @@ export class RendezvousBuffer {
     incoming.frame.set(bytes, incoming.filledBytes);
     incoming.filledBytes += bytes.length;
     if (incoming.filledBytes < incoming.frame.length) return this.#readNext(incoming);
-    if (incoming.hash === undefined) {
-      this.#port.send(rendezvousFrameKinds.done, new Uint8Array(0));
-      return true;
-    }
     this.#incoming = undefined;
     if (!sha256(incoming.frame).equals(incoming.hash)) return false;
     this.#port.send(rendezvousFrameKinds.done, new Uint8Array(0));

@@ -8,7 +8,7 @@ const token = Buffer.alloc(24);
 const tokens = { local: token, remote: token, bytes: fullLinkSize.rendezvousBytes };
 
 /** One end of the protocol. The test plays the peer. */
-function createEnd({ answer = 'RDMA_OK', protocol = 2 } = {}) {
+function createEnd({ answer = 'RDMA_OK' } = {}) {
   const sent: { kind: number; bytes: Uint8Array }[] = [];
   const frames: typeof sent = [];
   const written: Uint8Array[] = [];
@@ -21,7 +21,6 @@ function createEnd({ answer = 'RDMA_OK', protocol = 2 } = {}) {
     },
   };
   const rendezvous = new RendezvousBuffer(device, 1, tokens, {
-    protocol,
     send: (kind, bytes) => sent.push({ kind, bytes }) > 0,
     onFrame: (kind, bytes) => frames.push({ kind, bytes: Buffer.from(bytes) }),
   });
@@ -105,57 +104,9 @@ t.test('rendezvous: the announcement contains the hash of the frame', async (t) 
   t.ok(Buffer.from(announcementOf(large)).subarray(8).equals(hash));
 });
 
-/** Both ends with protocol 3, after the reader has read `read` in place of `large`. */
-function readForMac(read: Buffer) {
-  const [sender, reader] = [createEnd({ protocol: 3 }), createEnd({ protocol: 3 })];
-  sender.rendezvous.trySend(16, large);
-  reader.rendezvous.onFrame(sender.sent[0]!.kind, sender.sent[0]!.bytes);
-  reader.rendezvous.onReadComplete(read.subarray(0, readBytesMax));
-  reader.rendezvous.onReadComplete(read.subarray(readBytesMax));
-  /** Passes `done` to the sender, and returns its MAC. */
-  const confirm = (): Uint8Array => {
-    sender.rendezvous.onFrame(reader.sent[0]!.kind, reader.sent[0]!.bytes);
-    return sender.sent[1]!.bytes;
-  };
-  return { sender, reader, confirm };
-}
-
-t.test(
-  'rendezvous: the MAC is disclosed after the read, and the frame reported then',
-  async (t) => {
-    const { sender, reader, confirm } = readForMac(large);
-    t.match(sender.sent, { length: 1, 0: { kind: rendezvousFrameKinds.readyForMac } });
-    t.equal(sender.sent[0]!.bytes.length, 8, 'kind and length only');
-    t.equal(reader.frames.length, 0);
-    const mac = confirm();
-    t.ok(reader.rendezvous.onFrame(sender.sent[1]!.kind, mac));
-    t.ok(reader.frames.length === 1 && large.equals(reader.frames[0]!.bytes));
-    t.notSame(readForMac(large).confirm(), mac, 'each frame has a key of its own');
-
-    sender.rendezvous.trySend(16, large.subarray(0, 100_000));
-    sender.rendezvous.onFrame(rendezvousFrameKinds.done, Buffer.alloc(0));
-    t.strictSame(
-      sender.sent.slice(2).map(({ kind }) => kind),
-      [rendezvousFrameKinds.ready],
-      'a smaller frame has a hash, and no MAC',
-    );
-  },
-);
-
-t.test('rendezvous: a changed frame and a misplaced MAC are detected (X12)', async (t) => {
-  const { mac: macKind, readyForMac } = rendezvousFrameKinds;
-  for (const at of [0, large.length - 1]) {
-    const { reader, confirm } = readForMac(Buffer.from(large).fill(0, at, at + 1));
-    t.equal(reader.rendezvous.onFrame(macKind, confirm()), false, 'a changed byte');
-    t.equal(reader.frames.length, 0);
-  }
-  const { sender, reader, confirm } = readForMac(large);
-  const [header, mac] = [sender.sent[0]!.bytes, confirm()];
-  t.equal(reader.rendezvous.onFrame(readyForMac, header), false, 'a frame before the MAC');
-  t.equal(reader.rendezvous.onFrame(macKind, mac.subarray(1)), false, 'a short MAC');
-  const { rendezvous } = createEnd();
-  t.equal(rendezvous.onFrame(macKind, mac), false, 'no frame was announced');
-  t.equal(rendezvous.onFrame(readyForMac, announcementOf(large)), false, 'a hash');
-  t.ok(rendezvous.onFrame(readyForMac, header));
-  t.equal(rendezvous.onFrame(macKind, mac), false, 'a MAC before the end of the read');
+t.test('rendezvous: a frame without a hash is neither read nor answered', async (t) => {
+  const { rendezvous, sent, reads } = createEnd();
+  const header = announcementOf(large).subarray(0, 8);
+  t.ok(rendezvous.onFrame(rendezvousFrameKinds.readyWithoutHash, header), 'its sender is correct');
+  t.strictSame({ sent, reads }, { sent: [], reads: [] });
 });
