@@ -38,9 +38,8 @@ export function createCatchUp(
     log({ level: 'info', message: 'caught up', height: certificate.height });
     const isValid = await blocks.installState(certificate, state);
     if (!isValid || port.isClosed()) return;
-    const dropped = payload.findObsolete();
+    const dropped = payload.life.onStateTransfer(certificate.sequence);
     ownBatches.onStateTransfer((batch) => blocks.state.canTakeEffect(batch));
-    payload.settle(dropped, certificate.sequence);
     const { lastConfigBlock } = blocks.state.chain;
     const isEpochEnd = lastConfigBlock > epoch.config.block;
     if (isEpochEnd) epochHandover.schedule(lastConfigBlock);

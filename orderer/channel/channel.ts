@@ -240,6 +240,8 @@ export class Channel implements Receiver {
         return this.#onBlockSignature(peer, bytes);
       case frameKinds.signatureDemand:
         return blocks.certification.demand.onFrame(peer, bytes);
+      case frameKinds.echo:
+        return replica.roundTimer.onFrame(peer, bytes);
       case frameKinds.statement:
         return peers.equivocationDetector.onStatementFrame(peer, bytes);
       default:
@@ -330,14 +332,11 @@ export class Channel implements Receiver {
    */
   tick(missedTicks: number): void {
     const { replica, payload, catchUp, peers, blocks, pool, epochHandover } = this.#stages;
-    const { transport, clock, configs, store, journal, counter } = this.#dependencies;
+    const { transport, clock, configs, store, counter } = this.#dependencies;
     const connected = this.config.consenters.map(
       (_, peer) => peer === this.consensus.self || transport.isConnected(peer),
     );
-    const { tickMs } = this.#options;
-    // A slow disk lengthens the view timeout. A suspension during a write would do so for minutes.
-    if (isSuspension(this.#options, missedTicks)) journal.discountPause(missedTicks * tickMs);
-    const diskTicks = Math.floor(journal.waitMs / tickMs);
+    const { diskTicks, roundTicks } = this.#measureDelays(missedTicks);
     const clockMs = clock();
     const lacksCounter = counter?.problem !== undefined;
     replica.input({
@@ -346,6 +345,7 @@ export class Channel implements Receiver {
       missedTicks,
       connected,
       diskTicks,
+      roundTicks,
       lacksCounter,
     });
     payload.tick();
@@ -366,6 +366,23 @@ export class Channel implements Receiver {
     const nextConfigBlock = epochHandover.tick(this.consensus, store.durableHeight);
     if (nextConfigBlock !== undefined && !this.#isClosed)
       this.#dependencies.onEpochEnd(nextConfigBlock);
+  }
+
+  /** How slow this replica's disk or counter, and the other replicas are. That lengthens the view timeout. */
+  #measureDelays(missedTicks: number): { diskTicks: number; roundTicks: number } {
+    const { replica } = this.#stages;
+    const { journal } = this.#dependencies;
+    const { tickMs, viewTimeoutTicks } = this.#options;
+    if (isSuspension(this.#options, missedTicks)) {
+      // A suspension of this process would otherwise lengthen it for minutes.
+      journal.discountPause(missedTicks * tickMs);
+      replica.roundTimer.reset();
+    }
+    replica.roundTimer.tick(1 + missedTicks, 4 * this.consensus.waitingTicks >= viewTimeoutTicks);
+    // A counter that has hung once is not that slow.
+    const counterTicks = Math.min(replica.takeCounterTicks(), viewTimeoutTicks);
+    const diskTicks = Math.max(Math.floor(journal.waitMs / tickMs), counterTicks);
+    return { diskTicks, roundTicks: replica.roundTimer.roundTicks };
   }
 
   /** Appends a certified block from another orderer, which the caller has verified. */

@@ -20,7 +20,6 @@ export type NodeOptions = {
   readonly viewTimeoutTicks: number;
   readonly idleTimeoutTicks?: number | undefined;
   readonly paceTicks: number;
-  readonly largeProposalEnvelopesMin?: number;
   readonly statusTicks: number;
   /** Duration of a tick. */
   readonly tickMs: number;

@@ -13,7 +13,7 @@
  *   6. `BatchReceiver.onPush`             payload/batch-receiver.ts      checks and journals it
  *
  * Every orderer:
- *   7. `BatchValidator.markValid`         payload/batch-validator.ts     reports the batch as ready
+ *   7. `BatchLife.begin`                  payload/batch-life.ts          validates it, reports it as ready
  *   8. `ReplicaRunner.input`              replica/replica-runner.ts      passes that to the protocol
  *   9. `step`                             consensus/pbft/step.ts         proposes, votes and decides
  *  10. `BlocksStage.addDecision`          blocks/blocks.ts               takes over the decision
@@ -51,7 +51,7 @@ import { BatchTimer } from '../observability/batch-timer.ts';
 import { createTrace } from '../observability/epoch-trace.ts';
 import { BatchBuffer } from '../payload/batch-buffer.ts';
 import { BatchSealer } from '../payload/batch-sealer.ts';
-import { verifiersOf } from '../payload/batch-validator.ts';
+import { verifiersOf } from '../payload/batch-verifier.ts';
 import { PayloadStage } from '../payload/payload.ts';
 import type { RecoveredState } from '../recovery/journal-replay.ts';
 import { JournalCompactor } from '../replica/journal-compactor.ts';
@@ -117,7 +117,7 @@ export class Stages {
     this.epochHandover = new EpochHandover(trace);
     this.journalCompactor = new JournalCompactor(epoch, journal, restored.state, {
       stateAt: (sequence) => this.blocks.stateAt(sequence),
-      beforeTrim: (sequence) => this.payload.rewriteLiveBatches(sequence),
+      beforeTrim: (sequence) => this.payload.life.onCheckpoint(sequence + 1),
       afterTrim: (sequence) => this.blocks.forgetStatesBelow(sequence + 1),
     });
     this.pool = new EnvelopePool(
@@ -221,6 +221,7 @@ export class Stages {
         faultModel,
         window: settings.window,
         configSequence: sequence,
+        strictBlocks: settings.strictBlocks,
         batchEnvelopesMax: settings.batchEnvelopesMax,
         batchBytesMax: settings.batchBytesMax,
         verify: verifiersOf(settings),
@@ -236,13 +237,15 @@ export class Stages {
             this.#batchTimer.onReady(reference);
             this.replica.input({ kind: 'ready', reference, isConfig });
           },
+          onVotable: (reference, content) =>
+            this.replica.input({ kind: 'votable', reference, content }),
           scheduleTurn: () => this.#port.scheduleTurn(),
           validateConfig: (envelope, origin) => {
             const rejection = this.#proposedConfigs.checkFromPeer(envelope, origin);
             return rejection?.isHazard ? 'hazard' : rejection?.code;
           },
           primary: () => this.consensus.primary,
-          onFetched: () => this.#port.scheduleTurn(),
+          roundTicks: () => this.replica.roundTimer.roundTicks,
           attest: (attestation) => {
             this.replica.attest(attestation);
             this.#port.scheduleTurn();
@@ -251,12 +254,7 @@ export class Stages {
           canTakeEffectNext: (batch) => this.blocks.state.canTakeEffectNext(batch),
           highWatermark: () => this.consensus.lowWatermark + settings.window,
           lowestPeerSequence: () => this.peers.findSequenceCertifiedByAll(),
-          isVotedFor: (digest) => this.consensus.isVotedFor(digest),
-          onWithdrawn: (reference) => {
-            const canTakeEffect = this.blocks.state.canTakeEffect(reference);
-            this.replica.input({ kind: 'withdrawn', reference, canTakeEffect });
-          },
-          report: (code) => this.peers.reporter.reportSuspicion({ code }),
+          isProposed: ({ digest }) => this.consensus.isProposed(digest),
           ban: (origin, reason) => this.peers.ban(origin, reason),
         },
       },
@@ -272,6 +270,7 @@ export class Stages {
       protocol,
       context,
       board,
+      quorum: config.faultModel.quorum,
       authenticator: protocol.createAuthenticator({
         context,
         quorum: config.faultModel.quorum,
@@ -350,9 +349,8 @@ export class Stages {
     if (this.carriers.isBusy)
       for (const { digest } of effective) this.carriers.onDecided(this.payload.get(digest)!);
     // A batch that is stored here and was proposed without effect is in both lists.
-    const dropped = assembled.obsolete.concat(this.payload.onOrdered(effective));
+    const dropped = assembled.obsolete.concat(this.payload.life.onOrdered(effective, sequence));
     if (dropped.length > 0) {
-      this.payload.settle(dropped, sequence);
       this.ownBatches.onWithdrawn(dropped);
       this.#batchTimer.onDropped(dropped);
     }
@@ -402,7 +400,7 @@ export class Stages {
   }
 
   #onAppended({ sequence, height, effective }: Assembly): void {
-    this.payload.settle(effective, sequence);
+    this.payload.life.onAppended(effective, sequence);
     this.ownBatches.onCertified(effective);
     this.advanceStatistics();
     // After a start, the sequences of the journal are certified again.

@@ -33,8 +33,6 @@ export type ReplicaConfig = FaultModel & {
    * ordered or waiting, or for the input `proposal-due`.
    */
   readonly isGathering?: boolean;
-  /** Local: in `hybrid`, backups vote in rotation for proposals of this size. Undefined: for none. */
-  readonly largeProposalEnvelopesMin?: number;
   /** Local: maximum interval between two status messages, in ticks. */
   readonly statusTicks: number;
   /** Local: explains delays and rejections in the debug log. */

@@ -46,19 +46,16 @@ export type Effect<Message, Record, Signed = Message> =
    */
   | { readonly kind: 'call-counter'; readonly call: CounterCall }
   /**
-   * Fetch batches that are not ready here from any of these replicas. Answered by `ready` for each
-   * batch, even if it was held already. Repeated with a longer list as more replicas show that they
+   * Fetch batches that are not ready here from any of these replicas. Answered by `ready` or `votable`
+   * for each batch, even if it was held already. Repeated with a longer list as more replicas show that they
    * hold them.
    */
   | {
       readonly kind: 'fetch';
       readonly references: readonly Reference[];
       readonly from: readonly ReplicaId[];
-      /**
-       * True if b+1 replicas voted for the batches: at least one of them is not Byzantine and has
-       * validated them.
-       */
-      readonly areKnownValid: boolean;
+      /** True if b+1 replicas have voted for the proposal. */
+      readonly areVoted: boolean;
     }
   /** The next sequence is decided: in order, without gaps, once each. Answered by `assembled`. */
   | ({ readonly kind: 'decide' } & Decision)

@@ -12,15 +12,19 @@ export type Input<Message> =
    */
   | { readonly kind: 'ready'; readonly reference: Reference; readonly isConfig?: boolean }
   /**
-   * Do not propose this batch or wait for its order: its number has taken effect, or it cannot be forwarded to
-   * other replicas. In the second case `canTakeEffect` is true. Its payload may be deleted then, so do not vote
-   * for it either.
+   * The proposals that lack this batch now may get a vote, if they have this content. The batch is not ready: it is
+   * not proposed, and no replica waits for its order.
    */
-  | { readonly kind: 'withdrawn'; readonly reference: Reference; readonly canTakeEffect?: boolean }
+  | {
+      readonly kind: 'votable';
+      readonly reference: Reference;
+      readonly content: 'batches' | 'config' | 'any';
+    }
   /**
    * Time passes. `clock`: wall clock in ms. `missedTicks`: ticks that were due before this one,
    * while the process was busy. `connected`: by replica, true if there is a live connection.
-   * `diskTicks`: how long this replica's records wait for its disk. `lacksCounter`: see `PeerStatus`.
+   * `diskTicks`: how long this replica's records wait for its disk or its counter. `roundTicks`: how long a
+   * quorum takes to answer it, which no f replicas can lengthen. `lacksCounter`: see `PeerStatus`.
    */
   | {
       readonly kind: 'tick';
@@ -28,6 +32,7 @@ export type Input<Message> =
       readonly missedTicks: number;
       readonly connected: readonly boolean[];
       readonly diskTicks?: number;
+      readonly roundTicks?: number;
       readonly lacksCounter?: boolean;
     }
   /** The result of a `call-counter`. */

@@ -38,8 +38,10 @@ export type ConsensusStatus = PeerStatus & {
   readonly suspicionCause: string | undefined;
   /** True if the primary delays batches, but not for long enough to be suspected. */
   readonly isPrimarySlow: boolean;
-  /** The view timeout, which follows the duration of recent decisions. */
+  /** The view timeout, which follows the speed of network and disks. */
   readonly timeoutTicks: number;
+  /** How long the order has kept this replica waiting: the longest of the timers that can end a view. */
+  readonly waitingTicks: number;
   readonly isQuorumConnected: boolean;
   /** True while the replica waits for the input `chains-checked`. */
   readonly isCheckingChains: boolean;
@@ -59,8 +61,8 @@ export type ConsensusStatus = PeerStatus & {
   readonly fastDecisions: number;
   /** True if no timer runs, so that ticks may come less often. */
   readonly isIdle: boolean;
-  /** True if this replica has voted for this batch in a sequence that is not certified. */
-  isVotedFor(batch: Digest): boolean;
+  /** True if this ready batch is in an accepted proposal that is not assembled yet. */
+  isProposed(batch: Digest): boolean;
   /** By replica. A status is replaced, not changed, when the next one arrives. */
   readonly peers: readonly {
     readonly connected: boolean;

@@ -18,6 +18,8 @@ const offsets = { phase: 2, incarnation: 4, number: 8, digest: 16 } as const;
 
 export class VoteBoard {
   readonly registerCount: number;
+  /** The first registers belong to the protocol. */
+  readonly voteRegisterCount: number;
   readonly #window: number;
   readonly #voteSections: number;
   readonly #registerBytes: number;
@@ -28,6 +30,7 @@ export class VoteBoard {
     window: number,
   ) {
     this.registerCount = (votes.sections + n) * window;
+    this.voteRegisterCount = votes.sections * window;
     this.#window = window;
     this.#voteSections = votes.sections;
     this.#registerBytes = votes.registerBytes;
@@ -35,7 +38,7 @@ export class VoteBoard {
 
   /** True if the register belongs to the protocol. */
   isVote(index: number): boolean {
-    return index < this.#voteSections * this.#window;
+    return index < this.voteRegisterCount;
   }
 
   attestationIndex({ origin, number }: Attestation): number {
@@ -64,10 +67,7 @@ export class VoteBoard {
   }
 }
 
-/**
- * The latest version of each register of one board, to ignore writes that go back. A version is
- * (sequence, view) for a vote, and (incarnation, number) for an attestation.
- */
+/** The latest (sequence, view) in each register of one replica's votes, to ignore writes that go back. */
 export class RegisterVersions {
   readonly #highs: Float64Array;
   readonly #lows: Float64Array;

@@ -12,6 +12,7 @@ export const frameKinds = {
   stateResponse: 18,
   statement: 21,
   signatureDemand: 26,
+  echo: 30,
   readIndexRequest: 32,
   readIndexResponse: 33,
 } as const;

@@ -10,8 +10,9 @@
  *     5  supports the fault models `crash` and `hybrid`
  *     6  supports 64 consenters, and smaller rings between many (`transport/memory-budget.ts`)
  *     7  tells in the handshake which size of rings all its channels allow (`transport/link-sizes.ts`)
- *     8  accepts a batch before its origin has signed it (`payload/batch-signer.ts`)
- *     9  supports the channel setting `strictBlocks`, and tells its read index (`deliver/read-index.ts`)
+ *     8  may send a batch before it has signed it (`payload/origin-signature.ts`)
+ *     9  supports the channel setting `strictBlocks`, signs every batch, answers echoes (`replica/round-timer.ts`),
+ *        and tells its read index (`deliver/read-index.ts`)
  */
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
@@ -30,8 +31,10 @@ export const earlierConsentersMax = 33;
 /** The first protocol in which the channels of an orderer share one budget of registered memory. */
 export const sharedBudgetProtocolMin = 7;
 
-/** The first protocol in which an origin is not banned for a batch that it has not signed yet. */
-export const unsignedBatchProtocolMin = 8;
+/** The first protocol in which an origin is banned for a batch that it has not signed. */
+export const signedBatchProtocolMin = 9;
+/** The first protocol with the frame `echo`. */
+export const echoProtocolMin = 9;
 
 /** The first protocol with the frames `readIndexRequest` and `readIndexResponse`. */
 export const readIndexProtocolMin = 9;

@@ -3,12 +3,13 @@
  * one attestation, so a replica can attest at most W batches of an origin at a time. That bounds
  * the memory used here.
  */
-import type { Attestation, Digest, ReplicaId } from '../consensus/types.ts';
+
+import type { Attestation, BatchNumber, Digest, ReplicaId } from '../consensus/types.ts';
 
 export class Attestations {
   readonly #window: number;
-  /** By sender, then by register (origin and number mod W): the digest in it. */
-  readonly #registers: readonly Map<number, Digest>[];
+  /** By sender, then by register. */
+  readonly #registers: readonly Map<number, Attestation>[];
   /** By digest: the replicas that attest it, in ascending order. */
   readonly #attesters = new Map<Digest, readonly ReplicaId[]>();
 
@@ -17,21 +18,27 @@ export class Attestations {
     this.#registers = Array.from({ length: n }, () => new Map());
   }
 
-  add(from: ReplicaId, { origin, number, digest }: Attestation): void {
-    const registers = this.#registers[from] as Map<number, Digest>;
-    const register = origin * this.#window + (number % this.#window);
-    const previous = registers.get(register);
-    if (previous === digest) return;
+  add(from: ReplicaId, attestation: Attestation): void {
+    const previous = this.inRegister(from, attestation)?.digest;
     if (previous !== undefined) {
       const remaining = this.attestersOf(previous).filter((replica) => replica !== from);
       if (remaining.length === 0) this.#attesters.delete(previous);
       else this.#attesters.set(previous, remaining);
     }
-    registers.set(register, digest);
-    const attesters = this.attestersOf(digest).filter((replica) => replica !== from);
+    this.#registers[from]!.set(this.#registerOf(attestation), attestation);
+    const attesters = this.attestersOf(attestation.digest).filter((replica) => replica !== from);
     attesters.push(from);
     attesters.sort((a, b) => a - b);
-    this.#attesters.set(digest, attesters);
+    this.#attesters.set(attestation.digest, attesters);
+  }
+
+  /** What a replica has last written into the register that a batch with this number uses. */
+  inRegister(replica: ReplicaId, batch: BatchNumber): Attestation | undefined {
+    return this.#registers[replica]!.get(this.#registerOf(batch));
+  }
+
+  #registerOf({ origin, number }: BatchNumber): number {
+    return origin * this.#window + (number % this.#window);
   }
 
   /** Replicas that attest this batch, in ascending order. */

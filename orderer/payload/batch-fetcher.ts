@@ -1,244 +1,207 @@
 /**
- * Requests missing batches, from one holder at a time, and from the next one after a time-out. The
- * payload stage checks a response by its digest, so any holder will do. Requests are limited in
- * number and time: a Byzantine replica may attest or propose batches that do not exist.
+ * Requests missing batches: those that a proposal *needs*, and those that a replica *offers* by its attestation. It
+ * asks one holder at a time, and the next one after about a round trip. The origin is asked last: if it were willing
+ * and able, its push would have arrived.
+ *
+ * A faulty replica may offer or propose batches that do not exist, or name the digest of a real batch with another
+ * number. So a request is for a whole batch ID, and each holder has limits of its own.
  */
+
 import type { Trace } from '../consensus/trace.ts';
-import type { BatchId, Digest, ReplicaId } from '../consensus/types.ts';
-import type { UnprovenSenders } from './provenance.ts';
+import type { BatchId, Digest, Reference, ReplicaId } from '../consensus/types.ts';
 
 export type FetcherPort = {
   /** False if the holder is not connected. */
   sendRequest(holder: ReplicaId, digest: Digest): boolean;
   /** True if the batch may be among those that wait for a job (`push-queue.ts`). */
-  mayHaveArrived?(id: BatchId): boolean;
-  /** False if the batch is of no use any more. */
+  mayHaveArrived(id: BatchId): boolean;
   canTakeEffect(id: BatchId): boolean;
-  /** True if a batch of this size could be stored now. An attested one without room is requested later. */
-  hasRoom(id: BatchId, bytes: number): boolean;
+  /** True if the batch could be stored now, if this holder sent it. */
+  hasRoom(id: BatchId, holder: ReplicaId): boolean;
+  /** The number of a needed batch has taken effect, so its payload is needed no more. */
+  onObsolete(reference: Reference): void;
+  /** The time that a quorum takes to answer. */
+  roundTicks(): number;
   readonly trace?: Trace | undefined;
 };
 
-type FetchRequest = {
+type Request = {
   readonly id: BatchId;
-  /** Replicas that may have the batch; asked in turn. */
+  /** The replicas that may have the batch. The first is asked next. */
   readonly holders: ReplicaId[];
-  /** Size of the batch; 1 until it has arrived once. */
-  bytes: number;
+  /** The replica against whose limit the request counts. Undefined if it began with a proposal. */
+  readonly offeredBy: ReplicaId | undefined;
+  /** `isVoted`: b+1 replicas have voted for the proposal. */
+  need: { readonly reference: Reference; readonly isVoted: boolean; untilTick: number } | undefined;
   attempts: number;
-  /** Ticks until the next holder is asked. */
-  waitTicks: number;
-  /** The first replica that attested the batch. */
-  attestedBy: ReplicaId | undefined;
-  /** By attester: the ID that it gave the digest. A Byzantine one may give an alias, which must hide no other. */
-  readonly attestedIds: Map<ReplicaId, BatchId>;
-  /** Ticks for which the batch still counts as needed. */
-  neededTicks: number;
-  /**
-   * The IDs under which b+1 replicas voted for this digest. They may be aliases, for which replicas vote
-   * without the payload. If the batch has one of them, then in the fault model `byzantine` it is accepted from
-   * any sender: perhaps only one correct replica has it, and without a valid signature of its origin.
-   */
-  readonly votedIds: Set<string>;
-  readonly unprovenSenders: UnprovenSenders;
+  nextTick: number;
 };
 
-/** Ticks to wait for a response before the next holder is asked. */
-const responseTimeoutTicks = 5;
-/** Ticks to wait after an attestation: the origin's push is usually on its way. */
-const pushGraceTicks = 2;
-/** Further ticks to wait for jobs. Bounded, because a Byzantine origin can always keep some waiting. */
-const jobGraceTicks = 4;
-/** A batch counts as needed for this long. The core repeats its request at least every 10 ticks. */
-const neededTicksMax = 50;
-/**
- * Requests per tick for needed batches, and as many for attested ones. A Byzantine replica may name
- * thousands.
- */
-const requestsPerTickMax = 64;
-/**
- * Requests after which an attested batch is given up: its holder lost it in a crash, or never had
- * it.
- */
-const requestsPerBatchMax = 100;
-/**
- * Attested batches of one replica that are fetched at a time. Invented ones crowd out only its own.
- */
-const attestationsPerReplicaMax = 1024;
-/**
- * Voted IDs of one digest, after which all are forgotten: a Byzantine primary can keep adding aliases. The core
- * repeats those that it still needs. With the default settings, a window has half as many references.
- */
-const votedIdsMax = 32_768;
+/** The first tick may follow at once, so this is the shortest wait that is certain to last a whole tick. */
+const responseTicksMin = 2;
 
-const keyOf = ({ origin, incarnation, number }: BatchId): string =>
-  `${origin} ${incarnation} ${number}`;
+/** Further ticks that a response may take for each byte, if its size is known. */
+const responseTicksPerByte = 2 ** -18;
+
+/** Ticks to wait for jobs. Bounded, because a faulty origin can always keep some waiting. */
+const jobTicksMax = 4;
+
+/** A batch counts as needed for this long. The core repeats its request at least every 10 ticks. */
+const neededTicks = 50;
+
+/** For this long after one of its batches had to be fetched, the pushes of an origin are not waited for. */
+const distrustTicks = 100;
+
+/** An offer is given up after this many requests: its holder has lost the batch in a crash, or never had it. */
+const attemptsMax = 30;
+
+/** For each holder: requests in one tick, and offers that are open at a time. */
+const requestsPerTickMax = 256;
+const offersMax = 1024;
+
+const keyOf = ({ origin, incarnation, number, digest }: BatchId): string =>
+  `${origin} ${incarnation} ${number} ${digest}`;
 
 export class BatchFetcher {
   readonly #port: FetcherPort;
-  readonly #requests = new Map<Digest, FetchRequest>();
-  /** By replica: requests for batches that it was the first to attest. */
-  readonly #attestedCounts = new Map<ReplicaId, number>();
+  readonly #requests = new Map<string, Request>();
+  /** By replica. */
+  readonly #offerCounts: number[];
+  readonly #requestCounts: number[];
+  /** By origin: the tick from which on its pushes are waited for. */
+  readonly #trustedFrom: number[];
+  #ticks = 0;
 
-  constructor(port: FetcherPort) {
+  constructor(n: number, port: FetcherPort) {
     this.#port = port;
+    this.#offerCounts = Array.from({ length: n }, () => 0);
+    this.#trustedFrom = Array.from({ length: n }, () => 0);
+    this.#requestCounts = Array.from({ length: n }, () => 0);
   }
 
-  get size(): number {
-    return this.#requests.size;
-  }
-
-  /**
-   * True while a request depends on ticks. An attested batch without room waits for other events.
-   */
+  /** True while a request depends on ticks. An offer without room waits for a decision. */
   get isBusy(): boolean {
-    for (const request of this.#requests.values())
-      if (request.neededTicks > 0 || this.#hasRoom(request)) return true;
+    for (const { id, holders, need } of this.#requests.values())
+      if (need !== undefined || holders.some((holder) => this.#port.hasRoom(id, holder)))
+        return true;
     return false;
   }
 
-  #hasRoom({ attestedIds, bytes }: FetchRequest): boolean {
-    for (const id of attestedIds.values()) if (this.#port.hasRoom(id, bytes)) return true;
-    return false;
+  #find(id: BatchId): Request | undefined {
+    return this.#requests.size === 0 ? undefined : this.#requests.get(keyOf(id));
   }
 
-  isFetching(digest: Digest): boolean {
-    return this.#requests.has(digest);
+  isNeeded(id: BatchId): boolean {
+    return this.#find(id)?.need !== undefined;
   }
 
-  /**
-   * True if an accepted proposal references the batch: it is stored even if its origin has no room
-   * left.
-   */
-  isNeeded(digest: Digest): boolean {
-    return (this.#requests.get(digest)?.neededTicks ?? 0) > 0;
+  isVoted(id: BatchId): boolean {
+    return this.#find(id)?.need?.isVoted === true;
   }
 
-  /** True if b+1 replicas voted for the batch: it is valid and comes from its origin. */
-  isKnownValid(id: BatchId): boolean {
-    return this.#requests.get(id.digest)?.votedIds.has(keyOf(id)) === true;
+  /** The first request waits a moment, because the push of the origin is usually on its way. */
+  #ticksForPush({ origin }: BatchId): number {
+    return this.#ticks >= this.#trustedFrom[origin]! ? responseTicksMin : 0;
   }
 
-  /** `holder` attests the batch, so it can be requested there. */
-  onAttested(id: BatchId, holder: ReplicaId): void {
-    const { origin, number } = id;
-    const attestedCount = this.#attestedCounts.get(holder) ?? 0;
-    const existing = this.#requests.get(id.digest);
-    if (existing === undefined && attestedCount >= attestationsPerReplicaMax) {
-      const reason = 'too many attested batches are missing';
-      this.#port.trace?.('batch not fetched', { reason, replica: holder, origin, number });
+  onOffer(id: BatchId, holder: ReplicaId, waitTicks = this.#ticksForPush(id)): void {
+    const existing = this.#find(id);
+    if (existing === undefined && this.#offerCounts[holder]! >= offersMax) {
+      this.#explain('too many batches that this replica offers are missing', id, holder);
       return;
     }
-    const request = this.#getOrCreate(id, [holder], pushGraceTicks);
-    request.attestedIds.set(holder, id);
-    if (request.attestedBy !== undefined) return;
-    request.attestedBy = holder;
-    this.#attestedCounts.set(holder, attestedCount + 1);
-  }
-
-  /** This replica has no use for an unsigned copy of the batch. Its origin signs it on request. */
-  requestSigned(id: BatchId): void {
-    this.onAttested(id, id.origin);
-    const request = this.#requests.get(id.digest);
-    if (request?.attempts === 0) this.#requestFromNext(id.digest, request);
-  }
-
-  /** The batch arrived, and there was no room for it: it is requested again when there is. */
-  onNoRoom(digest: Digest, bytes: number): void {
-    const request = this.#requests.get(digest);
-    if (request === undefined) return;
-    request.bytes = bytes;
+    const request = existing ?? this.#create(id, holder, waitTicks);
+    if (request.holders.includes(holder)) return;
+    // Faulty replicas that offered the batch before must not have used up the attempts of a correct one.
     request.attempts = 0;
+    request.nextTick = Math.min(request.nextTick, this.#ticks + waitTicks);
+    if (holder === id.origin) request.holders.push(holder);
+    else request.holders.unshift(holder);
   }
 
-  /** An accepted proposal references the batch. Must be repeated while that is so. */
-  markNeeded(id: BatchId, holders: readonly ReplicaId[], isKnownValid: boolean): void {
-    const request = this.#getOrCreate(id, holders, 1);
-    request.neededTicks = neededTicksMax;
-    if (request.votedIds.size >= votedIdsMax) request.votedIds.clear();
-    if (isKnownValid) request.votedIds.add(keyOf(id));
-  }
-
-  #getOrCreate(id: BatchId, holders: readonly ReplicaId[], waitTicks: number): FetchRequest {
-    const request: FetchRequest = this.#requests.get(id.digest) ?? {
-      id,
-      holders: [],
-      bytes: 1,
-      attempts: 0,
-      waitTicks,
-      attestedBy: undefined,
-      attestedIds: new Map(),
-      neededTicks: 0,
-      votedIds: new Set(),
-      unprovenSenders: new Map(),
-    };
-    this.#requests.set(id.digest, request);
+  /** A proposal names the batch. Repeat the call while that is so. `holders`: the likeliest first. */
+  onNeeded(reference: Reference, holders: readonly ReplicaId[], isVoted: boolean): void {
+    const request = this.#find(reference) ?? this.#create(reference, undefined, 0);
+    const isNew = request.need === undefined;
+    if (isNew) {
+      request.attempts = 0;
+      request.nextTick = this.#ticks + this.#ticksForPush(reference);
+      request.holders.length = 0;
+    }
+    request.need = { reference, isVoted, untilTick: this.#ticks + neededTicks };
     for (const holder of holders)
       if (!request.holders.includes(holder)) request.holders.push(holder);
+    if (isNew && this.#isDue(request)) this.#askNextHolder(request);
+  }
+
+  #create(id: BatchId, offeredBy: ReplicaId | undefined, waitTicks: number): Request {
+    const nextTick = this.#ticks + waitTicks;
+    const request = { id, holders: [], offeredBy, need: undefined, attempts: 0, nextTick };
+    this.#requests.set(keyOf(id), request);
+    if (offeredBy !== undefined) this.#offerCounts[offeredBy]!++;
     return request;
   }
 
-  /** As `cancel`, unless the digest is also wanted under another ID: this one may be an alias. */
-  cancelExact(id: BatchId): void {
-    const request = this.#requests.get(id.digest);
-    if (request === undefined) return;
-    const ids = [request.id, ...request.attestedIds.values()];
-    if (ids.every((other) => keyOf(other) === keyOf(id))) this.cancel(id.digest);
+  /** The batch has arrived: by a push, or from a holder. False if it was not requested. */
+  onArrived(id: BatchId, isPushed: boolean): boolean {
+    if (!this.#cancel(id)) return false;
+    if (!isPushed) this.#trustedFrom[id.origin] = this.#ticks + distrustTicks;
+    return true;
   }
 
-  /** Ends the request: the batch arrived, or is not needed any more. */
-  cancel(digest: Digest): void {
-    const holder = this.#requests.get(digest)?.attestedBy;
-    if (holder !== undefined)
-      this.#attestedCounts.set(holder, (this.#attestedCounts.get(holder) as number) - 1);
-    this.#requests.delete(digest);
-  }
-
-  /** Undefined unless the batch is being fetched. The caller adds to them. */
-  unprovenSenders(digest: Digest): UnprovenSenders | undefined {
-    return this.#requests.get(digest)?.unprovenSenders;
+  #cancel(id: BatchId): boolean {
+    const request = this.#find(id);
+    if (request === undefined) return false;
+    if (request.offeredBy !== undefined) this.#offerCounts[request.offeredBy]!--;
+    return this.#requests.delete(keyOf(id));
   }
 
   tick(): void {
+    this.#ticks++;
+    this.#requestCounts.fill(0);
     if (this.#requests.size === 0) return;
-    const budget = { needed: requestsPerTickMax, attested: requestsPerTickMax };
-    for (const [digest, request] of [...this.#requests]) {
-      request.neededTicks = Math.max(0, request.neededTicks - 1);
-      request.waitTicks--;
-      if (request.waitTicks > 0) continue;
-      const isFirstWait = request.attempts === 0 && -request.waitTicks < jobGraceTicks;
-      if (isFirstWait && this.#port.mayHaveArrived?.(request.id)) continue;
-      const isWorthFetching =
-        request.attempts < requestsPerBatchMax &&
-        [...request.attestedIds.values()].some((id) => this.#port.canTakeEffect(id));
-      const reason = request.neededTicks > 0 ? 'needed' : 'attested';
-      if (reason === 'attested' && !isWorthFetching) {
-        const { origin, number } = request.id;
-        const isLost = request.attempts >= requestsPerBatchMax;
-        const cause = isLost ? 'no holder returned it' : 'it can no longer take effect';
-        this.#port.trace?.('batch not fetched', { reason: cause, origin, number });
-        this.cancel(digest);
-      } else if (budget[reason] > 0 && (reason === 'needed' || this.#hasRoom(request))) {
-        budget[reason]--;
-        this.#requestFromNext(digest, request);
-      }
+    const open = [...this.#requests.values()].filter((request) => this.#staysOpen(request));
+    const due = open.filter((request) => this.#isDue(request));
+    for (const request of due) if (request.need !== undefined) this.#askNextHolder(request);
+    for (const request of due) if (request.need === undefined) this.#askNextHolder(request);
+  }
+
+  /** Ends the request if it is of no further use. */
+  #staysOpen(request: Request): boolean {
+    const { id, need } = request;
+    if (need !== undefined && need.untilTick <= this.#ticks) request.need = undefined;
+    const isOffered = request.offeredBy !== undefined && request.attempts < attemptsMax;
+    const canTakeEffect = this.#port.canTakeEffect(id);
+    if (canTakeEffect && (request.need !== undefined || isOffered)) return true;
+    this.#cancel(id);
+    this.#explain(canTakeEffect ? 'no holder returned it' : 'its number has taken effect', id);
+    if (!canTakeEffect && need !== undefined) this.#port.onObsolete(need.reference);
+    return false;
+  }
+
+  #isDue({ id, attempts, nextTick }: Request): boolean {
+    const waitsForJob = attempts === 0 && this.#port.mayHaveArrived(id);
+    return this.#ticks >= nextTick + (waitsForJob ? jobTicksMax : 0);
+  }
+
+  /** Each round through the holders waits longer than the last, because the network may be slow. */
+  #askNextHolder(request: Request): void {
+    const { id, holders, need } = request;
+    for (const [index, holder] of holders.entries()) {
+      const mayAsk = this.#requestCounts[holder]! < requestsPerTickMax;
+      if (!mayAsk || !this.#port.hasRoom(id, holder) || !this.#port.sendRequest(holder, id.digest))
+        continue;
+      this.#requestCounts[holder]!++;
+      holders.push(...holders.splice(index, 1));
+      const rounds = Math.min(Math.floor(request.attempts++ / holders.length), attemptsMax);
+      const transferTicks = Math.floor((need?.reference.bytes ?? 0) * responseTicksPerByte);
+      request.nextTick =
+        this.#ticks + responseTicksMin + this.#port.roundTicks() + transferTicks + rounds;
+      return;
     }
   }
 
-  #requestFromNext(digest: Digest, request: FetchRequest): void {
-    request.waitTicks = responseTimeoutTicks;
-    // Move the request to the end of the map, so that each one has its turn.
-    this.#requests.delete(digest);
-    this.#requests.set(digest, request);
-    for (let triesLeft = request.holders.length; triesLeft > 0; triesLeft--) {
-      const holder = request.holders[request.attempts++ % request.holders.length] as ReplicaId;
-      if (this.#port.sendRequest(holder, digest)) return;
-    }
-    const { origin, number } = request.id;
-    this.#port.trace?.('batch not fetched yet', {
-      reason: 'no holder is connected',
-      origin,
-      number,
-    });
+  #explain(reason: string, { origin, number }: BatchId, replica?: ReplicaId): void {
+    this.#port.trace?.('batch not fetched', { reason, replica, origin, number });
   }
 }

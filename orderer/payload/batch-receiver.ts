@@ -1,29 +1,29 @@
 /**
- * Takes in the batches of other orderers, whether pushed, requested or replayed: checks digest,
- * origin, room and envelopes, then journals the batch and passes it to `batch-validator.ts`.
+ * Takes in the batches of other orderers, whether pushed, requested or replayed. It checks, in this order, that a
+ * batch is missing, has room, is signed by its origin, and has only admissible envelopes. Then it stores the batch,
+ * and its life begins (`batch-life.ts`).
  */
-import { copyBytes } from '../../ledger/allocate-bytes.ts';
+
 import { areAllValid, type Columns } from '../../ledger/bulk/bulk.ts';
 import { computeEnvelopeId, isConfigEnvelope } from '../../ledger/envelope.ts';
-import type { Reference } from '../consensus/types.ts';
-import { recordKinds } from '../encoding/record-kinds.ts';
+import type { BatchId, Reference } from '../consensus/types.ts';
+import { signedBatchProtocolMin } from '../encoding/protocol-versions.ts';
 import type { PayloadRecord, PeerId } from '../transport/transport.ts';
+import type { Attestations } from './attestations.ts';
 import {
   allocateIds,
   type Batch,
   batchIn,
-  encodeBatchId,
-  isSigned,
   type ReceivedBatch,
   readBatch,
   signatureOf,
   writeSignature,
 } from './batch.ts';
 import type { BatchFetcher } from './batch-fetcher.ts';
-import type { BatchStore, StoredBatch } from './batch-store.ts';
-import type { BatchValidator } from './batch-validator.ts';
+import type { BatchLife } from './batch-life.ts';
+import { type Account, type BatchStore, hasRoom, type StoredBatch } from './batch-store.ts';
+import { mayHaveUnsigned, verifyOrigin } from './origin-signature.ts';
 import type { PayloadDependencies, PayloadOptions } from './port.ts';
-import type { Provenance } from './provenance.ts';
 
 /** What a job has found in a copy of a batch (`push-queue.ts`). */
 type ScannedBatch = {
@@ -41,171 +41,147 @@ export type PushedBatch = Pick<PayloadRecord, 'bytes' | 'split' | 'hash2'> & {
 
 type ReceiverParts = {
   readonly store: BatchStore;
-  readonly provenance: Provenance;
-  readonly validator: BatchValidator;
+  readonly life: BatchLife;
   readonly fetcher: BatchFetcher;
+  readonly attestations: Attestations;
 };
 
 export class BatchReceiver {
   readonly #options: PayloadOptions;
   readonly #dependencies: PayloadDependencies;
-  readonly #store: BatchStore;
-  readonly #provenance: Provenance;
-  readonly #validator: BatchValidator;
-  readonly #fetcher: BatchFetcher;
+  readonly #parts: ReceiverParts;
 
   constructor(options: PayloadOptions, dependencies: PayloadDependencies, parts: ReceiverParts) {
     this.#options = options;
     this.#dependencies = dependencies;
-    this.#store = parts.store;
-    this.#provenance = parts.provenance;
-    this.#validator = parts.validator;
-    this.#fetcher = parts.fetcher;
+    this.#parts = parts;
   }
 
   /** Receives a batch that its origin pushed. False if no correct origin would send it. */
-  onPush(peer: PeerId, record: PushedBatch): boolean {
-    const received = this.#parse(record.bytes, record.hash2, record.split);
-    if (received === undefined || received.reference.origin !== peer) return false;
-    if (!this.#isNew(received)) {
-      this.#takeLateSignature(received);
-      return true;
-    }
-    if (!this.#hasRoom(received)) {
-      // There is no room for it, or this replica lags and cannot use the batch yet: fetch it later.
-      this.#fetcher.onAttested(received.reference, peer);
-      this.#fetcher.onNoRoom(received.reference.digest, record.bytes.length);
-      return true;
-    }
-    if (this.#isAuthentic(received, peer)) this.#accept(received, record.scanned);
-    else if (this.#provenance.awaitsSignature(received))
-      this.#fetcher.requestSigned(received.reference);
-    else return false;
-    return true;
+  onPush(peer: PeerId, { bytes, split, hash2, scanned }: PushedBatch): boolean {
+    const { bulk, transport } = this.#dependencies;
+    const received = readBatch(bulk, this.#options.epoch, bytes, this.#options, hash2);
+    if (received?.split !== split || received.reference.origin !== peer) return false;
+    const outcome = this.#receive(peer, received, 'push', scanned);
+    if (outcome === 'done') return true;
+    // The push counts as an offer. An origin of an earlier version signs its batch when that is requested.
+    this.#parts.fetcher.onOffer(received.reference, peer, 0);
+    return outcome === 'no-room' || transport.peerInfo(peer).protocol < signedBatchProtocolMin;
   }
 
-  /** The origin has sent a batch again. As with a first push, its signature is verified when it is needed. */
-  #takeLateSignature(received: ReceivedBatch): void {
-    const batch = this.#store.get(received.reference.digest)?.batch;
-    if (batch !== undefined && this.#provenance.awaitsSignature(batch))
-      writeSignature(batch, signatureOf(received));
-  }
-
-  /** Receives a batch that was requested. False if no correct replica would send it. */
+  /** Receives a batch from any replica that holds it. False if no correct replica would send it. */
   onResponse(peer: PeerId, bytes: Uint8Array): boolean {
-    const received = this.#parse(bytes);
+    const { bulk, port } = this.#dependencies;
+    const received = readBatch(bulk, this.#options.epoch, bytes, this.#options);
     if (received === undefined) return false;
-    const { digest } = received.reference;
-    if (!this.#isNew(received)) return true;
-    if (!this.#fetcher.isFetching(digest)) {
-      this.#explain(
-        'batch ignored',
-        'it was not requested, or is no longer needed',
-        received.reference,
-      );
-      return true;
-    }
-    const isProven =
-      this.#provenance.acceptsByVotes && this.#fetcher.isKnownValid(received.reference);
-    if (!this.#hasRoom(received)) this.#fetcher.onNoRoom(digest, bytes.length);
-    else if (isProven || this.#isAuthentic(received, peer)) this.#accept(received);
+    if (this.#receive(peer, received, 'response') !== 'unsigned') return true;
+    if (!mayHaveUnsigned(this.#options)) return false;
+    const { reference } = received;
+    if (!this.#parts.fetcher.isVoted(reference)) return true;
+    const stored = this.#store(received, this.#parts.store.originAccounts[reference.origin]!);
+    if (stored === undefined) return true;
+    this.#parts.fetcher.onArrived(reference, false);
+    port.onVotable(reference, stored.batch.isConfig ? 'config' : 'batches');
+    port.scheduleTurn();
     return true;
   }
 
   /** Restores a batch from the journal. */
   replay(bytes: Uint8Array, journalled: number): void {
-    const received = this.#parse(bytes);
-    if (received === undefined) return;
-    if (!this.#isNew(received)) {
-      this.#takeLateSignature(received);
+    const { bulk, port } = this.#dependencies;
+    const { store, life } = this.#parts;
+    const received = readBatch(bulk, this.#options.epoch, bytes, this.#options);
+    if (received === undefined || !port.canTakeEffect(received.reference)) return;
+    const stored = this.#store(
+      received,
+      store.originAccounts[received.reference.origin]!,
+      journalled,
+    );
+    if (stored === undefined) return;
+    stored.journalled = Math.max(stored.journalled, journalled);
+    if (stored.state !== 'unsigned' || !verifyOrigin(this.#options, this.#dependencies, received))
       return;
-    }
-    if (!this.#dependencies.port.canTakeEffect(received.reference)) return;
-    const batch = this.#scan(received);
-    // The journal does not say why a batch was accepted.
-    if (batch !== undefined) this.#store.add(batch, journalled).hadVotes = true;
+    writeSignature(stored.batch, signatureOf(received));
+    life.begin(stored);
   }
 
-  #isAuthentic(received: ReceivedBatch, sender: PeerId): boolean {
+  #receive(
+    sender: PeerId,
+    received: ReceivedBatch,
+    way: 'push' | 'response',
+    scanned?: ScannedBatch,
+  ): 'done' | 'no-room' | 'unsigned' {
+    const { store, life, fetcher } = this.#parts;
+    const { port } = this.#dependencies;
     const { reference } = received;
-    const earlier = this.#fetcher.unprovenSenders(reference.digest);
-    if (this.#provenance.isAuthentic(received, sender, earlier)) return true;
-    if (this.#provenance.awaitsSignature(received))
-      this.#explain('batch not stored yet', 'its origin has not signed it', reference);
-    else {
-      // Either the origin or the sender is faulty, and this replica cannot tell which.
-      this.#explain('batch rejected', 'invalid signature of its origin', reference);
-      this.#dependencies.port.report('unproven-batch');
+    if (!this.#isWanted(received)) return 'done';
+    const account = this.findAccount(reference, sender);
+    if (account === undefined) {
+      this.#explain('batch not stored yet', 'it has no room, or its number is too high', reference);
+      return 'no-room';
     }
+    if (!verifyOrigin(this.#options, this.#dependencies, received)) {
+      this.#explain('batch rejected', 'it lacks a valid signature of its origin', reference);
+      return 'unsigned';
+    }
+
+    const isNeeded = fetcher.isNeeded(reference);
+    if (fetcher.onArrived(reference, way === 'push')) port.scheduleTurn();
+    const unsigned = store.get(reference.digest);
+    const stored = this.#store(received, account, undefined, scanned);
+    if (stored === undefined) {
+      this.#explain('batch rejected', 'an envelope is malformed or not admissible', reference);
+      store.remember(reference.digest);
+      port.ban(reference.origin, 'inadmissible-batch');
+      return 'done';
+    }
+    if (stored === unsigned) {
+      writeSignature(stored.batch, signatureOf(received));
+      store.journal(stored);
+    }
+    life.begin(stored);
+    if (isNeeded && store.get(reference.digest) === stored) life.onNeeded(stored);
+    return 'done';
+  }
+
+  #isWanted({ reference, configSequence }: ReceivedBatch): boolean {
+    const { strictBlocks } = this.#options;
+    let reason: string;
+    if (!strictBlocks && configSequence !== this.#options.configSequence)
+      reason = 'it was sealed under another config';
+    else if (!this.#parts.store.isMissing(reference.digest))
+      reason = 'it is stored or was rejected';
+    else if (!this.#dependencies.port.canTakeEffect(reference))
+      reason = 'its number has taken effect';
+    else return true;
+    this.#explain('batch ignored', reason, reference);
     return false;
   }
 
-  #explain(message: string, reason: string, { origin, number }: Reference): void {
-    this.#dependencies.trace?.(message, { reason, origin, number });
+  /** The account against which a batch from this sender would count. Undefined if it cannot be stored now. */
+  findAccount(id: BatchId, sender: PeerId): Account | undefined {
+    const { store, fetcher, attestations } = this.#parts;
+    const ofOrigin = store.originAccounts[id.origin]!;
+    if (fetcher.isNeeded(id)) return ofOrigin;
+    if (!this.#dependencies.port.canTakeEffectNext(id)) return undefined;
+    if (hasRoom(ofOrigin)) return ofOrigin;
+    const isOffered = sender !== id.origin && attestations.attestersOf(id.digest).includes(sender);
+    const ofSender = store.offerAccounts[sender]!;
+    return isOffered && hasRoom(ofSender) ? ofSender : undefined;
   }
 
-  #parse(bytes: Uint8Array, hash?: Uint8Array, split?: number): ReceivedBatch | undefined {
-    const { bulk, equivocationDetector } = this.#dependencies;
-    const { epoch } = this.#options;
-    const received = readBatch(bulk, epoch, bytes, this.#options, hash);
-    if (received === undefined || (split !== undefined && received.split !== split))
-      return undefined;
-    if (!isSigned(received)) return received;
-    const { reference } = received;
-    const signature = copyBytes(signatureOf(received));
-    const encode = () => encodeBatchId(epoch, reference);
-    equivocationDetector.observeLater(reference.origin, encode, signature);
-    return received;
-  }
-
-  #isNew(received: ReceivedBatch): boolean {
-    const { reference, configSequence } = received;
-    const isNew =
-      configSequence === this.#options.configSequence && !this.#store.isKnown(reference.digest);
-    if (!isNew) {
-      const isKnown = configSequence === this.#options.configSequence;
-      const reason = isKnown ? 'it is stored or was rejected' : 'sealed under another config';
-      this.#explain('batch ignored', reason, received.reference);
-    }
-    return isNew;
-  }
-
-  /**
-   * True if the batch may be stored. One that an accepted proposal references always may, even if
-   * its number has taken effect: a proposal may reference it again.
-   */
-  #hasRoom(received: ReceivedBatch): boolean {
-    const { digest, origin } = received.reference;
-    if (this.#fetcher.isNeeded(digest)) return true;
-    const hasRoom = this.#store.hasRoom(origin, received.bytes.length);
-    if (hasRoom && this.#dependencies.port.canTakeEffectNext(received.reference)) return true;
-    const reason = hasRoom ? 'its number cannot take effect now' : 'its origin has no room';
-    this.#explain('batch not stored yet', reason, received.reference);
-    return false;
-  }
-
-  #accept(received: ReceivedBatch, scanned?: ScannedBatch): void {
-    const { reference } = received;
-    const wasRequested = this.#fetcher.isFetching(reference.digest);
-    const isKnownValid = this.#fetcher.isKnownValid(reference);
-    const isProposed = this.#fetcher.isNeeded(reference.digest);
-    this.#fetcher.cancel(reference.digest);
+  /** Returns the copy that is stored already, if there is one. Undefined if an envelope is not admissible. */
+  #store(
+    received: ReceivedBatch,
+    account: Account,
+    journalled?: number,
+    scanned?: ScannedBatch,
+  ): StoredBatch | undefined {
+    const { store } = this.#parts;
+    const existing = store.get(received.reference.digest);
+    if (existing !== undefined) return existing;
     const batch = this.#scan(received, scanned);
-    if (batch === undefined) {
-      this.#explain(
-        'batch rejected',
-        'an envelope is malformed or not admissible',
-        received.reference,
-      );
-      if (!isKnownValid) this.#validator.reject(reference);
-      return;
-    }
-    const stored = this.storeBatch(batch);
-    stored.hadVotes = isKnownValid;
-    stored.isProposed = isProposed;
-    if (isKnownValid) this.#validator.markValid(stored);
-    else this.#validator.onReceived(stored);
-    if (wasRequested) this.#dependencies.port.onFetched(reference);
+    return batch && store.add(batch, account, journalled);
   }
 
   /**
@@ -234,13 +210,7 @@ export class BatchReceiver {
     return undefined;
   }
 
-  /** Journals a batch and keeps it. */
-  storeBatch(batch: Batch): StoredBatch {
-    const { journal, port, bufferPool } = this.#dependencies;
-    const journalled = port.highWatermark();
-    const append = () => journal.append(recordKinds.batch, journalled, 0, [batch.bytes]);
-    if (journal.mode === 'memory' && !bufferPool.reuses(batch.buffer)) journal.postpone(append);
-    else append();
-    return this.#store.add(batch, journalled);
+  #explain(message: string, reason: string, { origin, number }: Reference): void {
+    this.#dependencies.trace?.(message, { reason, origin, number });
   }
 }

@@ -2,7 +2,7 @@
 import type { ConfigRejection } from '../../ledger/config/config.ts';
 import type { PublicKey } from '../../ledger/crypto-interface.ts';
 import type { FaultModel } from '../../ledger/fault-model.ts';
-import type { Attestation, BatchNumber, Digest, Reference, ReplicaId } from '../consensus/types.ts';
+import type { Attestation, BatchNumber, Reference, ReplicaId } from '../consensus/types.ts';
 import type { EquivocationDetector } from '../evidence/equivocation.ts';
 import type { Services } from '../services/services.ts';
 
@@ -13,6 +13,7 @@ export type PayloadOptions = {
   readonly n: number;
   readonly window: number;
   readonly configSequence: number;
+  readonly strictBlocks: boolean;
   readonly batchEnvelopesMax: number;
   readonly batchBytesMax: number;
   /**
@@ -37,6 +38,7 @@ export type PayloadDependencies = Pick<
   | 'signer'
   | 'transport'
   | 'signatureVerifiers'
+  | 'timers'
   | 'onFatal'
   | 'trace'
 > & {
@@ -48,6 +50,11 @@ export type PayloadDependencies = Pick<
 export interface PayloadPort {
   /** The batch is stored and valid: the core can order it and vote for it. */
   onReady(reference: Reference, isConfig: boolean): void;
+  /**
+   * The proposals that need this batch may get a vote, although it is not ready. `content`: what such a proposal must
+   * say of it. `any` is for a batch that is not read, because its number has taken effect.
+   */
+  onVotable(reference: Reference, content: 'batches' | 'config' | 'any'): void;
   /** Ends a turn soon. For batches that become ready outside of one. */
   scheduleTurn(): void;
   /**
@@ -60,8 +67,8 @@ export interface PayloadPort {
   ): ConfigRejection['code'] | 'hazard' | undefined;
   /** The primary of the current view. */
   primary(): ReplicaId;
-  /** A batch arrived that had been requested. */
-  onFetched(reference: Reference): void;
+  /** The time that a quorum takes to answer this replica, as far as it was measured. */
+  roundTicks(): number;
   /** Sends an attestation to all replicas, by the vote board. */
   attest(attestation: Attestation): void;
   /** True if a batch with this number may still take effect, now or after other batches. */
@@ -78,14 +85,8 @@ export interface PayloadPort {
   highWatermark(): number;
   /** The highest sequence that all peers have passed, or can pass without payload. */
   lowestPeerSequence(): number;
-  /**
-   * True if this replica accepted a proposal with the batch for a sequence that may still be
-   * decided.
-   */
-  isVotedFor(digest: Digest): boolean;
-  /** A batch that was reported as ready need not be ordered any more. */
-  onWithdrawn(reference: Reference): void;
-  report(code: string): void;
+  /** True if this replica has accepted a proposal with the batch, and has not assembled its sequence yet. */
+  isProposed(reference: Reference): boolean;
   /** Bans an origin that sealed a batch which no correct origin would seal. */
   ban(origin: ReplicaId, reason: string): void;
 }

@@ -1,84 +1,135 @@
 /**
- * Decides when this replica verifies a batch of another origin. The first connected replicas after
- * the origin verify it at once. The replicas behind them step in if one of these does not attest
- * the batch: soon if it has been silent lately, and later if it may only be slow, because under
- * load a duplicate verification delays another batch.
+ * Decides when this replica verifies a batch of another origin. The first b connected replicas after the origin
+ * are its *verifiers*, and begin at once. The replicas behind them step in if the attestations take longer than
+ * the waiting envelopes of that origin explain. A verifier that made them step in is passed over until it attests
+ * a batch of that origin again.
+ *
+ * Under load a needless verification delays another batch. So a replica whose own verifications have a backlog
+ * assumes that the verifiers have one too, and waits longer.
  */
-import type { ReplicaId } from '../consensus/types.ts';
 
-/** Ticks to wait for a silent replica, and between the waves of replicas that step in. */
-const fallbackTicks = 10;
-/** Ticks to wait for an active replica. An attestation within them is in time. */
-const fallbackTicksMax = 100;
-/** Ticks without an attestation in time after which a replica counts as silent. */
-const silentTicksMin = 50;
+import type { ReplicaId } from '../consensus/types.ts';
+import type { Batch } from './batch.ts';
+import type { PayloadDependencies, PayloadOptions } from './port.ts';
+
+/** The wait for the verifiers: for a message, for each envelope that they have to verify first, and at most. */
+const waitMs = { message: 4, envelope: 0.5, max: 1000 } as const;
+
+/** A verification that takes longer than this shows a backlog. */
+const backlogMsMin = 20;
+
+/**
+ * The longest wait of the primary once a replica has attested the batch. Faulty replicas may have given their
+ * attestations to that replica only, which would then suspect the primary.
+ */
+const primaryWaitMsMax = 40;
+
+/** Between two validations of configs from one origin. Each takes milliseconds, and sending one costs nothing. */
+const configIntervalMs = 100;
+
+/** Times on the monotonic clock. `waitMs` is the wait of the first replica that steps in. */
+type Plan = { sinceMs: number; waitMs: number; latestMs: number };
 
 export class VerificationSchedule {
-  readonly #self: ReplicaId;
-  readonly #verifierCount: number;
-  readonly #isConnected: (replica: ReplicaId) => boolean;
-  /** By replica: ticks since it attested a batch of another origin in time. */
-  readonly #silentTicks: number[];
+  readonly #options: PayloadOptions;
+  readonly #dependencies: PayloadDependencies;
+  /** Of the batches that are held. */
+  readonly #plans = new Map<Batch, Plan>();
+  /** By origin: the envelopes in those batches, the verifiers that are passed over, and the next turn of a config. */
+  readonly #origins: readonly { envelopes: number; passedOver: Set<ReplicaId>; configMs: number }[];
+  /** The verifications that are under way here, oldest first. */
+  readonly #running = new Set<{ readonly sinceMs: number }>();
 
-  /** `verifierCount`: how many replicas after the origin verify at once. */
-  constructor(
-    {
-      self,
-      n,
-      verifierCount,
-    }: { readonly self: ReplicaId; readonly n: number; readonly verifierCount: number },
-    isConnected: (replica: ReplicaId) => boolean,
-  ) {
-    this.#self = self;
-    this.#verifierCount = verifierCount;
-    this.#isConnected = isConnected;
-    this.#silentTicks = Array.from({ length: n }, () => silentTicksMin);
+  constructor(options: PayloadOptions, dependencies: PayloadDependencies) {
+    this.#options = options;
+    this.#dependencies = dependencies;
+    this.#origins = Array.from({ length: options.n }, () => ({
+      envelopes: 0,
+      passedOver: new Set(),
+      configMs: Number.NEGATIVE_INFINITY,
+    }));
   }
 
-  tick(): void {
-    this.#silentTicks.forEach((ticks, replica) => {
-      this.#silentTicks[replica] = ticks + 1;
+  add(batch: Batch): void {
+    const origin = this.#origins[batch.reference.origin]!;
+    origin.envelopes += batch.reference.count;
+    this.#plans.set(batch, {
+      sinceMs: this.#dependencies.timers.nowMs(),
+      waitMs: batch.isConfig ? 0 : waitMs.message + waitMs.envelope * origin.envelopes,
+      latestMs: Number.POSITIVE_INFINITY,
     });
   }
 
-  /** Connected replicas between the origin and this one. */
+  remove(batch: Batch): void {
+    if (this.#plans.delete(batch))
+      this.#origins[batch.reference.origin]!.envelopes -= batch.reference.count;
+  }
+
+  /** `batch` is undefined unless it is stored here. */
+  onAttestation(replica: ReplicaId, origin: ReplicaId, batch: Batch | undefined): void {
+    const { port, timers } = this.#dependencies;
+    this.#origins[origin]!.passedOver.delete(replica);
+    const plan = batch && this.#plans.get(batch);
+    if (plan !== undefined && port.primary() === this.#options.self)
+      plan.latestMs = Math.min(plan.latestMs, timers.nowMs() + primaryWaitMsMax);
+  }
+
+  /** Returns the function to call at the end of the verification. */
+  beginVerification(): () => void {
+    const verification = { sinceMs: this.#dependencies.timers.nowMs() };
+    this.#running.add(verification);
+    return () => this.#running.delete(verification);
+  }
+
+  /** True if this replica must verify a held batch that only `attesters` attest. */
+  isDue(batch: Batch, attesters: readonly ReplicaId[]): boolean {
+    const { n, verify, faultModel } = this.#options;
+    const verifierCount = verify === 'all' ? n : faultModel.b;
+    const { origin } = batch.reference;
+    const preceding = this.#replicasBefore(origin);
+    const rank = preceding.length - verifierCount;
+    if (rank < 0) return true;
+
+    // Each wave has twice as many replicas as the one before, so that many silent ones are replaced soon.
+    const wave = Math.floor(Math.log2(rank + 1));
+    const plan = this.#plans.get(batch)!;
+    const nowMs = this.#dependencies.timers.nowMs();
+    if (nowMs >= plan.latestMs) return true;
+    const firstWaitMs = this.#hasBacklog(nowMs) ? waitMs.max : Math.min(plan.waitMs, waitMs.max);
+    if (nowMs < plan.sinceMs + (1 + wave) * firstWaitMs) return false;
+    for (const replica of preceding.slice(0, verifierCount + 2 ** wave - 1))
+      if (!attesters.includes(replica)) this.#origins[origin]!.passedOver.add(replica);
+    return true;
+  }
+
+  /** The replicas between the origin and this one that can be expected to verify its batches. */
   #replicasBefore(origin: ReplicaId): ReplicaId[] {
-    const n = this.#silentTicks.length;
+    const { n, self } = this.#options;
+    const { passedOver } = this.#origins[origin]!;
     const preceding: ReplicaId[] = [];
-    for (let next = (origin + 1) % n; next !== this.#self; next = (next + 1) % n)
-      if (this.#isConnected(next)) preceding.push(next);
+    for (let next = (origin + 1) % n; next !== self; next = (next + 1) % n)
+      if (!passedOver.has(next) && this.#dependencies.transport.isConnected(next))
+        preceding.push(next);
     return preceding;
   }
 
-  /** True if this replica verifies the origin's batches at once. */
-  isDueAtOnce(origin: ReplicaId): boolean {
-    return this.#replicasBefore(origin).length < this.#verifierCount;
-  }
-
-  /** `ageTicks`: time since the batch arrived here. */
-  onAttestation(replica: ReplicaId, origin: ReplicaId, ageTicks: number): void {
-    if (replica !== origin && ageTicks < fallbackTicksMax) this.#silentTicks[replica] = 0;
+  #hasBacklog(nowMs: number): boolean {
+    const [oldest] = this.#running;
+    return oldest !== undefined && nowMs - oldest.sinceMs > backlogMsMin;
   }
 
   /**
-   * True if this replica must verify a batch that arrived `ageTicks` ago and that only `attesters`
-   * attest.
+   * True if this held config may be validated now. One that stays invalid waits twice as long each time, so that
+   * the later configs of its origin get their turn.
    */
-  isDue(origin: ReplicaId, attesters: readonly ReplicaId[], ageTicks: number): boolean {
-    const preceding = this.#replicasBefore(origin);
-    const rank = preceding.length - this.#verifierCount;
-    if (rank < 0) return true;
-    // Each wave has twice as many replicas as the one before, so that many silent ones are replaced soon.
-    const wave = Math.floor(Math.log2(rank + 1));
-    const earlier = preceding.slice(0, this.#verifierCount + 2 ** wave - 1);
-    const missing = earlier.filter((replica) => !attesters.includes(replica));
-    const areSilent = missing.every(
-      (replica) => (this.#silentTicks[replica] as number) >= silentTicksMin,
-    );
-    const delayTicks = areSilent ? fallbackTicks : fallbackTicksMax;
-    if (ageTicks < delayTicks + fallbackTicks * wave) return false;
-    // The missing replicas count as silent until they attest a batch in time again.
-    for (const replica of missing) this.#silentTicks[replica] = silentTicksMin;
+  takeConfigTurn(batch: Batch): boolean {
+    const origin = this.#origins[batch.reference.origin]!;
+    const plan = this.#plans.get(batch)!;
+    const nowMs = this.#dependencies.timers.nowMs();
+    if (nowMs < origin.configMs || nowMs < plan.sinceMs + plan.waitMs) return false;
+    origin.configMs = nowMs + configIntervalMs;
+    plan.sinceMs = nowMs;
+    plan.waitMs = Math.max(configIntervalMs, 2 * plan.waitMs);
     return true;
   }
 }

@@ -26,11 +26,12 @@ import type {
 import { RegisterVersions, type VoteBoard } from '../consensus/vote-board.ts';
 import type { Services } from '../services/services.ts';
 import { DurableActions } from './durable-actions.ts';
+import { RoundTimer } from './round-timer.ts';
 
 /** Callbacks to the other stages, for effects of the protocol and for received attestations. */
 export interface RunnerPort {
   decide(decision: Decision): void;
-  fetch(references: readonly Reference[], from: readonly ReplicaId[], areKnownValid: boolean): void;
+  fetch(references: readonly Reference[], from: readonly ReplicaId[], areVoted: boolean): void;
   catchUp(certificate: CheckpointCertificate, from: readonly ReplicaId[]): void;
   onAttestation(from: ReplicaId, attestation: Attestation): void;
   /** Appends a record to the journal. */
@@ -51,6 +52,7 @@ export type RunnerDependencies = Pick<Services, 'transport' | 'journal' | 'trace
   readonly protocol: Protocol;
   readonly context: CodecContext;
   readonly board: VoteBoard;
+  readonly quorum: number;
   readonly authenticator: Authenticator<Tagged>;
   /** Only in the fault model `hybrid`. */
   readonly counter?: CounterPort | undefined;
@@ -60,6 +62,7 @@ export type RunnerDependencies = Pick<Services, 'transport' | 'journal' | 'trace
 export class ReplicaRunner {
   /** As the protocol's `restore` returned it. */
   readonly state: unknown;
+  readonly roundTimer: RoundTimer;
   readonly #self: ReplicaId;
   readonly #dependencies: RunnerDependencies;
   readonly #durable: DurableActions;
@@ -68,6 +71,8 @@ export class ReplicaRunner {
   /** By replica: signatures checked since the last tick. */
   readonly #signatureChecks: number[];
   readonly #inputs: Input<Tagged>[] = [];
+  /** Ticks since the last call of the counter, and how many the last completed call took. */
+  readonly #counterCall = { ticks: 0, duration: 0 };
   #isStepping = false;
   #isClosed = false;
 
@@ -79,13 +84,20 @@ export class ReplicaRunner {
     this.#dependencies = dependencies;
     this.#durable = new DurableActions(journal, () => port.turn());
     this.#signatureChecks = replicas.map(() => 0);
-    this.#registerVersions = replicas.map(() => new RegisterVersions(board.registerCount));
+    this.#registerVersions = replicas.map(() => new RegisterVersions(board.voteRegisterCount));
+    this.roundTimer = new RoundTimer(
+      { self, n: context.n, quorum: dependencies.quorum },
+      { ...dependencies, whenDurable: (action) => this.#durable.whenDurable(action) },
+    );
   }
 
   /** Passes an input to the protocol. Inputs that arise meanwhile are processed after it. */
   input(input: Input<Tagged>): void {
     if (this.#isClosed) return;
-    if (input.kind === 'tick') this.#signatureChecks.fill(0);
+    if (input.kind === 'tick') {
+      this.#signatureChecks.fill(0);
+      this.#counterCall.ticks++;
+    }
     if (this.#isStepping) {
       this.#inputs.push(input);
       return;
@@ -98,6 +110,13 @@ export class ReplicaRunner {
     this.#isStepping = false;
   }
 
+  /** Returns once how long the last call of the counter took, and 0 after that. */
+  takeCounterTicks(): number {
+    const { duration } = this.#counterCall;
+    this.#counterCall.duration = 0;
+    return duration;
+  }
+
   /** Ignores all further inputs, because the journal may be closed. */
   close(): void {
     this.#isClosed = true;
@@ -105,6 +124,7 @@ export class ReplicaRunner {
 
   onConnection(peer: ReplicaId): void {
     this.#registerVersions[peer]?.reset();
+    this.roundTimer.onConnection(peer);
   }
 
   /** Handles a message from the proposal ring. False if no correct replica sends these bytes. */
@@ -128,8 +148,7 @@ export class ReplicaRunner {
     }
     const attestation = board.decodeAttestation(index, bytes);
     if (attestation === undefined) return false;
-    if (this.#isNewest(from, index, attestation.kind, attestation.incarnation, attestation.number))
-      port.onAttestation(from, attestation);
+    port.onAttestation(from, attestation);
     return true;
   }
 
@@ -167,9 +186,7 @@ export class ReplicaRunner {
   /** Tells all other replicas that a batch is valid and can be fetched from here. */
   attest(attestation: Attestation): void {
     const { board, transport } = this.#dependencies;
-    const { incarnation, number } = attestation;
     const index = board.attestationIndex(attestation);
-    if (!this.#registerVersions[this.#self]?.tryAdvance(index, incarnation, number)) return;
     transport.writeRegister('all', index, board.encodeAttestation(attestation));
   }
 
@@ -212,7 +229,7 @@ export class ReplicaRunner {
         return;
       }
       case 'fetch':
-        port.fetch(effect.references, effect.from, effect.areKnownValid);
+        port.fetch(effect.references, effect.from, effect.areVoted);
         return;
       case 'catch-up':
         port.catchUp(effect.certificate, effect.from);
@@ -227,7 +244,9 @@ export class ReplicaRunner {
     const { counter, port } = this.#dependencies;
     assert(counter !== undefined, 'only a replica with a counter calls it');
     if (this.#isClosed) return;
+    this.#counterCall.ticks = 0;
     counter.call(call, (answer) => {
+      this.#counterCall.duration = this.#counterCall.ticks;
       this.input({ kind: 'counter-answered', answer });
       port.turn();
     });

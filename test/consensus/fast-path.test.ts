@@ -2,7 +2,6 @@
 import t from 'tap';
 import type { Replica } from '../../orderer/consensus/pbft/state.ts';
 import { isIdle } from '../../orderer/consensus/shared/progress.ts';
-import { timeoutTicks } from '../../orderer/consensus/shared/suspicion.ts';
 import { TranscriptPlayer } from './transcript-player.ts';
 
 /** Replica 3 is the one that may be late. */
@@ -102,25 +101,4 @@ t.test('fast path: the status of a replica that was idle asks for no COMMIT', as
     lines.filter((line) => line.includes('commit')),
     [],
   );
-});
-
-t.test('fast path: the view timeout falls as fast as with COMMITs', async (t) => {
-  const player = startCluster('viewTimeoutTicks=20');
-  t.equal(timeoutTicks(player.coreOf(0)), 120);
-  for (const sequence of sequences(20)) order(player, sequence);
-  t.equal(timeoutTicks(player.coreOf(0)), 20);
-});
-
-t.test('fast path: a race measures a slow round, although the fast path wins it', async (t) => {
-  const player = startCluster();
-  for (const command of ['drop commit all → all', 'ready all a/1', 'settle', 'tick 9', 'heal'])
-    player.run(command);
-  for (const from of [1, 2]) player.run(`send ${from} → 0: commit 0/1 [a/1]`);
-  player.run('settle');
-  for (const sequence of sequences(10).slice(1)) order(player, sequence);
-  t.equal(player.coreOf(0).timers.voteRound, 9);
-  const later = sequences(64).slice(10);
-  const committed = later.filter((sequence) => order(player, sequence).commits > 0);
-  t.strictSame(committed, [16, 64], 'an early race finds that rounds are short again');
-  t.equal(player.coreOf(0).timers.voteRound, 0);
 });

@@ -3,7 +3,9 @@ import t from 'tap';
 import type { Input } from '../../orderer/consensus/pbft/effect.ts';
 import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
-import { beginView } from '../../orderer/consensus/shared/views.ts';
+import { hasFreeBatches } from '../../orderer/consensus/shared/batch-pool.ts';
+import { nullProposal } from '../../orderer/consensus/shared/proposing.ts';
+import type { Proposal } from '../../orderer/consensus/types.ts';
 import { batch, config, genesis, initialStatus } from './fixtures.ts';
 
 /** The time that the primary proposes, given its own clock and those of the others, ms. */
@@ -41,61 +43,58 @@ t.test('pre-prepare: a single Byzantine clock does not change the time (T1)', as
   t.equal(proposedTime(600_000, [9e12]), 600_000, 'not even before the others have sent a status');
 });
 
-t.test('pre-prepare: a batch that was withdrawn meanwhile gets no vote', async (t) => {
+const proposalOf = (sequence: number, time = 0) =>
+  ({ content: 'batches', sequence, time, references: [batch(2, 1), batch(3, 1)] }) as const;
+
+function prePrepare(from: number, view: number, proposal: Proposal): Input {
+  const digest = config.digests.proposal(proposal);
+  return { kind: 'message', from, message: { kind: 'pre-prepare', view, proposal, digest } };
+}
+
+t.test('pre-prepare: a votable batch gets a vote in its proposal, and is not pooled', async (t) => {
   const replica = initialState(config, { certificate: genesis });
-  const [first, second] = [batch(2, 1), batch(3, 1)];
-  const proposal = {
-    content: 'batches',
-    sequence: 1,
-    time: 0,
-    references: [first, second],
-  } as const;
-  const tick: Input = {
-    kind: 'tick',
-    clock: 0,
-    missedTicks: 0,
-    connected: [true, true, true, true],
-  };
-  const isVoting = (...inputs: Input[]): boolean =>
-    inputs
-      .flatMap((input) => step(replica, input))
-      .some((effect) => effect.kind === 'multicast' && effect.message.kind === 'prepare');
-  t.notOk(
-    isVoting(
-      { kind: 'ready', reference: first },
-      {
-        kind: 'message',
-        from: 0,
-        message: { kind: 'pre-prepare', view: 0, proposal, digest: '1/0' },
-      },
-      { kind: 'withdrawn', reference: first, canTakeEffect: true },
-      { kind: 'ready', reference: second },
-      tick,
-    ),
+  const isVoting = (input: Input): boolean =>
+    step(replica, input).some(
+      (effect) => effect.kind === 'multicast' && effect.message.kind === 'prepare',
+    );
+  const [first, second] = proposalOf(1).references;
+  const effects = step(replica, prePrepare(0, 0, proposalOf(1)));
+  t.match(
+    effects.filter(({ kind }) => kind === 'fetch'),
+    [{ references: [first, second], areVoted: false }],
+    'the payload stage hears of them at once',
   );
-  t.ok(isVoting({ kind: 'ready', reference: first }, tick));
+  t.notOk(isVoting({ kind: 'votable', reference: first, content: 'any' }));
+  t.notOk(isVoting({ kind: 'votable', reference: second, content: 'config' }), 'wrong content');
+  t.notOk(isVoting({ kind: 'votable', reference: { ...second, count: 9 }, content: 'batches' }));
+  t.ok(isVoting({ kind: 'votable', reference: second, content: 'batches' }));
+  t.equal(replica.pool.batches.size, 0);
 });
 
-t.test('pre-prepare: a withdrawal does not make missing batches count as voted for', async (t) => {
+t.test('pre-prepare: a request does not make a replica keep a proposal', async (t) => {
   const replica = initialState(config, { certificate: genesis });
-  const references = [batch(2, 1), batch(3, 1)];
-  const propose = (view: number, time: number): void => {
-    const proposal = { content: 'batches', sequence: 2, time, references } as const;
-    const message = { kind: 'pre-prepare', view, proposal, digest: `2/${time}` } as const;
-    step(replica, { kind: 'message', from: 0, message });
-  };
-  propose(0, 0);
-  beginView(replica, 4, 0);
-  step(replica, { kind: 'withdrawn', reference: references[0]!, canTakeEffect: true });
-  propose(4, 9e12);
-  const effects = step(replica, {
-    kind: 'tick',
-    clock: 0,
-    missedTicks: 0,
-    connected: [true, true, true, true],
-  });
-  t.strictSame(
-    effects.flatMap((effect) => (effect.kind === 'fetch' ? [effect.areKnownValid] : [])),
-    [false],
-  );
+  for (let round = 1; round <= 50; round++) {
+    const proposal = proposalOf(1, round);
+    const digest = config.digests.proposal(proposal);
+    step(replica, prePrepare(3, 3 + 4 * round, proposal));
+    const message = { kind: 'proposal-request', sequence: 1, digest } as const;
+    step(replica, { kind: 'message', from: 3, message });
+  }
+  t.equal(replica.slots[1]?.proposals.size, 0);
 });
+
+t.test(
+  'pool: a batch is free again when another proposal was decided for its sequence',
+  async (t) => {
+    const replica = initialState(config, { certificate: genesis });
+    for (const reference of proposalOf(1).references) step(replica, { kind: 'ready', reference });
+    step(replica, prePrepare(0, 0, proposalOf(1, 5)));
+    t.notOk(hasFreeBatches(replica));
+    const digest = config.digests.proposal(nullProposal(1));
+    for (const from of [2, 3])
+      step(replica, { kind: 'message', from, message: { kind: 'decided', sequence: 1, digest } });
+    const point = { sequence: 1, height: 1, tip: '', state: '' };
+    step(replica, { kind: 'assembled', ...point, effective: [], obsolete: [] });
+    t.ok(hasFreeBatches(replica));
+  },
+);

@@ -6,16 +6,12 @@ import type { Message } from '../../orderer/consensus/pbft/message.ts';
 import type { Replica } from '../../orderer/consensus/pbft/state.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
 import { startViewChange } from '../../orderer/consensus/pbft/view-change.ts';
+import { dropBatches } from '../../orderer/consensus/shared/batch-pool.ts';
 import { isIdle } from '../../orderer/consensus/shared/progress.ts';
 import { slowTicksMax, timeoutTicks } from '../../orderer/consensus/shared/suspicion.ts';
 import { batch, config, genesis } from './fixtures.ts';
 
-/** A backup that has measured no duration of votes. */
-function backup(): Replica {
-  const state = initialState(config, { certificate: genesis });
-  state.timers.voteRound = 0;
-  return state;
-}
+const backup = (): Replica => initialState(config, { certificate: genesis });
 
 function tick(state: Replica, count: number, missedTicks = 0): void {
   const input: Input = { kind: 'tick', clock: 0, missedTicks, connected: [true, true, true, true] };
@@ -69,28 +65,37 @@ t.test('view timeout: halves with every eighth sequence that takes effect (R27 M
   }
 });
 
-t.test('view timeout: the duration of votes includes missed ticks', async (t) => {
+t.test(
+  'view timeout: follows the echo of a quorum and the disk, and falls with time',
+  async (t) => {
+    const state = backup();
+    const measure = (delays: { roundTicks?: number; diskTicks?: number }): number => {
+      step(state, { kind: 'tick', clock: 0, missedTicks: 0, connected: [], ...delays });
+      return timeoutTicks(state);
+    };
+    t.equal(measure({ roundTicks: 1 }), 10);
+    t.equal(measure({ roundTicks: 5 }), 30);
+    t.equal(measure({}), 29);
+    t.equal(measure({ diskTicks: 5 }), 40);
+    t.equal(measure({ roundTicks: 5000 }), 640, 'an echo counts no more than all doublings');
+  },
+);
+
+t.test('view timeout: a primary cannot lengthen it by a late COMMIT', async (t) => {
   const state = backup();
   const reference = batch(0, 1);
   const proposal = { content: 'batches', sequence: 1, time: 0, references: [reference] } as const;
   const vote = { view: 0, sequence: 1, digest: config.digests.proposal(proposal) };
   step(state, { kind: 'ready', reference });
-  tick(state, 1);
   const message = { kind: 'pre-prepare', view: 0, proposal, digest: vote.digest } as const;
   step(state, { kind: 'message', from: 0, message });
   for (const from of [0, 2])
     step(state, { kind: 'message', from, message: { kind: 'prepare', ...vote } });
-  tick(state, 1, 4);
+  tick(state, 7);
   for (const from of [0, 2])
     step(state, { kind: 'message', from, message: { kind: 'commit', ...vote } });
   t.equal(state.decided, 1);
-  t.equal(timeoutTicks(state), 30, 'five ticks, times two rounds, times three');
-});
-
-t.test('view timeout: at least three times the duration of a decision', async (t) => {
-  const state = backup();
-  state.timers.voteRound = 5;
-  t.equal(timeoutTicks(state), 30);
+  t.equal(timeoutTicks(state), 10);
 });
 
 t.test(
@@ -128,7 +133,7 @@ t.test('suspicion: withdrawn without new cause', async (t) => {
   step(state, { kind: 'ready', reference });
   tick(state, 10);
   t.equal(state.suspectedView, 0);
-  step(state, { kind: 'withdrawn', reference });
+  dropBatches(state, [reference]);
   tick(state, 78);
   t.equal(state.suspectedView, 0);
   tick(state, 1);
@@ -139,11 +144,11 @@ t.test('suspicion: missed ticks count for the withdrawal only', async (t) => {
   const state = backup();
   const reference = batch(2, 1);
   step(state, { kind: 'ready', reference });
-  tick(state, 9, 9);
+  tick(state, 7, 9);
   t.equal(state.suspectedView, -1);
   tick(state, 1, 9);
   t.equal(state.suspectedView, 0);
-  step(state, { kind: 'withdrawn', reference });
+  dropBatches(state, [reference]);
   tick(state, 8, 9);
   t.equal(state.suspectedView, -1);
 });
@@ -171,21 +176,6 @@ t.test(
     for (const peer of state.peers) peer.requestedView = 1;
     tick(state, 1000);
     t.ok(state.requestedView > 1);
-  },
-);
-
-t.test(
-  'view sync: a replica alone in a higher view is followed, with doubled delays',
-  async (t) => {
-    const state = backup();
-    state.peers[3]!.requestedView = 100;
-    const suspectedAfter: number[] = [];
-    for (let ticks = 1; ticks <= 4_000; ticks++) {
-      tick(state, 1);
-      if (state.suspectedView === state.view) suspectedAfter.push(ticks);
-      state.suspectedView = -1;
-    }
-    t.same(suspectedAfter, [500, 1_500, 3_500]);
   },
 );
 

@@ -163,9 +163,9 @@ export const fastPathBugs: readonly Mutant[] = [
     id: 'M178',
     bug: 'switches rule B off for a config that would do so, before its epoch begins',
     file: `${shared}/views`,
-    was: 'timers.viewChange = 0;',
+    was: 'state.requestedView = view;',
     becomes:
-      "timers.viewChange = 0; if (state.slots.some((slot) => slot?.proposals.get(slot.accepted)?.content === 'config')) config.fastPath = false;",
+      "state.requestedView = view; if (state.slots.some((slot) => slot?.proposals.get(slot.accepted)?.content === 'config')) config.fastPath = false;",
   },
   {
     id: 'M179',
@@ -185,11 +185,11 @@ export const fastPathBugs: readonly Mutant[] = [
   },
   {
     id: 'M181',
-    bug: 'keeps the first view timeout while it decides fast',
-    file: `${core}/fast-path`,
-    was: 'if (slot.committedAt === 0)',
-    becomes: 'if (false)',
-    tests: ['consensus/fast-path'],
+    bug: 'lets the view timeout ignore a slow network',
+    file: 'orderer/consensus/shared/suspicion',
+    was: 'roundsPerTimeout * roundTicks',
+    becomes: '0',
+    tests: ['consensus/suspicion'],
   },
   {
     id: 'M182',

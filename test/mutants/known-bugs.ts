@@ -130,16 +130,18 @@ export const knownBugs: readonly Mutant[] = [
   {
     id: 'M18',
     bug: 'accepts a batch with f attestations instead of f+1',
-    file: 'orderer/payload/batch-validator',
-    was: '1 + others.length > this.#options.faultModel.b',
-    becomes: '1 + others.length >= this.#options.faultModel.b',
+    file: 'orderer/payload/batch-verifier',
+    was: 'this.#countOtherAttesters(batch) > this.#options.faultModel.b',
+    becomes: 'this.#countOtherAttesters(batch) >= this.#options.faultModel.b',
+    tests: ['payload/batch-life'],
   },
   {
     id: 'M19',
     bug: 'accepts a batch whose envelopes were validated under another config',
     file: 'orderer/payload/batch-receiver',
-    was: 'configSequence === this.#options.configSequence && ',
-    becomes: '',
+    was: '!strictBlocks && configSequence !== this.#options.configSequence',
+    becomes: 'false',
+    tests: ['payload/batch-receiver'],
   },
   {
     id: 'M20',

@@ -76,10 +76,11 @@ export const twoPhaseRules: readonly Mutant[] = [
   },
   {
     id: 'M267',
-    bug: 'payload: the batches of a journalled link need not be kept',
-    file: `${core}/journalling`,
-    was: 'isJournalled && proposal.references.some',
-    becomes: 'false && proposal.references.some',
+    bug: 'votes: a votable batch completes a link with another content',
+    file: 'orderer/consensus/two-phase/completeness',
+    was: "content !== 'any' && link.proposal.content !== content",
+    becomes: 'false',
+    tests: ['consensus/two-phase/step'],
   },
   {
     id: 'M268',

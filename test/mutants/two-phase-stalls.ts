@@ -76,11 +76,11 @@ export const twoPhaseStalls: readonly Mutant[] = [
   },
   {
     id: 'M240',
-    bug: "hybrid: a pushed batch is taken without its origin's signature",
-    file: 'orderer/payload/provenance',
-    was: "if (this.#faultModel.name === 'hybrid')",
-    becomes: 'if (false)',
-    tests: ['simulation/byzantine/attacks'],
+    bug: "a pushed batch is taken without its origin's signature",
+    file: 'orderer/payload/origin-signature',
+    was: 'signature.length === 0 || !keys[origin].verify(batchId, signature)',
+    becomes: 'false',
+    tests: ['payload/batch-receiver'],
   },
   {
     id: 'M241',
@@ -187,7 +187,7 @@ export const twoPhaseStalls: readonly Mutant[] = [
     id: 'M255',
     bug: 'requests: a missing batch is not fetched',
     file: `${core}/requests`,
-    was: "out.push({ kind: 'fetch', references, from, areKnownValid });",
+    was: "out.push({ kind: 'fetch', references, from, areVoted });",
     becomes: ';',
   },
   {

@@ -1,117 +1,111 @@
+/** From whom, when and how often a missing batch is requested. */
 import t from 'tap';
-import { BatchFetcher } from '../../orderer/payload/batch-fetcher.ts';
+import { createBatch, createReplica } from './replica.ts';
 
-const batchId = (number: number, digest: string) => ({ origin: 1, incarnation: 1, number, digest });
-
-t.test('batch fetcher: holders are asked one after another (S7, X12)', async (t) => {
-  const requests: number[] = [];
-  const fetcher = new BatchFetcher({
-    sendRequest: (holder) => {
-      requests.push(holder);
-      return holder !== 1;
-    },
-    canTakeEffect: () => true,
-    hasRoom: () => true,
-  });
-  fetcher.markNeeded(batchId(1, 'a'), [1, 2], false);
-  fetcher.tick();
-  t.strictSame(requests, [1, 2], 'a holder that is not connected is skipped');
-  fetcher.onAttested(batchId(1, 'a'), 3);
-  t.ok(fetcher.isNeeded('a'));
-  for (let tick = 0; tick < 5; tick++) fetcher.tick();
-  t.strictSame(requests, [1, 2, 3]);
-  fetcher.cancel('a');
-  for (let tick = 0; tick < 20; tick++) fetcher.tick();
-  t.strictSame(requests, [1, 2, 3]);
-});
-
-t.test('batch fetcher: requests for a batch that no peer has end', async (t) => {
-  let canTakeEffect = true;
-  const fetcher = new BatchFetcher({
-    sendRequest: () => true,
-    canTakeEffect: () => canTakeEffect,
-    hasRoom: () => true,
-  });
-  const runTicks = (ticks: number) => {
-    for (let tick = 0; tick < ticks; tick++) fetcher.tick();
-  };
-  fetcher.markNeeded(batchId(1, 'needed once'), [2], false);
-  fetcher.onAttested(batchId(2, 'attested'), 2);
-  runTicks(100);
-  t.notOk(fetcher.isFetching('needed once'), 'it was not marked as needed again');
-  t.ok(fetcher.isFetching('attested'), 'the holder may be disconnected');
-  fetcher.onAttested(batchId(3, 'lost'), 3);
-  runTicks(1000);
-  t.notOk(fetcher.isFetching('lost'), 'too many requests were not answered');
-  fetcher.onAttested(batchId(2, 'attested'), 2);
-  canTakeEffect = false;
-  runTicks(10);
-  t.equal(fetcher.size, 0, 'it can no longer take effect');
-});
+/** Attestations of batches that do not exist. */
+const invented = (count: number) =>
+  Array.from({ length: count }, (_, index) => ({
+    ...createBatch().attestation,
+    number: 100 + index,
+    digest: `${index}`,
+  }));
 
 t.test(
-  'batch fetcher: requests per tick are limited, and every batch is requested in turn',
+  'batch fetcher: holders are asked in turn, the primary first and the origin last (S7, X12)',
   async (t) => {
-    const requests: string[] = [];
-    const fetcher = new BatchFetcher({
-      sendRequest: (_, digest) => requests.push(digest) > 0,
-      canTakeEffect: () => true,
-      hasRoom: () => true,
+    const { payload, tick, asked } = createReplica();
+    payload.fetch([createBatch().reference], [3, 2, 1], false);
+    const counts = Array.from({ length: 6 }, () => {
+      tick();
+      return asked().length;
     });
-    for (let number = 1; number <= 1000; number++)
-      fetcher.onAttested(batchId(number, `${number}`), 2);
-    fetcher.tick();
-    fetcher.markNeeded(batchId(1001, 'needed'), [2], false);
-    fetcher.tick();
-    t.ok(requests.length < 100);
-    t.ok(requests.includes('needed'), 'attested batches do not delay a needed one');
-    for (let tick = 0; tick < 20; tick++) fetcher.tick();
-    t.equal(new Set(requests).size, 1001);
+    t.strictSame(counts, [0, 1, 1, 2, 2, 3], 'after the time for a push, and for each response');
+    t.strictSame(asked(), [0, 2, 3]);
+    tick(200);
+    t.ok(asked().length < 20 && !payload.isBusy, 'the requests end when the core needs it no more');
   },
 );
 
-t.test('batch fetcher: an attested batch is requested when there is room for it', async (t) => {
-  const requests: number[] = [];
-  let hasRoom = false;
-  const fetcher = new BatchFetcher({
-    sendRequest: (holder) => requests.push(holder) > 0,
-    canTakeEffect: () => true,
-    hasRoom: () => hasRoom,
-  });
-  fetcher.onAttested(batchId(1, 'a'), 2);
-  for (let tick = 0; tick < 20; tick++) fetcher.tick();
-  t.strictSame(requests, []);
-  hasRoom = true;
-  fetcher.tick();
-  t.strictSame(requests, [2]);
+t.test(
+  'batch fetcher: the push of an origin is not awaited after its last batch was fetched',
+  async (t) => {
+    const { payload, push, respond, tick, asked } = createReplica();
+    const need = (origin: number, number: number) => {
+      const created = createBatch({ origin, number });
+      payload.fetch([created.reference], [], false);
+      return created;
+    };
+    respond(0, need(3, 1));
+    need(2, 1);
+    push({ origin: 2, number: 1 });
+    need(2, 2);
+    t.strictSame(asked(), []);
+    need(3, 2);
+    t.strictSame(asked(), [0]);
+    tick(100);
+    const count = asked().length;
+    need(3, 3);
+    t.equal(asked().length, count, 'for a second');
+  },
+);
+
+t.test('batch fetcher: a batch is requested from a replica that offers it (M51)', async (t) => {
+  const { payload, tick, asked } = createReplica();
+  const { attestation } = createBatch();
+  payload.onAttestation(3, attestation);
+  payload.onAttestation(2, attestation);
+  tick(2);
+  t.strictSame(asked(), [2]);
+  tick(1000);
+  t.equal(asked().length, 30, 'an offer is given up');
+  t.notOk(payload.isBusy);
 });
 
-t.test('batch fetcher: a peer that attests invented batches crowds out only its own', async (t) => {
-  const fetcher = new BatchFetcher({
-    sendRequest: () => true,
-    canTakeEffect: () => true,
-    hasRoom: () => true,
-  });
-  for (let number = 1; number <= 10_000; number++)
-    fetcher.onAttested(batchId(number, `${number}`), 1);
-  t.ok(fetcher.size < 2000);
-  fetcher.onAttested(batchId(1, 'real'), 2);
-  t.ok(fetcher.isFetching('real'));
-  const { size } = fetcher;
-  fetcher.cancel('1');
-  fetcher.onAttested(batchId(10_001, '10001'), 1);
-  t.equal(fetcher.size, size, 'a cancelled request makes room for another one');
+t.test(
+  'batch fetcher: a faulty replica uses up neither the offers nor the requests of another',
+  async (t) => {
+    const { payload, tick, asked } = createReplica();
+    const { attestation } = createBatch();
+    payload.onAttestation(3, { ...attestation, number: 1_000_000 });
+    for (const offer of invented(5000)) payload.onAttestation(3, offer);
+    payload.onAttestation(2, attestation);
+    tick(2);
+    t.strictSame(asked(), [...Array(256).fill(3), 2]);
+    tick(3000);
+    t.equal(asked().filter((holder) => holder === 3).length, 1023 * 30);
+  },
+);
+
+t.test('batch fetcher: needed batches are requested before offered ones', async (t) => {
+  const { payload, respond, tick, asked, votable } = createReplica({ verify: 'none' });
+  for (const offer of invented(1000)) payload.onAttestation(0, offer);
+  const needed = createBatch({ origin: 2 });
+  payload.fetch([needed.reference], [], false);
+  tick(2);
+  t.strictSame(asked(), Array(256).fill(0), 'its origin need not be asked instead');
+  respond(0, needed);
+  t.ok(votable.includes(`batches ${needed.digest}`));
 });
 
-t.test('batch fetcher: the aliases that it remembers for one digest are limited', async (t) => {
-  const fetcher = new BatchFetcher({
-    sendRequest: () => true,
-    canTakeEffect: () => true,
-    hasRoom: () => true,
-  });
-  for (let number = 1; number <= 40_000; number++)
-    fetcher.markNeeded(batchId(number, 'a'), [1], true);
-  t.notOk(fetcher.isKnownValid(batchId(1, 'a')));
-  fetcher.markNeeded(batchId(1, 'a'), [1], true);
-  t.ok(fetcher.isKnownValid(batchId(1, 'a')), 'the core has repeated its request');
+t.test('batch fetcher: a push without room is requested when there is room', async (t) => {
+  const { payload, push, tick, order, asked } = createReplica({ verify: 'none' });
+  const [first] = Array.from({ length: 17 }, (_, index) => push({ number: 1 + index }).reference);
+  tick(1000);
+  t.strictSame(asked(), []);
+  order(1, first!);
+  payload.life.onAppended([first!], 1);
+  tick();
+  t.strictSame(asked(), [3]);
 });
+
+t.test(
+  'batch fetcher: a needed batch is votable as soon as its number has taken effect',
+  async (t) => {
+    const { payload, tick, effective, votable, asked } = createReplica();
+    const { reference, digest } = createBatch();
+    payload.fetch([reference], [0], false);
+    effective.add(reference.number);
+    tick(5);
+    t.strictSame({ votable, asked: asked() }, { votable: [`any ${digest}`], asked: [] });
+  },
+);

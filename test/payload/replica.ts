@@ -2,10 +2,15 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { allocateColumns, type Scanner } from '../../ledger/bulk/bulk.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
+import { encodeEnvelope, encodePayload, headerTypes } from '../../ledger/envelope.ts';
 import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import type { Reference } from '../../orderer/consensus/types.ts';
+import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import { newestProtocol } from '../../orderer/encoding/protocol-versions.ts';
 import type { EquivocationDetector } from '../../orderer/evidence/equivocation.ts';
 import type { Journal } from '../../orderer/journal/journal.ts';
+import type { Batch } from '../../orderer/payload/batch.ts';
 import { PayloadStage } from '../../orderer/payload/payload.ts';
 import type {
   PayloadDependencies,
@@ -19,17 +24,20 @@ import { sealBatch } from '../support/seal-batch.ts';
 
 const epoch = new Uint8Array(32).fill(9);
 
-/** The payload stage of replica 1 of four, and records of its calls. */
+/** The only signature that the keys of this file accept. */
+const validSignature = new Uint8Array(64).fill(7);
+
+/** The payload stage of replica 1, and records of its calls. A tick takes 10 ms. */
 export function createReplica({
   validateConfig = (): ReturnType<PayloadPort['validateConfig']> => undefined,
   areAdmissible = true,
   /** The verdict on each signature of a client. Default: the queue of the verifiers is full. */
   getVerdict = (): number | undefined => undefined,
-  isOriginSigned = false,
-  isVotedFor = false,
   primary = 0,
+  n = 4,
   model = 'byzantine' as FaultModelName,
   verify = 'weak-quorum' as PayloadOptions['verify'],
+  strictBlocks = true,
   /** Of all peers. */
   protocol = newestProtocol,
 } = {}) {
@@ -43,28 +51,30 @@ export function createReplica({
   const bufferPool = new BufferPool(2 ** 16);
   const sequences = { highWatermark: 8, passedByAll: 0 };
   const ready: string[] = [];
+  const votable: string[] = [];
   const attested: string[] = [];
-  const withdrawn: string[] = [];
   const banned: number[] = [];
-  /** Batch numbers that have taken effect. */
+  /** The origin of each batch whose envelopes were verified. */
+  const verified: unknown[] = [];
+  /** Batch numbers that have taken effect, and digests of batches that are in a proposal. */
   const effective = new Set<number>();
-  const requests: { to: number; kind: number }[] = [];
+  const proposed = new Set<string>();
+  const frames: { to: number; kind: number }[] = [];
   /** Of the debug log: messages with their reasons. */
   const log: string[] = [];
-  const port: Partial<PayloadPort> = {
+  const port: PayloadPort = {
     onReady: ({ digest }) => ready.push(digest),
+    onVotable: ({ digest }, content) => votable.push(`${content} ${digest}`),
     attest: ({ digest }) => attested.push(digest),
     canTakeEffect: ({ number }) => !effective.has(number),
-    canTakeEffectNext: ({ number }) => number < 1_000_000,
+    canTakeEffectNext: ({ number }) => !effective.has(number) && number < 1_000_000,
     highWatermark: () => sequences.highWatermark,
     primary: () => primary,
-    onFetched: () => undefined,
+    roundTicks: () => 0,
     scheduleTurn: () => undefined,
     validateConfig,
-    report: () => undefined,
     lowestPeerSequence: () => sequences.passedByAll,
-    isVotedFor: () => isVotedFor,
-    onWithdrawn: ({ digest }) => withdrawn.push(digest),
+    isProposed: ({ digest }) => proposed.has(digest),
     ban: (origin) => banned.push(origin),
   };
   /** The calls of transport and journal for a batch, in their order. */
@@ -74,33 +84,39 @@ export function createReplica({
     peerInfo: () => ({ protocol, release: '', problem: undefined }),
     broadcastPayload: () => steps.push('broadcast'),
     flush: () => steps.push('flush'),
-    send: (to: number, kind) => requests.push({ to, kind }) > 0,
+    send: (to: number, kind) => frames.push({ to, kind }) > 0,
   };
   const scanner: Partial<Scanner> = { scanBatch: ({ length }) => (areAdmissible ? length / 4 : 0) };
   const journal: Partial<Journal> = { append: () => steps.push('journal') };
   const equivocationDetector: Partial<EquivocationDetector> = { observeLater: () => undefined };
   const signatureVerifiers: PayloadDependencies['signatureVerifiers'] = {
-    verify(_source, _bytes, lengths) {
+    verify(source, _bytes, lengths) {
       const verdict = getVerdict();
       if (verdict === undefined) return undefined;
+      verified.push(source);
       return Promise.resolve(new Uint8Array(lengths!.length / 4).fill(verdict));
     },
   };
   const trace: PayloadDependencies['trace'] = (message, { reason }) =>
     log.push(`${message}: ${reason}`);
+  let nowMs = 0;
+  const key = {
+    verify: (_: Uint8Array, signature: Uint8Array) => equalBytes(signature, validSignature),
+  };
   const payload = new PayloadStage(
     {
       epoch,
       self: 1,
-      n: 4,
-      faultModel: faultModelOf(model, 4),
+      n,
+      faultModel: faultModelOf(model, n),
       window: 8,
       configSequence: 2,
+      strictBlocks,
       batchEnvelopesMax: 10,
-      batchBytesMax: 10_000,
+      batchBytesMax: 2 ** 21,
       verify,
       perOriginBytesMax: 2 ** 16,
-      settledBytesMax: 2 ** 16,
+      settledBytesMax: 2 ** 14,
     },
     {
       bulk: referenceBulk,
@@ -108,8 +124,9 @@ export function createReplica({
       jobs: delayedJobs(referenceBulk, 0, (_kind, run) => waitingJobs.push(run)),
       rows: allocateColumns(10),
       signatureVerifiers,
-      signer: { sign: () => new Uint8Array(64) },
-      keys: Array(4).fill({ verify: () => isOriginSigned }),
+      signer: { sign: () => validSignature },
+      keys: Array(n).fill(key),
+      timers: { nowMs: () => nowMs },
       port,
       transport,
       scanner,
@@ -118,14 +135,42 @@ export function createReplica({
       trace,
     } as unknown as PayloadDependencies,
   );
+  function tick(count = 1): void {
+    for (let left = count; left > 0; left--) {
+      nowMs += 10;
+      payload.tick();
+    }
+  }
+  /** Pushes a batch from its origin. */
+  function push(options: Parameters<typeof createBatch>[0] = {}) {
+    const created = createBatch(options);
+    const isAccepted = payload.receiver.onPush(created.reference.origin, created.record);
+    return { ...created, isAccepted };
+  }
+  const respond = (sender: number, { batch }: { batch: Batch }): boolean =>
+    payload.onFrame(sender, frameKinds.payloadResponse, batch.bytes);
+  /** Gives these batches effect in a sequence. Returns the batches that become obsolete. */
+  function order(sequence: number, ...references: Reference[]): Reference[] {
+    for (const { number } of references) effective.add(number);
+    return payload.life.onOrdered(references, sequence);
+  }
+  const receiversOf = (kind: number): number[] =>
+    frames.filter((frame) => frame.kind === kind).map(({ to }) => to);
   return {
     payload,
+    tick,
+    push,
+    respond,
+    order,
     ready,
+    votable,
     attested,
-    withdrawn,
     banned,
-    requests,
+    verified,
+    asked: () => receiversOf(frameKinds.payloadRequest),
+    served: () => receiversOf(frameKinds.payloadResponse),
     effective,
+    proposed,
     log,
     runJobs,
     bufferPool,
@@ -134,13 +179,14 @@ export function createReplica({
   };
 }
 
-/** The default origin is 3: replica 0 verifies its batches, and replica 1 only if 0 is silent. */
+/** The default origin is 3: replica 0 verifies its batches, and replica 1 only if 0 is late. */
 export function createBatch({
   configSequence = 2,
   origin = 3,
+  incarnation = 1,
   number = 1,
   count = 2,
-  signatureBytes = 64,
+  signature = validSignature as Uint8Array,
   envelopes = Buffer.alloc(8, 'envelope') as Uint8Array,
 } = {}) {
   const unsealed = {
@@ -149,26 +195,21 @@ export function createBatch({
     lengths: new Uint32Array(count).fill(envelopes.length / count),
     envelopeIds: new Uint8Array(32 * count),
   };
-  const header = { origin, incarnation: 1, number, configSequence };
+  const header = { origin, incarnation, number, configSequence };
   const acquire = (bytes: number) => new Uint8Array(bytes);
-  const batch = sealBatch(
-    referenceBulk,
-    epoch,
-    header,
-    unsealed,
-    acquire,
-    () => new Uint8Array(signatureBytes),
-  );
+  const batch = sealBatch(referenceBulk, epoch, header, unsealed, acquire, () => signature);
   const { bytes, split, reference, envelopesHash } = batch;
   const hash1 = new Uint8Array(32);
   const record = { bytes, split, hash1, hash2: envelopesHash, word1: 0, word2: 0 };
   const { digest } = reference;
-  const attestation = {
-    kind: 'attest',
-    origin,
-    incarnation: header.incarnation,
-    number,
-    digest,
-  } as const;
-  return { batch, record, digest, attestation };
+  const attestation = { kind: 'attest', origin, incarnation, number, digest } as const;
+  return { batch, reference, record, digest, attestation };
+}
+
+/** Options of `createBatch` for a config. The replica must have `areAdmissible: false`. */
+export function configBatch(number = 1) {
+  const empty = new Uint8Array(0);
+  const headers = { type: headerTypes.config, channel: 'main', timestampMs: 0 };
+  const config = encodePayload({ ...headers, creator: empty, nonce: empty, data: empty });
+  return { number, count: 1, envelopes: encodeEnvelope(config, Uint8Array.of(number)) };
 }

@@ -257,7 +257,6 @@ export class SimulatedOrderer {
         incarnation,
         viewTimeoutTicks: 15,
         paceTicks: this.#attackPlan?.paceTicks ?? (profile.isTimed ? 3 : 1),
-        largeProposalEnvelopesMin: profile.isTimed ? 1000 : 2,
         statusTicks: 10,
         tickMs,
         sealTicks: 1,

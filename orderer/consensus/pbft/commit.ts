@@ -10,14 +10,13 @@ import { reasons } from '../shared/proposing.ts';
 import { agreedValue } from '../shared/quorum.ts';
 import { isNonVoting } from '../shared/rollback-check.ts';
 import { findSlot } from '../shared/state.ts';
-import { countVoteRound } from '../shared/vote-round.ts';
 import type { Digest, ReplicaId, View } from '../types.ts';
 import { agreedDigest, votedDigest } from './board.ts';
 import type { Effect } from './effect.ts';
 import { withholdsCommit } from './fast-path.ts';
 import type { Decided, Vote } from './message.ts';
 import { isPayloadReady } from './payload.ts';
-import { findProposal, isBlockedByConfig } from './pre-prepare.ts';
+import { isBlockedByConfig, keepProposal } from './pre-prepare.ts';
 import { getOrCreateSlot } from './slot.ts';
 import type { Replica, Slot } from './state.ts';
 
@@ -53,19 +52,14 @@ export function commit(
   out.push({ kind: 'persist', record: { kind: 'prepared', view, sequence, digest } });
   const vote = { kind: 'commit', view, sequence, digest } as const;
   commits[self] = vote;
-  slot.committedAt = state.elapsedTicks;
   out.push({ kind: 'multicast', message: vote });
 }
 
-/** Decides on a quorum of COMMITs, and measures their round, even after a fast decision. */
+/** Decides on a quorum of COMMITs. */
 export function decide(state: Replica, slot: Slot): void {
-  if (slot.decided !== undefined && slot.committedAt === 0) return;
-  const committed = agreedDigest(slot.board.commits, state.view, slot.sequence, state.quorum);
-  if (committed === undefined) return;
-  if (slot.decided === undefined) state.fastPath.isFaster = false;
-  slot.decided ??= committed;
-  if (slot.committedAt > 0) countVoteRound(state.timers, state.elapsedTicks - slot.committedAt);
-  slot.committedAt = 0;
+  if (slot.decided !== undefined) return;
+  slot.decided = agreedDigest(slot.board.commits, state.view, slot.sequence, state.quorum);
+  if (slot.decided !== undefined) state.fastPath.isFaster = false;
 }
 
 /** f+1 equal `decided` messages decide a sequence in every view, but only within the window. */
@@ -95,7 +89,7 @@ export function emitDecisions(state: Replica, out: Effect[]): void {
 /** Returns false if the decision has to wait: for its proposal, its payload, a config, or after a start. */
 function emitDecision(state: Replica, slot: Slot, digest: Digest, out: Effect[]): boolean {
   const { sequence } = slot;
-  const proposal = findProposal(state, slot, digest);
+  const proposal = keepProposal(state, slot, digest);
   const isReady = proposal !== undefined && isPayloadReady(state, slot, digest, proposal);
   if (!isReady || isBlockedByConfig(state, sequence)) {
     state.blockedSequences.add(sequence);

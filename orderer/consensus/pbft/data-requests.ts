@@ -1,12 +1,13 @@
 /**
  * Requests for missing proposals, payload and view-changes, and the answers to such requests.
  * Missing data is requested in the next tick, because it is usually on its way already, and then
- * once per status interval.
+ * once per status interval. The payload stage learns at once what a new proposal lacks, and decides itself how
+ * long to wait for it.
  */
 
 import type { Peer } from '../shared/state.ts';
 import { findSlot, primaryOf } from '../shared/state.ts';
-import type { Digest, ReplicaId } from '../types.ts';
+import type { Digest, ReplicaId, Sequence } from '../types.ts';
 import { advance } from './advance.ts';
 import { votedDigest } from './board.ts';
 import type { Effect } from './effect.ts';
@@ -62,20 +63,30 @@ function requestViewChanges(state: Replica, { view, viewChanges }: NewView, out:
   }
 }
 
+/** Call after a pre-prepare. */
+export function requestPayload(state: Replica, sequence: Sequence, out: Effect[]): void {
+  const slot = findSlot(state, sequence);
+  if (slot !== undefined && slot.missing.length > 0) requestMissingFor(state, slot, out);
+}
+
+/** Requests at once what was not requested before, and the same again after a status interval. */
 function requestMissingFor(state: Replica, slot: Slot, out: Effect[]): void {
-  const { sequence } = slot;
-  if (slot.requestedAt > 0 && state.ticks - slot.requestedAt < state.config.statusTicks) return;
+  const { sequence, requested } = slot;
   const settled = slot.decided ?? settledDigest(state, slot);
   const digest = settled ?? slot.accepted;
   if (digest === undefined) return;
-  slot.requestedAt = state.ticks;
+  const part = findProposal(state, slot, digest) === undefined ? 'proposal' : 'payload';
+  if (part === 'payload' && slot.missing.length === 0) return;
+  const isRepetition = requested?.digest === digest && requested.part === part;
+  if (isRepetition && state.ticks - requested.at < state.config.statusTicks) return;
+  slot.requested = { digest, part, at: state.ticks };
   const from = findHolders(state, slot, digest);
-  if (findProposal(state, slot, digest) === undefined) {
+  if (part === 'proposal') {
     const message = { kind: 'proposal-request', sequence, digest } as const;
     for (const to of from) out.push({ kind: 'send', to, message });
-  } else if (slot.missing.length > 0) {
-    const areKnownValid = settled !== undefined && slot.missingFor === settled;
-    out.push({ kind: 'fetch', references: slot.missing, from, areKnownValid });
+  } else {
+    const areVoted = settled !== undefined && slot.missingFor === settled;
+    out.push({ kind: 'fetch', references: slot.missing, from, areVoted });
   }
 }
 

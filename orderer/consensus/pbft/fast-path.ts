@@ -8,7 +8,6 @@
  */
 
 import { findSlot, isViewActive } from '../shared/state.ts';
-import { countVoteRound } from '../shared/vote-round.ts';
 import type { Sequence } from '../types.ts';
 import type { Vote } from './message.ts';
 import type { Replica, Slot } from './state.ts';
@@ -16,13 +15,11 @@ import type { Replica, Slot } from './state.ts';
 /** A hold runs out in its second tick: the first may follow at once. */
 const holdTicksMax = 2;
 /**
- * No COMMIT is held at multiples of this sequence. Both paths race, which reveals a slow replica and
- * measures a round for the view timeout. A race costs each replica a second write, so it is rare, unless
- * the last one has lengthened that timeout.
+ * No COMMIT is held at multiples of this sequence. Both paths race, which reveals a slow replica. A race
+ * costs each replica a second write, so it is rare.
  */
-const raceIntervals = { usual: 64, afterSlowRound: 16 } as const;
-/** A round of one tick may have been very short: the tick can follow at once. */
-const slowRoundTicksMin = 2;
+const raceInterval = 64;
+
 /**
  * The count of late ticks falls by one in each interval of this length, so a hold may last half a tick
  * on average. On a busy machine, holds of correct replicas last a fifth of a tick, and must not start
@@ -40,8 +37,6 @@ export function decideFast(state: Replica, slot: Slot, own: Vote, prepares: numb
   if (config.fastPath !== true || prepares < config.n || slot.decided !== undefined) return false;
   slot.decided = own.digest;
   fastPath.decisions++;
-  // No COMMITs will be measured. Without this, the view timeout would fall only in races.
-  if (slot.committedAt === 0) countVoteRound(state.timers, state.timers.lastVoteRound);
   // A decision that was waited for does not show which path is faster.
   if (slot.heldAt === undefined) fastPath.isFaster = true;
   if (slot.sequence > fastPath.pausedTo && slot.sequence % decayInterval === 0)
@@ -69,10 +64,8 @@ function isAskedToCommit({ view }: Replica, { sequence, board, isCommitWanted }:
   return isCommitWanted;
 }
 
-function expectsAllPrepares({ fastPath, ticks, timers }: Replica, slot: Slot): boolean {
+function expectsAllPrepares({ fastPath, ticks }: Replica, slot: Slot): boolean {
   const { sequence, heldAt = ticks } = slot;
-  const { usual, afterSlowRound } = raceIntervals;
-  const raceInterval = timers.lastVoteRound < slowRoundTicksMin ? usual : afterSlowRound;
   return (
     fastPath.isFaster &&
     ticks - heldAt < holdTicksMax &&

@@ -1,36 +1,50 @@
-/** Tracks which batches the proposals of the window lack, and which ones this replica has voted for. */
+/** Tracks which batches the proposals of the window lack. */
 
-import { addBatch, findMissing, isSameReference } from '../shared/batch-pool.ts';
+import { isSameReference } from '../references.ts';
+import { addBatch, findMissing } from '../shared/batch-pool.ts';
 import { findSlot, type PooledBatch } from '../shared/state.ts';
 import type { Digest, Proposal, Reference, Sequence } from '../types.ts';
 import type { Replica, Slot } from './state.ts';
 
-/** Adds a batch. Returns the sequences whose payload is complete with it. */
+/** Adds a batch to the pool. Returns the sequences whose payload is complete with it. */
 export function onReady(
   state: Replica,
   reference: Reference,
   content: PooledBatch['content'],
 ): Sequence[] {
-  const complete: Sequence[] = [];
-  let sequence = 0;
-  for (const blocked of state.blockedSequences) {
-    const slot = findSlot(state, blocked);
-    if (slot?.proposals.get(slot.missingFor ?? '')?.content !== content) continue;
-    if (!removeMissing(slot, reference)) continue;
-    if (slot.accepted === slot.missingFor) sequence = blocked;
-    if (slot.missing.length === 0) complete.push(blocked);
-  }
-  addBatch(state, reference, content, sequence);
-  return complete;
+  const slots = supplySlots(state, reference, content);
+  const accepted = slots.findLast((slot) => slot.accepted === slot.missingFor);
+  addBatch(state, reference, content, accepted?.sequence ?? 0);
+  return completeSequences(slots);
 }
 
-/** The proposals that have found this batch ready, and have no vote yet, must look for it again. */
-export function onPayloadLost({ slots }: Replica, { digest }: Reference): void {
-  for (const slot of slots) {
-    const references = slot?.proposals.get(slot.missingFor ?? '')?.references;
-    if (slot !== undefined && references?.some((named) => named.digest === digest))
-      slot.missingFor = undefined;
+/** The same for a batch that stays out of the pool. */
+export function onVotable(
+  state: Replica,
+  reference: Reference,
+  content: PooledBatch['content'] | 'any',
+): Sequence[] {
+  return completeSequences(supplySlots(state, reference, content));
+}
+
+/** Returns the slots that have lacked this batch until now. */
+function supplySlots(
+  state: Replica,
+  reference: Reference,
+  content: PooledBatch['content'] | 'any',
+): Slot[] {
+  const supplied: Slot[] = [];
+  for (const blocked of state.blockedSequences) {
+    const slot = findSlot(state, blocked);
+    const proposal = slot?.proposals.get(slot.missingFor ?? '');
+    if (slot === undefined || (content !== 'any' && proposal?.content !== content)) continue;
+    if (removeMissing(slot, reference)) supplied.push(slot);
   }
+  return supplied;
+}
+
+function completeSequences(slots: readonly Slot[]): Sequence[] {
+  return slots.filter(({ missing }) => missing.length === 0).map(({ sequence }) => sequence);
 }
 
 /** True if the slot lacked this batch. Another reference with the same digest remains missing. */
@@ -54,18 +68,4 @@ export function isPayloadReady(
     slot.missing = findMissing(state, proposal.content, proposal.references);
   }
   return slot.missing.length === 0;
-}
-
-/**
- * True if this replica voted for the batch in a sequence that is not certified: it must keep it.
- */
-export function isVotedFor(state: Replica, digest: Digest): boolean {
-  for (let sequence = state.certified + 1; sequence <= state.lastVoted; sequence++) {
-    const slot = findSlot(state, sequence);
-    const isNamed = slot?.prePrepared.some((entry) =>
-      slot.proposals.get(entry.digest)?.references.some((named) => named.digest === digest),
-    );
-    if (isNamed) return true;
-  }
-  return false;
 }

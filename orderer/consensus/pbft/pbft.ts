@@ -8,7 +8,6 @@ import type { CoreConfig } from './config.ts';
 import type { CoreRecord } from './effect.ts';
 import { initialState } from './initial-state.ts';
 import type { Message } from './message.ts';
-import { isVotedFor } from './payload.ts';
 import { restore, retainedRecords } from './restore.ts';
 import type { Replica } from './state.ts';
 import { step } from './step.ts';
@@ -24,7 +23,6 @@ export const pbft: Protocol<Replica, Message, CoreRecord> = {
   step,
   status: (state) =>
     new StatusView(state, {
-      isVotedFor: (batch) => isVotedFor(state, batch),
       lastJournalled: () => Math.max(state.lastVoted, state.lastLearned),
       fastDecisions: () => state.fastPath.decisions,
       counterFault: () => undefined,

@@ -89,19 +89,21 @@ function proposedDigest(state: Replica, slot: Slot): Digest | undefined {
   return undefined;
 }
 
+/** As `findProposal`, and the slot keeps it. Call only for a digest that is accepted, settled or decided. */
+export function keepProposal(state: Replica, slot: Slot, digest: Digest): Proposal | undefined {
+  const proposal = findProposal(state, slot, digest);
+  if (proposal !== undefined) slot.proposals.set(digest, proposal);
+  return proposal;
+}
+
 /** The proposal with this digest, if it is here. */
 export function findProposal(state: Replica, slot: Slot, digest: Digest): Proposal | undefined {
   const existing = slot.proposals.get(digest);
   if (existing !== undefined) return existing;
-  let proposal: Proposal | undefined;
   for (const message of slot.board.prePrepares)
-    if (message?.digest === digest) proposal = message.proposal;
-  if (proposal === undefined) {
-    const nullRequest = nullProposal(slot.sequence);
-    if (state.config.digests.proposal(nullRequest) === digest) proposal = nullRequest;
-  }
-  if (proposal !== undefined) slot.proposals.set(digest, proposal);
-  return proposal;
+    if (message?.digest === digest) return message.proposal;
+  const nullRequest = nullProposal(slot.sequence);
+  return state.config.digests.proposal(nullRequest) === digest ? nullRequest : undefined;
 }
 
 /**
@@ -141,7 +143,7 @@ export function accept(state: Replica, slot: Slot): void {
     config.trace?.('proposal not accepted', { reason, view, sequence });
     return;
   }
-  const proposal = findProposal(state, slot, digest);
+  const proposal = keepProposal(state, slot, digest);
   if (proposal === undefined || isBlockedByConfig(state, sequence)) {
     state.blockedSequences.add(sequence);
     const reason = proposal === undefined ? reasons.noProposal : reasons.config;
@@ -153,7 +155,6 @@ export function accept(state: Replica, slot: Slot): void {
   slot.accepted = digest;
   slot.acceptedView = state.view;
   slot.heldAt = undefined;
-  slot.committedAt = 0;
   state.accepted = Math.max(state.accepted, slot.sequence);
   state.agreedTime = Math.max(state.agreedTime, proposal.time);
   if (slot.sequence > state.assembled) assignSequence(state, proposal.references, slot.sequence);

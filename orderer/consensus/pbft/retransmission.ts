@@ -2,7 +2,7 @@
 
 import type { Status } from '../shared/message.ts';
 import { findSlot, isViewActive } from '../shared/state.ts';
-import { missingCheckpoints } from '../shared/status.ts';
+import { missingCheckpoints, takeHelpTurn } from '../shared/status.ts';
 import type { ReplicaId, Sequence, View } from '../types.ts';
 import { advance } from './advance.ts';
 import type { Effect } from './effect.ts';
@@ -18,10 +18,21 @@ export function retransmit(
   status: Status,
   out: Effect[],
 ): void {
+  const isStuck = status.decided === previous?.decided;
+  if (!isStuck && takeHelpTurn(state, to, status)) sendDecisions(state, to, status, out);
   if (previous === undefined) return;
   for (const message of missingMessages(state, previous, status))
     out.push({ kind: 'send', to, message });
-  if (status.decided === previous.decided) sendWithheldCommits(state, previous, out);
+  if (isStuck) sendWithheldCommits(state, previous, out);
+}
+
+function sendDecisions(state: Replica, to: ReplicaId, status: Status, out: Effect[]): void {
+  const last = Math.min(state.decided, status.decided + state.config.checkpointInterval);
+  for (let sequence = status.decided + 1; sequence <= last; sequence++) {
+    const digest = findSlot(state, sequence)?.decided;
+    if (digest !== undefined)
+      out.push({ kind: 'send', to, message: { kind: 'decided', sequence, digest } });
+  }
 }
 
 /**

@@ -43,15 +43,15 @@ export function getOrCreateSlot(state: Replica, sequence: Sequence): Slot | unde
     acceptedView: -1,
     heldAt: undefined,
     isCommitWanted: false,
-    committedAt: 0,
     prepared: undefined,
     prePrepared: [],
     reportedDecisions: [],
     decided: undefined,
     missingFor: undefined,
     missing: [],
-    requestedAt: 0,
+    requested: undefined,
     decision: undefined,
+    decidedAt: 0,
     payloadBytes: 0,
   };
   state.slots[sequence % state.config.window] = slot;

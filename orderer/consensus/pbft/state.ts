@@ -78,8 +78,6 @@ export type Slot = SharedSlot & {
   heldAt: number | undefined;
   /** True if a status showed a replica that makes no progress below this sequence. */
   isCommitWanted: boolean;
-  /** `elapsedTicks` at our COMMIT in `acceptedView`, until its round is measured; else 0. */
-  committedAt: number;
   /** P: prepared here, in the highest view. */
   prepared: Entry | undefined;
   /** Q: journalled here as pre-prepared, each digest with its highest view. */
@@ -90,6 +88,8 @@ export type Slot = SharedSlot & {
   /** Batches of the proposal `missingFor` that are not ready here. */
   missingFor: Digest | undefined;
   missing: readonly Reference[];
-  /** The tick of our last request for missing data. */
-  requestedAt: number;
+  /** Our last request for missing data, and its tick. */
+  requested:
+    | { readonly digest: Digest; readonly part: 'proposal' | 'payload'; readonly at: number }
+    | undefined;
 };

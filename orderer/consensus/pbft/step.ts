@@ -12,7 +12,7 @@ import { watchLaggingPeers } from '../shared/null-requests.ts';
 import { applySharedInput, passTime, type Tick } from '../shared/progress.ts';
 import { mayProposeEarly } from '../shared/proposing.ts';
 import { checkForRollback, onChainsChecked } from '../shared/rollback-check.ts';
-import { findSlot, type Peer } from '../shared/state.ts';
+import type { Peer } from '../shared/state.ts';
 import { onStatus, sendStatus } from '../shared/status.ts';
 import {
   countSuspicions,
@@ -28,14 +28,15 @@ import {
   onProposalResponse,
   onViewChangeRequest,
   requestMissing,
+  requestPayload,
 } from './data-requests.ts';
 import type { Effect, Input } from './effect.ts';
 import { explainStandstill } from './explain.ts';
 import { watchHolds } from './fast-path.ts';
 import type { Message } from './message.ts';
 import { draftNewView, onNewView, processNewViews } from './new-view.ts';
-import { onPayloadLost, onReady } from './payload.ts';
-import { isBlockedByConfig, onPrePrepare, propose } from './pre-prepare.ts';
+import { onReady, onVotable } from './payload.ts';
+import { onPrePrepare, propose } from './pre-prepare.ts';
 import { messagesFor, retransmit } from './retransmission.ts';
 import type { Replica } from './state.ts';
 import { onViewChange, startViewChange } from './view-change.ts';
@@ -75,9 +76,9 @@ function applyInput(state: Replica, input: Input, out: Effect[]): void {
       for (const sequence of onReady(state, input.reference, input.isConfig ? 'config' : 'batches'))
         advance(state, sequence, out);
       return;
-    case 'withdrawn':
-      if (input.canTakeEffect === true) onPayloadLost(state, input.reference);
-      applySharedInput(state, input, out);
+    case 'votable':
+      for (const sequence of onVotable(state, input.reference, input.content))
+        advance(state, sequence, out);
       return;
     case 'tick':
       onTick(state, input, out);
@@ -98,6 +99,7 @@ function onMessage(state: Replica, from: ReplicaId, message: Message, out: Effec
     case 'pre-prepare':
       onPrePrepare(state, from, message, out);
       advance(state, message.proposal.sequence, out);
+      requestPayload(state, message.proposal.sequence, out);
       return;
     case 'prepare':
     case 'commit':
@@ -160,10 +162,7 @@ function beginVoting(state: Replica, out: Effect[]): void {
 function onTick(state: Replica, tick: Tick, out: Effect[]): void {
   const ticksPassed = passTime(state, tick);
   if (state.shouldResend) resendVotes(state, out);
-  watchPrimary(state, ticksPassed, {
-    lacksPayload: (findSlot(state, state.decided + 1)?.missing.length ?? 0) > 0,
-    isBlockedByConfig: isBlockedByConfig(state, state.accepted + 1),
-  });
+  startViewChange(state, watchPrimary(state, ticksPassed), out);
   watchLaggingPeers(state, hasPendingWork(state));
   startViewChange(state, countSuspicions(state), out);
   startViewChange(state, watchViewChange(state), out);

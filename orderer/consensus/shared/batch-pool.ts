@@ -6,8 +6,9 @@
  */
 
 import type { ReplicaConfig } from '../config.ts';
+import { comesBefore, isSameReference } from '../references.ts';
 import type { Proposal, Reference, Sequence } from '../types.ts';
-import type { BatchPool, FairnessStats, PooledBatch, SharedState } from './state.ts';
+import type { BatchPool, PooledBatch, SharedState } from './state.ts';
 
 /**
  * Maximum number of waiting batches of one origin. Batches that can take effect are within W of the
@@ -30,28 +31,18 @@ export function fitsInBlock(
   return references <= referencesMax && envelopes <= blockEnvelopesMax && isSmall;
 }
 
-export function isSameReference(a: Reference, b: Reference): boolean {
-  return (
-    a.digest === b.digest &&
-    a.origin === b.origin &&
-    a.incarnation === b.incarnation &&
-    a.number === b.number &&
-    a.count === b.count &&
-    a.bytes === b.bytes
-  );
-}
-
 /** Undefined also if the reference is an *alias*: it has the digest of a batch, and another number or size. */
 function findBatch({ batches }: BatchPool, reference: Reference): PooledBatch | undefined {
   const batch = batches.get(reference.digest);
   return batch !== undefined && isSameReference(batch.reference, reference) ? batch : undefined;
 }
 
-/** True if `a` is proposed before `b`. Both are of the same origin. */
-export function comesBefore(a: Reference, b: Reference): boolean {
-  if (a.incarnation !== b.incarnation) return a.incarnation < b.incarnation;
-  if (a.number !== b.number) return a.number < b.number;
-  return a.digest < b.digest;
+/**
+ * True if the batch is in no proposal that may still order it. A replica can have accepted another proposal for a
+ * sequence than the one that was decided, so every assembled sequence frees all batches that were accepted for it.
+ */
+export function isFree({ assembled }: SharedState, { sequence }: PooledBatch): boolean {
+  return sequence <= assembled;
 }
 
 /** `sequence`: that of an accepted proposal that references the batch, or 0. */
@@ -72,7 +63,7 @@ export function addBatch(
   let index = queue.length;
   while (index > 0 && comesBefore(reference, (queue[index - 1] as PooledBatch).reference)) index--;
   const readyAt = state.ticks;
-  const batch = { reference, content, sequence, ordered: false, readyAt, overtakenTicks: 0 };
+  const batch = { reference, content, sequence, ordered: false, readyAt, dueTicks: 0, dueAbove: 0 };
   if (index === queue.length) queue.push(batch);
   else queue.splice(index, 0, batch);
   pool.batches.set(reference.digest, batch);
@@ -100,30 +91,21 @@ export function findMissing(
   return missing;
 }
 
-/** Marks these batches as accepted in a sequence, or, with 0, as free to be proposed. */
+/** Marks these batches as accepted in a sequence. */
 export function assignSequence(
-  { pool, fairness }: SharedState,
+  { pool }: SharedState,
   references: readonly Reference[],
   sequence: Sequence,
 ): void {
   for (const reference of references) {
-    const { origin } = reference;
     const batch = findBatch(pool, reference);
-    if (batch === undefined) continue;
-    if (batch.sequence === 0 && !batch.ordered)
-      (fairness[origin] as FairnessStats).waitingTicks = 0;
-    batch.sequence = sequence;
+    if (batch !== undefined) batch.sequence = sequence;
   }
 }
 
 /** At the start of a view: frees the batches of undecided sequences, to be proposed again. */
 export function freeUndecided({ pool, decided }: SharedState): void {
   for (const batch of pool.batches.values()) if (batch.sequence > decided) batch.sequence = 0;
-}
-
-/** After a state transfer: frees batches of skipped sequences that did not take effect. */
-export function freeUpTo({ pool }: SharedState, sequence: Sequence): void {
-  for (const batch of pool.batches.values()) if (batch.sequence <= sequence) batch.sequence = 0;
 }
 
 function removeFromQueue(pool: BatchPool, batch: PooledBatch): void {
@@ -165,17 +147,17 @@ export function hasWaitingBatches({ pool }: SharedState): boolean {
 }
 
 /** True if a batch waits that is in no proposal. */
-export function hasFreeBatches({ pool }: SharedState): boolean {
-  for (const waiting of pool.waitingByOrigin)
-    for (const { sequence } of waiting) if (sequence === 0) return true;
+export function hasFreeBatches(state: SharedState): boolean {
+  for (const waiting of state.pool.waitingByOrigin)
+    for (const batch of waiting) if (isFree(state, batch)) return true;
   return false;
 }
 
 /** Number of envelopes in the batches that are in no proposal. */
-export function countFreeEnvelopes({ pool }: SharedState): number {
+export function countFreeEnvelopes(state: SharedState): number {
   let count = 0;
-  for (const waiting of pool.waitingByOrigin)
-    for (const { sequence, reference } of waiting) if (sequence === 0) count += reference.count;
+  for (const waiting of state.pool.waitingByOrigin)
+    for (const batch of waiting) if (isFree(state, batch)) count += batch.reference.count;
   return count;
 }
 
@@ -187,9 +169,10 @@ export type Selection = {
 };
 
 /** Selects the batches of the next proposal. A config batch is proposed alone. */
-export function selectBatches({ config, pool }: SharedState): Selection {
+export function selectBatches(state: SharedState): Selection {
+  const { config, pool } = state;
   const n = pool.waitingByOrigin.length;
-  const free = pool.waitingByOrigin.map((list) => list.filter(({ sequence }) => sequence === 0));
+  const free = pool.waitingByOrigin.map((list) => list.filter((batch) => isFree(state, batch)));
   const references: Reference[] = [];
   let envelopes = 0;
   let bytes = 0;

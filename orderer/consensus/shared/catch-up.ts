@@ -5,9 +5,9 @@
  */
 
 import type { CheckpointCertificate, Reference } from '../types.ts';
-import { dropBatches, freeUpTo } from './batch-pool.ts';
+import { dropBatches } from './batch-pool.ts';
 import { persistStableCheckpoint } from './checkpoint.ts';
-import { resetFairness } from './fairness.ts';
+import { resetDueTicks } from './due-batches.ts';
 import { assert } from './invariants.ts';
 import type { Outbox } from './message.ts';
 import type { SharedState } from './state.ts';
@@ -28,9 +28,13 @@ export function requestStateTransfer(state: SharedState, out: Outbox): void {
   }
   assert(newestCheckpoint.sequence > state.certified, 'a transfer target is above `certified`');
   state.transferTarget = newestCheckpoint.sequence;
-  const from = newestCheckpoint.signatures.flatMap(({ replica }) =>
-    replica === config.self ? [] : [replica],
-  );
+  const { sequence, signatures } = newestCheckpoint;
+  const from = [...state.peers.keys()].filter((peer) => {
+    const hasSigned = signatures.some(({ replica }) => replica === peer);
+    return (
+      peer !== config.self && (hasSigned || (state.peers[peer]?.status?.stable ?? 0) >= sequence)
+    );
+  });
   out.push({ kind: 'catch-up', certificate: newestCheckpoint, from });
 }
 
@@ -48,7 +52,6 @@ export function onCaughtUp(
   if (sequence >= state.transferTarget) state.transferTarget = 0;
   dropBatches(state, obsolete);
   if (sequence <= state.decided) return;
-  freeUpTo(state, sequence);
   state.isEpochOver = isEpochOver;
   state.decided = sequence;
   state.assembled = sequence;
@@ -60,5 +63,5 @@ export function onCaughtUp(
   timers.noProgress = 0;
   timers.behindCheckpoint = 0;
   timers.uncertified = 0;
-  resetFairness(state);
+  resetDueTicks(state);
 }

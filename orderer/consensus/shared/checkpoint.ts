@@ -7,14 +7,13 @@
 
 import type { Input } from '../input.ts';
 import type { CheckpointCertificate, ReplicaId, Sequence } from '../types.ts';
-import { assignSequence, dropBatches, forgetOrdered, markOrdered } from './batch-pool.ts';
-import { countOrdered } from './fairness.ts';
+import { dropBatches, forgetOrdered, markOrdered } from './batch-pool.ts';
 import { assert } from './invariants.ts';
 import type { Checkpoint, Outbox } from './message.ts';
 import { agreedValue } from './quorum.ts';
 import { findSlot, type PendingCheckpoint, type SharedState } from './state.ts';
 
-/** The view timeout halves when a sequence with a multiple of this number takes effect. */
+/** The view timeout halves whenever this many sequences have taken effect. */
 const timeoutHalvingInterval = 8;
 
 type Assembled = Extract<Input<never>, { kind: 'assembled' }>;
@@ -30,13 +29,10 @@ export function onAssembled(state: SharedState, input: Assembled, out: Outbox): 
   assert(sequence <= state.decided, 'an assembled sequence is decided');
   state.assembled = sequence;
   state.isEpochOver = input.isEpochEnd === true;
-  const proposal = findSlot(state, sequence)?.decision;
-  if (proposal !== undefined) assignSequence(state, proposal.references, 0);
   markOrdered(state, effective);
   dropBatches(state, input.obsolete);
   if (effective.length > 0) onEffective(state, sequence);
   if (effective.length > 0 || sequence <= state.nullRequestsTo) state.timers.noProgress = 0;
-  countOrdered(state, sequence, effective);
   if (sequence % state.config.checkpointInterval === 0) {
     state.pendingCheckpoints.push({ sequence, height, tip, state: digest, signed: false });
     signPendingCheckpoints(state, out);
@@ -48,7 +44,8 @@ export function onAssembled(state: SharedState, input: Assembled, out: Outbox): 
 function onEffective(state: SharedState, sequence: Sequence): void {
   const { timers } = state;
   state.lastEffective = sequence;
-  if (sequence % timeoutHalvingInterval === 0) timers.doublings = Math.max(0, timers.doublings - 1);
+  timers.effectiveSequences = (timers.effectiveSequences + 1) % timeoutHalvingInterval;
+  if (timers.effectiveSequences === 0) timers.doublings = Math.max(0, timers.doublings - 1);
 }
 
 /** Call when all blocks up to this sequence are certified and durable here. */

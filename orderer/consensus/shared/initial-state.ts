@@ -11,7 +11,7 @@ export function initialSharedState<Config extends ReplicaConfig, Slot extends Sh
   config: Config,
   certificate: CheckpointCertificate,
 ): SharedState<Slot> & { readonly config: Config } {
-  const { n, window, checkpointInterval, viewTimeoutTicks } = config;
+  const { n, window, checkpointInterval } = config;
   const { sequence } = certificate;
   const none = (): undefined => undefined;
   return {
@@ -32,13 +32,6 @@ export function initialSharedState<Config extends ReplicaConfig, Slot extends Sh
     restoredView: -1,
     slots: listOf(window, none),
     pool: { batches: new Map(), waitingByOrigin: listOf(n, () => []), nextOrigin: 0 },
-    fairness: listOf(n, () => ({
-      waitingTicks: 0,
-      highestOrdered: undefined,
-      overtakenTicks: 0,
-      comparedAbove: 0,
-      surplus: listOf(n, () => 0),
-    })),
     blockedSequences: new Set(),
     lowWatermark: sequence,
     stableCheckpoint: certificate,
@@ -61,12 +54,14 @@ export function initialSharedState<Config extends ReplicaConfig, Slot extends Sh
       requestedView: 0,
       suspectedView: -1,
       higherViewTicks: 0,
-      joinCount: 0,
+      renewalCount: 0,
+      ownRenewalCount: 0,
       clockOffset: 0,
       connected: false,
       wasConnected: false,
       checkedStatus: undefined,
       checkedAt: 0,
+      helpedAt: 0,
       lagTicks: 0,
       nullRequestsAt: Number.NEGATIVE_INFINITY,
       viewChangesSent: 0,
@@ -77,13 +72,12 @@ export function initialSharedState<Config extends ReplicaConfig, Slot extends Sh
     clock: 0,
     timers: {
       doublings: 0,
-      // No round was measured yet: allow for a cluster that is still starting.
-      voteRound: viewTimeoutTicks,
-      lastVoteRound: viewTimeoutTicks,
-      diskTimeout: 0,
+      effectiveSequences: 0,
+      measuredTimeout: 0,
       noProgress: 0,
+      oldestDue: 0,
+      undecided: 0,
       primaryLost: 0,
-      missingPayload: 0,
       uncertified: 0,
       unsuspected: 0,
       viewChange: 0,

@@ -25,10 +25,3 @@ export function watchLaggingPeers(state: SharedState, isBusy: boolean): void {
     state.nullRequestsTo = Math.ceil(decided / checkpointInterval) * checkpointInterval;
   }
 }
-
-/** True if a correct primary would have proposed null requests by now, pauses included. */
-export function areNullRequestsOverdue({ peers, config }: SharedState): boolean {
-  const lagTicksMax = (pauseIntervals + 2 * lagIntervals) * config.statusTicks;
-  for (const { lagTicks } of peers) if (lagTicks > lagTicksMax) return true;
-  return false;
-}

@@ -3,7 +3,6 @@
 import type { Input } from '../input.ts';
 import { recordShortfall } from '../turnout.ts';
 import type { Proposal } from '../types.ts';
-import { dropBatches } from './batch-pool.ts';
 import { onCaughtUp } from './catch-up.ts';
 import { onAssembled, onCertified } from './checkpoint.ts';
 import { assert, unreachable } from './invariants.ts';
@@ -12,20 +11,17 @@ import { awaitReturningClients } from './proposing.ts';
 import { beginRecovering } from './rollback-check.ts';
 import { isViewActive, type Peer, type SharedSlot, type SharedState } from './state.ts';
 import { askForStatus } from './status.ts';
-import { diskWritesPerDecision, hasPendingWork } from './suspicion.ts';
+import { hasPendingWork, measureTimeout } from './suspicion.ts';
 
 export type Tick = Extract<Input<never>, { kind: 'tick' }>;
 
 type SharedInput = Exclude<
   Input<never>,
-  { kind: 'message' | 'ready' | 'tick' | 'chains-checked' | 'counter-answered' }
+  { kind: 'message' | 'ready' | 'votable' | 'tick' | 'chains-checked' | 'counter-answered' }
 >;
 
 export function applySharedInput(state: SharedState, input: SharedInput, out: Outbox): void {
   switch (input.kind) {
-    case 'withdrawn':
-      dropBatches(state, [input.reference]);
-      return;
     case 'assembled':
       onAssembled(state, input, out);
       return;
@@ -55,7 +51,7 @@ const clockStepMsMax = 1000;
 
 /** Returns the ticks that have passed: 1 plus the missed ones. */
 export function passTime(state: SharedState, tick: Tick): number {
-  const { clock, missedTicks, connected, diskTicks = 0 } = tick;
+  const { clock, missedTicks, connected } = tick;
   state.ticks++;
   // Cap the missed ticks. A longer gap means that the process was suspended; it says nothing about
   // how long work takes.
@@ -71,8 +67,7 @@ export function passTime(state: SharedState, tick: Tick): number {
     if (hasClockJumped && peer.status !== undefined && peer.status.clock > 0)
       peer.clockOffset = peer.status.clock - clock;
   }
-  const { timers } = state;
-  timers.diskTimeout = Math.max(diskWritesPerDecision * diskTicks, timers.diskTimeout - 1);
+  measureTimeout(state, tick.roundTicks ?? 0, tick.diskTicks ?? 0);
   state.lacksCounter = tick.lacksCounter === true;
   return ticksPassed;
 }
@@ -83,13 +78,14 @@ export function recordDecision(state: SharedState, slot: SharedSlot, proposal: P
   assert(proposal.sequence === sequence, 'a decided proposal is for its own sequence');
   assert(state.transferTarget === 0, 'no decision is emitted during a state transfer');
   slot.decision = proposal;
+  slot.decidedAt = state.ticks;
   state.decided = sequence;
   state.accepted = Math.max(state.accepted, sequence);
   state.agreedTime = Math.max(state.agreedTime, proposal.time);
   for (const { bytes } of proposal.references) slot.payloadBytes += bytes;
   state.uncertifiedBytes += slot.payloadBytes;
   awaitReturningClients(state, proposal);
-  state.timers.missingPayload = 0;
+  state.timers.undecided = 0;
   state.timers.behindCheckpoint = 0;
 }
 

@@ -50,8 +50,6 @@ export type SharedState<Slot extends SharedSlot = SharedSlot> = {
   /** By sequence mod W. */
   readonly slots: (Slot | undefined)[];
   readonly pool: BatchPool;
-  /** By origin. */
-  readonly fairness: readonly FairnessStats[];
   /** Sequences that lack a proposal, payload, room or a valid time: every tick tries them again. */
   readonly blockedSequences: Set<Sequence>;
   /** The highest stable checkpoint that this replica has reached, and its certificate. */
@@ -83,7 +81,7 @@ export type SharedState<Slot extends SharedSlot = SharedSlot> = {
   readonly peers: readonly Peer[];
   /** Ticks received. Timeouts are counted in these. */
   ticks: number;
-  /** Ticks that passed, missed ones included. Vote rounds and the pace are measured in these. */
+  /** Ticks that passed, missed ones included. The pace is measured in these. */
   elapsedTicks: number;
   /** Wall clock at the last tick, ms. */
   clock: number;
@@ -105,8 +103,9 @@ export type SharedState<Slot extends SharedSlot = SharedSlot> = {
 /** What a replica holds of one sequence. Stays below the low watermark until the slot is reused. */
 export type SharedSlot = {
   readonly sequence: Sequence;
-  /** Both are set when the decision is emitted. */
+  /** These are set when the decision is emitted. `decidedAt` is a tick. */
   decision: Proposal | undefined;
+  decidedAt: number;
   payloadBytes: number;
 };
 
@@ -122,10 +121,12 @@ export type Peer = {
   /** The view whose primary it suspects, or −1. */
   suspectedView: View;
   /**
-   * Ticks for which it has asked for a higher view than ours, and how often that made us suspect.
+   * Ticks for which it has asked for a higher view than ours, and how often that made us renew our view.
    */
   higherViewTicks: number;
-  joinCount: number;
+  renewalCount: number;
+  /** How often it has renewed a view of its own. */
+  ownRenewalCount: number;
   /** Its wall clock minus ours, ms. */
   clockOffset: number;
   connected: boolean;
@@ -134,6 +135,8 @@ export type Peer = {
   /** Its status when we last checked whether it needs messages again, and the tick. */
   checkedStatus: Status | undefined;
   checkedAt: number;
+  /** The tick in which it was last told of decisions that it had missed. */
+  helpedAt: number;
   /** Ticks for which it has lagged while no checkpoint was near. */
   lagTicks: number;
   /** The tick in which null requests were last due because of it. */
@@ -149,28 +152,25 @@ export type SuspicionCause =
   | 'disconnected'
   | 'no progress'
   | 'no certificates'
-  | 'batches of an orderer are not proposed'
-  | 'a later batch was ordered first'
-  | 'an orderer is served less than the others'
-  | 'an orderer requests a higher view'
+  | 'a batch is overdue'
   | 'others suspect the primary';
 
-/** All in ticks, except `doublings`. */
+/** All in ticks, except the first two. */
 export type Timers = {
   /** k: the view timeout is T₀·2^k. */
   doublings: number;
-  /** From our own vote to a quorum of them: one round of votes, as measured lately. */
-  voteRound: number;
-  /** The round that was measured last. */
-  lastVoteRound: number;
-  /** Lower limit of the view timeout because of slow disks. Falls by one per tick. */
-  diskTimeout: number;
+  /** Sequences that have taken effect since k last fell for that reason. */
+  effectiveSequences: number;
+  /** Lower limit of the view timeout because of a slow network or disk. Falls by one per tick. */
+  measuredTimeout: number;
   /** Work was pending and no batch took effect. */
   noProgress: number;
+  /** The longest that a batch has been due. */
+  oldestDue: number;
+  /** A sequence was under way, and none was decided. */
+  undecided: number;
   /** The primary was disconnected, and a quorum connected. Runs only with `idleTimeoutTicks`. */
   primaryLost: number;
-  /** The lowest undecided sequence lacked payload here. */
-  missingPayload: number;
   /** A decided sequence was not certified, or a signed checkpoint not stable. */
   uncertified: number;
   /** Since the last suspicion; missed ticks included. */
@@ -202,30 +202,15 @@ export type PooledBatch = {
   readonly reference: Reference;
   /** The content of a proposal that references it. */
   readonly content: 'batches' | 'config';
-  /** The sequence in which it was accepted and is not assembled; 0 while it may be proposed. */
+  /** The sequence for which it was last accepted, or 0. It may be proposed again once that is assembled. */
   sequence: Sequence;
   /** Took effect. Kept up to the next stable checkpoint, so that a repeated `ready` is harmless. */
   ordered: boolean;
   /** The tick since which it waits. */
   readyAt: number;
-  /** Ticks it waited after a later batch of its origin took effect. */
-  overtakenTicks: number;
-};
-
-/** How the primary serves one origin. */
-export type FairnessStats = {
-  /** Ticks for which batches of it waited and none entered a proposal. */
-  waitingTicks: number;
-  /** Its highest batch that took effect. */
-  highestOrdered: Reference | undefined;
-  /** The most ticks that one of its batches below `highestOrdered` has waited since. */
-  overtakenTicks: number;
-  /**
-   * Set when a batch has waited for T: effects above this sequence count in `surplus`. 0: not set.
-   */
-  comparedAbove: Sequence;
-  /** By other origin: how many more batches of it took effect since. */
-  readonly surplus: number[];
+  /** Ticks for which it has been due (`due-batches.ts`), and the last decision before that. */
+  dueTicks: number;
+  dueAbove: Sequence;
 };
 
 export function primaryOf(state: SharedState, view: View): ReplicaId {

@@ -2,18 +2,16 @@
 
 import type { ConsensusStatus } from '../status.ts';
 import type { Digest, ReplicaId, Sequence, View } from '../types.ts';
+import { isFree } from './batch-pool.ts';
 import { isIdle } from './progress.ts';
 import { primaryOf, type SharedState } from './state.ts';
-import { slowTicksMax, timeoutTicks } from './suspicion.ts';
+import { certificateTimeouts, slowTicksMax, timeoutTicks } from './suspicion.ts';
 
 /** The parts of `ConsensusStatus` that each protocol derives from its own state. */
 export type ProtocolStatus = {
-  isVotedFor(batch: Digest): boolean;
   lastJournalled(): Sequence;
   fastDecisions(): number;
   counterFault(): string | undefined;
-  /** True while a timer of the protocol itself runs. */
-  needsTicks?(): boolean;
 };
 
 export class StatusView implements ConsensusStatus {
@@ -29,8 +27,9 @@ export class StatusView implements ConsensusStatus {
     return primaryOf(this.#state, view);
   }
 
-  isVotedFor(batch: Digest): boolean {
-    return this.#protocol.isVotedFor(batch);
+  isProposed(batch: Digest): boolean {
+    const pooled = this.#state.pool.batches.get(batch);
+    return pooled !== undefined && !isFree(this.#state, pooled);
   }
 
   get self() {
@@ -121,6 +120,15 @@ export class StatusView implements ConsensusStatus {
     return timeoutTicks(this.#state);
   }
 
+  get waitingTicks() {
+    const { noProgress, oldestDue, viewChange, uncertified } = this.#state.timers;
+    return Math.max(
+      noProgress,
+      oldestDue,
+      viewChange,
+      Math.floor(uncertified / certificateTimeouts),
+    );
+  }
   get isQuorumConnected() {
     return this.#state.timers.quorumConnected > 0;
   }
@@ -130,6 +138,6 @@ export class StatusView implements ConsensusStatus {
   }
 
   get isIdle() {
-    return isIdle(this.#state) && this.#protocol.needsTicks?.() !== true;
+    return isIdle(this.#state);
   }
 }

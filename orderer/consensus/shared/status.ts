@@ -7,7 +7,8 @@
 import type { ReplicaId } from '../types.ts';
 import type { Outbox, SharedMessage, Status } from './message.ts';
 import { lastReceivedVotes } from './rollback-check.ts';
-import type { Peer, SharedState } from './state.ts';
+import { findSlot, type Peer, type SharedState } from './state.ts';
+import { timeoutTicks } from './suspicion.ts';
 
 function currentStatus(state: SharedState): Status {
   const status: Status = {
@@ -43,7 +44,7 @@ export function sendStatus(state: SharedState, out: Outbox): void {
     (lastStatus.lacksCounter === true) !== state.lacksCounter ||
     // The others wait for this before they begin the next epoch.
     (state.isEpochOver && lastStatus.certified !== state.certified);
-  if (!hasChanged && state.ticks - state.lastStatusAt < state.config.statusTicks) return;
+  if (!hasChanged && state.ticks - state.lastStatusAt < statusInterval(state)) return;
   const message = currentStatus(state);
   state.lastStatus = message;
   state.lastStatusAt = state.ticks;
@@ -55,6 +56,29 @@ export function askForStatus(state: SharedState, to: ReplicaId, out: Outbox): vo
   const message = currentStatus(state);
   out.push({ kind: 'send', to, message: { ...message, isAwaitingPeerHistory: true } });
   out.push({ kind: 'send', to, message });
+}
+
+/**
+ * A replica that waits for a decision reports more often. A faulty primary may have left it out, and the others
+ * may have decided long ago.
+ */
+function statusInterval(state: SharedState): number {
+  const waitTicks = Math.max(2, Math.floor(timeoutTicks(state) / 7));
+  const { statusTicks } = state.config;
+  return state.timers.undecided >= waitTicks ? Math.min(waitTicks, statusTicks) : statusTicks;
+}
+
+/**
+ * True at most once per tick, if the sender of this status lacks a decision that this replica has known for a whole
+ * tick. The protocol then tells it of its decisions at once.
+ */
+export function takeHelpTurn(state: SharedState, from: ReplicaId, { decided }: Status): boolean {
+  const peer = state.peers[from] as Peer;
+  const slot = findSlot(state, decided + 1);
+  const isMissed = slot?.decision !== undefined && state.ticks - slot.decidedAt >= 2;
+  if (!isMissed || peer.helpedAt === state.ticks) return false;
+  peer.helpedAt = state.ticks;
+  return true;
 }
 
 /**

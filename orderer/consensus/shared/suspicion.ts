@@ -6,9 +6,8 @@
  */
 
 import type { View } from '../types.ts';
-import { hasWaitingBatches } from './batch-pool.ts';
-import { countWaitingTicks, unfairnessCause } from './fairness.ts';
-import { areNullRequestsOverdue } from './null-requests.ts';
+import { hasWaitingBatches, isFree } from './batch-pool.ts';
+import { countDueTicks } from './due-batches.ts';
 import { countVotes } from './quorum.ts';
 import { isNonVoting } from './rollback-check.ts';
 import {
@@ -18,16 +17,8 @@ import {
   type SharedState,
   type SuspicionCause,
 } from './state.ts';
-import { shouldJoinHigherView } from './view-sync.ts';
+import { findRenewal, watchHigherViews } from './view-sync.ts';
 import { countViewRequests, findViewToJoin, isUnreachable, timeoutDoublingsMax } from './views.ts';
-
-/** What holds up the order at this replica, as its protocol sees it. */
-export type Obstacles = {
-  /** True if the lowest undecided sequence lacks batches here. */
-  readonly lacksPayload: boolean;
-  /** True if nothing more may be proposed, because a config has ended the epoch or may do so. */
-  readonly isBlockedByConfig: boolean;
-};
 
 /**
  * A suspicion without new cause is withdrawn after this many view timeouts. Otherwise replicas that
@@ -38,33 +29,49 @@ const suspicionExpiryTimeouts = 8;
  * Durable writes, one after the other, that a decision may have to wait for: payload, pre-prepared
  * and prepared record, each behind a write that is under way; and the same again at its beginning.
  */
-export const diskWritesPerDecision = 8;
+const diskWritesPerDecision = 8;
+
+/** A decision takes two rounds of votes, and the view timeout is three times as long. */
+const roundsPerTimeout = 6;
+
+/** A decided sequence must be certified within this many view timeouts. */
+export const certificateTimeouts = 4;
+
+/**
+ * A due batch must take effect within this share of the view timeout. The rest is for what a faulty primary can add
+ * before and after: as a verifier of the batch, and by misleading the replica whose client waits.
+ */
+const dueShare = 0.8;
 /** The primary is reported as slow when `timers.slowPrimary` reaches this. */
 export const slowTicksMax = 64;
 
-/**
- * The view timeout T = T₀·2^k, but at least three times the recent duration of a decision:
- * otherwise a slow network would change views forever. A decision takes two rounds of votes. Only
- * the second is measured, because a primary can delay the first. Nor is it shorter than a decision
- * takes if the disks of all replicas are as slow as the own one: another primary would change
- * nothing.
- */
+/** The view timeout T = T₀·2^k, or longer if network or disks are slow. */
 export function timeoutTicks({ config, timers }: SharedState): number {
+  return Math.max(config.viewTimeoutTicks * 2 ** timers.doublings, timers.measuredTimeout);
+}
+
+/**
+ * Call once per tick. A slow network would change views forever if the timeout did not follow it. The same holds for
+ * a slow disk: those of the other replicas may be as slow, and then another primary would change nothing. Neither
+ * measure depends on the primary, or on any f replicas.
+ */
+export function measureTimeout(state: SharedState, roundTicks: number, diskTicks: number): void {
+  const { config, timers } = state;
   const limit = config.viewTimeoutTicks * 2 ** timeoutDoublingsMax;
-  const doubled = config.viewTimeoutTicks * 2 ** timers.doublings;
-  return Math.max(Math.min(limit, Math.max(doubled, 3 * 2 * timers.voteRound)), timers.diskTimeout);
+  timers.measuredTimeout = Math.max(
+    Math.min(limit, roundsPerTimeout * roundTicks),
+    diskWritesPerDecision * diskTicks,
+    timers.measuredTimeout - 1,
+  );
 }
 
 /** True if there is something that the primary should order. */
 export function hasPendingWork(state: SharedState): boolean {
-  const { accepted, decided, blockedSequences } = state;
-  if (state.isEpochOver) return false;
-  return (
-    accepted > decided ||
-    blockedSequences.size > 0 ||
-    hasWaitingBatches(state) ||
-    areNullRequestsOverdue(state)
-  );
+  return !state.isEpochOver && (hasSequenceUnderWay(state) || hasWaitingBatches(state));
+}
+
+function hasSequenceUnderWay({ accepted, decided, blockedSequences }: SharedState): boolean {
+  return accepted > decided || blockedSequences.size > 0;
 }
 
 /** True while `timers.primaryLost` runs. Without a quorum, no other primary could take over. */
@@ -88,28 +95,19 @@ function findSuspicionCause(state: SharedState): SuspicionCause | undefined {
   const timeout = timeoutTicks(state);
   if (hasPendingWork(state) && isUnreachable(state, primary)) return 'disconnected';
   if (timers.primaryLost > (config.idleTimeoutTicks ?? 0)) return 'disconnected';
-  if (timers.noProgress >= (hasProposedAll(state) ? 3 : 1) * timeout) return 'no progress';
-  if (timers.uncertified >= 4 * timeout) return 'no certificates';
-  return unfairnessCause(state, timeout);
-}
-
-/**
- * True if the primary has proposed all that it can, so that only votes are missing. It can delay
- * these only briefly, while a high load on any machine can delay them for longer.
- */
-function hasProposedAll({ accepted, decided, fairness, config }: SharedState): boolean {
-  const inFlight = accepted - decided;
-  return (
-    inFlight >= config.depth ||
-    (inFlight > 0 && fairness.every(({ comparedAbove }) => comparedAbove === 0))
-  );
+  if (timers.noProgress >= timeout) return 'no progress';
+  if (timers.oldestDue >= dueShare * timeout) return 'a batch is overdue';
+  return timers.uncertified >= certificateTimeouts * timeout ? 'no certificates' : undefined;
 }
 
 /** Updates the timers from which causes are derived. Call once per tick. */
-function updateTimers(state: SharedState, { lacksPayload, isBlockedByConfig }: Obstacles): void {
-  const { timers, config } = state;
-  // A lagging replica cannot assess the primary.
+function updateTimers(state: SharedState): void {
+  const { timers, config, peers } = state;
+  timers.undecided = hasSequenceUnderWay(state) ? timers.undecided + 1 : 0;
+  // A lagging replica cannot assess the primary. Nor can one that has not reached it yet since its start.
   if (timers.behindCheckpoint > 0 || state.transferTarget > 0) return;
+  if (peers[primaryOf(state, state.view)]?.wasConnected !== true) return;
+
   // Nothing can be proposed until decided sequences are certified. Sequences that are accepted and
   // undecided do not excuse the primary, even if they fill the window.
   const isFull = state.decided >= state.lowWatermark + config.window;
@@ -118,14 +116,12 @@ function updateTimers(state: SharedState, { lacksPayload, isBlockedByConfig }: O
   // A primary that filled the window with sequences without effect is not excused.
   const isExcused = isPaused && (lacksRoom || state.lastEffective > state.lowWatermark);
   if (!hasPendingWork(state)) timers.noProgress = 0;
-  else if (!isExcused && !isFetchingPayload(state, lacksPayload)) timers.noProgress++;
-  // The primary can supply the batches it proposed: while payload is missing, the delay is not due
-  // to votes.
-  const isPipelineFull = state.accepted - state.decided >= config.depth && !lacksPayload;
-  const isBlocked = isPaused || isPipelineFull || isBlockedByConfig;
-  countWaitingTicks(state, isBlocked, timeoutTicks(state));
-  const isSlow = !isBlocked && isNeglectingBatches(state);
+  else if (!isExcused) timers.noProgress++;
+  timers.oldestDue = state.isEpochOver ? 0 : countDueTicks(state, isExcused);
+
+  const isSlow = !isPaused && isNeglectingBatches(state);
   timers.slowPrimary = Math.max(0, Math.min(slowTicksMax, timers.slowPrimary + (isSlow ? 1 : -1)));
+
   const isUncertified =
     state.assembled > state.certified || state.pendingCheckpoints.some(({ signed }) => signed);
   timers.uncertified = isUncertified ? timers.uncertified + 1 : 0;
@@ -136,29 +132,18 @@ function updateTimers(state: SharedState, { lacksPayload, isBlockedByConfig }: O
  * sequences in flight. This is reported as a slow primary, and not a cause for suspicion: a primary
  * under high load looks the same, and the next one may be no faster.
  */
-function isNeglectingBatches({ pool, accepted, decided, ticks, config }: SharedState): boolean {
+function isNeglectingBatches(state: SharedState): boolean {
+  const { pool, accepted, decided, ticks, config } = state;
   if (accepted - decided >= config.depth / 4) return false;
   for (const waiting of pool.waitingByOrigin) {
-    for (const { sequence, readyAt } of waiting)
-      if (sequence === 0 && ticks - readyAt > 2 * config.paceTicks + 1) return true;
+    for (const batch of waiting)
+      if (isFree(state, batch) && ticks - batch.readyAt > 2 * config.paceTicks + 1) return true;
   }
   return false;
 }
 
-/**
- * True while the next sequence lacks payload here. The primary is not blamed for that for up to 2T
- * per sequence.
- */
-function isFetchingPayload(state: SharedState, lacksPayload: boolean): boolean {
-  if (!lacksPayload) {
-    state.timers.missingPayload = 0;
-    return false;
-  }
-  return state.timers.missingPayload++ < 2 * timeoutTicks(state);
-}
-
-/** Call once per tick. `ticksPassed`: 1 plus the missed ticks. */
-export function watchPrimary(state: SharedState, ticksPassed: number, obstacles: Obstacles): void {
+/** Call once per tick. Returns the view to request, if any. `ticksPassed`: 1 plus the missed ticks. */
+export function watchPrimary(state: SharedState, ticksPassed: number): View | undefined {
   const { timers, peers } = state;
   let connections = 0;
   for (const { connected } of peers) if (connected) connections++;
@@ -166,11 +151,12 @@ export function watchPrimary(state: SharedState, ticksPassed: number, obstacles:
   timers.behindCheckpoint =
     state.newestCheckpoint.sequence > state.decided ? timers.behindCheckpoint + 1 : 0;
   timers.primaryLost = isPrimaryLost(state) ? timers.primaryLost + 1 : 0;
-  if (!isViewActive(state)) return;
-  updateTimers(state, obstacles);
-  const shouldJoin = shouldJoinHigherView(state, ticksPassed);
-  const cause =
-    findSuspicionCause(state) ?? (shouldJoin ? 'an orderer requests a higher view' : undefined);
+  // While the primary renews its view, the batches go on waiting for it.
+  if (state.requestedView === state.view + state.config.n) countDueTicks(state, false);
+  if (!isViewActive(state)) return undefined;
+
+  updateTimers(state);
+  const cause = findSuspicionCause(state);
   if (cause !== undefined) suspect(state, cause);
   timers.unsuspected += ticksPassed;
   const timeout = timeoutTicks(state);
@@ -181,6 +167,7 @@ export function watchPrimary(state: SharedState, ticksPassed: number, obstacles:
     timers.unsuspected = 0;
     timers.doublings = Math.max(0, timers.doublings - 1);
   }
+  return watchHigherViews(state, ticksPassed);
 }
 
 /**
@@ -197,7 +184,7 @@ export function suspect(state: SharedState, cause: SuspicionCause): void {
  * the view. Returns the view to request, if any.
  */
 export function countSuspicions(state: SharedState): View | undefined {
-  const joined = findViewToJoin(state);
+  const joined = findRenewal(state) ?? findViewToJoin(state);
   if (!isViewActive(state) || (joined !== undefined && !isNonVoting(state))) return joined;
   const { config, view } = state;
   const primary = primaryOf(state, view);

@@ -2,7 +2,7 @@
 
 import type { ReplicaId, Sequence, View } from '../types.ts';
 import { freeUndecided } from './batch-pool.ts';
-import { resetFairness } from './fairness.ts';
+import { resetDueTicks } from './due-batches.ts';
 import { assert } from './invariants.ts';
 import { nthHighest } from './quorum.ts';
 import { nonVotingReason } from './rollback-check.ts';
@@ -34,7 +34,9 @@ export function requestView(state: SharedState, view: View): boolean {
   // If a view did not begin because its primary is down, a longer timeout would not have helped.
   const lackedPrimary =
     !isViewActive(state) && isUnreachable(state, primaryOf(state, state.requestedView));
-  if (!lackedPrimary) timers.doublings = Math.min(timers.doublings + 1, timeoutDoublingsMax);
+  const isRenewal = isViewActive(state) && view === state.view + config.n;
+  if (!lackedPrimary && !isRenewal)
+    timers.doublings = Math.min(timers.doublings + 1, timeoutDoublingsMax);
   state.requestedView = view;
   timers.viewChange = 0;
   (state.peers[config.self] as Peer).requestedView = view;
@@ -59,14 +61,21 @@ export function countViewRequests({ peers }: SharedState, view: View): number {
 export function beginView(state: SharedState, view: View, inherited: Sequence): void {
   const { timers } = state;
   assert(view > state.view, 'the view only rises');
+  // A primary that has only renewed its view gains no time by that.
+  const isRenewal = view === state.view + state.config.n && state.suspectedView < state.view;
   state.view = view;
   state.requestedView = Math.max(state.requestedView, view);
   (state.peers[state.config.self] as Peer).requestedView = state.requestedView;
   state.proposed = 0;
   state.accepted = Math.max(state.decided, inherited);
   freeUndecided(state);
+  timers.viewChange = 0;
+  if (isRenewal) {
+    (state.peers[view % state.config.n] as Peer).ownRenewalCount++;
+    return;
+  }
   timers.noProgress = 0;
-  timers.missingPayload = 0;
+  timers.oldestDue = 0;
   timers.slowPrimary = 0;
-  resetFairness(state);
+  resetDueTicks(state);
 }

@@ -5,7 +5,8 @@
  */
 
 import type { CounterVote } from '../../../counter/interface.ts';
-import { addBatch, assignSequence, findMissing, isSameReference } from '../shared/batch-pool.ts';
+import { isSameReference } from '../references.ts';
+import { addBatch, assignSequence, findMissing } from '../shared/batch-pool.ts';
 import { hasRoom, hasValidTime, reasons } from '../shared/proposing.ts';
 import { findSlot, type PooledBatch } from '../shared/state.ts';
 import type { Digest, Reference, Sequence } from '../types.ts';
@@ -62,7 +63,7 @@ export function isAcceptable(state: Replica, link: HeldLink): boolean {
 /** True if all batches of the link are ready here. Otherwise they will be fetched. */
 export function hasPayload(state: Replica, link: HeldLink): boolean {
   if (link.isJournalled || link.missing.length === 0) return true;
-  // `onReady` keeps the list of such a link up to date.
+  // `onVotable` keeps the list of such a link up to date.
   if (state.linksWithoutPayload.has(link.head)) return false;
   link.missing = findMissing(state, link.proposal.content, link.missing);
   if (link.missing.length === 0) return true;
@@ -70,21 +71,26 @@ export function hasPayload(state: Replica, link: HeldLink): boolean {
   return false;
 }
 
-/**
- * A batch whose number has taken effect is ready and withdrawn at once, and never stays in the pool.
- * So the links that wait for a batch are told of it.
- */
 export function onReady(
   state: Replica,
   reference: Reference,
   content: PooledBatch['content'],
 ): void {
+  onVotable(state, reference, content);
+  addBatch(state, reference, content, 0);
+}
+
+/** Tells the links that wait for a batch that they have it. */
+export function onVotable(
+  state: Replica,
+  reference: Reference,
+  content: PooledBatch['content'] | 'any',
+): void {
   for (const link of state.linksWithoutPayload.values()) {
-    if (link.proposal.content !== content) continue;
+    if (content !== 'any' && link.proposal.content !== content) continue;
     link.missing = link.missing.filter((other) => !isSameReference(other, reference));
     if (link.missing.length === 0) state.linksWithoutPayload.delete(link.head);
   }
-  addBatch(state, reference, content, 0);
 }
 
 /** Call for a link in the chain of the view: its batches wait for votes, and not for the primary. */

@@ -17,7 +17,6 @@ import { beginRecovering } from '../shared/rollback-check.ts';
 import { isChainJournalled, journalChain } from './journalling.ts';
 import type { Effect } from './message.ts';
 import { highestKnownSequence, recordReport } from './reports.ts';
-import { holdIfSpare } from './spare-votes.ts';
 import type { Replica } from './state.ts';
 import { findNextCall } from './voting.ts';
 
@@ -31,7 +30,6 @@ export function callCounter(state: Replica, out: Effect[]): boolean {
   const next = findNextCall(state);
   if (next === undefined || state.call !== undefined) return false;
   const { call, vote } = next;
-  if (call.kind === 'accept' && holdIfSpare(state, vote)) return false;
   if (call.kind !== 'leave') beginVote(state, vote, out);
   if (call.kind === 'propose') state.unvoted.splice(0, call.digests.length);
   const { localCounter, self } = state.config;
@@ -51,7 +49,6 @@ export function callCounter(state: Replica, out: Effect[]): boolean {
 function beginVote(state: Replica, vote: CounterVote, out: Effect[]): void {
   journalChain(state, vote, out);
   state.accepted = Math.max(state.accepted, vote.sequence);
-  state.timedVote ??= { sequence: vote.sequence, at: state.elapsedTicks };
 }
 
 export function onCounterAnswered(state: Replica, answer: CounterAnswer, out: Effect[]): void {

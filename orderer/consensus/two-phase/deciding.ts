@@ -7,7 +7,6 @@ import type { Report } from '../../../counter/interface.ts';
 import { recordDecision } from '../shared/progress.ts';
 import { reasons } from '../shared/proposing.ts';
 import { findSlot } from '../shared/state.ts';
-import { countVoteRound } from '../shared/vote-round.ts';
 import type { Digest, View } from '../types.ts';
 import {
   assignBatches,
@@ -51,11 +50,7 @@ export function adoptProof(state: Replica, proof: DecisionProof): void {
 
 /** Emits the decisions that follow the last one without a gap. */
 export function emitDecisions(state: Replica, out: Effect[]): void {
-  const { proof, timedVote } = state;
-  if (timedVote !== undefined && timedVote.sequence <= proof.sequence) {
-    countVoteRound(state.timers, state.elapsedTicks - timedVote.at);
-    state.timedVote = undefined;
-  }
+  const { proof } = state;
   // A state transfer replaces the state that the next block would build on.
   if (proof.sequence <= state.decided || state.transferTarget > 0) return;
   markDecidedHeads(state);

@@ -69,12 +69,3 @@ export function isChainJournalled(state: Replica, vote: CounterVote): boolean {
   for (const link of linksOf(state, vote, state.lowWatermark)) if (link.isJournalled) lacking--;
   return lacking <= 0;
 }
-
-/** True if a journalled link names the batch in a sequence that is not certified: it must be kept. */
-export function isVotedFor(state: Replica, batch: Digest): boolean {
-  const namesBatch = ({ isJournalled, proposal }: HeldLink): boolean =>
-    isJournalled && proposal.references.some(({ digest }) => digest === batch);
-  for (let sequence = state.certified + 1; sequence <= state.lastVoted; sequence++)
-    if (findSlot(state, sequence)?.links.some(namesBatch)) return true;
-  return false;
-}

@@ -14,6 +14,7 @@ export function getOrCreateSlot(state: Replica, sequence: Sequence): Slot | unde
   const slot: Slot = {
     sequence,
     decision: undefined,
+    decidedAt: 0,
     payloadBytes: 0,
     links: [],
     proposedHead: undefined,

@@ -123,7 +123,6 @@ function enterView(state: Replica, vote: CounterVote): void {
   state.restoredView = state.view;
   state.unvoted = [];
   state.newestProposal = undefined;
-  state.timedVote = undefined;
   removeAbandonedLinks(state);
   // This assigns the batches of the inherited chain, so that they are not proposed again.
   findGap(state, vote);

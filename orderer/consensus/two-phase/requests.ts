@@ -25,8 +25,9 @@ export function forgetMissing(state: Replica): void {
 
 /** Asks all replicas: only one correct replica is certain to hold a chain, and it is not known which. */
 export function requestMissing(state: Replica, out: Effect[]): void {
-  const { missingLinks, linksWithoutPayload, requestedHeads, config } = state;
-  if (missingLinks.size + linksWithoutPayload.size === 0) return;
+  const { missingLinks, requestedHeads } = state;
+  requestPayload(state, out);
+  if (missingLinks.size === 0) return;
   // The lowest first, because the answers of a replica are limited.
   let above = state.decided;
   for (const [head, sequence] of [...missingLinks].sort((a, b) => a[1] - b[1])) {
@@ -40,10 +41,16 @@ export function requestMissing(state: Replica, out: Effect[]): void {
     requestedHeads.add(head);
     above = sequence;
   }
+}
+
+/** Also call after a proposal: the payload stage decides itself how long to wait for a batch. */
+export function requestPayload(state: Replica, out: Effect[]): void {
+  const { linksWithoutPayload, requestedHeads, config } = state;
+  if (linksWithoutPayload.size === 0) return;
   const from = [...state.peers.keys()].filter((replica) => replica !== config.self);
   for (const { head, proposal, missing: references } of linksWithoutPayload.values()) {
-    const areKnownValid = findSlot(state, proposal.sequence)?.decidedHead === head;
-    if (!requestedHeads.has(head)) out.push({ kind: 'fetch', references, from, areKnownValid });
+    const areVoted = findSlot(state, proposal.sequence)?.decidedHead === head;
+    if (!requestedHeads.has(head)) out.push({ kind: 'fetch', references, from, areVoted });
     requestedHeads.add(head);
   }
 }

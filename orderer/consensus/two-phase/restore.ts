@@ -36,8 +36,6 @@ function initialState(config: CoreConfig, id: Digest, certificate: CheckpointCer
     proposedHead: id,
     unvoted: [],
     newestProposal: undefined,
-    heldVote: { sequence: 0, until: 0 },
-    timedVote: undefined,
     missingLinks: new Map(),
     linksWithoutPayload: new Map(),
     requestedHeads: new Set(),

@@ -4,7 +4,7 @@ import type { Report } from '../../../counter/interface.ts';
 import { compareVotes } from '../../../counter/report.ts';
 import type { Status } from '../shared/message.ts';
 import { isViewActive } from '../shared/state.ts';
-import { missingCheckpoints } from '../shared/status.ts';
+import { missingCheckpoints, takeHelpTurn } from '../shared/status.ts';
 import type { ReplicaId } from '../types.ts';
 import type { Effect, Message } from './message.ts';
 import type { Replica } from './state.ts';
@@ -17,6 +17,10 @@ export function retransmit(
   status: Status,
   out: Effect[],
 ): void {
+  const { reports } = state.proof;
+  const isStuck = status.decided === previous?.decided;
+  if (!isStuck && reports.length > 0 && takeHelpTurn(state, to, status))
+    out.push({ kind: 'send', to, message: { kind: 'proof', reports } });
   if (previous === undefined) return;
   for (const message of missingMessages(state, to, previous, status))
     out.push({ kind: 'send', to, message });

@@ -50,10 +50,6 @@ export type Replica = SharedState<Slot> & {
   unvoted: HeldLink[];
   /** At a backup in `hybrid`: the newest proposal, until it is journalled. */
   newestProposal: HeldLink | undefined;
-  /** The last vote that was held back as spare, and `elapsedTicks` at the end of its hold. */
-  heldVote: { readonly sequence: Sequence; readonly until: number };
-  /** One vote whose round is being measured, and `elapsedTicks` at that vote. */
-  timedVote: { readonly sequence: Sequence; readonly at: number } | undefined;
 
   /** By head: what the chains that this replica needs were found to lack since the last tick. */
   readonly missingLinks: Map<Digest, Sequence>;

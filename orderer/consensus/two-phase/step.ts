@@ -4,7 +4,6 @@
  * decides and votes as far as the state allows, so the order in which messages arrive does not matter.
  */
 
-import { isSuspension } from '../config.ts';
 import { requestStateTransfer } from '../shared/catch-up.ts';
 import { onCheckpoint, onCheckpointCertificate } from '../shared/checkpoint.ts';
 import { assert, checkInvariants, unreachable } from '../shared/invariants.ts';
@@ -23,14 +22,20 @@ import {
 } from '../shared/suspicion.ts';
 import { countViewRequests, requestView } from '../shared/views.ts';
 import type { ReplicaId, View } from '../types.ts';
-import { isBlockedByConfig, onReady } from './completeness.ts';
+import { onReady, onVotable } from './completeness.ts';
 import { callCounter, onCounterAnswered } from './counter-calls.ts';
 import { emitDecisions, hasConflictingDecision } from './deciding.ts';
 import { explainStandstill } from './explain.ts';
 import type { Effect, Input, Message } from './message.ts';
 import { journalNewestProposal, onProposal, propose } from './proposals.ts';
 import { onProof, onReport } from './reports.ts';
-import { forgetMissing, onLink, onLinkRequest, requestMissing } from './requests.ts';
+import {
+  forgetMissing,
+  onLink,
+  onLinkRequest,
+  requestMissing,
+  requestPayload,
+} from './requests.ts';
 import { retransmit } from './retransmission.ts';
 import type { Replica } from './state.ts';
 
@@ -48,6 +53,8 @@ export function step(state: Replica, input: Input): readonly Effect[] {
     advance(state, out);
   }
   if (input.kind === 'tick') requestMissing(state, out);
+  else if (input.kind === 'message' && input.message.kind === 'proposal')
+    requestPayload(state, out);
   sendStatus(state, out);
   checkInvariants(state);
   if (state.highest.votedView !== state.view)
@@ -68,6 +75,9 @@ function applyInput(state: Replica, input: Input, out: Effect[]): void {
       return;
     case 'ready':
       onReady(state, input.reference, input.isConfig ? 'config' : 'batches');
+      return;
+    case 'votable':
+      onVotable(state, input.reference, input.content);
       return;
     case 'counter-answered':
       onCounterAnswered(state, input.answer, out);
@@ -125,17 +135,12 @@ function leaveView(state: Replica, next: View | undefined): void {
 
 function onTick(state: Replica, tick: Tick, out: Effect[]): void {
   const ticksPassed = passTime(state, tick);
-  // The length of a suspension says nothing about the network, and would raise the view timeout.
-  if (isSuspension(state.config, tick.missedTicks)) state.timedVote = undefined;
   state.signatureChecks.fill(0);
   if (state.shouldResend) {
     state.shouldResend = false;
     out.push({ kind: 'multicast', message: { kind: 'report', report: state.own } });
   }
-  watchPrimary(state, ticksPassed, {
-    lacksPayload: lacksPayload(state),
-    isBlockedByConfig: isBlockedByConfig(state, state.accepted + 1),
-  });
+  leaveView(state, watchPrimary(state, ticksPassed));
   watchOwnView(state);
   watchLaggingPeers(state, hasPendingWork(state));
   leaveView(state, countSuspicions(state));
@@ -148,12 +153,6 @@ function onTick(state: Replica, tick: Tick, out: Effect[]): void {
       kind: 'report',
       fault: { code: 'conflicting-decision', sequence: state.decided + 1 },
     });
-}
-
-function lacksPayload({ linksWithoutPayload, decided }: Replica): boolean {
-  for (const { proposal } of linksWithoutPayload.values())
-    if (proposal.sequence === decided + 1) return true;
-  return false;
 }
 
 /**

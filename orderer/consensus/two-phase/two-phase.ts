@@ -10,10 +10,8 @@ import type { CodecContext, CounterStart, Protocol, Start } from '../interface.t
 import { assert } from '../shared/invariants.ts';
 import { StatusView } from '../shared/status-view.ts';
 import { CheckpointAuthenticator } from '../shared/wire/checkpoint-authenticator.ts';
-import { isVotedFor } from './journalling.ts';
 import type { CoreRecord, Message } from './message.ts';
 import { restore, retainedRecords } from './restore.ts';
-import { isHoldRunning } from './spare-votes.ts';
 import type { CoreConfig, Replica } from './state.ts';
 import { step } from './step.ts';
 import { messageCodec, voteCodec } from './wire/codec.ts';
@@ -25,11 +23,9 @@ export const twoPhase: Protocol<Replica, Message, CoreRecord> = {
   step,
   status: (state) =>
     new StatusView(state, {
-      isVotedFor: (batch) => isVotedFor(state, batch),
       lastJournalled: () => state.lastVoted,
       fastDecisions: () => 0,
       counterFault: () => state.counterFault,
-      needsTicks: () => isHoldRunning(state),
     }),
   retainedRecords,
   messages: messageCodec,

@@ -122,7 +122,6 @@ export async function openChannel(
         viewTimeoutTicks: toTicks(settings.viewTimeoutMs),
         idleTimeoutTicks: settings.idleTimeoutMs && toTicks(settings.idleTimeoutMs),
         paceTicks: toTicks(settings.paceMs),
-        largeProposalEnvelopesMin: 1000,
         statusTicks: toTicks(100),
         tickMs: settings.tickMs,
         sealTicks: toTicks(settings.sealMs),

@@ -79,7 +79,6 @@ export class SimulatedCoreCluster<Driver extends CoreDriver = CoreDriver> {
       uncertifiedBytesMax: 5000,
       viewTimeoutTicks,
       paceTicks: 1,
-      largeProposalEnvelopesMin: 2,
       statusTicks: 10,
       fastPath,
     };

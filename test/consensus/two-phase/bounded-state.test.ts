@@ -101,5 +101,5 @@ t.test('missing data: it is requested once per status interval', async (t) => {
   core.receive(0, { kind: 'report', report: primary.propose().report });
   const effects = core.tick(2 * config.statusTicks);
   t.equal(sent(effects, 'link-request').length, 3);
-  t.equal(effects.filter(({ kind }) => kind === 'fetch').length, 3);
+  t.equal(effects.filter(({ kind }) => kind === 'fetch').length, 2, 'after that with the proposal');
 });

@@ -57,40 +57,38 @@ t.test('votes: none is above the window, or for a batch of another kind or size'
   }
 });
 
+t.test('votes: a votable batch completes the chain that waits for it', async (t) => {
+  const core = new TestedCore();
+  const { link, report } = new Host(0).propose({ references: [batch(0, 1), batch(0, 2)] });
+  core.receive(0, { kind: 'proposal', view: 0, link });
+  core.receive(0, { kind: 'report', report });
+  for (const reference of link.proposal.references) {
+    core.input({ kind: 'votable', reference, content: 'config' });
+    t.equal(core.state.decided, 0, 'not with another content');
+    core.input({ kind: 'votable', reference, content: 'batches' });
+  }
+  t.equal(core.state.decided, 1);
+  t.equal(core.state.pool.batches.size, 0);
+});
+
 t.test(
-  'votes: a batch that is ready and withdrawn at once completes the chain that waits for it',
+  'payload: a missing batch is named at once, and counts as voted for after its decision',
   async (t) => {
     const core = new TestedCore();
-    const { link, report } = new Host(0).propose({ references: [batch(0, 1), batch(0, 2)] });
-    core.receive(0, { kind: 'proposal', view: 0, link });
+    const { link, report } = new Host(0).propose();
+    const effects = core.receive(0, { kind: 'proposal', view: 0, link });
+    t.match(fetches(effects), [{ from: [0, 2], areVoted: false }]);
     core.receive(0, { kind: 'report', report });
-    for (const reference of link.proposal.references) {
-      core.input({ kind: 'ready', reference });
-      core.input({ kind: 'withdrawn', reference });
-    }
-    t.equal(core.state.decided, 1);
+    core.receive(2, { kind: 'report', report: new Host(2).call({ kind: 'accept', report }) });
+    t.match(fetches(core.tick(config.statusTicks)), [{ areVoted: true }]);
   },
 );
 
-t.test('payload: a batch is known to be valid only after its decision', async (t) => {
-  const core = new TestedCore();
-  const { link, report } = new Host(0).propose();
-  core.receive(0, { kind: 'proposal', view: 0, link });
-  core.receive(0, { kind: 'report', report });
-  t.match(fetches(core.tick()), [{ from: [0, 2], areKnownValid: false }]);
-  core.receive(2, { kind: 'report', report: new Host(2).call({ kind: 'accept', report }) });
-  t.match(fetches(core.tick(config.statusTicks)), [{ areKnownValid: true }]);
-});
-
-t.test('status: names the batches to keep, and the last sequence in the journal', async (t) => {
+t.test('status: names the last sequence in the journal', async (t) => {
   const core = new TestedCore();
   const status = twoPhase.status(core.state);
   core.follow(new Host(0));
   t.match(status, { decided: 1, lastJournalled: 1, fastDecisions: 0, counterFault: undefined });
-  t.ok(status.isVotedFor(batch(0, 1).digest));
-  t.notOk(status.isVotedFor(batch(0, 2).digest));
-  core.certifyNext();
-  t.notOk(status.isVotedFor(batch(0, 1).digest));
 });
 
 t.test(
@@ -162,14 +160,3 @@ t.test(
     t.match(sent(effects, 'proposal'), [{ link: { proposal: { time: 1_060_000 } } }]);
   },
 );
-
-t.test('timers: a suspension of the process is not measured as a round of votes', async (t) => {
-  const core = new TestedCore({ self: 0 });
-  core.state.timers.voteRound = 0;
-  core.input({ kind: 'ready', reference: batch(0, 1) });
-  const report = core.state.own;
-  core.input({ kind: 'tick', clock: 0, missedTicks: 300, connected: [true, true, true] });
-  core.receive(1, { kind: 'report', report: new Host(1).call({ kind: 'accept', report }) });
-  t.equal(core.state.decided, 1);
-  t.equal(core.state.timers.voteRound, 0);
-});

@@ -88,7 +88,7 @@ export function neverPropose(setup: AttackSetup): AttackHooks {
  * Sends each proposal just before the peers suspect the primary, as estimated by its own timers.
  */
 export function delayProposals(setup: AttackSetup): AttackHooks {
-  const timeoutFraction = setup.random.pick([0.9, 0.99]);
+  const timeoutFraction = setup.random.pick([0.6, 0.75]);
   /** When each proposal is sent, by view and sequence. */
   const sendTimes = new Map<string, number>();
   let lastSendTime = 0;
@@ -98,10 +98,9 @@ export function delayProposals(setup: AttackSetup): AttackHooks {
       if (original === undefined) return [message];
       const position = `${original.view} ${original.proposal.sequence}`;
       if (!sendTimes.has(position)) {
-        const votingMs = 20 * (setup.getReplica()?.timers.voteRound ?? 0);
         lastSendTime = Math.max(
           setup.now(),
-          lastSendTime + timeoutFraction * (viewTimeoutMs(setup) - votingMs),
+          lastSendTime + timeoutFraction * viewTimeoutMs(setup),
         );
         sendTimes.set(position, lastSendTime);
       }

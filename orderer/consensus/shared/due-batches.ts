@@ -1,0 +1,70 @@
+/**
+ * Bounds how long a primary can make a batch wait (pbft/protocol.md §8). The first ready batches of each origin are
+ * *due*: as many as are that origin's share of one block. A due batch must take effect within the view timeout,
+ * whether or not it is in a proposal. So a primary gains nothing by proposing a batch and holding back its vote, by
+ * serving an origin drop by drop, or by skipping one batch.
+ *
+ * The batches behind the due ones have no deadline yet. Under more load than the orderers can take they wait
+ * longer, and no other primary would change that.
+ */
+
+import type { PooledBatch, SharedState } from './state.ts';
+
+/**
+ * An origin seals at most one small batch in a tick, so this is more than it seals within the default view
+ * timeout.
+ */
+const dueBatchesMax = 32;
+
+/**
+ * Call once per tick. Returns the most ticks for which a batch has been due. `isPaused`: nothing could be proposed
+ * in this tick, because earlier sequences are not certified or stable yet.
+ */
+export function countDueTicks(state: SharedState, isPaused: boolean): number {
+  const { config, pool, decided, assembled } = state;
+  let longest = 0;
+  for (const waiting of pool.waitingByOrigin) {
+    for (const batch of dueBatchesOf(state, waiting)) {
+      if (batch.dueTicks === 0) batch.dueAbove = decided;
+      // A primary that fills the window again and again while a batch is due has caused the pause itself.
+      const isExcused = isPaused && decided - batch.dueAbove < config.window / 2;
+      const isDecided = batch.sequence > assembled && batch.sequence <= decided;
+      if (!isExcused && !isDecided) batch.dueTicks++;
+      longest = Math.max(longest, batch.dueTicks);
+    }
+  }
+  return longest;
+}
+
+/**
+ * They are of one incarnation and within one window of numbers. So they use different registers of the vote board,
+ * and this replica can offer all of them to the primary at once.
+ */
+function* dueBatchesOf(
+  { config }: SharedState,
+  waiting: readonly PooledBatch[],
+): Generator<PooledBatch> {
+  const first = waiting[0]?.reference;
+  if (first === undefined) return;
+  const countMax = Math.min(dueBatchesMax, config.referencesMax, waiting.length);
+  let envelopes = 0;
+  let bytes = 0;
+  for (let index = 0; index < countMax; index++) {
+    const batch = waiting[index] as PooledBatch;
+    const { incarnation, number } = batch.reference;
+    if (incarnation !== first.incarnation || number >= first.number + config.window) return;
+    yield batch;
+    envelopes += batch.reference.count;
+    bytes += batch.reference.bytes;
+    if (config.n * envelopes >= config.blockEnvelopesMax) return;
+    if (config.n * bytes >= config.blockBytesMax) return;
+  }
+}
+
+/** Call when another primary takes over, or after a state transfer. */
+export function resetDueTicks({ pool, ticks }: SharedState): void {
+  for (const batch of pool.batches.values()) {
+    batch.readyAt = ticks;
+    batch.dueTicks = 0;
+  }
+}

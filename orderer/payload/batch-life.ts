@@ -1,0 +1,229 @@
+/**
+ * The life of a batch at one replica. This is the only file that changes the state of a batch.
+ *
+ *      arrives, signed by its origin, and is journalled
+ *        │
+ *        ▼
+ *      held ──► verifying ──► (deleted: an envelope is invalid, and the origin is banned)
+ *        │          │
+ *        ▼          ▼
+ *      valid ◄──────┘     This replica has verified the envelopes, or b+1 replicas attest them.
+ *        │
+ *        ▼
+ *      ready              The others can find it valid too, and its number can take effect next.
+ *        │                The core proposes it, votes for it, and suspects a primary that does not.
+ *        ▼
+ *      ordered ──► settled ──► (deleted)
+ *
+ * An own batch begins as `valid`, because admission has verified its envelopes. A batch is `ordered` when it
+ * takes effect, and `settled` when its block is in the ledger. It is then kept for peers that lag.
+ *
+ * Three rules complete the picture:
+ *
+ * - A decision overrides all of this. It makes a batch `ordered` from any earlier state, or `obsolete` if its
+ *   number can no longer take effect. An obsolete batch is deleted at the next stable checkpoint.
+ * - A replica also votes for a batch that is only `valid`, if a proposal *needs* it.
+ * - A batch that is late is attested, which offers it to the replicas that lack it. So no replica suspects the
+ *   primary because of a batch that the primary cannot get.
+ *
+ * The state `unsigned` lies outside this life, and exists only for upgrades (`origin-signature.ts`).
+ */
+
+import { comesBefore } from '../consensus/references.ts';
+import type { Attestation, Reference, ReplicaId } from '../consensus/types.ts';
+import type { Attestations } from './attestations.ts';
+import type { Batch } from './batch.ts';
+import { type BatchState, type BatchStore, isUnordered, type StoredBatch } from './batch-store.ts';
+import { BatchVerifier, type Verdict } from './batch-verifier.ts';
+import type { PayloadDependencies, PayloadOptions } from './port.ts';
+
+/** A valid batch is late if it is in no proposal after this many ticks. */
+const lateTicks = 4;
+
+export class BatchLife {
+  readonly #options: PayloadOptions;
+  readonly #dependencies: PayloadDependencies;
+  readonly #store: BatchStore;
+  readonly #attestations: Attestations;
+  readonly #verifier: BatchVerifier;
+
+  constructor(
+    options: PayloadOptions,
+    dependencies: PayloadDependencies,
+    store: BatchStore,
+    attestations: Attestations,
+  ) {
+    this.#options = options;
+    this.#dependencies = dependencies;
+    this.#store = store;
+    this.#attestations = attestations;
+    this.#verifier = new BatchVerifier(options, dependencies, attestations);
+  }
+
+  /** Begins the life of a batch that has just been stored with the signature of its origin. */
+  begin(stored: StoredBatch): void {
+    const { self, verify } = this.#options;
+    const { reference, isConfig } = stored.batch;
+    if (reference.origin === self || (verify === 'none' && !isConfig)) this.#enter(stored, 'valid');
+    else this.#enter(stored, 'held');
+    this.#advance(stored);
+  }
+
+  onAttestation(from: ReplicaId, attestation: Attestation): void {
+    const stored = this.#store.get(attestation.digest);
+    this.#verifier.onAttestation(from, attestation.origin, stored);
+    if (stored !== undefined) this.#advance(stored);
+  }
+
+  /**
+   * A proposal names this batch, and the core cannot vote for it yet. Attestations are usually on their way then, so
+   * the batch is verified only in the next tick.
+   */
+  onNeeded(stored: StoredBatch): void {
+    stored.isNeeded = true;
+    if (stored.state === 'held' && stored.batch.isConfig) this.#verify(stored);
+    else if (stored.state === 'valid' || stored.state === 'ready') this.#allowVotes(stored);
+  }
+
+  /** These batches took effect in this sequence. Returns the others that have become obsolete by it. */
+  onOrdered(effective: readonly Reference[], sequence: number): Reference[] {
+    for (const { digest } of effective) this.#enter(this.#store.get(digest)!, 'ordered');
+    return this.#endObsolete(this.#store.unordered, sequence);
+  }
+
+  /** The block with these batches is in the ledger. */
+  onAppended(effective: readonly Reference[], sequence: number): void {
+    for (const { digest } of effective) {
+      const stored = this.#store.get(digest);
+      if (stored?.state === 'ordered') this.#enter(stored, 'settled', sequence);
+    }
+  }
+
+  /** A state transfer has skipped the sequences up to this one. Returns the batches that are obsolete now. */
+  onStateTransfer(sequence: number): Reference[] {
+    const unsettled = [...this.#store.all].filter(({ endSequence }) => endSequence === 0);
+    return this.#endObsolete(unsettled, sequence);
+  }
+
+  /**
+   * Call before the journal drops its records up to this sequence. A batch that cannot become ready was stored
+   * for a proposal, or sent by a faulty origin. It is kept as long as a vote of this replica may name it.
+   */
+  onCheckpoint(sequence: number): void {
+    for (const stored of this.#store.all) {
+      const { state, batch, endSequence, journalled } = stored;
+      if (state === 'obsolete' && endSequence <= sequence) this.#delete(stored);
+      else if (journalled >= sequence || (state === 'settled' && endSequence < sequence)) continue;
+      else if (isUnordered(state) && !this.#canBecomeReady(state, batch)) this.#delete(stored);
+      else this.#store.keepForWindow(stored);
+    }
+  }
+
+  tick(): void {
+    const { port } = this.#dependencies;
+    for (const stored of this.#store.unordered) {
+      stored.stateTicks++;
+      this.#advance(stored);
+      const isValid = stored.state === 'valid' || stored.state === 'ready';
+      if (isValid && stored.stateTicks >= lateTicks && !port.isProposed(stored.batch.reference))
+        this.#attest(stored);
+    }
+  }
+
+  /** Takes the steps towards `ready` that are possible now. */
+  #advance(stored: StoredBatch): void {
+    if (stored.state === 'held' || stored.state === 'verifying') {
+      if (this.#verifier.isAttested(stored.batch)) this.#enter(stored, 'valid');
+      else if (stored.state === 'held' && this.#verifier.isDue(stored)) this.#verify(stored);
+    }
+    if (stored.state === 'valid' && this.#isReady(stored.batch)) this.#enter(stored, 'ready');
+  }
+
+  #isReady(batch: Batch): boolean {
+    return (
+      this.#verifier.isValidForOthers(batch) &&
+      this.#dependencies.port.canTakeEffectNext(batch.reference) &&
+      this.#store.mayAddReady(batch.reference.origin)
+    );
+  }
+
+  #canBecomeReady(state: BatchState, { reference, isConfig }: Batch): boolean {
+    const isRefused = state === 'unsigned' || (state === 'held' && isConfig);
+    return !isRefused && this.#dependencies.port.canTakeEffectNext(reference);
+  }
+
+  #verify(stored: StoredBatch): void {
+    const verdict = this.#verifier.verify(stored);
+    if (!(verdict instanceof Promise)) {
+      this.#onVerdict(stored, verdict);
+      return;
+    }
+    this.#enter(stored, 'verifying');
+    verdict
+      .then((result) => {
+        if (this.#store.get(stored.batch.reference.digest) !== stored) return;
+        this.#onVerdict(stored, result);
+        this.#dependencies.port.scheduleTurn();
+      })
+      .catch(this.#dependencies.onFatal);
+  }
+
+  #onVerdict(stored: StoredBatch, verdict: Verdict): void {
+    const isOpen = stored.state === 'held' || stored.state === 'verifying';
+    if (verdict === 'valid') {
+      if (!this.#verifier.isVerifiedByAll(stored.batch)) this.#attest(stored);
+      if (isOpen) this.#enter(stored, 'valid');
+      this.#advance(stored);
+    } else if (verdict === 'invalid' && isOpen) {
+      this.#delete(stored);
+      this.#store.remember(stored.batch.reference.digest);
+      this.#dependencies.port.ban(stored.batch.reference.origin, 'inadmissible-batch');
+    } else if (verdict === 'left-to-the-block' && stored.isNeeded) this.#allowVotes(stored);
+  }
+
+  #endObsolete(batches: Iterable<StoredBatch>, sequence: number): Reference[] {
+    const obsolete: Reference[] = [];
+    for (const stored of batches) {
+      if (this.#dependencies.port.canTakeEffect(stored.batch.reference)) continue;
+      this.#enter(stored, 'obsolete', sequence);
+      obsolete.push(stored.batch.reference);
+    }
+    return obsolete;
+  }
+
+  #enter(stored: StoredBatch, state: BatchState, endSequence = 0): void {
+    this.#store.move(stored, state, endSequence);
+    this.#verifier.onStateChange(stored);
+    const { reference, isConfig } = stored.batch;
+    if (state === 'ready') this.#dependencies.port.onReady(reference, isConfig);
+    else if (state === 'valid' && stored.isNeeded) this.#allowVotes(stored);
+  }
+
+  #delete(stored: StoredBatch): void {
+    this.#enter(stored, 'obsolete');
+    this.#store.delete(stored);
+  }
+
+  #allowVotes(stored: StoredBatch): void {
+    const { batch } = stored;
+    if (!this.#canBecomeReady(stored.state, batch)) this.#store.keepForWindow(stored);
+    this.#dependencies.port.onVotable(batch.reference, batch.isConfig ? 'config' : 'batches');
+  }
+
+  /**
+   * Batches can share a register, for example those of two incarnations. The one that is proposed first gets it,
+   * and the next one when that has been ordered.
+   */
+  #attest({ batch: { reference }, state }: StoredBatch): void {
+    const { port } = this.#dependencies;
+    if (isUnordered(state) && !port.canTakeEffectNext(reference)) return;
+    const current = this.#attestations.inRegister(this.#options.self, reference);
+    if (current?.digest === reference.digest) return;
+    const isTaken = current !== undefined && port.canTakeEffect(current);
+    if (isTaken && !(isUnordered(state) && comesBefore(reference, current))) return;
+    const { origin, incarnation, number, digest } = reference;
+    const attestation = { kind: 'attest', origin, incarnation, number, digest } as const;
+    this.#attestations.add(this.#options.self, attestation);
+    port.attest(attestation);
+  }
+}

@@ -1,0 +1,146 @@
+/**
+ * Finds out whether the envelopes of a batch are valid: by the attestations of other replicas, or by verifying
+ * their signatures here when `verification-schedule.ts` says so. The origin of a batch counts as one attester,
+ * because it has verified the envelopes before it signed the batch.
+ */
+
+import type { ChannelSettings } from '../../ledger/config/settings.ts';
+import type { ReplicaId } from '../consensus/types.ts';
+import type { Attestations } from './attestations.ts';
+import type { Batch } from './batch.ts';
+import type { StoredBatch } from './batch-store.ts';
+import type { PayloadDependencies, PayloadOptions } from './port.ts';
+import { VerificationSchedule } from './verification-schedule.ts';
+
+/**
+ * `unknown`: the batch may be verified again later. `left-to-the-block`: so may this config, but a proposal with it
+ * gets a vote even now. All replicas validate a config once more when it is decided, at the agreed time.
+ */
+export type Verdict = 'valid' | 'invalid' | 'unknown' | 'left-to-the-block';
+
+/** Hashing a larger envelope at every replica takes longer than an attestation. */
+const loneEnvelopeBytesMax = 32 << 10;
+
+/** The replicas that verify a batch. In the fault model `crash` its origin is a weak quorum. */
+export function verifiersOf({
+  writers,
+  verify,
+  faultModel,
+}: ChannelSettings): PayloadOptions['verify'] {
+  const isOriginEnough = faultModel === 'crash' && verify === 'weak-quorum';
+  return writers === 'anyone' || isOriginEnough ? 'none' : verify;
+}
+
+export class BatchVerifier {
+  readonly #options: PayloadOptions;
+  readonly #dependencies: PayloadDependencies;
+  readonly #attestations: Attestations;
+  readonly #schedule: VerificationSchedule;
+
+  constructor(
+    options: PayloadOptions,
+    dependencies: PayloadDependencies,
+    attestations: Attestations,
+  ) {
+    this.#options = options;
+    this.#dependencies = dependencies;
+    this.#attestations = attestations;
+    this.#schedule = new VerificationSchedule(options, dependencies);
+  }
+
+  /** True if the batch is valid without a verification here, because b+1 other replicas say so. */
+  isAttested(batch: Batch): boolean {
+    if (this.#options.verify === 'all' && !batch.isConfig) return false;
+    return this.#countOtherAttesters(batch) > this.#options.faultModel.b;
+  }
+
+  /**
+   * Call for a batch that is valid here. True if the others need not wait for further attestations. Until then the
+   * primary cannot get it ordered, and must not be suspected whenever the verifiers have a backlog.
+   */
+  isValidForOthers(batch: Batch): boolean {
+    const { self, verify, faultModel } = this.#options;
+    if (verify === 'none' || batch.isConfig || this.isVerifiedByAll(batch)) return true;
+    const own = batch.reference.origin === self ? 0 : 1;
+    return own + this.#countOtherAttesters(batch) > faultModel.b;
+  }
+
+  /** Each replica verifies a batch of one small envelope, which is faster than waking it for an attestation. */
+  isVerifiedByAll({ reference, envelopes, isConfig }: Batch): boolean {
+    const isSmall = reference.count === 1 && envelopes.length <= loneEnvelopeBytesMax;
+    return isSmall && !isConfig && this.#options.verify === 'weak-quorum';
+  }
+
+  /** The origin, and the replicas other than this one that attest the batch. */
+  #countOtherAttesters({ reference: { digest, origin } }: Batch): number {
+    let count = 1;
+    for (const replica of this.#attestations.attestersOf(digest))
+      if (replica !== origin && replica !== this.#options.self) count++;
+    return count;
+  }
+
+  onAttestation(from: ReplicaId, origin: ReplicaId, stored: StoredBatch | undefined): void {
+    if (from !== origin) this.#schedule.onAttestation(from, origin, stored?.batch);
+  }
+
+  onStateChange({ batch, state }: StoredBatch): void {
+    if (state === 'held') this.#schedule.add(batch);
+    else this.#schedule.remove(batch);
+  }
+
+  /** True if this replica is to verify the held batch now. */
+  isDue({ batch, isNeeded }: StoredBatch): boolean {
+    if (batch.isConfig) return this.#schedule.takeConfigTurn(batch);
+    if (isNeeded || this.isVerifiedByAll(batch)) return true;
+    return this.#schedule.isDue(batch, this.#attestations.attestersOf(batch.reference.digest));
+  }
+
+  verify({ batch }: StoredBatch): Verdict | Promise<Verdict> {
+    if (batch.isConfig) return this.#validateConfig(batch);
+    const { reference, envelopes, lengths } = batch;
+    const rows = this.#dependencies.signatureVerifiers?.verify(
+      reference.origin,
+      envelopes,
+      lengths,
+    );
+    if (rows === undefined) {
+      this.#explain('batch not verified yet', 'the queue for signatures is full', batch);
+      return 'unknown';
+    }
+    if (rows instanceof Uint8Array) return this.#verdictOf(batch, rows);
+    const end = this.#schedule.beginVerification();
+    return rows.then((result) => {
+      end();
+      return this.#verdictOf(batch, result);
+    });
+  }
+
+  #verdictOf(batch: Batch, rows: Uint8Array): Verdict {
+    if (!rows.includes(0)) return 'valid';
+    this.#explain('batch rejected', 'an envelope is not valid', batch);
+    return 'invalid';
+  }
+
+  /**
+   * The verdict on a config depends on this replica's clock and connections, so it never proves its origin faulty.
+   * In the fault model `hybrid`, the vote of a single correct replica can bind all later views, and the config
+   * may have been valid by the clock of that replica. So the others must be able to vote for it, too, unless
+   * their verdict is one that changes with time.
+   */
+  #validateConfig(batch: Batch): Verdict {
+    const rejection = this.#dependencies.port.validateConfig(
+      batch.envelopes,
+      batch.reference.origin,
+    );
+    if (rejection === undefined) return 'valid';
+    this.#explain('config not valid', rejection, batch);
+    const mayChange = rejection === 'hazard' || rejection === 'restart-too-soon';
+    return this.#options.faultModel.name === 'hybrid' && !mayChange
+      ? 'left-to-the-block'
+      : 'unknown';
+  }
+
+  #explain(message: string, reason: string, { reference: { origin, number } }: Batch): void {
+    this.#dependencies.trace?.(message, { reason, origin, number });
+  }
+}

@@ -1,0 +1,45 @@
+/**
+ * Every batch carries the signature of its origin over the batch ID, and is stored only if that is valid
+ * (protocol.md §3.2). So any replica that holds a batch can give it to any other, and no replica can make a batch in
+ * the name of another. In the fault model `crash` no replica would, so batches are not signed there.
+ *
+ * Orderers before protocol 9 may have voted for a batch whose origin never signed it, and such a vote outlasts
+ * their upgrade. So in an epoch without the setting `strictBlocks`, a copy without a valid signature is stored as
+ * `unsigned` if it comes from the journal, or if b+1 replicas have voted for it. It only serves to complete
+ * their proposal: it is never attested, never proposed, and bans no replica.
+ */
+
+import type { Signer } from '../../ledger/crypto-interface.ts';
+import { type Batch, encodeBatchId, signatureOf, writeSignature } from './batch.ts';
+import type { PayloadDependencies, PayloadOptions } from './port.ts';
+
+type SignedBatch = Pick<Batch, 'reference' | 'bytes' | 'split'>;
+
+export function signBatch(
+  { faultModel, epoch }: PayloadOptions,
+  signer: Signer,
+  batch: Batch,
+): void {
+  if (faultModel.name !== 'crash')
+    writeSignature(batch, signer.sign(encodeBatchId(epoch, batch.reference)));
+}
+
+/** True if the batch comes from its origin. A valid signature is also compared with earlier ones, for evidence. */
+export function verifyOrigin(
+  { faultModel, epoch }: PayloadOptions,
+  { keys, equivocationDetector }: PayloadDependencies,
+  batch: SignedBatch,
+): boolean {
+  if (faultModel.name === 'crash') return true;
+  const { origin } = batch.reference;
+  const batchId = encodeBatchId(epoch, batch.reference);
+  const signature = signatureOf(batch);
+  if (signature.length === 0 || !keys[origin]!.verify(batchId, signature)) return false;
+  equivocationDetector.observeLater(origin, () => batchId, Uint8Array.from(signature));
+  return true;
+}
+
+/** True if correct replicas may hold batches without a valid signature in this epoch. */
+export function mayHaveUnsigned({ faultModel, strictBlocks }: PayloadOptions): boolean {
+  return faultModel.name === 'byzantine' && !strictBlocks;
+}
