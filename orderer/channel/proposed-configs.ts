@@ -10,6 +10,7 @@ import {
   largeChannelProtocolMin,
   versionGateOf,
 } from '../encoding/protocol-versions.ts';
+import { findRestartObstacle } from '../epoch/restart-pace.ts';
 import { createLedgerClock } from '../runtime/ledger-clock.ts';
 import type { ChannelDependencies } from './dependencies.ts';
 import type { Peers } from './peers.ts';
@@ -57,8 +58,15 @@ export class ProposedConfigs {
     findObstacle: (next: NextConfig) => string | undefined,
   ): ProposalRejection | undefined {
     const timeMs = this.#ledgerClock(this.#getAgreedMs()) + aheadMs;
-    const { crypto, epoch } = this.#dependencies;
-    return checkProposedUpdate(crypto, epoch.configBlock, envelope, timeMs, findObstacle);
+    const { crypto, epoch, configs } = this.#dependencies;
+    return checkProposedUpdate(
+      crypto,
+      epoch.configBlock,
+      envelope,
+      timeMs,
+      (next) =>
+        findRestartObstacle(configs.upTo(epoch.config.block), next, timeMs) ?? findObstacle(next),
+    );
   }
 
   #findVersionObstacle(next: NextConfig, peers: readonly ReplicaId[]): string | undefined {

@@ -5,7 +5,8 @@
  *
  * Recovery points or numbered incarnations, as in other protocols, would need rules in every phase,
  * whereas the epoch is part of everything that is signed anyway. The cost is that batches under way
- * are sealed again. So each orderer may restart only once in ten seconds.
+ * are sealed again. So each orderer may restart only once in ten seconds, and less often if it
+ * keeps doing so (`epoch/restart-pace.ts`).
  *
  * In the fault model `hybrid` the nonce is a new instance of the trusted counter, which replaces the
  * listed one. So the same request recovers a lost journal and a lost counter.
