@@ -69,7 +69,7 @@ export class BlocksStage {
   readonly certification: Certification;
   #state: ChannelState;
   /** Encoded channel states after sequences that can become checkpoints. */
-  readonly #states = new Map<Sequence, Uint8Array>();
+  readonly #states: Map<Sequence, Uint8Array>;
   /** The newest rebuild of the duplicate window, and the state that it is for. */
   #rebuild: { readonly state: ChannelState; readonly done: Promise<void> } | undefined;
   /**
@@ -81,12 +81,18 @@ export class BlocksStage {
   /** Chain heights after the newest sequences, by sequence mod 2W. */
   readonly #heights: Float64Array;
 
-  constructor(options: BlocksOptions, dependencies: BlocksDependencies, state: ChannelState) {
+  /** `states`: by sequence, the encoded channel states of the checkpoints that the journal has. */
+  constructor(
+    options: BlocksOptions,
+    dependencies: BlocksDependencies,
+    state: ChannelState,
+    states: ReadonlyMap<Sequence, Uint8Array> = new Map(),
+  ) {
     this.#options = options;
     this.#dependencies = dependencies;
     this.#state = state;
-    // After a restart, peers can request this state.
-    this.#states.set(state.sequence, state.encode());
+    // After a restart, peers can request these states.
+    this.#states = new Map(states).set(state.sequence, state.encode());
     this.#heights = new Float64Array(2 * options.window);
     const { bulk } = dependencies;
     this.duplicates = new DuplicateWindow(bulk, options.duplicateWindow, options.blockEnvelopesMax);

@@ -156,7 +156,7 @@ export class Stages {
     });
     this.payload = this.#makePayload();
     this.replica = this.#makeReplica(restored);
-    this.blocks = this.#makeBlocks(restored.channelState);
+    this.blocks = this.#makeBlocks(restored.channelState, recovered.states);
     this.deliver = previous?.deliver ?? new DeliverService(store);
     this.deliver.onReader = () => this.blocks.certification.demand.onReader();
     if (this.deliver.hasReaders) this.blocks.certification.demand.onReader();
@@ -287,7 +287,8 @@ export class Stages {
           this.#port.scheduleTurn();
         },
         fetch: (...wanted) => this.payload.fetch(...wanted),
-        catchUp: (certificate, from) => this.catchUp.start(certificate, from),
+        catchUp: (certificate, from) =>
+          this.catchUp.start(certificate, from, this.blocks.stateAt(certificate.sequence)),
         onAttestation: (from, attestation) => this.payload.onAttestation(from, attestation),
         persist: (record) => this.journalCompactor.append(record),
         report: (suspicion) => this.peers.reporter.reportSuspicion(suspicion),
@@ -296,8 +297,8 @@ export class Stages {
     });
   }
 
-  #makeBlocks(state: ChannelState): BlocksStage {
-    const { crypto, epoch, transport } = this.#dependencies;
+  #makeBlocks(state: ChannelState, states: RecoveredState['states']): BlocksStage {
+    const { crypto, epoch, journal, transport } = this.#dependencies;
     const { settings, consenters, faultModel } = epoch.config;
     return new BlocksStage(
       { ...this.#options, ...faultModel, ...settings },
@@ -315,10 +316,12 @@ export class Stages {
           onAssembled: (sequence) => this.#onAssembled(sequence),
           onCertified: (sequence) => this.#onCertified(sequence),
           onAppended: (sequence) => this.#onAppended(sequence),
-          onDurable: (sequence) => {
-            this.replica.input({ kind: 'certified', sequence });
-            this.#port.scheduleTurn();
-          },
+          // The core may then sign a checkpoint, whose state must be in the journal.
+          onDurable: (sequence) =>
+            journal.whenDurable(() => {
+              this.replica.input({ kind: 'certified', sequence });
+              this.#port.scheduleTurn();
+            }),
           sendSignature: (to, frame) => this.peers.send(to, frameKinds.blockSignature, frame),
           sendDemand: (frame) => this.peers.sendDemand(this.peers.others, frame),
           onInvalidSignature: (peer) =>
@@ -331,6 +334,7 @@ export class Stages {
         },
       },
       state,
+      states,
     );
   }
 
@@ -344,6 +348,7 @@ export class Stages {
 
   #onAssembled(assembled: AssembledSequence): AwaitedStages {
     const { sequence, height, tip, state, effective, rejection, isEpochEnd } = assembled;
+    if (state !== '') this.journalCompactor.appendState(sequence);
     const awaited = this.ownBatches.onDecided(effective, assembled.hasDuplicates, assembled.block);
     if (rejection !== undefined) this.ownBatches.onRejected(assembled.obsolete, rejection);
     if (this.carriers.isBusy)

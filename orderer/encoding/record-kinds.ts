@@ -5,7 +5,7 @@ export const recordKinds = {
   /** The two records that every protocol writes (`CommonRecord`). */
   stable: 6,
   recovering: 7,
-  /** The channel state after a checkpoint. Precedes the checkpoint's `stable` record. */
+  /** The channel state after a checkpoint. Precedes its signature, and its `stable` record. */
   state: 8,
   /** The config block that begins an epoch. All records before it are void. */
   epochStart: 9,

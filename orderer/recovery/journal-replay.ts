@@ -13,6 +13,8 @@ import type { JournalRecord } from '../journal/journal.ts';
 export type ReplayedState = {
   /** The channel state at the newest stable checkpoint; undefined at the start of the epoch. */
   readonly stableState: Uint8Array | undefined;
+  /** By sequence: that state, and those of later checkpoints that this replica may have signed. */
+  readonly states?: ReadonlyMap<number, Uint8Array>;
   /** The records of the protocol. */
   readonly core: readonly Tagged[];
   readonly batches: readonly { readonly bytes: Uint8Array; readonly sequence: number }[];
@@ -96,6 +98,6 @@ export class JournalReplay {
     const stableState = stable && this.#states.get(stable.sequence);
     if (stable !== undefined && stableState === undefined)
       throw new Error(`the journal lacks the state of checkpoint ${stable.sequence}`);
-    return { stableState, core, batches: this.#batches };
+    return { stableState, states: this.#states, core, batches: this.#batches };
   }
 }

@@ -39,13 +39,21 @@ export class JournalCompactor {
   append(record: Tagged): void {
     if (isStable(record)) {
       const { sequence } = record.certificate;
-      const state = this.#port.stateAt(sequence);
-      assert(state !== undefined, 'the state of a stable checkpoint is in memory');
-      this.#journal.append(recordKinds.state, sequence, 0, [state]);
+      this.appendState(sequence);
       this.#checkpointSequence = sequence;
     }
     if (this.#journal.mode === 'memory') this.#journal.postpone(() => this.#write(record));
     else this.#write(record);
+  }
+
+  /**
+   * Also call before a checkpoint is signed. Its signers may be the only replicas that have reached it, so they must
+   * be able to continue from it after a restart, and to give its state to the others.
+   */
+  appendState(sequence: number): void {
+    const state = this.#port.stateAt(sequence);
+    assert(state !== undefined, 'the state of a checkpoint is in memory');
+    this.#journal.append(recordKinds.state, sequence, 0, [state]);
   }
 
   /** `keptUntil`: the record is trimmed with this sequence, and not with its own. */
