@@ -90,8 +90,13 @@ export function createLookups(
   }
 
   /** The index names candidates; their short IDs and the envelopes themselves decide. */
-  async function transaction(envelopeId: Uint8Array): Promise<Place | undefined> {
+  async function transaction(
+    envelopeId: Uint8Array,
+    from = 0,
+    to = Number.POSITIVE_INFINITY,
+  ): Promise<Place | undefined> {
     for (const block of await transactions.find(envelopeId)) {
+      if (block < from || block >= to) continue;
       const waiting = store.waiting.get(block);
       const [shortIds] = waiting
         ? [shortIdsOf(waiting.summary)]
@@ -133,6 +138,7 @@ export function createLookups(
     findBlockByTime,
     findBlocksByCreator,
     transaction,
+    unindexedBlocks: () => transactions.missingBlocks,
     mayHave,
     fixedFilters,
   };

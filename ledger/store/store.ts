@@ -137,10 +137,16 @@ export interface Lookups {
   /** The number of the block with this header hash; undefined if there is none. */
   numberOf(headerHash: Digest): Promise<BlockNumber | undefined>;
   /**
-   * The position of the envelope with this envelope ID, anywhere in the chain; undefined if there
-   * is none.
+   * The first position of the envelope with this envelope ID; undefined if there is none. By default the whole
+   * chain is searched, and otherwise the blocks from `from` up to, and without, `to`.
    */
-  transaction(envelopeId: Uint8Array): Promise<Place | undefined>;
+  transaction(
+    envelopeId: Uint8Array,
+    from?: BlockNumber,
+    to?: BlockNumber,
+  ): Promise<Place | undefined>;
+  /** The damaged blocks whose transactions are not found until they are repaired. */
+  unindexedBlocks(): ReadonlySet<BlockNumber>;
   /**
    * For each of `count` envelope IDs, sets `maybe[i]` to 0 if it is certainly not in the chain,
    * else to 1. Reads memory only. Returns the number of ones; `transaction` gives the exact answer

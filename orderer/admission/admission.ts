@@ -43,7 +43,7 @@ export class Admission {
   readonly #incoming = { envelopes: 0, bytes: 0 };
   /** Set between two epochs. */
   #pause: { readonly over: Promise<undefined>; readonly end: () => void } | undefined;
-  readonly #resubmitter = new Resubmitter((list) =>
+  readonly resubmitter = new Resubmitter((list) =>
     this.submit(list, { wait: 'admitted', timeoutMs: 0 }),
   );
   /** Reads the chain of the current epoch. */
@@ -75,17 +75,17 @@ export class Admission {
     this.#dependencies = dependencies;
     this.#pause?.end();
     this.#pause = undefined;
-    this.#resubmitter.takeOver(pool);
+    this.resubmitter.takeOver(pool);
     this.tick();
   }
 
   /** True while there is work that depends on ticks. */
   get isBusy(): boolean {
-    return this.#resubmitter.isBusy;
+    return this.resubmitter.isBusy;
   }
 
   tick(): void {
-    if (this.isBusy) this.#resubmitter.resubmit().catch(this.#dependencies.onFatal);
+    if (this.isBusy) this.resubmitter.resubmit().catch(this.#dependencies.onFatal);
   }
 
   /** Envelopes that wait for the next epoch or for the verification of their signatures. */
@@ -242,6 +242,7 @@ export class Admission {
   ): Promise<void> {
     const dependencies = this.#dependencies;
     const { chain, rows } = dependencies;
+    const searchedHeight = chain.storedHeight();
     const { places, newRows } = await findPlaces(chain, [...defects.keys()], result);
     for (const [row, place] of places) result.markOrdered(row, place);
     const conflicts = await findConflicts(chain, list, places, options.timeoutMs);
@@ -260,7 +261,7 @@ export class Admission {
       if (isOutdated) result.reject(row, 'pool-full');
       else if (defect !== undefined) result.reject(row, defect);
       else if (rows.code[row] === validationCodes.valid)
-        admitRun(this.#dependencies, list, row, row + 1, result);
+        admitRun(this.#dependencies, list, row, row + 1, result, searchedHeight);
       else admitConfig(this.#dependencies, list, row, result, true);
     }
     this.#dependencies.onAdmitted();

@@ -182,7 +182,7 @@ export function admitConfig(
 
 /**
  * Adds rows [from, to), which are valid and not in the chain, to the open batch and its
- * successors.
+ * successors. `searchedHeight`: the height of the ledger when the search for them began.
  */
 export function admitRun(
   dependencies: AdmissionDependencies,
@@ -190,6 +190,7 @@ export function admitRun(
   from: number,
   to: number,
   result: SubmissionResult,
+  searchedHeight = dependencies.chain.storedHeight(),
 ): void {
   const { rows, pool, sealOpenBatch } = dependencies;
   let at = from;
@@ -207,6 +208,7 @@ export function admitRun(
     const pending = pool.openBatch;
     if (pool.hasRoom(bytes, count) && pool.add(list, rows, at, count)) {
       pending.markAwaited(result.awaited);
+      pending.searchedHeight = Math.min(pending.searchedHeight, searchedHeight);
       result.addRun(at, at + count, pending);
       at += count;
     } else if (count > 1) {

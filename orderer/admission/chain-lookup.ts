@@ -18,6 +18,8 @@ export interface ChainView {
 export interface ChainLookup
   extends ChainView,
     Pick<Store, 'mayHave' | 'fixedFilters' | 'transaction'> {
+  /** Number of blocks that `mayHave` and `transaction` search. */
+  storedHeight(): number;
   /**
    * Resolves to the envelopes of a block once it is certified here; to undefined after the
    * time-out, or if the block cannot be read.

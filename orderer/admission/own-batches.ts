@@ -11,6 +11,7 @@ import type { UnhashedBatch, UnsealedBatch } from '../payload/batch.ts';
 import { type EnvelopePool, largeBatchEnvelopes } from './envelope-pool.ts';
 import type { Gathering } from './gathering.ts';
 import type { AwaitedStages, PendingBatch } from './pending-batch.ts';
+import type { Resubmission } from './resubmission.ts';
 
 export type OwnBatchesOptions = {
   readonly self: ReplicaId;
@@ -23,6 +24,12 @@ export type OwnBatchesOptions = {
   /** Own batches that may be sealed and not decided. */
   readonly undecidedBatchesMax: number;
 };
+
+type CreateBatch = (
+  number: number,
+  unsealed: UnsealedBatch,
+  searchedHeight: number,
+) => UnhashedBatch;
 
 type GatheringView = Pick<Gathering, 'isOpen' | 'holds' | 'endHold'>;
 
@@ -50,7 +57,7 @@ export class OwnBatches {
   readonly #options: OwnBatchesOptions;
   readonly #pool: EnvelopePool;
   readonly #gathering: GatheringView;
-  readonly #createBatch: (number: number, unsealed: UnsealedBatch) => UnhashedBatch;
+  readonly #createBatch: CreateBatch;
   readonly #broadcast: (batch: UnhashedBatch, pending: PendingBatch) => void;
   #nextNumber = 1;
 
@@ -62,7 +69,7 @@ export class OwnBatches {
     options: OwnBatchesOptions,
     pool: EnvelopePool,
     gathering: GatheringView,
-    createBatch: (number: number, unsealed: UnsealedBatch) => UnhashedBatch,
+    createBatch: CreateBatch,
     broadcast: (batch: UnhashedBatch, pending: PendingBatch) => void,
   ) {
     this.#options = options;
@@ -93,7 +100,11 @@ export class OwnBatches {
   sealOpenBatch(): boolean {
     const oldest = this.#pool.oldestUndecided ?? this.#nextNumber;
     if (this.#nextNumber - oldest >= this.#options.undecidedBatchesMax) return false;
-    const batch = this.#createBatch(this.#nextNumber++, this.#pool.unsealedBatch());
+    const batch = this.#createBatch(
+      this.#nextNumber++,
+      this.#pool.unsealedBatch(),
+      this.#pool.openBatch.searchedHeight,
+    );
     this.#gathering.endHold();
     this.#broadcast(batch, this.#pool.markSealed(batch));
     return true;
@@ -123,6 +134,21 @@ export class OwnBatches {
       this.#pool.markDecided(pending);
     }
     return awaited;
+  }
+
+  /**
+   * Takes those of these batches out of the pool whose clients have no result yet, so that their envelopes can be
+   * admitted again.
+   */
+  takeBack(references: readonly BatchNumber[]): Resubmission[] {
+    const undecided = this.#pendingBatches(references).filter(
+      ({ progress }) => progress === 'admitted',
+    );
+    return undecided.map((pending) => {
+      const list = this.#pool.encodeEnvelopes(pending);
+      this.#pool.release(pending);
+      return { pending, list };
+    });
   }
 
   /**
@@ -164,7 +190,7 @@ export class OwnBatches {
     this.#pool.release(pending);
   }
 
-  #pendingBatches(references: readonly Reference[]): PendingBatch[] {
+  #pendingBatches(references: readonly BatchNumber[]): PendingBatch[] {
     const { self, incarnation } = this.#options;
     const batches: PendingBatch[] = [];
     for (const reference of references) {

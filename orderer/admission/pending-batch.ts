@@ -15,6 +15,8 @@ export class PendingBatch {
   count = 0;
   bytes = 0;
   ageTicks = 0;
+  /** Admission has found none of its envelopes in the blocks below this height. */
+  searchedHeight = Number.MAX_SAFE_INTEGER;
   /** Wall clock, ms. */
   sealedAtMs = 0;
   /** Undefined while this is the open batch. */

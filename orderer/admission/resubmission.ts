@@ -1,14 +1,14 @@
 /**
- * Resubmits envelopes that were admitted under an earlier config and not certified, so that the
- * config in force validates them. Clients that wait for the old batch get the result of the new
- * ones.
+ * Submits envelopes again that were admitted and are in no block: those of an earlier config, which the config
+ * in force must validate, and those of a stale batch (`blocks/stale-batches.ts`). Clients that wait for the old
+ * batch get the result of the new ones.
  */
 import type { RejectionCode } from '../../api/json-types.ts';
 import type { EnvelopePool } from './envelope-pool.ts';
 import type { PendingBatch } from './pending-batch.ts';
 import type { SubmissionResult } from './submission-result.ts';
 
-type Resubmission = { readonly pending: PendingBatch; readonly list: Uint8Array };
+export type Resubmission = { readonly pending: PendingBatch; readonly list: Uint8Array };
 
 /** Rejections that are worth retrying. */
 const retryableRejections: readonly RejectionCode[] = ['pool-full', 'catching-up'];
@@ -25,6 +25,10 @@ export class Resubmitter {
   /** True while envelopes wait for the next tick. */
   get isBusy(): boolean {
     return this.#waiting.length > 0;
+  }
+
+  add(resubmissions: readonly Resubmission[]): void {
+    this.#waiting.push(...resubmissions);
   }
 
   /** Takes over all uncertified envelopes of the last epoch's pool, for the next `resubmit`. */

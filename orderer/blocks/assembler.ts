@@ -9,7 +9,7 @@ import { headerDer } from '../../ledger/block.ts';
 import { consenterMetadata, metadataValue } from '../../ledger/certificate.ts';
 import type { ConfigRejection } from '../../ledger/config/config.ts';
 import type { BlockHeader } from '../../ledger/types.ts';
-import type { Decision, Reference } from '../consensus/types.ts';
+import type { Decision, Digest, Reference } from '../consensus/types.ts';
 import { fromHex } from '../encoding/bytes.ts';
 import { readDigest } from '../encoding/hex.ts';
 import type { Batch } from '../payload/batch.ts';
@@ -17,6 +17,7 @@ import type { Services } from '../services/services.ts';
 import { type BlockContent, BlockJobs, type BlockJobsDependencies } from './block-jobs.ts';
 import type { ChannelState } from './channel-state.ts';
 import type { DuplicateWindow } from './duplicate-window.ts';
+import type { StaleBatches } from './stale-batches.ts';
 
 /** A block that is decided and not certified yet. */
 export type DecidedBlock = {
@@ -41,6 +42,8 @@ export type AssemblyResult = {
   readonly decision: Decision;
   /** Batches that take effect. */
   readonly effective: readonly Reference[];
+  /** Those of them whose envelopes are left out (`stale-batches.ts`). */
+  readonly stale: readonly Reference[];
   readonly block: DecidedBlock | undefined;
   /** True if envelopes were left out because the chain has them already. */
   readonly hasDuplicates: boolean;
@@ -54,10 +57,13 @@ export type AssemblerDependencies = BlockJobsDependencies &
     validateConfig(envelope: Uint8Array, timeMs: number): ConfigRejection['code'] | undefined;
   };
 
+const noDigests: ReadonlySet<Digest> = new Set();
+
 export class Assembler {
   readonly #dependencies: AssemblerDependencies;
   readonly #duplicates: DuplicateWindow;
   readonly #state: () => ChannelState;
+  readonly #staleBatches: StaleBatches | undefined;
   readonly #waiting: Decision[] = [];
   readonly #jobs: BlockJobs | undefined;
 
@@ -65,7 +71,10 @@ export class Assembler {
     dependencies: AssemblerDependencies,
     duplicates: DuplicateWindow,
     state: () => ChannelState,
+    /** Only with the channel setting `strictBlocks`. */
+    staleBatches?: StaleBatches,
   ) {
+    this.#staleBatches = staleBatches;
     this.#dependencies = dependencies;
     this.#duplicates = duplicates;
     this.#state = state;
@@ -104,23 +113,29 @@ export class Assembler {
     );
   }
 
-  /** Assembles the next decision. Undefined if there is none, or it waits for payload or a job. */
+  /** Assembles the next decision. Undefined if there is none, or it waits for payload, a job or the ledger. */
   assembleNext(): AssemblyResult | undefined {
     const decision = this.#waiting[0];
     if (decision === undefined || this.missingBatches().length > 0) return undefined;
     if (this.#jobs?.prepare(this.#waiting)) return undefined;
+    const staleDigests = this.#findStale(decision);
+    if (staleDigests === undefined) return undefined;
     this.#waiting.shift();
     const { bulk, bufferPool, validateConfig, port } = this.#dependencies;
     const state = this.#state();
     const { proposal } = decision;
     const effective = state.advance(proposal);
-    const batches = effective.map(({ digest }) => port.getBatch(digest) as Batch);
+    const stale = effective.filter(({ digest }) => staleDigests.has(digest));
+    const batches = effective
+      .filter(({ digest }) => !staleDigests.has(digest))
+      .map(({ digest }) => port.getBatch(digest) as Batch);
     const [first] = batches;
-    if (first === undefined) return { decision, effective, block: undefined, hasDuplicates: false };
+    if (first === undefined)
+      return { decision, effective, stale, block: undefined, hasDuplicates: false };
     const isConfig = proposal.content === 'config';
     const rejection = isConfig ? validateConfig(first.envelopes, state.timeMs) : undefined;
     if (rejection !== undefined) {
-      return { decision, effective: [], block: undefined, hasDuplicates: false, rejection };
+      return { decision, effective: [], stale, block: undefined, hasDuplicates: false, rejection };
     }
     const number = state.chain.height;
     const assembled =
@@ -131,7 +146,7 @@ export class Assembler {
     const hasDuplicates = assembled.count < envelopeCount;
     if (assembled.count === 0) {
       if (buffer !== undefined) bufferPool.release(buffer);
-      return { decision, effective, block: undefined, hasDuplicates };
+      return { decision, effective, stale, block: undefined, hasDuplicates };
     }
     this.#duplicates.addNewest(assembled.envelopeIds);
     const header = { number, previousHash: fromHex(state.chain.tip), dataHash: assembled.dataHash };
@@ -155,7 +170,17 @@ export class Assembler {
       timeMs: state.timeMs,
       buffer,
     };
-    return { decision, effective, block, hasDuplicates };
+    return { decision, effective, stale, block, hasDuplicates };
+  }
+
+  /** All replicas hold the batches whose numbers may take effect, and may or may not hold the others. */
+  #findStale(decision: Decision): ReadonlySet<Digest> | undefined {
+    if (this.#staleBatches === undefined) return noDigests;
+    const state = this.#state();
+    const batches = decision.proposal.references
+      .filter((reference) => state.canTakeEffect(reference))
+      .map(({ digest }) => this.#dependencies.port.getBatch(digest) as Batch);
+    return this.#staleBatches.find(decision, batches, state.chain);
   }
 
   #join(batches: readonly Batch[], number: number): BlockContent {

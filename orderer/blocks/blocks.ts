@@ -3,6 +3,7 @@
  * from them. Next step: `certification.ts` signs and certifies the blocks, and appends them.
  */
 import { strict as assert } from 'node:assert';
+import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type {
   Assembly,
@@ -24,12 +25,13 @@ import {
 } from './certification.ts';
 import { ChannelState } from './channel-state.ts';
 import { DuplicateWindow, readNewestEnvelopeIds } from './duplicate-window.ts';
+import { StaleBatches } from './stale-batches.ts';
 
 export type BlocksOptions = CertificationOptions & {
   readonly checkpointInterval: number;
   readonly duplicateWindow: number;
   readonly blockEnvelopesMax: number;
-};
+} & Pick<ChannelSettings, 'pruning' | 'strictBlocks'>;
 
 export type BlocksDependencies = AssemblerDependencies &
   CertificationDependencies & { readonly port: BlocksPort };
@@ -41,6 +43,8 @@ export type AssembledSequence = Required<Assembly> & {
     | undefined;
   /** True if envelopes were left out because the chain had them already. */
   readonly hasDuplicates: boolean;
+  /** The batches that took effect without their envelopes. */
+  readonly stale: readonly Reference[];
   /** Why the config in this sequence is invalid, if it is. */
   readonly rejection?: AssemblyResult['rejection'];
 };
@@ -65,6 +69,7 @@ export class BlocksStage {
   readonly #dependencies: BlocksDependencies;
   /** Envelope IDs of the newest blocks → (block, index). */
   readonly duplicates: DuplicateWindow;
+  readonly #staleBatches: StaleBatches | undefined;
   readonly #assembler: Assembler;
   readonly certification: Certification;
   #state: ChannelState;
@@ -96,7 +101,15 @@ export class BlocksStage {
     this.#heights = new Float64Array(2 * options.window);
     const { bulk } = dependencies;
     this.duplicates = new DuplicateWindow(bulk, options.duplicateWindow, options.blockEnvelopesMax);
-    this.#assembler = new Assembler(dependencies, this.duplicates, () => this.#state);
+    this.#staleBatches = options.strictBlocks
+      ? new StaleBatches(options, dependencies, this.duplicates)
+      : undefined;
+    this.#assembler = new Assembler(
+      dependencies,
+      this.duplicates,
+      () => this.#state,
+      this.#staleBatches,
+    );
     this.certification = new Certification(options, dependencies);
   }
 
@@ -181,7 +194,14 @@ export class BlocksStage {
   /** Assembles, signs and certifies blocks as far as payload and signatures allow. */
   advance(): void {
     if (this.hasDecisions && !this.#hasConflict) this.#assemble();
+    const awaitsCertificates = this.#awaitsCertificates();
+    if (awaitsCertificates) this.certification.demand.onReader();
     if (!this.#hasConflict) this.certification.advance();
+    if (awaitsCertificates && !this.#awaitsCertificates()) this.#dependencies.port.scheduleTurn();
+  }
+
+  #awaitsCertificates(): boolean {
+    return this.hasDecisions && this.#staleBatches?.awaitsCertificates(this.#state.chain) === true;
   }
 
   #assemble(): void {
@@ -196,7 +216,7 @@ export class BlocksStage {
       next !== undefined;
       next = this.#assembler.assembleNext()
     ) {
-      const { decision, effective, block, hasDuplicates, rejection } = next;
+      const { decision, effective, stale, block, hasDuplicates, rejection } = next;
       const { sequence, proposal } = decision;
       const { chain } = this.#state;
       this.#heights[sequence % this.#heights.length] = chain.height;
@@ -206,6 +226,7 @@ export class BlocksStage {
         tip: chain.tip,
         state: this.#recordCheckpointState(),
         effective,
+        stale,
         obsolete: proposal.references.filter(
           (reference) =>
             !effective.includes(reference) && !this.#state.canTakeEffectNext(reference),
@@ -234,7 +255,7 @@ export class BlocksStage {
     }
     if (!this.hasDecisions) return;
     const missing = this.#assembler.missingBatches();
-    if (missing.length === 0) return; // The end of its job starts the next turn.
+    if (missing.length === 0) return; // The end of a job or a search starts the next turn.
     const reason = 'batches are missing';
     const sequence = this.#state.sequence + 1;
     trace?.('decision not assembled', { reason, sequence, batches: missing.length });

@@ -25,6 +25,7 @@ export class DuplicateWindow {
   /** Position of the oldest ID. */
   #oldest = 0;
   #count = 0;
+  #blockCount = 0;
 
   /**
    * The table has room for one more block, since a new one is added before the oldest are removed.
@@ -61,6 +62,12 @@ export class DuplicateWindow {
     }
     this.#blockCounts[at] = count;
     this.#count += count;
+    this.#blockCount++;
+  }
+
+  /** The window covers this many of the newest blocks. */
+  get blockCount(): number {
+    return this.#blockCount;
   }
 
   #removeOldestBlock(): void {
@@ -71,6 +78,7 @@ export class DuplicateWindow {
     if (untilEnd < count) this.table.remove(this.#ring, 0, count - untilEnd);
     this.#oldest = (this.#oldest + count) % max;
     this.#count -= count;
+    this.#blockCount--;
   }
 
   clear(): void {

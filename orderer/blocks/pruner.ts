@@ -2,8 +2,9 @@
  * Deletes the oldest blocks of the ledger by age or size. Whatever the limits are, it keeps:
  *
  * - block 0, the config blocks, and the block before each (`orderer/epoch/chain-start.ts`)
- * - the blocks from the stable checkpoint on, and the duplicate window before that checkpoint. An
- *   orderer needs them to continue after a start, and so does one that catches up from this one.
+ * - the blocks from the stable checkpoint on, and before that checkpoint the duplicate window and the blocks
+ *   that `stale-batches.ts` searches. An orderer needs them to continue after a start, and so does one that
+ *   catches up from this one.
  *
  * The channel must allow pruning, although each orderer has its own limits. All orderers must find the
  * same duplicates, so the window may not grow over blocks that some have deleted, and only a rule for
@@ -93,14 +94,15 @@ export class Pruner {
    */
   async #findFirstNeeded(): Promise<BlockNumber> {
     const { store, configs } = this.#dependencies;
-    const { window, duplicateWindow } = configs.at(store.durableHeight).settings;
+    const { window, duplicateWindow, strictBlocks } = configs.at(store.durableHeight).settings;
+    const horizon = store.durableHeight - (strictBlocks ? 3 : 2) * window;
     let envelopes = 0;
     for (let to = store.durableHeight - 2 * window; to > store.oldest; to -= recordsPerRead) {
       const from = Math.max(store.oldest, to - recordsPerRead);
       const records = await store.records(from, to - from);
       for (let number = to - 1; number >= from; number--) {
         envelopes += records[number - from]?.count ?? 0;
-        if (envelopes > duplicateWindow) return number;
+        if (envelopes > duplicateWindow) return Math.max(store.oldest, Math.min(number, horizon));
       }
     }
     return store.oldest;

@@ -1,6 +1,7 @@
 /** Connects `catch-up/` to the stages of a channel, which continue from the state that it fetches. */
 
 import type { NewBlock } from '../../ledger/store/store.ts';
+import type { Admission } from '../admission/admission.ts';
 import type { OwnBatches } from '../admission/own-batches.ts';
 import type { BlocksStage } from '../blocks/blocks.ts';
 import { CatchUp } from '../catch-up/catch-up.ts';
@@ -13,6 +14,7 @@ import type { ChannelDependencies, TurnPort } from './dependencies.ts';
 import type { Peers } from './peers.ts';
 
 type AffectedStages = {
+  readonly admission: Admission;
   readonly blocks: BlocksStage;
   readonly conflict: ChainConflict;
   readonly epochHandover: EpochHandover;
@@ -39,6 +41,9 @@ export function createCatchUp(
     const isValid = await blocks.installState(certificate, state);
     if (!isValid || port.isClosed()) return;
     const dropped = payload.life.onStateTransfer(certificate.sequence);
+    // An own batch may have been stale in one of the skipped sequences.
+    if (epoch.config.settings.strictBlocks)
+      stages.admission.resubmitter.add(ownBatches.takeBack(dropped));
     ownBatches.onStateTransfer((batch) => blocks.state.canTakeEffect(batch));
     const { lastConfigBlock } = blocks.state.chain;
     const isEpochEnd = lastConfigBlock > epoch.config.block;

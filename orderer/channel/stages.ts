@@ -134,7 +134,7 @@ export class Stages {
       { ...options, ...settings, undecidedBatchesMax: settings.window / 2 },
       this.pool,
       this.gathering,
-      (number, unsealed) => this.sealer.encode(number, unsealed),
+      (...unsealed) => this.sealer.encode(...unsealed),
       (batch, pending) => {
         if (pending.isAwaited('certified')) this.blocks.certification.demand.onClient();
         this.#batchTimer.onFilled();
@@ -204,6 +204,7 @@ export class Stages {
         fixedFilters: () => store.fixedFilters(),
         transaction: (envelopeId) => store.transaction(envelopeId),
         height: () => this.blocks.certification.certifiedHeight,
+        storedHeight: () => store.height,
         envelopes: (block, timeoutMs) => this.deliver.envelopes(block, timeoutMs),
       },
     };
@@ -348,11 +349,14 @@ export class Stages {
 
   #onAssembled(assembled: AssembledSequence): AwaitedStages {
     const { sequence, height, tip, state, effective, rejection, isEpochEnd } = assembled;
+    if (assembled.stale.length > 0)
+      this.admission.resubmitter.add(this.ownBatches.takeBack(assembled.stale));
     if (state !== '') this.journalCompactor.appendState(sequence);
     const awaited = this.ownBatches.onDecided(effective, assembled.hasDuplicates, assembled.block);
     if (rejection !== undefined) this.ownBatches.onRejected(assembled.obsolete, rejection);
     if (this.carriers.isBusy)
-      for (const { digest } of effective) this.carriers.onDecided(this.payload.get(digest)!);
+      for (const { digest } of effective.filter((each) => !assembled.stale.includes(each)))
+        this.carriers.onDecided(this.payload.get(digest)!);
     // A batch that is stored here and was proposed without effect is in both lists.
     const dropped = assembled.obsolete.concat(this.payload.life.onOrdered(effective, sequence));
     if (dropped.length > 0) {

@@ -35,9 +35,11 @@ export class BatchSealer {
   }
 
   /** The batch takes over the buffer of the envelopes. */
-  encode(number: number, unsealed: UnsealedBatch): UnhashedBatch {
+  encode(number: number, unsealed: UnsealedBatch, searchedHeight: number): UnhashedBatch {
     const { epoch, self: origin, incarnation, metrics } = this.#dependencies;
-    const header = { origin, incarnation, number, configSequence: epoch.config.sequence };
+    const { settings, sequence } = epoch.config;
+    const configSequence = settings.strictBlocks ? searchedHeight : sequence;
+    const header = { origin, incarnation, number, configSequence };
     metrics.count('batches');
     return encodeBatch(epoch.id, header, unsealed);
   }

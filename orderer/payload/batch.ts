@@ -52,6 +52,8 @@ export type Batch = {
   readonly envelopesHash: Uint8Array;
   /** Envelope IDs, 32 bytes each. They may lie in `buffer`, too. */
   readonly envelopeIds: Uint8Array;
+  /** With `strictBlocks`: its origin has found none of the envelopes in the blocks below this height. */
+  readonly searchedHeight: number;
   /** True if the batch consists of one config envelope. */
   readonly isConfig: boolean;
   /** The buffer to release to the `BufferPool`. */
@@ -135,6 +137,7 @@ export function encodeBatch(
     lengths: bytes.subarray(headerBytes, split - trailerBytes),
     envelopes,
     envelopeIds,
+    searchedHeight: header.configSequence,
     isConfig: unsealed.isConfig === true,
     buffer,
   };
@@ -146,7 +149,8 @@ export function hashBatch(
   unhashed: UnhashedBatch,
   envelopesHash = copyBytes(bulk.sha256(unhashed.envelopes)),
 ): Batch {
-  const { bytes, split, lengths, envelopes, envelopeIds, isConfig, buffer } = unhashed;
+  const { bytes, split, lengths, envelopes, envelopeIds, searchedHeight, isConfig, buffer } =
+    unhashed;
   const count = lengths.length / 4;
   const trailerOffset = split - trailerBytes;
   const digest = batchDigest(bulk, envelopesHash, bytes.subarray(0, trailerOffset));
@@ -168,6 +172,7 @@ export function hashBatch(
     envelopes,
     envelopesHash,
     envelopeIds,
+    searchedHeight,
     isConfig,
     buffer,
   };
@@ -179,10 +184,6 @@ export function writeSignature({ bytes, split }: BatchBytes, signature: Uint8Arr
   bytes[split - trailerBytes] = signature.length;
   bytes.set(signature, split - trailerBytes + 2);
 }
-
-/** True if the batch has a signature, which may be invalid. */
-export const isSigned = ({ bytes, split }: BatchBytes): boolean =>
-  signatureLength(bytes, split) > 0;
 
 /** The origin's signature over the batch ID, not copied. */
 export function signatureOf({ bytes, split }: BatchBytes): Uint8Array {
@@ -252,7 +253,7 @@ export function readBatch(
  */
 export function batchIn(
   buffer: Uint8Array,
-  { reference, split, envelopesHash }: ReceivedBatch,
+  { reference, configSequence, split, envelopesHash }: ReceivedBatch,
   envelopeIds: Uint8Array,
 ): Batch {
   const bytes = buffer.subarray(0, split + reference.bytes);
@@ -266,6 +267,7 @@ export function batchIn(
     envelopes,
     envelopesHash,
     envelopeIds,
+    searchedHeight: configSequence,
     isConfig: false,
     buffer,
   };

@@ -60,6 +60,8 @@ function createBlocks(store: Store, port: Partial<BlocksPort> = {}): BlocksStage
   return new BlocksStage(
     {
       self: 0,
+      strictBlocks: false,
+      pruning: 'forbidden',
       tickMs: 10,
       viewTimeoutTicks: 15,
       ...byzantineFaultModel(n),

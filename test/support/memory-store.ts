@@ -141,7 +141,11 @@ function open(crypto: Crypto, options: MemoryStoreOptions, chain: KeptBlock[]): 
       return blocks;
     },
     numberOf: async (headerHash) => numbers.get(headerHash),
-    transaction: async (envelopeId) => places.get(hex(envelopeId)),
+    async transaction(envelopeId, from = 0, to = Number.POSITIVE_INFINITY) {
+      const place = places.get(hex(envelopeId));
+      return place && place.block >= from && place.block < to ? place : undefined;
+    },
+    unindexedBlocks: () => new Set(),
     fixedFilters: () => ({ height: 0, filters: [] }),
     mayHave(envelopeIds, count, maybe) {
       let found = 0;

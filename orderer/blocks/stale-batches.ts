@@ -1,0 +1,175 @@
+/**
+ * Makes sure that no block repeats a transaction that has left the duplicate window (protocol.md §4). This is a rule
+ * of the channel setting `strictBlocks`, and all replicas reach the same result.
+ *
+ * A decided batch is *stale* if the ledger has one of its envelopes below the window. It then takes effect without
+ * any of its envelopes, and a correct origin admits them again. The filters of the ledger rule out nearly all
+ * envelopes without a read. To bound the reads that a faulty origin can cause, the search ends at its first stale batch
+ * in a proposal, and its further batches there count as stale, too.
+ *
+ * If the channel allows pruning, only the blocks from a *horizon* on are searched, because every orderer keeps those.
+ * For the older ones a batch names the height up to which its origin has searched its own ledger, and is stale if
+ * that is below the horizon. A faulty origin can name any height. So it can repeat what lies below the horizon.
+ */
+
+import type { ChannelSettings } from '../../ledger/config/settings.ts';
+import type { Decision, Digest, ReplicaId } from '../consensus/types.ts';
+import type { Batch } from '../payload/batch.ts';
+import type { Services } from '../services/services.ts';
+import type { ChainTip } from './channel-state.ts';
+import type { DuplicateWindow } from './duplicate-window.ts';
+
+export type StaleBatchesOptions = Pick<ChannelSettings, 'pruning' | 'window'> & {
+  readonly n: number;
+};
+
+export type StaleBatchesDependencies = Pick<Services, 'onFatal' | 'trace'> & {
+  readonly store: Pick<
+    Services['store'],
+    'height' | 'oldest' | 'mayHave' | 'transaction' | 'unindexedBlocks'
+  >;
+  readonly port: { scheduleTurn(): void };
+};
+
+/** Blocks from `from` up to, and without, `to`. */
+type BlockRange = { readonly from: number; readonly to: number };
+
+/** A batch, and those of its envelope IDs that the filters of the ledger do not rule out. */
+type Suspect = { readonly batch: Batch; readonly envelopeIds: readonly Uint8Array[] };
+
+/** Lookups that run at a time, after the first one of a batch. */
+const concurrentLookupsMax = 16;
+
+const none: ReadonlySet<Digest> = new Set();
+
+const digestsOf = (batches: readonly Batch[]): ReadonlySet<Digest> =>
+  new Set(batches.map(({ reference }) => reference.digest));
+
+export class StaleBatches {
+  readonly #options: StaleBatchesOptions;
+  readonly #dependencies: StaleBatchesDependencies;
+  readonly #duplicates: DuplicateWindow;
+  /** The search for the next decision. `stale` is undefined while it reads the ledger. */
+  #search: { readonly decision: Decision; stale: ReadonlySet<Digest> | undefined } | undefined;
+  #marks = new Uint8Array(0);
+
+  constructor(
+    options: StaleBatchesOptions,
+    dependencies: StaleBatchesDependencies,
+    duplicates: DuplicateWindow,
+  ) {
+    this.#options = options;
+    this.#dependencies = dependencies;
+    this.#duplicates = duplicates;
+  }
+
+  /** True if blocks have left the duplicate window that are not certified yet, so that no search can begin. */
+  awaitsCertificates({ height }: ChainTip): boolean {
+    return this.#dependencies.store.height < height - this.#duplicates.blockCount;
+  }
+
+  /**
+   * The digests of the stale ones among the batches of the next decision. Undefined if that is not known yet: call
+   * again in a later turn.
+   */
+  find(
+    decision: Decision,
+    batches: readonly Batch[],
+    chain: ChainTip,
+  ): ReadonlySet<Digest> | undefined {
+    if (this.#search?.decision === decision) return this.#search.stale;
+    const range = this.#rangeBelowWindow(chain);
+    const obstacle = this.#findObstacle(range);
+    if (obstacle !== undefined) {
+      const { sequence } = decision;
+      this.#dependencies.trace?.('decision not assembled', { reason: obstacle, sequence });
+      return undefined;
+    }
+    const isPruned = this.#options.pruning === 'allowed';
+    const expired = batches.filter(({ searchedHeight }) => isPruned && searchedHeight < range.from);
+    const suspects =
+      range.from < range.to ? batches.flatMap((batch) => this.#filter(batch) ?? []) : [];
+    if (suspects.length === 0) return expired.length === 0 ? none : digestsOf(expired);
+
+    const { store, port, onFatal } = this.#dependencies;
+    const search = { decision, stale: undefined as ReadonlySet<Digest> | undefined };
+    this.#search = search;
+    this.#searchLedger(batches, suspects, range).then((repeating) => {
+      // The ledger was pruned meanwhile only if it is far ahead. A state transfer then skips this decision.
+      if (store.oldest > range.from) this.#search = undefined;
+      search.stale = digestsOf([...expired, ...repeating]);
+      port.scheduleTurn();
+    }, onFatal);
+    return undefined;
+  }
+
+  /**
+   * With pruning, the horizon leaves a batch the time of one window of blocks to be ordered. No batch is older than
+   * its epoch, so a config that enlarges the window needs no blocks that were pruned before it.
+   */
+  #rangeBelowWindow({ height, lastConfigBlock }: ChainTip): BlockRange {
+    const to = height - this.#duplicates.blockCount;
+    if (this.#options.pruning === 'forbidden') return { from: 1, to };
+    return { from: Math.min(to, Math.max(lastConfigBlock, height - this.#options.window)), to };
+  }
+
+  /** Why the ledger cannot answer for these blocks now. A single orderer has no peer that could repair one. */
+  #findObstacle({ from, to }: BlockRange): string | undefined {
+    const { store } = this.#dependencies;
+    if (from >= to) return undefined;
+    if (store.height < to) return 'blocks below the duplicate window are not certified';
+    if (store.oldest > from) return 'blocks below the duplicate window were pruned';
+    for (const number of this.#options.n > 1 ? store.unindexedBlocks() : [])
+      if (number >= from && number < to) return 'a damaged block is not repaired yet';
+    return undefined;
+  }
+
+  /** Undefined if the ledger certainly has none of the envelopes, or only within the duplicate window. */
+  #filter(batch: Batch): Suspect | undefined {
+    const { count } = batch.reference;
+    if (this.#marks.length < count) this.#marks = new Uint8Array(count);
+    if (this.#dependencies.store.mayHave(batch.envelopeIds, count, this.#marks) === 0)
+      return undefined;
+    const envelopeIds: Uint8Array[] = [];
+    for (let row = 0; row < count; row++) {
+      if (this.#marks[row] === 0) continue;
+      const envelopeId = batch.envelopeIds.slice(32 * row, 32 * (row + 1));
+      if (this.#duplicates.table.find(envelopeId) === undefined) envelopeIds.push(envelopeId);
+    }
+    return envelopeIds.length === 0 ? undefined : { batch, envelopeIds };
+  }
+
+  async #searchLedger(
+    batches: readonly Batch[],
+    suspects: readonly Suspect[],
+    range: BlockRange,
+  ): Promise<Batch[]> {
+    const staleOrigins = new Set<ReplicaId>();
+    const stale: Batch[] = [];
+    for (const batch of batches) {
+      const { origin } = batch.reference;
+      const suspect = suspects.find((each) => each.batch === batch);
+      if (!staleOrigins.has(origin) && suspect && (await this.#hasAny(suspect.envelopeIds, range)))
+        staleOrigins.add(origin);
+      if (staleOrigins.has(origin)) stale.push(batch);
+    }
+    return stale;
+  }
+
+  /** The ledger may be ahead of the decisions after a restart, so what it has from `to` on does not count. */
+  async #hasAny(envelopeIds: readonly Uint8Array[], { from, to }: BlockRange): Promise<boolean> {
+    const { store } = this.#dependencies;
+    for (
+      let at = 0, count = 1;
+      at < envelopeIds.length;
+      at += count, count = concurrentLookupsMax
+    ) {
+      const group = envelopeIds.slice(at, at + count);
+      const places = await Promise.all(
+        group.map((envelopeId) => store.transaction(envelopeId, from, to)),
+      );
+      if (places.some((place) => place !== undefined)) return true;
+    }
+    return false;
+  }
+}
