@@ -38,12 +38,7 @@ const cases: readonly [readonly Input[], string, string, Partial<CoreConfig>?][]
   [[from(0, prePrepare(1, 5000))], 'proposal not accepted', 'its time is ahead of our clock'],
   [[from(0, prePrepare(1))], 'no vote', 'batches are missing'],
   [[ready(0, 1), ...ticks], 'nothing decided', 'no proposal was accepted'],
-  [
-    [ready(0, 1), from(0, prePrepare(1)), ...ticks],
-    'nothing decided',
-    'too few PREPARE votes',
-    { viewTimeoutTicks: 100 },
-  ],
+  [[ready(0, 1), from(0, prePrepare(1)), ...ticks], 'nothing decided', 'too few PREPARE votes'],
   [
     [1, 2, 3, 4, 5].map((number) => ready(0, number)),
     'batches not proposed',

@@ -10,7 +10,7 @@ import { countEqualVotes } from './board.ts';
 import { boardOf } from './slot.ts';
 import type { Registers, Replica } from './state.ts';
 
-/** Call when a status is due: explains why nothing was decided since the last one. */
+/** Call once per status interval: explains why nothing was decided since the last status. */
 export function explainStandstill(state: Replica): void {
   const { config, decided, lastStatus, quorum, requestedView, view } = state;
   const { trace } = config;

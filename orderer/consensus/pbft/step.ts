@@ -169,7 +169,7 @@ function onTick(state: Replica, tick: Tick, out: Effect[]): void {
   for (const sequence of watchHolds(state)) advance(state, sequence, out);
   requestMissing(state, out);
   requestStateTransfer(state, out);
-  if (state.ticks - state.lastStatusAt >= state.config.statusTicks) explainStandstill(state);
+  if (state.ticks % state.config.statusTicks === 0) explainStandstill(state);
 }
 
 /** Sends the votes and the view-change that a restart has restored. */

@@ -4,7 +4,7 @@ import { isViewActive, primaryOf } from '../shared/state.ts';
 import { hasPendingWork } from '../shared/suspicion.ts';
 import type { Replica } from './state.ts';
 
-/** Call when a status is due: explains why nothing was decided since the last one. */
+/** Call once per status interval: explains why nothing was decided since the last status. */
 export function explainStandstill(state: Replica): void {
   const { config, decided, lastStatus, requestedView: view } = state;
   if (config.trace === undefined || lastStatus?.decided !== decided || !hasPendingWork(state))

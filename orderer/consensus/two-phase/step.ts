@@ -146,7 +146,7 @@ function onTick(state: Replica, tick: Tick, out: Effect[]): void {
   leaveView(state, countSuspicions(state));
   leaveView(state, watchViewChange(state));
   requestStateTransfer(state, out);
-  if (state.ticks - state.lastStatusAt >= state.config.statusTicks) explainStandstill(state);
+  if (state.ticks % state.config.statusTicks === 0) explainStandstill(state);
   forgetMissing(state);
   if (state.ticks % state.config.statusTicks === 0 && hasConflictingDecision(state))
     out.push({
