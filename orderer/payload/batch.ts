@@ -6,6 +6,9 @@
  *   trailer   80 bytes: length u16 · the origin's signature over the batch ID, or none · zeros
  *   envelopes back to back, without separators, as a block's data hash covers them
  *
+ * The epoch names the config, so `configSequence` adds nothing to it. With the channel setting `strictBlocks`, that
+ * field holds the `searchedHeight` of the batch instead.
+ *
  * digest = SHA-256(SHA-256(envelopes) ‖ SHA-256(head ‖ lengths)). The origin's signature lets other
  * replicas forward the batch. It stands before the envelopes and outside the digest, so that the
  * second part of a payload record is exactly the envelopes. The hash of that part is then the data

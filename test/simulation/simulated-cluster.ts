@@ -234,7 +234,7 @@ export class SimulatedCluster {
       faultModel,
       duplicateWindow,
       fastPath,
-      strictBlocks: strictBlocks && this.profile.mutations !== undefined,
+      strictBlocks,
       pruning,
       isSignedBy: (orderer, message, signature) => {
         const { identity = '' } = consenters.find(({ id }) => id === orderer + 1) ?? {};

@@ -108,8 +108,8 @@ const revealingSchedules = [
   ],
   [
     'allButOneSuffice',
-    2,
-    'votes abbaa, votes babba, votes aabaa, votes abbba, change aaaba, votes bbbaa',
+    1,
+    'votes bbbaa, votes baaba, change abbaa, votes abaaa',
     /decided "1 null", not "1 a"/,
   ],
 ] as const;

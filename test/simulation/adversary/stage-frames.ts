@@ -132,6 +132,7 @@ const codecs: Partial<Record<keyof typeof frameKinds, FrameCodec>> = {
   stateResponse: layout({ sequence: 'u64', channelState: 'rest' }),
   statement: layout({ signer: 'u32', signed: 'bytes', signature: 'bytes' }),
   signatureDemand: layout({ demand: 'u8' }),
+  echo: layout({ direction: 'u8', number: 'u8' }),
   readIndexRequest: layout({ round: 'u64' }),
   readIndexResponse: layout({ round: 'u64', sequence: 'u64' }),
 };
