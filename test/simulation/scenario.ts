@@ -79,6 +79,16 @@ export class Scenario {
     return scenario;
   }
 
+  /** Starts an orderer that is down, and resolves when its channel runs. */
+  async startAndWait(id: number): Promise<void> {
+    const orderer = this.orderers[id] as SimulatedOrderer;
+    orderer.start();
+    while (((orderer.channel?.protocolState as SharedState | undefined)?.ticks ?? 0) === 0) {
+      await setImmediate();
+      await this.advance(1);
+    }
+  }
+
   get orderers(): readonly SimulatedOrderer[] {
     return this.cluster.orderers;
   }

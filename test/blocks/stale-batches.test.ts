@@ -1,0 +1,122 @@
+/** Which decided batches are stale, and when the ledger cannot say so yet. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import t from 'tap';
+import { referenceBulk } from '../../ledger/bulk/reference.ts';
+import { DuplicateWindow } from '../../orderer/blocks/duplicate-window.ts';
+import { StaleBatches } from '../../orderer/blocks/stale-batches.ts';
+import type { Decision } from '../../orderer/consensus/types.ts';
+import type { Batch } from '../../orderer/payload/batch.ts';
+
+/** The envelope in block k has an ID of 32 bytes with the value k. */
+const idsOf = (...values: number[]): Uint8Array =>
+  Uint8Array.from(values.flatMap((value) => Array(32).fill(value)));
+
+const batchOf = (digest: string, origin: number, values: number[], searchedHeight = 50) =>
+  ({
+    reference: { digest, origin, count: values.length },
+    envelopeIds: idsOf(...values),
+    searchedHeight,
+  }) as Batch;
+
+/** A chain of 50 blocks, of which the duplicate window has the last four. W is 16. */
+function createSearch({ pruning = 'forbidden' as 'forbidden' | 'allowed', n = 4 } = {}) {
+  const duplicates = new DuplicateWindow(referenceBulk, 4, 4);
+  duplicates.addBlocks(
+    [45, 46, 47, 48, 49].map((number) => ({ number, envelopeIds: idsOf(number) })),
+  );
+  const lookups: number[] = [];
+  const unindexed = new Set<number>();
+  const store = {
+    height: 50,
+    oldest: 0,
+    unindexedBlocks: () => unindexed,
+    /** The values from 200 on are false positives. */
+    mayHave(ids: Uint8Array, count: number, maybe: Uint8Array): number {
+      for (let row = 0; row < count; row++)
+        maybe[row] = Number(ids[32 * row]! < store.height || ids[32 * row]! >= 200);
+      return maybe.subarray(0, count).filter(Boolean).length;
+    },
+    async transaction([block]: Uint8Array, from = 0, to = 0) {
+      lookups.push(block!);
+      return block! >= from && block! < to ? { block: block!, index: 0 } : undefined;
+    },
+  };
+  const dependencies = { store, port: { scheduleTurn() {} }, onFatal: t.error.bind(t) };
+  const search = new StaleBatches({ pruning, window: 16, n }, dependencies, duplicates);
+  const chain = { height: 50, tip: '', lastConfigBlock: 0 };
+  async function findStale(...batches: Batch[]): Promise<string[] | undefined> {
+    const decision = { sequence: 1 } as Decision;
+    search.find(decision, batches, chain);
+    await nextTurn();
+    const stale = search.find(decision, batches, chain);
+    return stale && [...stale];
+  }
+  return { findStale, store, lookups, unindexed, chain };
+}
+
+t.test(
+  'stale batches: only an envelope in a block below the duplicate window counts',
+  async (t) => {
+    const { findStale, store, lookups } = createSearch();
+    t.strictSame(
+      await findStale(batchOf('new', 0, [100, 101], 0), batchOf('recent', 1, [46, 49])),
+      [],
+    );
+    t.strictSame(lookups, [], 'neither needs a read');
+    t.strictSame(
+      await findStale(batchOf('a', 0, [200, 1]), batchOf('b', 1, [45]), batchOf('c', 2, [201])),
+      ['a', 'b'],
+    );
+    store.height = 60;
+    t.strictSame(
+      await findStale(batchOf('replayed', 0, [50, 55])),
+      [],
+      'the ledger is ahead after a restart',
+    );
+  },
+);
+
+t.test('stale batches: one origin causes one read of a block in a proposal', async (t) => {
+  const { findStale, lookups } = createSearch();
+  const batches = [
+    batchOf('a', 3, [100]),
+    batchOf('b', 3, [1, 2, 3]),
+    batchOf('c', 0, [101]),
+    batchOf('d', 3, [4, 102]),
+  ];
+  t.strictSame(await findStale(...batches), ['b', 'd']);
+  t.strictSame(lookups, [1]);
+});
+
+t.test(
+  'stale batches: with pruning, the search begins at the horizon, and older batches are stale',
+  async (t) => {
+    const { findStale, chain } = createSearch({ pruning: 'allowed' });
+    const batches = [
+      batchOf('below', 0, [33]),
+      batchOf('at', 1, [34]),
+      batchOf('old', 2, [100], 33),
+      batchOf('young', 3, [101], 34),
+    ];
+    t.strictSame(await findStale(...batches), ['old', 'at']);
+    chain.lastConfigBlock = 40;
+    t.strictSame(await findStale(batchOf('earlier epoch', 0, [39])), []);
+  },
+);
+
+t.test('stale batches: a ledger that cannot answer for a block gives no result', async (t) => {
+  const fresh = batchOf('new', 0, [100]);
+  const { findStale, store, unindexed } = createSearch({ pruning: 'allowed' });
+  store.height = 45;
+  t.equal(await findStale(fresh), undefined, 'a block has left the window, and is not certified');
+  Object.assign(store, { height: 46, oldest: 35 });
+  t.equal(await findStale(fresh), undefined, 'a block from the horizon on was pruned');
+  store.oldest = 34;
+  unindexed.add(33);
+  t.strictSame(await findStale(fresh), []);
+  unindexed.add(34);
+  t.equal(await findStale(fresh), undefined, 'it is damaged');
+  const alone = createSearch({ n: 1 });
+  alone.unindexed.add(34);
+  t.strictSame(await alone.findStale(fresh), [], 'unless no other orderer could repair it');
+});
