@@ -256,6 +256,7 @@ export class Stages {
           highWatermark: () => this.consensus.lowWatermark + settings.window,
           lowestPeerSequence: () => this.peers.findSequenceCertifiedByAll(),
           isProposed: ({ digest }) => this.consensus.isProposed(digest),
+          report: (code) => this.peers.reporter.reportSuspicion({ code }),
           ban: (origin, reason) => this.peers.ban(origin, reason),
         },
       },

@@ -37,7 +37,7 @@ import { type BatchState, type BatchStore, isUnordered, type StoredBatch } from 
 import { BatchVerifier, type Verdict } from './batch-verifier.ts';
 import type { PayloadDependencies, PayloadOptions } from './port.ts';
 
-/** A valid batch is late if it is in no proposal after this many ticks. */
+/** A valid batch is late after this many ticks. */
 const lateTicks = 4;
 
 export class BatchLife {
@@ -120,14 +120,17 @@ export class BatchLife {
   }
 
   tick(): void {
-    const { port } = this.#dependencies;
     for (const stored of this.#store.unordered) {
       stored.stateTicks++;
       this.#advance(stored);
-      const isValid = stored.state === 'valid' || stored.state === 'ready';
-      if (isValid && stored.stateTicks >= lateTicks && !port.isProposed(stored.batch.reference))
-        this.#attest(stored);
+      if (this.#isLate(stored)) this.#attest(stored);
     }
+  }
+
+  /** A proposal shows that the primary has the batch. But nobody has attested one that all verify themselves. */
+  #isLate({ batch, state, stateTicks }: StoredBatch): boolean {
+    if ((state !== 'valid' && state !== 'ready') || stateTicks < lateTicks) return false;
+    return this.#verifier.isVerifiedByAll(batch) || !this.#dependencies.port.isProposed(batch.reference);
   }
 
   /** Takes the steps towards `ready` that are possible now. */

@@ -76,6 +76,8 @@ export class BatchReceiver {
     if (received === undefined) return false;
     if (this.#receive(peer, received, 'response') !== 'unsigned') return true;
     if (!mayHaveUnsigned(this.#options)) return false;
+    // Either the origin or the sender is faulty, and this replica cannot tell which.
+    if (signatureOf(received).length > 0) port.report('unproven-batch');
     const { reference } = received;
     if (!this.#parts.fetcher.isVoted(reference)) return true;
     const stored = this.#store(received, this.#parts.store.originAccounts[reference.origin]!);

@@ -87,6 +87,8 @@ export interface PayloadPort {
   lowestPeerSequence(): number;
   /** True if this replica has accepted a proposal with the batch, and has not assembled its sequence yet. */
   isProposed(reference: Reference): boolean;
+  /** Reports a fault whose author is unknown. */
+  report(code: string): void;
   /** Bans an origin that sealed a batch which no correct origin would seal. */
   ban(origin: ReplicaId, reason: string): void;
 }

@@ -63,13 +63,23 @@ t.test('batch life: a verifier attests a batch at once', async (t) => {
 
 t.test('batch life: a lone envelope is verified by every replica, and attested late', async (t) => {
   const { push, tick, ready, attested, proposed } = createReplica({ getVerdict: () => 1 });
-  const [waiting, inProposal] = [push({ count: 1 }), push({ count: 1, number: 2 })];
-  proposed.add(inProposal.digest);
+  const { digest } = push({ count: 1 });
+  proposed.add(digest);
   await nextTurn();
   tick(3);
-  t.strictSame({ ready, attested }, { ready: [waiting.digest, inProposal.digest], attested: [] });
+  t.strictSame({ ready, attested }, { ready: [digest], attested: [] });
   tick(50);
-  t.strictSame(attested, [waiting.digest], 'once, and not while the primary has it');
+  t.strictSame(attested, [digest], 'for the replicas whose verification is slow');
+});
+
+t.test('batch life: a late batch is offered, unless the primary has proposed it', async (t) => {
+  const { push, tick, attested, proposed } = createReplica({ verify: 'none' });
+  const [waiting, inProposal] = [push(), push({ number: 2 })];
+  proposed.add(inProposal.digest);
+  tick(3);
+  t.strictSame(attested, []);
+  tick(50);
+  t.strictSame(attested, [waiting.digest]);
   proposed.clear();
   tick();
   t.strictSame(attested, [waiting.digest, inProposal.digest]);

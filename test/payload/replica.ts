@@ -75,6 +75,7 @@ export function createReplica({
     validateConfig,
     lowestPeerSequence: () => sequences.passedByAll,
     isProposed: ({ digest }) => proposed.has(digest),
+    report: () => undefined,
     ban: (origin) => banned.push(origin),
   };
   /** The calls of transport and journal for a batch, in their order. */

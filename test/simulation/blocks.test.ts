@@ -90,7 +90,7 @@ t.test(
     const { storage } = scenario.orderers[3]!;
     scenario.orderers[3]!.kill();
     storage.blockTable.truncate(1);
-    const signers = await Promise.all([0, 1, 2].map((id) => signersOf(scenario.orderers[id]!, 3)));
+    const signers = await Promise.all([0, 1, 2].map((id) => signersOf(scenario.orderers[id]!, 1)));
     t.equal(new Set(signers).size, 3, 'three different certificates of one block');
     scenario.orderers[3]!.start();
     await scenario.waitUntil(

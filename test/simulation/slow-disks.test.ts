@@ -19,7 +19,7 @@ t.test('slow disks: no view change if the disks of all orderers are slow', async
 
 t.test('slow disks: a primary whose disk alone is slow is replaced', async (t) => {
   const scenario = await Scenario.start();
-  for (const { id, storage } of scenario.orderers) storage.syncMsMin = id === 0 ? 60_000 : 0;
+  for (const { id, storage } of scenario.orderers) storage.syncMsMin = id === 0 ? 20_000 : 0;
   scenario.submit(1);
   await scenario.waitUntilCertified();
   t.equal(scenario.view, 1);
