@@ -130,7 +130,9 @@ export class BatchLife {
   /** A proposal shows that the primary has the batch. But nobody has attested one that all verify themselves. */
   #isLate({ batch, state, stateTicks }: StoredBatch): boolean {
     if ((state !== 'valid' && state !== 'ready') || stateTicks < lateTicks) return false;
-    return this.#verifier.isVerifiedByAll(batch) || !this.#dependencies.port.isProposed(batch.reference);
+    return (
+      this.#verifier.isVerifiedByAll(batch) || !this.#dependencies.port.isProposed(batch.reference)
+    );
   }
 
   /** Takes the steps towards `ready` that are possible now. */

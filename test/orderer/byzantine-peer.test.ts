@@ -130,16 +130,6 @@ function withBadSignature(batch: Batch): Batch {
   return { ...batch, bytes };
 }
 
-t.test('payload: a badly signed batch does not raise suspicion against forwarders', async (t) => {
-  const byzantine = await ByzantinePeer.join(t, 3);
-  byzantine.cluster.network.disconnect(3, 2);
-  const batch = withBadSignature(byzantine.batch({}, byzantine.cluster.envelope('hello')));
-  byzantine.push(batch);
-  t.ok(await byzantine.canOthersCertifyAndSettle());
-  t.match(byzantine.suspicions, []);
-  for (const { channel } of byzantine.others) t.ok(channel.duplicates.find(batch.envelopeIds));
-});
-
 t.test('payload: a well signed copy of a badly signed batch is accepted', async (t) => {
   const byzantine = await ByzantinePeer.join(t, 3, { writers: [] });
   const { network } = byzantine.cluster;
@@ -154,28 +144,21 @@ t.test('payload: a well signed copy of a badly signed batch is accepted', async 
   for (const { channel } of byzantine.others) t.ok(channel.duplicates.find(batch.envelopeIds));
 });
 
-t.test('payload: a badly signed batch that only one orderer has is dropped', async (t) => {
-  const byzantine = await ByzantinePeer.join(t, 3);
-  for (const peer of [0, 2]) byzantine.cluster.network.disconnect(3, peer);
-  byzantine.push(withBadSignature(byzantine.batch({}, byzantine.cluster.envelope('hello'))));
-  t.ok(await byzantine.canOthersCertifyAndSettle());
-  t.match(byzantine.suspicions, [{ self: 1, replica: 3 }]);
-  for (const { channel } of byzantine.others)
-    t.match(channel.consensus, { view: 0, suspectedView: -1 });
-});
-
-t.test('payload: badly signed batches that only primaries have cost one view', async (t) => {
-  const byzantine = await ByzantinePeer.join(t, 3);
-  const envelope = byzantine.cluster.envelope('hello');
-  for (const primary of [0, 1]) {
-    for (const peer of byzantine.peers)
-      if (peer !== primary) byzantine.cluster.network.disconnect(byzantine.self, peer);
-    byzantine.push(withBadSignature(byzantine.batch({ number: 1 + primary }, envelope)));
+t.test(
+  'payload: a badly signed batch bans its origin, and costs the primary no view',
+  async (t) => {
+    const byzantine = await ByzantinePeer.join(t, 3);
+    for (const peer of [1, 2]) byzantine.cluster.network.disconnect(3, peer);
+    const batch = withBadSignature(byzantine.batch({}, byzantine.cluster.envelope('hello')));
+    byzantine.push(batch);
     t.ok(await byzantine.canOthersCertifyAndSettle());
-    for (const { channel } of byzantine.others) t.equal(channel.consensus.view, 1);
-    await byzantine.reconnect();
-  }
-});
+    t.match(byzantine.suspicions, [{ self: 0, what: 'malformed-batch', replica: 3 }]);
+    for (const { channel } of byzantine.others) {
+      t.notOk(channel.duplicates.find(batch.envelopeIds));
+      t.equal(channel.consensus.view, 0);
+    }
+  },
+);
 
 t.test('payload: a batch that its origin has skipped does not block others', async (t) => {
   const byzantine = await ByzantinePeer.join(t, 3);
