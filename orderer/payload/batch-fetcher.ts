@@ -52,7 +52,7 @@ const neededTicks = 50;
 /** For this long after one of its batches had to be fetched, the pushes of an origin are not waited for. */
 const distrustTicks = 100;
 
-/** An offer is given up after this many requests: its holder has lost the batch in a crash, or never had it. */
+/** An offer is given up after this many attempts: its holder is gone, has lost the batch, or never had it. */
 const attemptsMax = 30;
 
 /** For each holder: requests in one tick, and offers that are open at a time. */
@@ -187,18 +187,19 @@ export class BatchFetcher {
   /** Each round through the holders waits longer than the last, because the network may be slow. */
   #askNextHolder(request: Request): void {
     const { id, holders, need } = request;
-    for (const [index, holder] of holders.entries()) {
-      const mayAsk = this.#requestCounts[holder]! < requestsPerTickMax;
-      if (!mayAsk || !this.#port.hasRoom(id, holder) || !this.#port.sendRequest(holder, id.digest))
-        continue;
-      this.#requestCounts[holder]!++;
-      holders.push(...holders.splice(index, 1));
-      const rounds = Math.min(Math.floor(request.attempts++ / holders.length), attemptsMax);
-      const transferTicks = Math.floor((need?.reference.bytes ?? 0) * responseTicksPerByte);
-      request.nextTick =
-        this.#ticks + responseTicksMin + this.#port.roundTicks() + transferTicks + rounds;
-      return;
-    }
+    const candidates = holders.filter(
+      (holder) =>
+        this.#requestCounts[holder]! < requestsPerTickMax && this.#port.hasRoom(id, holder),
+    );
+    if (candidates.length === 0) return;
+    const rounds = Math.min(Math.floor(request.attempts++ / holders.length), attemptsMax);
+    const transferTicks = Math.floor((need?.reference.bytes ?? 0) * responseTicksPerByte);
+    request.nextTick =
+      this.#ticks + responseTicksMin + this.#port.roundTicks() + transferTicks + rounds;
+    const asked = candidates.find((holder) => this.#port.sendRequest(holder, id.digest));
+    if (asked === undefined) return;
+    this.#requestCounts[asked]!++;
+    holders.push(...holders.splice(holders.indexOf(asked), 1));
   }
 
   #explain(reason: string, { origin, number }: BatchId, replica?: ReplicaId): void {

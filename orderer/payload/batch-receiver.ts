@@ -64,9 +64,11 @@ export class BatchReceiver {
     if (received?.split !== split || received.reference.origin !== peer) return false;
     const outcome = this.#receive(peer, received, 'push', scanned);
     if (outcome === 'done') return true;
+    if (outcome === 'unsigned' && transport.peerInfo(peer).protocol >= signedBatchProtocolMin)
+      return false;
     // The push counts as an offer. An origin of an earlier version signs its batch when that is requested.
     this.#parts.fetcher.onOffer(received.reference, peer, 0);
-    return outcome === 'no-room' || transport.peerInfo(peer).protocol < signedBatchProtocolMin;
+    return true;
   }
 
   /** Receives a batch from any replica that holds it. False if no correct replica would send it. */

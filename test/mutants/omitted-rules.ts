@@ -308,8 +308,8 @@ export const omittedRules: readonly Mutant[] = [
     id: 'M92',
     bug: 'requests a batch again although there is no room for it',
     file: 'orderer/payload/batch-fetcher',
-    was: '!mayAsk || !this.#port.hasRoom(id, holder) ||',
-    becomes: '!mayAsk ||',
+    was: ' && this.#port.hasRoom(id, holder));\n        if (candidates',
+    becomes: ');\n        if (candidates',
     tests: ['payload/batch-fetcher'],
   },
 ];

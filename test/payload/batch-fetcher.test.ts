@@ -109,3 +109,16 @@ t.test(
     t.strictSame({ votable, asked: asked() }, { votable: [`any ${digest}`], asked: [] });
   },
 );
+
+t.test(
+  'batch fetcher: a holder that is not connected is skipped, and its offer is given up',
+  async (t) => {
+    const { payload, tick, asked } = createReplica({ disconnected: 0 });
+    payload.fetch([createBatch().reference], [2], false);
+    payload.onAttestation(0, createBatch({ number: 2 }).attestation);
+    tick(2);
+    t.strictSame(asked(), [2]);
+    tick(1000);
+    t.notOk(payload.isBusy);
+  },
+);

@@ -35,6 +35,7 @@ export function createReplica({
   getVerdict = (): number | undefined => undefined,
   primary = 0,
   n = 4,
+  disconnected = -1,
   model = 'byzantine' as FaultModelName,
   verify = 'weak-quorum' as PayloadOptions['verify'],
   strictBlocks = true,
@@ -81,7 +82,7 @@ export function createReplica({
   /** The calls of transport and journal for a batch, in their order. */
   const steps: string[] = [];
   const transport: Partial<Transport> = {
-    isConnected: () => true,
+    isConnected: (peer) => peer !== disconnected,
     peerInfo: () => ({ protocol, release: '', problem: undefined }),
     broadcastPayload: () => steps.push('broadcast'),
     flush: () => steps.push('flush'),
