@@ -8,12 +8,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import type { Store } from '../../ledger/store/store.ts';
+import type { VerifiedBlocks } from '../../ledger/verify/verify-blocks.ts';
 import { type BlockSource, Download } from '../../orderer/catch-up/download.ts';
 import type { ConfigHistory } from '../../orderer/epoch/config-history.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import type { BlockVerifier } from '../../orderer/verification/block-verifier-pool.ts';
 import { appendRun } from '../../orderer/verification/received-blocks.ts';
-import type { ChainHashes, HeaderSource } from './chain-hashes.ts';
+import type { HeaderSource } from './chain-hashes.ts';
 
 /** Another orderer, also one of Fabric. */
 export type ChainSource = BlockSource & HeaderSource & { readonly name: string };
@@ -60,11 +61,14 @@ export async function trySources<Result>(
   return undefined;
 }
 
-/** Resolves when the ledger has this height on disk, or when the channel is closed. */
+/**
+ * Resolves when the ledger has this height on disk, or when the channel is closed. `select` returns a run
+ * if it belongs to the joined chain, and otherwise one without blocks.
+ */
 export async function downloadBlocks(
   { sources, log, signal }: CopyContext,
   height: number,
-  hashes: ChainHashes,
+  select: (run: VerifiedBlocks) => Promise<VerifiedBlocks>,
   store: Store,
   configs: ConfigHistory,
   verifier: BlockVerifier,
@@ -77,7 +81,7 @@ export async function downloadBlocks(
     async verify(from, blocks) {
       const inForce = configs.at(from);
       if (config?.block !== inForce.block) config = { ...inForce, acceptsRaftBlocks: true };
-      return hashes.select(await verifier.verify(config, from, blocks));
+      return select(await verifier.verify(config, from, blocks));
     },
     append: (run) => appendRun(run, { crypto, configs }, store, (block) => store.append(block)),
     onInvalidBlocks: ({ name }, why) =>

@@ -5,14 +5,17 @@
 import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { headerHash, parseBlock } from '../../ledger/block.ts';
+import { parseBlock, parseBlockHeader } from '../../ledger/block.ts';
+import { readAgreedTime } from '../../ledger/certificate.ts';
 import { isOwnBlock } from '../../ledger/config/config.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import { diskFolder } from '../../ledger/io/disk.ts';
 import { writeFileDurably } from '../../ledger/io/durable-write.ts';
-import { empty } from '../../ledger/protobuf.ts';
+import { concat, empty, equalBytes, getBytes } from '../../ledger/protobuf.ts';
+import { proto } from '../../ledger/protobuf-fields.ts';
 import { openStore } from '../../ledger/store/disk-store.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
+import type { VerifiedBlocks } from '../../ledger/verify/verify-blocks.ts';
 import { ConfigHistory } from '../../orderer/epoch/config-history.ts';
 import { genesisFile } from '../../orderer/host/channels/channel-folders.ts';
 import { oneOfMany } from '../../orderer/host/channels/open-storage.ts';
@@ -57,7 +60,9 @@ export async function copyChain(options: OnboardingOptions): Promise<void> {
       store.append(newBlock);
       const configs = new ConfigHistory(config);
       await configs.load(crypto, store);
-      await downloadBlocks(options, header.number + 1, hashes, store, configs, sharedBlockVerifier);
+      const select = async (run: VerifiedBlocks) =>
+        checkJoinedBlock(await hashes.select(run), joinBlock);
+      await downloadBlocks(options, header.number + 1, select, store, configs, sharedBlockVerifier);
       if (signal.aborted) return;
       const joined = await store.block(header.number);
       const journal = home.folder('journal');
@@ -80,6 +85,28 @@ export async function copyChain(options: OnboardingOptions): Promise<void> {
   await home.sync();
 }
 
+/**
+ * Refuses a run in which the joined block has other signed metadata than the administrator's copy, which
+ * Verbatim's orderers ordered. No hash covers it, and in a Raft channel one orderer can sign its own. It
+ * could so make the block look like one of Fabric's orderers, after which this orderer would vote at once.
+ */
+function checkJoinedBlock(run: VerifiedBlocks, joinBlock: Uint8Array): VerifiedBlocks {
+  const signedValue = (bytes: Uint8Array) =>
+    getBytes(parseBlock(bytes)?.metadata[0] ?? empty, proto.Metadata.value);
+  const { number } = parseBlockHeader(joinBlock)!;
+  const copy = run.blocks.find((block) => block.number === number);
+  if (copy === undefined) return run;
+  const trusted = signedValue(joinBlock);
+  const isOwn = readAgreedTime(getBytes(trusted, proto.OrdererBlockMetadata.consenterMetadata)) > 0;
+  if (!isOwn || equalBytes(signedValue(concat(copy.parts)), trusted)) return run;
+  return {
+    ...run,
+    blocks: [],
+    configBlocks: [],
+    error: `block ${number} has other metadata than the joined block`,
+  };
+}
+
 /** Block 0: from the folder, or from the first orderer that has it. */
 async function findGenesisBlock(
   options: OnboardingOptions,
@@ -89,9 +116,8 @@ async function findGenesisBlock(
   if (existsSync(file)) return readFile(file);
   const found = await trySources(options, async (source) => {
     const [bytes = empty] = await source.blocks(0, 1, blockBytesMax);
-    const header = parseBlock(bytes)?.header;
-    if (header === undefined) throw new Error('it sent no block 0');
-    if (!(await hashes.has(0, headerHash(crypto.sha256, header))))
+    // The hash proves only the header. `readGenesis` also compares the data with it.
+    if (!(await hashes.has(0, readGenesis(crypto, bytes).hash)))
       throw new Error('it has another block 0 than the joined chain');
     return bytes;
   });

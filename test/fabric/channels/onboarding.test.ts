@@ -5,6 +5,12 @@ import t, { type Test } from 'tap';
 import type { ChainSource } from '../../../fabric/channels/chain-download.ts';
 import { createChannelFolder, joinFile } from '../../../fabric/channels/channel-folder.ts';
 import { copyChain } from '../../../fabric/channels/onboarding.ts';
+import { encodeBlock, parseBlock } from '../../../ledger/block.ts';
+import {
+  certificateMetadata,
+  consenterMetadata,
+  metadataValue,
+} from '../../../ledger/certificate.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { diskFolder } from '../../../ledger/io/disk.ts';
 import { openStore } from '../../../ledger/store/disk-store.ts';
@@ -54,6 +60,41 @@ t.test('onboarding: ignores an orderer with another chain', async (t) => {
   t.equal(heights.at(-1), 9);
   const why = /another block 6 than the chain of the joined block/;
   t.match(logged[0], { level: 'warn', address: 'other', why });
+});
+
+t.test('onboarding: does not keep a block 0 that has the config of another channel', async (t) => {
+  const forged = encodeBlock({
+    ...parseBlock(raftChain[0]!)!,
+    data: parseBlock(fabricGenesis)!.data,
+  });
+  const liar = source('liar', [forged, ...raftChain.slice(1)]);
+  const { folder, logged } = await joinAt8(t, [liar, source('a', raftChain)]);
+  t.ok(readFileSync(join(folder, genesisFile)).equals(raftChain[0]!));
+  t.match(logged[0], { address: 'liar', why: /not a valid genesis block/ });
+});
+
+t.test("onboarding: one orderer cannot pass the joined block off as one of Fabric's", async (t) => {
+  // The administrator's copy shows that Verbatim's orderers ordered it. The source's has one signature.
+  const value = metadataValue(8, consenterMetadata({ sequence: 1, timeMs: Date.UTC(2024, 0) }));
+  const own = encodeBlock({
+    ...parseBlock(raftChain[8]!)!,
+    metadata: certificateMetadata(value, [], 8),
+  });
+  const closing = new AbortController();
+  const root = await makeTempFolder(t);
+  const folder = await createChannelFolder(root, 'mychannel', own);
+  const reasons: unknown[] = [];
+  await copyChain({
+    ...{ folder, joinBlock: own, isSelf: () => true, signal: closing.signal, onHeight: () => {} },
+    sources: [source('liar', raftChain)],
+    log: ({ why }) => {
+      reasons.push(why);
+      closing.abort();
+    },
+    onFatal: (error) => t.fail(error.message),
+  });
+  t.match(reasons, [/block 8 has other metadata/]);
+  t.notOk(existsSync(join(folder, 'journal')));
 });
 
 t.test('onboarding: ends when the channel is closed', async (t) => {
