@@ -4,8 +4,11 @@
  * checkout in that folder.
  */
 
+import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
 import t from 'tap';
 import { Client } from '../../api/client/client.ts';
 import type { ClusterJson } from '../../api/json-types.ts';
@@ -42,10 +45,8 @@ const own = await createBenchNetwork({
 t.teardown(() => own.close());
 const { network } = own;
 const ids = network.orderers;
-await supervise(network).launch(ids, {
-  detached: false,
-  program: build?.orderer ?? earlier.program,
-});
+const earlierProgram = build?.orderer ?? earlier.program;
+await supervise(network).launch(ids, { detached: false, program: earlierProgram });
 await waitUntilAllVote(network);
 const chains = new ServedChains(network);
 const load = new ClientLoad(network, chains.onSent);
@@ -70,11 +71,11 @@ async function get(url: string): Promise<string> {
 const clusterOf = async (id: number): Promise<ClusterJson> =>
   JSON.parse(await get(`${apiUrl(network, id)}/v1/cluster`));
 
-const setFastPath = (isOn: boolean) =>
-  verbatim(['network', 'settings', `fastPath=${isOn}`], { VERBATIM_HOME: network.home });
+const switchSetting = (setting: string, isOn: boolean) =>
+  verbatim(['network', 'settings', `${setting}=${isOn}`], { VERBATIM_HOME: network.home });
 
-/** Submits the update that switches the fast path on, without the checks of the command line. */
-async function submitSwitch(id: number): Promise<unknown> {
+/** Submits the update that switches a setting on, without the checks of the command line. */
+async function submitSwitch(id: number, setting: string): Promise<unknown> {
   const urls = [apiUrl(network, id)];
   const block = await fetchConfigBlock(urls);
   const signer = findAdministrator(configOf(nodeCrypto, block), keyFile(network.home, 'admin'));
@@ -82,7 +83,7 @@ async function submitSwitch(id: number): Promise<unknown> {
   const update = configUpdate(
     nodeCrypto,
     block,
-    { settings: { fastPath: true } },
+    { settings: { [setting]: true } },
     [signer],
     options,
   );
@@ -108,35 +109,67 @@ async function offences(): Promise<string[]> {
   );
 }
 
+/** The settings that the earlier version does not know, the newest first, and their records in the journal. */
+const known = await clusterOf(1);
+const gates = (
+  [
+    ['strictBlocks', 18],
+    ['fastPath', 12],
+  ] as const
+).filter(([setting]) => known[setting] === undefined);
+
 t.test('upgrade: an orderer confirms a 404 with orderers of the earlier version', async (t) => {
   await restart(1, ordererProgram);
   const client = new Client({ orderers: [apiUrl(network, 1)] });
   await t.rejects(client.transaction('0'.repeat(64)), { code: 'no-such-transaction' });
 });
 
-t.test('upgrade: the fast path is switched on after the last orderer', async (t) => {
+t.test('upgrade: later settings are switched on after the last orderer', async (t) => {
+  const environment = { VERBATIM_HOME: network.home };
   for (const id of [2, 3]) await restart(id, ordererProgram);
-  t.match(await setFastPath(true), { code: 1, stderr: /run an earlier version: 4\./ });
-  await t.rejects(submitSwitch(1), { message: /orderer 4 runs an earlier version/ });
+  for (const [setting] of gates) {
+    t.match(await switchSetting(setting, true), { code: 1, stderr: /run an earlier version: 4\./ });
+    await t.rejects(submitSwitch(1, setting), { message: /orderer 4 runs an earlier version/ });
+  }
   await restart(4, ordererProgram);
-  t.match(await setFastPath(true), { code: 0, stdout: /^fastPath +true$/m });
-  await waitUntilAllVote(network);
-  await load.waitForProgress();
-  for (const id of ids) t.equal((await clusterOf(id)).fastPath, true);
+  t.match(await verbatim(['status'], environment), { stdout: /lacks the setting strictBlocks/ });
+  for (const [setting] of gates.toReversed()) {
+    t.match(await switchSetting(setting, true), {
+      code: 0,
+      stdout: new RegExp(`^${setting} +true$`, 'm'),
+    });
+    await waitUntilAllVote(network);
+    await load.waitForProgress();
+    for (const id of ids) t.equal((await clusterOf(id))[setting], true);
+  }
+  t.notMatch(await verbatim(['status'], environment), { stdout: /strictBlocks/ });
+  if (buildFolder !== undefined) {
+    const args = [join(buildFolder, 'deploy/verbatim.mjs'), 'verify', 'chain'];
+    const { stdout } = await promisify(execFile)(process.execPath, args, {
+      env: { ...process.env, ...environment },
+    });
+    t.match(stdout, /blocks valid/, 'the earlier command line verifies strict blocks');
+  }
   t.strictSame(await offences(), []);
 });
 
-t.test('upgrade: an earlier version opens a folder only while the fast path is off', async (t) => {
-  const supervisor = supervise(network);
-  await supervisor.stop([1]);
-  await supervisor.launch([1], { detached: false, program: earlier.program });
-  await until(() => !supervisor.isRunning(1));
-  t.match(readFileSync(supervisor.logFile(1), 'utf8'), /record of kind 12/);
-  await restart(1, ordererProgram);
-  t.match(await setFastPath(false), { code: 0 });
-  await restart(1, earlier.program);
-  t.notMatch(readFileSync(supervisor.logFile(1), 'utf8'), /votes may have been lost/);
-});
+t.test(
+  'upgrade: an earlier version opens a folder only while these settings are off',
+  async (t) => {
+    const supervisor = supervise(network);
+    for (const [setting, recordKind] of gates) {
+      await supervisor.stop([1]);
+      await supervisor.launch([1], { detached: false, program: earlierProgram });
+      await until(() => !supervisor.isRunning(1));
+      t.match(readFileSync(supervisor.logFile(1), 'utf8'), `record of kind ${recordKind}`);
+      await restart(1, ordererProgram);
+      t.match(await switchSetting(setting, false), { code: 0 });
+      await load.waitForProgress();
+    }
+    await restart(1, earlierProgram);
+    t.notMatch(readFileSync(supervisor.logFile(1), 'utf8'), /votes may have been lost/);
+  },
+);
 
 t.test('upgrade: each pair speaks the newest protocol that both know', async (t) => {
   for (const [upgraded, id] of ids.entries()) {

@@ -1,3 +1,6 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { brotliDecompressSync } from 'node:zlib';
 import t from 'tap';
 import { encodeBlock, hashData, headerDer } from '../../ledger/block.ts';
 import {
@@ -19,6 +22,7 @@ import { toUtf8 } from '../../ledger/protobuf.ts';
 import { fromBase64, toBase64, toHex } from '../../ledger/text.ts';
 import { makeReceipt, type Receipt, verifyReceipt } from '../../ledger/verify/receipt.ts';
 import { Auditor } from '../support/auditor.ts';
+import { root } from '../support/sources.ts';
 import { fabricChain, fabricConfigBlocks, fabricGenesis, flipped } from './vectors.ts';
 
 /**
@@ -174,4 +178,17 @@ t.test('receipt: verifies for a real Fabric chain, across config changes', async
     ok: false,
     why: /has config 2, expected config 1/,
   });
+});
+
+t.test('receipt: those of a released version stay valid', async (t) => {
+  const file = join(root, 'test/vectors/released/receipts-12.json.br');
+  const released = JSON.parse(brotliDecompressSync(readFileSync(file)).toString());
+  const verdicts = released.receipts.map((receipt: unknown) =>
+    verifyReceipt(nodeCrypto, receipt, Buffer.from(released.genesis, 'base64')),
+  );
+  const models = ['byzantine', 'byzantine', 'crash', 'crash'];
+  t.match(
+    verdicts,
+    models.map((name) => ({ ok: true, faultModel: { name } })),
+  );
 });
