@@ -132,3 +132,9 @@ t.test('restart: the first orderer cannot pass off a key as the one in force', a
   });
   await t.rejects(restart, { kind: 'unverified', message: /has another config/ });
 });
+
+t.test('witnesses: even a trusted orderer cannot answer for another channel', async (t) => {
+  play({ block: () => genuine });
+  const { witnesses: _, ...alone } = access;
+  await t.rejects(fetchConfigBlock({ ...alone, channel: 'trade' }), /config of another channel/);
+});
