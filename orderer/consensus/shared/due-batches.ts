@@ -22,12 +22,14 @@ const dueBatchesMax = 32;
  */
 export function countDueTicks(state: SharedState, isPaused: boolean): number {
   const { config, pool, decided, assembled } = state;
+  // A correct primary needs no more sequences than these to empty its pipeline and to serve every origin.
+  const sequencesMax = Math.max(config.window / 2, config.depth + 2 * config.n);
   let longest = 0;
   for (const waiting of pool.waitingByOrigin) {
     for (const batch of dueBatchesOf(state, waiting)) {
       if (batch.dueTicks === 0) batch.dueAbove = decided;
       // A primary that fills the window again and again while a batch is due has caused the pause itself.
-      const isExcused = isPaused && decided - batch.dueAbove < config.window / 2;
+      const isExcused = isPaused && decided - batch.dueAbove < sequencesMax;
       const isDecided = batch.sequence > assembled && batch.sequence <= decided;
       if (!isExcused && !isDecided) batch.dueTicks++;
       longest = Math.max(longest, batch.dueTicks);
