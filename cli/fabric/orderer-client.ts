@@ -1,6 +1,7 @@
 /** A client of orderers: fetches the config of a channel, and submits a config update. */
 
 import type { ClientDuplexStream } from '@grpc/grpc-js';
+import { unknownOutcomeText } from '../../fabric/channels/order-result.ts';
 import { connectToOrderer } from '../../fabric/channels/orderer-connection.ts';
 import { signEnvelope } from '../../fabric/channels/own-envelope.ts';
 import { encodeSeekRange, type SeekBound } from '../../fabric/channels/seek-info.ts';
@@ -98,6 +99,11 @@ export async function broadcast(access: ChannelAccess, envelope: Uint8Array): Pr
   const status = getUint(response, proto.BroadcastResponse.status);
   if (status === success) return;
   const reason = fromUtf8(getBytes(response, proto.BroadcastResponse.info)) || `status ${status}`;
+  if (reason.endsWith(unknownOutcomeText))
+    throw new Failure(
+      'timeout',
+      `The orderer at ${access.address} does not know the outcome: ${reason}.`,
+    );
   throw new Failure('rejected', `The orderer at ${access.address} rejected it: ${reason}`);
 }
 

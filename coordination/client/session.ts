@@ -261,6 +261,14 @@ export class ClientSession {
     this.#link = undefined;
     this.#ended.abort(reason);
     for (const request of [...this.#sent.splice(0), ...this.#unsent.splice(0)])
-      if (!request.isPrelude) request.reject(this.ended.reason);
+      if (!request.isPrelude) request.reject(errorAtEnd(request, this.ended.reason));
   }
+}
+
+/** A write that was sent once may have taken effect, although the session has ended. */
+function errorAtEnd({ number, sentAtMs, path }: Request, reason: unknown): unknown {
+  if (number === 0 || sentAtMs === 0 || !(reason instanceof CoordinationError)) return reason;
+  const detail = `${reason.message}, and the write may have taken effect`;
+  const error = new CoordinationError(codes.connectionLoss, path, detail);
+  return Object.assign(error, { code: reason.code, outcome: 'unknown' });
 }

@@ -3,6 +3,9 @@ import type { ItemResult } from '../../api/port.ts';
 import type { OrderResult } from './channel.ts';
 import type { SubmissionResult } from './envelope-filters.ts';
 
+/** Broadcast has no status for an unknown outcome, so the text of such a 503 ends with this. */
+export const unknownOutcomeText = 'the transaction may or may not be ordered';
+
 /** Undefined if the envelope was accepted. */
 export function orderResult(item: ItemResult): OrderResult | undefined {
   if (item.kind === 'admitted') {
@@ -24,6 +27,11 @@ export function orderResult(item: ItemResult): OrderResult | undefined {
     case 'config-unauthorised':
     case 'config-invalid':
       return { kind: 'invalid', why: item.detail };
+    case 'catching-up':
+      return {
+        kind: 'unavailable',
+        why: `the block with its ID is not readable: ${unknownOutcomeText}`,
+      };
     default:
       return { kind: 'unavailable', why: item.detail };
   }

@@ -6,6 +6,7 @@ import {
 } from '../../orderer/host/channels/list-buffers.ts';
 import type { OnOrderResult, OrderResult } from './channel.ts';
 import { EnvelopeList } from './envelope-list.ts';
+import { unknownOutcomeText } from './order-result.ts';
 
 /** Envelopes that travel to the thread in one message. */
 const listEnvelopesMax = 10_000;
@@ -79,7 +80,7 @@ export class PendingOrders {
         this.#settle(submissions, results);
       },
       ({ message }: Error) => {
-        const why = `${message}: the transaction may or may not be ordered`;
+        const why = `${message}: ${unknownOutcomeText}`;
         this.#settle(
           submissions,
           submissions.map(() => ({ kind: 'unavailable', why })),

@@ -50,6 +50,22 @@ t.test('client: reads and writes nodes, and names what has failed', async (t) =>
   await t.rejects(client.get('/'), { code: 'session-expired' });
 });
 
+t.test(
+  'client: a write without a reply has an unknown outcome when the session ends',
+  async (t) => {
+    const started = await startGateway(t);
+    const client = await connectClient(t, [started], { retryMs: 0 });
+    const write = client.create('/a').catch((error) => error);
+    await started.gateway.close();
+    t.match(await write, { code: 'connection-loss', outcome: 'unknown' });
+    t.equal(
+      (await client.create('/b').catch((error) => error)).outcome,
+      undefined,
+      'it was not sent',
+    );
+  },
+);
+
 t.test('client: says why it cannot connect', async (t) => {
   const gateways = [`127.0.0.1:${await findFreeBasePort(1)}`];
   await t.rejects(CoordinationClient.connect({ gateways, firstRetryMs: 0 }), /ECONNREFUSED/);

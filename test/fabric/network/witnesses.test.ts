@@ -9,6 +9,7 @@ import {
 import { openChannels } from '../../../cli/fabric/change-orderers.ts';
 import { prepareCounter } from '../../../cli/fabric/counters.ts';
 import {
+  broadcast,
   type ConfigInForce,
   fetchConfig,
   fetchConfigBlock,
@@ -18,6 +19,7 @@ import { ParticipationClient } from '../../../cli/fabric/participation.ts';
 import { restartChannel } from '../../../cli/fabric/restart.ts';
 import { witnessesOf } from '../../../cli/fabric/witnesses.ts';
 import { idsUpTo, orderersMax } from '../../../cli/machine/orderer-ids.ts';
+import { orderResult, toSubmissionResult } from '../../../fabric/channels/order-result.ts';
 import { encodeBlock, parseBlock } from '../../../ledger/block.ts';
 import type { FabricConfig } from '../../../ledger/fabric/config.ts';
 import { encodeGroup } from '../../../ledger/fabric/config-tree.ts';
@@ -110,6 +112,12 @@ t.test('config update: a later config without the change does not end the wait',
   ];
   await changeConsenters(single, change);
   t.equal(blocks.length, 0);
+});
+
+t.test('config update: an unknown outcome is not reported as a rejection', async (t) => {
+  const item = { kind: 'rejected', id: undefined, code: 'catching-up', detail: '' } as const;
+  play({ block: () => genuine, broadcastResult: toSubmissionResult(orderResult(item)!) });
+  t.match(await broadcast(access, Uint8Array.of(1)).catch((error) => error), { exitCode: 5 });
 });
 
 t.test('restart: the first orderer cannot pass off a key as the one in force', async (t) => {

@@ -14,7 +14,10 @@ import { readConfigInForce } from '../../../cli/fabric/orderer-client.ts';
 import { portsOf } from '../../../cli/fabric/orderers.ts';
 import { ParticipationClient } from '../../../cli/fabric/participation.ts';
 import { findFreeBasePort } from '../../../cli/machine/ports.ts';
-import { messageField, uintField } from '../../../ledger/protobuf.ts';
+import type { SubmissionResult } from '../../../fabric/channels/envelope-filters.ts';
+import { accepted } from '../../../fabric/channels/order-result.ts';
+import { encodeBroadcastResponse } from '../../../fabric/grpc/responses.ts';
+import { messageField } from '../../../ledger/protobuf.ts';
 import { proto } from '../../../ledger/protobuf-fields.ts';
 import { toHex } from '../../../ledger/text.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
@@ -24,6 +27,8 @@ type Script = {
   block(id: number): Uint8Array | undefined;
   state?(id: number): object;
   onBroadcast?(envelope: Uint8Array): void;
+  /** The answer of Broadcast. Default: status 200. */
+  readonly broadcastResult?: SubmissionResult;
 };
 
 export async function createScriptedNetwork(t: Test) {
@@ -59,7 +64,7 @@ export async function createScriptedNetwork(t: Test) {
     });
     serve('Broadcast', (envelope) => {
       script.onBroadcast?.(envelope);
-      return uintField(proto.BroadcastResponse.status, 200);
+      return encodeBroadcastResponse(script.broadcastResult ?? accepted);
     });
     const read = (name: string) => readFileSync(join(ordererFolder(network.home, id), 'tls', name));
     const tls = ServerCredentials.createSsl(null, [
