@@ -174,6 +174,8 @@ t.test('history checker: accepts what the promises allow', async (t) => {
   ];
   t.strictSame(kindsOf({ operations }), []);
   t.strictSame(kindsOf({ blocks: [third(a)], keptTransactions: 2 }), [], 'a repeat after pruning');
+  const conflict = at(60, submit(a, { kind: 'rejected', code: 'identity-conflict' }));
+  t.strictSame(kindsOf({ operations: [conflict], keptTransactions: 2 }), [], 'or a conflict');
 });
 
 t.test('history: clients and checker import nothing but each other and Node', async (t) => {

@@ -140,10 +140,15 @@ function* rejections(chain: Chain, operations: readonly Operation[]): Iterable<F
       yield ['internal error', show(operation)];
   }
   for (const [label, all] of submissions) {
-    const places = chain.placesByLabel.get(label);
+    const places = chain.placesByLabel.get(label) ?? [];
     const areAllRefused = all.every(({ answer }) => answer.kind === 'refused');
-    const denial = areAllRefused ? all[0] : all.find(({ answer }) => answer.kind === 'rejected');
-    if (places !== undefined && denial !== undefined)
+    // After its block was pruned, another envelope can take its id.
+    const isKnownAt = ({ end }: Operation): boolean =>
+      places.some(({ number }) => !chain.mayBePruned(number, chain.knownHeight.before(end)));
+    const denial = areAllRefused
+      ? all[0]
+      : all.find((each) => each.answer.kind === 'rejected' && isKnownAt(each));
+    if (places.length > 0 && denial !== undefined)
       yield ['false rejection', `${show(places)}: ${show(denial)}`];
   }
 }
