@@ -843,6 +843,8 @@ declare class CoordinationError extends Error {
     /** Such as `no-node`, `node-exists`, `bad-version` or `session-expired`. */
     readonly code: string;
     readonly path: string | undefined;
+    /** Set for a write that was sent before the session ended. It may have taken effect. */
+    readonly outcome?: 'unknown';
     /** `number`: the code in ZooKeeper's protocol. */
     constructor(number: number, path?: string, detail?: string);
 }
