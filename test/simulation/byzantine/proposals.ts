@@ -98,10 +98,7 @@ export function delayProposals(setup: AttackSetup): AttackHooks {
       if (original === undefined) return [message];
       const position = `${original.view} ${original.proposal.sequence}`;
       if (!sendTimes.has(position)) {
-        lastSendTime = Math.max(
-          setup.now(),
-          lastSendTime + timeoutFraction * viewTimeoutMs(setup),
-        );
+        lastSendTime = Math.max(setup.now(), lastSendTime + timeoutFraction * viewTimeoutMs(setup));
         sendTimes.set(position, lastSendTime);
       }
       const delayMs = (sendTimes.get(position) as number) - setup.now();
