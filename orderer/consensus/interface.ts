@@ -11,7 +11,7 @@ import type { ReplicaConfig } from './config.ts';
 import type { CommonRecord, Effect } from './effect.ts';
 import type { Input } from './input.ts';
 import type { ConsensusStatus } from './status.ts';
-import type { CheckpointCertificate, ReplicaId, Sequence, View } from './types.ts';
+import type { CheckpointCertificate, Proposal, ReplicaId, Sequence, View } from './types.ts';
 
 /** All that is known of a message or a record outside its protocol. */
 export type Tagged = { readonly kind: string };
@@ -24,6 +24,8 @@ export interface Protocol<State = unknown, Message = Tagged, Record = Tagged> {
   status(state: State): ConsensusStatus;
   /** The records that must outlive a stable checkpoint. They are written again before each trim. */
   retainedRecords(state: State): readonly Record[];
+  /** What this replica may have decided above a sequence that it has assembled, also before a restart. */
+  journalledOrder(state: State, above: Sequence): JournalledOrder;
   readonly messages: MessageCodec<Message>;
   readonly votes: VoteCodec<Message>;
   readonly records: RecordCodec<Record>;
@@ -34,6 +36,18 @@ export interface Protocol<State = unknown, Message = Tagged, Record = Tagged> {
    */
   readonly statementsMax: { readonly [Kind in StatementKind]?: number };
 }
+
+/** An operator's restart keeps the blocks that follow from it (`orderer/restart/`). */
+export type JournalledOrder = {
+  /** For each sequence its decision, or else the last vote. Ascending, with gaps where there is neither. */
+  readonly proposals: readonly Proposal[];
+  /** The proposals up to this sequence are known to be decided. */
+  readonly decided: Sequence;
+  /** The view of the last vote, if a vote covers all sequences below its own. */
+  readonly chainView: View | undefined;
+  /** Why the replica may have decided more than `proposals` say, and the other proposals that it has. */
+  readonly doubt: { readonly why: string; readonly proposals: readonly Proposal[] } | undefined;
+};
 
 export type Start<Record> = {
   /** The checkpoint at the beginning of the epoch. */

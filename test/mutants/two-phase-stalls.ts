@@ -113,9 +113,9 @@ export const twoPhaseStalls: readonly Mutant[] = [
   },
   {
     id: 'M245',
-    bug: 'new view: removes journalled links before the counter has been read',
+    bug: 'new view: removes links that the journal had at the start',
     file: `${core}/links`,
-    was: '(link.isJournalled && !isCounterRead)',
+    was: 'link.isRestored',
     becomes: 'false',
   },
   {

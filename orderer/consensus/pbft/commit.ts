@@ -107,9 +107,11 @@ function emitDecision(state: Replica, slot: Slot, digest: Digest, out: Effect[])
   // the next start would find the signed block and take the journal for an old copy. So the decision waits.
   if (!isRecorded && state.isAwaitingPeerHistory) return false;
   recordDecision(state, slot, proposal);
-  if (!isRecorded && !state.recovering) {
-    state.lastLearned = sequence;
-    out.push({ kind: 'persist', record: { kind: 'learned', sequence } });
+  const isInJournal = slot.learned !== undefined || slot.prePrepared[0]?.digest === digest;
+  if (!isInJournal && !state.recovering) {
+    slot.learned = proposal;
+    state.lastLearned = Math.max(state.lastLearned, sequence);
+    out.push({ kind: 'persist', record: { kind: 'learned', sequence, proposal } });
   }
   out.push({ kind: 'decide', sequence, digest, proposal });
   return true;

@@ -2,7 +2,7 @@
 
 import type { Effect as AnyEffect, CommonRecord } from '../effect.ts';
 import type { Input as AnyInput } from '../input.ts';
-import type { Sequence } from '../types.ts';
+import type { Proposal, Sequence } from '../types.ts';
 import type { Entry, Message, PrePrepare, SignedMessage } from './message.ts';
 
 export type Input = AnyInput<Message>;
@@ -26,8 +26,9 @@ export type CoreRecord =
       readonly message: Extract<Message, { kind: 'view-change' | 'new-view' }>;
     }
   /**
-   * This replica decides a sequence above all on which it voted, and will sign its block. Without the
-   * record, it would take itself for an old copy after a loss of power (`rollback-check.ts`).
+   * This replica decides a proposal that is not its last vote, and will answer and sign its block. Without
+   * the record, an operator's restart could not rebuild that block, and after a loss of power the replica
+   * could take itself for an old copy (`rollback-check.ts`). Earlier versions stored no proposal.
    */
-  | { readonly kind: 'learned'; readonly sequence: Sequence }
+  | { readonly kind: 'learned'; readonly sequence: Sequence; readonly proposal?: Proposal }
   | CommonRecord;

@@ -7,6 +7,7 @@ import { proposalDigest } from '../shared/wire/proposals.ts';
 import type { CoreConfig } from './config.ts';
 import type { CoreRecord } from './effect.ts';
 import { initialState } from './initial-state.ts';
+import { journalledOrder } from './journalled-order.ts';
 import type { Message } from './message.ts';
 import { restore, retainedRecords } from './restore.ts';
 import type { Replica } from './state.ts';
@@ -28,6 +29,7 @@ export const pbft: Protocol<Replica, Message, CoreRecord> = {
       counterFault: () => undefined,
     }),
   retainedRecords,
+  journalledOrder,
   messages: {
     laneOf,
     encodeProposal: encodePrePrepare,

@@ -77,9 +77,12 @@ function applyRecord(
       else applyViewChange(state, message);
       return;
     }
-    case 'learned':
+    case 'learned': {
       state.lastLearned = Math.max(state.lastLearned, record.sequence);
+      const slot = record.proposal && getOrCreateSlot(state, record.sequence);
+      if (slot !== undefined) slot.learned = record.proposal;
       return;
+    }
     default:
       applyCommonRecord(state, record);
   }

@@ -47,6 +47,7 @@ export function getOrCreateSlot(state: Replica, sequence: Sequence): Slot | unde
     prePrepared: [],
     reportedDecisions: [],
     decided: undefined,
+    learned: undefined,
     missingFor: undefined,
     missing: [],
     requested: undefined,

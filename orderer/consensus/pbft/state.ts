@@ -85,6 +85,8 @@ export type Slot = SharedSlot & {
   /** By replica: the digest that it says it decided. */
   readonly reportedDecisions: (Digest | undefined)[];
   decided: Digest | undefined;
+  /** The decision, if the journal has it in a record of its own. */
+  learned: Proposal | undefined;
   /** Batches of the proposal `missingFor` that are not ready here. */
   missingFor: Digest | undefined;
   missing: readonly Reference[];

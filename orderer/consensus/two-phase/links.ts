@@ -42,7 +42,16 @@ export function addLink(
   const existing = findLink(state, proposal.sequence, head);
   if (slot === undefined || existing !== undefined) return slot && existing;
   const missing = proposal.references;
-  const link = { previous, proposal, digest, head, isJournalled: false, missing, assignedView: -1 };
+  const link = {
+    previous,
+    proposal,
+    digest,
+    head,
+    isJournalled: false,
+    isRestored: false,
+    missing,
+    assignedView: -1,
+  };
   slot.links.push(link);
   // From here on, a request for this head is one for its payload.
   state.missingLinks.delete(head);
@@ -70,16 +79,15 @@ export function* linksOf(
  * counter's last vote and of the call under way: this replica may be the only one that holds them.
  */
 export function removeAbandonedLinks(state: Replica): void {
-  const { own, call, highest, proof, decided, isCounterRead } = state;
+  const { own, call, highest, proof, decided } = state;
   const needed = new Set<HeldLink>();
   for (const vote of [own, call?.vote ?? own, highest, proof])
     for (const link of linksOf(state, vote, decided)) needed.add(link);
   for (const slot of state.slots) {
     if (slot === undefined || slot.sequence <= decided) continue;
-    // Until the counter has answered, any chain in the journal may be that of its vote.
+    // Any chain in the journal may be that of the counter's vote, or one that was decided and answered.
     slot.links = slot.links.filter(
-      (link) =>
-        needed.has(link) || link.head === slot.decidedHead || (link.isJournalled && !isCounterRead),
+      (link) => needed.has(link) || link.head === slot.decidedHead || link.isRestored,
     );
   }
 }

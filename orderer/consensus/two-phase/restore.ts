@@ -5,6 +5,7 @@
 
 import { firstPosition } from '../../../counter/counter.ts';
 import type { Report } from '../../../counter/interface.ts';
+import { compareVotes } from '../../../counter/report.ts';
 import type { Start } from '../interface.ts';
 import { applyCommonRecord, initialSharedState, listOf } from '../shared/initial-state.ts';
 import type { CheckpointCertificate, Digest, ReplicaId } from '../types.ts';
@@ -58,6 +59,9 @@ export function restore(config: CoreConfig, id: Digest, start: Start<CoreRecord>
     if (record.kind === 'view' || record.kind === 'vote') own = record.report;
     else applyRecord(state, record);
   }
+  // In `hybrid` a proof may have a later own report. A counter that is behind it has been rolled back.
+  const proven = state.proof.reports.find(({ replica }) => replica === config.self);
+  if (proven !== undefined && compareVotes(proven, own ?? state.own) > 0) own = proven;
   // The own report comes first: entering a view removes links, except those of its chain.
   if (own !== undefined) recordOwnReport(state, own);
   for (const report of state.proof.reports)
@@ -78,6 +82,7 @@ function applyRecord(state: Replica, record: Exclude<CoreRecord, { kind: 'view' 
       const link = addLink(state, record.link);
       if (link === undefined) return;
       link.isJournalled = true;
+      link.isRestored = state.config.localCounter === undefined;
       state.lastVoted = Math.max(state.lastVoted, link.proposal.sequence);
       return;
     }

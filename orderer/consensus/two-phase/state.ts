@@ -75,6 +75,8 @@ export type Slot = SharedSlot & {
 export type HeldLink = Link & {
   /** True if it is in the journal. Its batches are kept then until the sequence is certified. */
   isJournalled: boolean;
+  /** True if it was in the journal at the start, in the fault model `hybrid`. */
+  isRestored: boolean;
   /** The batches that were not ready here when it was last looked at. */
   missing: readonly Reference[];
   /** The highest view whose chain is known to contain it, or −1. */

@@ -10,6 +10,7 @@ import type { CodecContext, CounterStart, Protocol, Start } from '../interface.t
 import { assert } from '../shared/invariants.ts';
 import { StatusView } from '../shared/status-view.ts';
 import { CheckpointAuthenticator } from '../shared/wire/checkpoint-authenticator.ts';
+import { journalledOrder } from './journalled-order.ts';
 import type { CoreRecord, Message } from './message.ts';
 import { restore, retainedRecords } from './restore.ts';
 import type { CoreConfig, Replica } from './state.ts';
@@ -28,6 +29,7 @@ export const twoPhase: Protocol<Replica, Message, CoreRecord> = {
       counterFault: () => state.counterFault,
     }),
   retainedRecords,
+  journalledOrder,
   messages: messageCodec,
   votes: voteCodec,
   records: recordCodec,

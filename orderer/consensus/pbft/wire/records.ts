@@ -51,13 +51,12 @@ export function encodeRecord(record: CoreRecord): EncodedRecord {
       const { bytes } = encodeFrame(record.message);
       return { kind, sequence: 0, view: record.message.view, bytes };
     }
-    case 'learned':
-      return {
-        kind: pbftRecordKinds.learned,
-        sequence: record.sequence,
-        view: 0,
-        bytes: emptyBytes,
-      };
+    case 'learned': {
+      const { sequence, proposal } = record;
+      const bytes =
+        proposal && encodePrePrepare({ kind: 'pre-prepare', view: 0, proposal, digest: '' });
+      return { kind: pbftRecordKinds.learned, sequence, view: 0, bytes: bytes ?? emptyBytes };
+    }
     default:
       return encodeCommonRecord(record);
   }
@@ -85,8 +84,11 @@ export function decodeRecord(context: CodecContext, record: EncodedRecord): Core
       if (message?.kind !== 'view-change' && message?.kind !== 'new-view') return undefined;
       return { kind: 'view', message };
     }
-    case pbftRecordKinds.learned:
-      return { kind: 'learned', sequence };
+    case pbftRecordKinds.learned: {
+      if (bytes.length === 0) return { kind: 'learned', sequence };
+      const message = decodePrePrepare(context, bytes);
+      return message && { kind: 'learned', sequence, proposal: message.proposal };
+    }
     default:
       return decodeCommonRecord(context, record);
   }
