@@ -366,6 +366,37 @@ export const installation = object(
   ['counter'],
 );
 
+/** The blocks that follow from the journal of an orderer, and that its ledger lacks. */
+export type VotedBlocksJson = ValueOf<typeof votedBlocks>;
+export const votedBlocks = object(
+  {
+    blocks: arrayOf(
+      object({
+        block: described(base64, 'Without signatures.'),
+        rank: described(uint, 'The view of its vote, or 2^32 if it is known to be decided.'),
+      }),
+    ),
+    doubt: described(
+      object({ why: text, transactions: arrayOf(digest) }),
+      'Why the orderer may have answered more, and the transactions of votes that it cannot place.',
+    ),
+  },
+  ['doubt'],
+);
+
+export type BlockVerdictJson = ValueOf<typeof blockVerdict>;
+export const blockVerdict = object(
+  {
+    accepted: described(uint, 'The orderer would sign the first this many blocks.'),
+    why: described(text, 'Why it refuses the next one.'),
+    signatures: described(
+      arrayOf(object({ header: base64, signature: base64 })),
+      'One for each block, if it was asked to sign and accepts all.',
+    ),
+  },
+  ['why'],
+);
+
 export type CheckJson = ValueOf<typeof check>;
 const verdict = enumOf('pass', 'fail');
 const check = object({ status: verdict, observed: text, limit: text, hint: text }, [

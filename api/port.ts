@@ -9,11 +9,13 @@ import type { BlockReadResult, Store } from '../ledger/store/store.ts';
 import type { BlockNumber, ChannelId, Digest, Place } from '../ledger/types.ts';
 import type { Evidence } from '../ledger/verify/evidence.ts';
 import type {
+  BlockVerdictJson,
   CheckJson,
   ClusterJson,
   InstallationJson,
   RejectionCode,
   TransactionStage,
+  VotedBlocksJson,
   WarningJson,
 } from './json-types.ts';
 
@@ -220,6 +222,12 @@ export interface Administration {
    * Returns why not, if it is rejected.
    */
   restart(block: Uint8Array, approval: Uint8Array | undefined): Promise<string | undefined>;
+  reportVotedBlocks(): Promise<VotedBlocksJson>;
+  /** With the approvals of the administrators, it also signs the blocks. */
+  checkVotedBlocks(
+    blocks: readonly Uint8Array[],
+    approvals: readonly Uint8Array[],
+  ): Promise<BlockVerdictJson>;
 }
 
 /** `onboarding`: it copies the blocks before the one with which this orderer joined. */

@@ -148,6 +148,10 @@ const layers: Readonly<Record<string, Rule>> = {
     types: ['orderer/', 'ledger/'],
   },
   'orderer/reconfiguration/': { imports: ['orderer/', ...pureCounter, 'ledger/', 'node:assert'] },
+  'orderer/restart/': {
+    imports: [...base, 'orderer/blocks/'],
+    types: [...services, 'orderer/channel/', 'api'],
+  },
   'orderer/channel/': { imports: ['orderer/', ...base], types: services },
   'orderer/admission/': { ...stage, imports: [...stage.imports, 'api'] },
   'orderer/replica/': stage,

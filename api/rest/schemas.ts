@@ -45,6 +45,8 @@ export const schemas = {
   Channels: json.channels,
   Installation: json.installation,
   Restart: object({ height: uint64 }),
+  VotedBlocks: json.votedBlocks,
+  BlockVerdict: json.blockVerdict,
   Health: json.health,
   Receipt: receipt,
   Evidence: evidence,

@@ -41,10 +41,13 @@ export type RestartSteps = ReturnType<typeof createRestartSteps>;
 /** A step that returns a text is refused for that reason. */
 export const createRestartSteps = ({ epochs, store }: Dependencies) => ({
   restartState: async () => describe({ epochs, store }),
+  reportVotedBlocks: () => epochs.restart.keeper.report(),
+  checkVotedBlocks: (blocks: readonly Uint8Array[], signs: boolean) =>
+    signs ? epochs.restart.keeper.sign(blocks) : epochs.restart.keeper.check(blocks),
   /** Signs this restart block; a new one if it is empty, which lists `counters` in the fault model `hybrid`. */
   signRestart: (block: Uint8Array, counters?: readonly CounterEntry[]) =>
     epochs.restart.sign(block.length > 0 ? block : undefined, counters),
-  /** Appends certified blocks: those that only peers have kept, or the restart block. */
+  /** Appends certified blocks: those that only peers or journals have kept, or the restart block. */
   async appendBlocks(blocks: readonly Uint8Array[]) {
     const why = epochs.restart.append(blocks);
     await whenDurable(store);

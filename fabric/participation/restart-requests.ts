@@ -6,11 +6,17 @@
  *     POST   signs the restart block in the form's file `block`, or a new one if that is empty. In the
  *            fault model `hybrid`, `?counters=<key>:<instance>,…` are those that a new block lists
  *     PUT    appends the certified blocks in the file `blocks`, each preceded by its length
+ *
+ * and `…/restart/blocks`, with the JSON of the REST interface's `/v1/restart/blocks`:
+ *
+ *     GET    the blocks that follow from the journal of this orderer, and that its ledger lacks
+ *     POST   checks such blocks in the file `blocks`. With `?sign=true` it signs them, too
  */
 import type { IncomingMessage } from 'node:http';
 import { type CounterEntry, parseCounters } from '../../ledger/counters.ts';
 import { splitList } from '../../ledger/envelope.ts';
-import type { RestartState, RestartSteps } from '../channels/restart-steps.ts';
+import { reportMax } from '../../orderer/restart/voted-blocks.ts';
+import type { RestartSteps } from '../channels/restart-steps.ts';
 import { ApiError } from './api-error.ts';
 import {
   type Answer,
@@ -21,28 +27,37 @@ import {
 
 /** Fabric's limit for a message, and so for a block, with room for the form around it. */
 const uploadBytesMax = 101 << 20;
-const blocksMax = 1_000;
+const blocksMax = reportMax.blocks;
 /** The servers that are reading an upload of that size. Each reads one at a time. */
 const uploading = new WeakSet<ParticipationContext>();
 
-type Step = (steps: RestartSteps) => Promise<RestartState | Uint8Array | string>;
+type Step = (steps: RestartSteps) => Promise<object | string>;
 
-function readCounters({ url = '' }: IncomingMessage): CounterEntry[] | undefined {
-  const text = new URLSearchParams(url.split('?')[1]).get('counters');
+const queryOf = ({ url = '' }: IncomingMessage) => new URLSearchParams(url.split('?')[1]);
+
+function readBlocks(list: Uint8Array): Uint8Array[] {
+  const blocks = splitList(list, blocksMax);
+  if (blocks !== undefined) return blocks;
+  throw new ApiError(400, `the file is not a list of at most ${blocksMax} blocks`);
+}
+
+function readCounters(request: IncomingMessage): CounterEntry[] | undefined {
+  const text = queryOf(request).get('counters');
   if (text === null) return undefined;
   const counters = parseCounters(text.split(','));
   if (counters !== undefined) return counters;
   throw new ApiError(400, 'counters must be a list of <key>:<instance>, separated by commas');
 }
 
-export function restartMethods(context: ParticipationContext, name: string) {
+/** `isBlocks`: true for `…/restart/blocks`. */
+export function restartMethods(context: ParticipationContext, name: string, isBlocks: boolean) {
   const take = async (step: Step): Promise<Answer> => {
     const channel = findChannel(context, name);
     const run = async () => step(channel.calls);
     const result = await run().catch(({ message }: Error) => message);
     if (typeof result === 'string') throw new ApiError(409, result);
-    const body =
-      result instanceof Uint8Array ? result : { ...result, checks: channel.health.checks };
+    const isState = !isBlocks && !(result instanceof Uint8Array);
+    const body = isState ? { ...result, checks: channel.health.checks } : result;
     return { status: 200, headers: { 'Cache-Control': 'no-store' }, body };
   };
   const takeUpload = async (
@@ -59,6 +74,16 @@ export function restartMethods(context: ParticipationContext, name: string) {
       uploading.delete(context);
     }
   };
+  if (isBlocks) {
+    return {
+      GET: () => take((steps) => steps.reportVotedBlocks()),
+      POST: (request: IncomingMessage) =>
+        takeUpload(request, 'blocks', (list) => {
+          const [blocks, signs] = [readBlocks(list), queryOf(request).get('sign') === 'true'];
+          return (steps) => steps.checkVotedBlocks(blocks, signs);
+        }),
+    };
+  }
   return {
     GET: () => take((steps) => steps.restartState()),
     POST: (request: IncomingMessage) =>
@@ -68,9 +93,7 @@ export function restartMethods(context: ParticipationContext, name: string) {
       }),
     PUT: (request: IncomingMessage) =>
       takeUpload(request, 'blocks', (list) => {
-        const blocks = splitList(list, blocksMax);
-        if (blocks === undefined)
-          throw new ApiError(400, `the file is not a list of at most ${blocksMax} blocks`);
+        const blocks = readBlocks(list);
         return (steps) => steps.appendBlocks(blocks);
       }),
   };

@@ -49,5 +49,10 @@ export function createAdministration(
       approval === undefined
         ? epochs.restart.append([block])
         : epochs.restart.announce(block, approval),
+    reportVotedBlocks: () => epochs.restart.keeper.report(),
+    checkVotedBlocks: (blocks, approvals) =>
+      approvals.length === 0
+        ? epochs.restart.keeper.check(blocks)
+        : epochs.restart.keeper.signIfApproved(blocks, approvals),
   };
 }

@@ -107,6 +107,11 @@ export class Certification {
     return Math.max(this.#answeredHeight, this.#dependencies.store.height);
   }
 
+  /** The blocks that are decided and not in the ledger, ascending. */
+  get uncertifiedBlocks(): DecidedBlock[] {
+    return this.#certifier.uncertifiedBlocks;
+  }
+
   /** A recovering replica does not sign. */
   addBlock(block: DecidedBlock, effective: readonly Reference[]): void {
     const origins = effective.map(({ origin }) => origin);
@@ -224,6 +229,8 @@ export class Certification {
     store.append(block);
     this.#hasNews = true;
     for (const skipped of this.#certifier.skipTo(store.height)) {
+      // A restart has displaced it. Its clients must not be told that it is certified.
+      if (store.conflictsWith(skipped)) this.forgetSequences();
       if (skipped.buffer !== undefined) bufferPool.release(skipped.buffer);
     }
   }

@@ -124,6 +124,11 @@ export class Certifier {
     return this.#uncertified.length;
   }
 
+  /** The blocks that are decided and not taken, ascending. */
+  get uncertifiedBlocks(): DecidedBlock[] {
+    return this.#uncertified.flatMap((uncertified) => uncertified?.block ?? []);
+  }
+
   addBlock(block: DecidedBlock, own: OwnSignature | undefined): void {
     this.#uncertified[block.number - this.#nextNumber] = {
       block,

@@ -68,6 +68,11 @@ export class StaleBatches {
     return this.#dependencies.store.height < height - this.#duplicates.blockCount;
   }
 
+  /** Why no search can begin for the next decision now, if that is so. */
+  obstacleAt(chain: ChainTip): string | undefined {
+    return this.#findObstacle(this.#rangeBelowWindow(chain));
+  }
+
   /**
    * The digests of the stale ones among the batches of the next decision. Undefined if that is not known yet: call
    * again in a later turn.

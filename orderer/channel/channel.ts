@@ -11,15 +11,19 @@ import type { BlockNumber } from '../../ledger/types.ts';
 import type { Admission } from '../admission/admission.ts';
 import type { CarrierWatch } from '../admission/carrier-watch.ts';
 import type { EnvelopePool } from '../admission/envelope-pool.ts';
+import type { DecidedBlock } from '../blocks/assembler.ts';
 import type { ChannelState } from '../blocks/channel-state.ts';
 import { readSignatures } from '../blocks/signature-frames.ts';
 import { isSuspension } from '../consensus/config.ts';
 import type { ConsensusStatus, PeerStatus } from '../consensus/status.ts';
+import type { Digest } from '../consensus/types.ts';
 import type { DeliverService } from '../deliver/deliver.ts';
 import { ReadIndex } from '../deliver/read-index.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
 import type { Epoch } from '../epoch/epoch.ts';
+import type { Batch } from '../payload/batch.ts';
 import type { RecoveredState } from '../recovery/journal-replay.ts';
+import type { Services } from '../services/services.ts';
 import type { PayloadRecord, PeerId, Receiver, Transport } from '../transport/transport.ts';
 import type { ChannelDependencies, NodeOptions } from './dependencies.ts';
 import { Stages } from './stages.ts';
@@ -120,7 +124,20 @@ export class Channel implements Receiver {
     previous.#stages.payload.clear();
   }
 
-  /** The state of the protocol, for simulations. The product reads `consensus`. */
+  /** For an operator's restart, which builds and checks blocks beside the stages. So are the next three. */
+  get services(): Services {
+    return this.#dependencies;
+  }
+
+  get uncertifiedBlocks(): DecidedBlock[] {
+    return this.#stages.blocks.certification.uncertifiedBlocks;
+  }
+
+  getBatch(digest: Digest): Batch | undefined {
+    return this.#stages.payload.get(digest);
+  }
+
+  /** The state of the protocol, which only the protocol and simulations look into. Others read `consensus`. */
   get protocolState(): unknown {
     return this.#stages.replica.state;
   }

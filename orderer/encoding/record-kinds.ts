@@ -11,6 +11,8 @@ export const recordKinds = {
   epochStart: 9,
   /** The same block again, written before the `epochStart` record is trimmed. */
   epochRepeated: 10,
+  /** A block that this orderer signs for an operator's restart (`restart/block-keeper.ts`). */
+  keptBlock: 20,
   /**
    * Empty, and in the journal throughout an epoch with this setting (`VersionGate`). Earlier versions
    * refuse a record that they do not know, and so cannot continue from votes that they would misread.

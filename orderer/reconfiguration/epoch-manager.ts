@@ -134,6 +134,7 @@ export class EpochManager {
     const standbyCause = await this.#environment.findStandbyCause?.(epoch, store);
     if (this.#isClosed) return;
     if (isJournalOutdated) this.#journalEpochStart(epoch, journalEpoch);
+    else this.restart.keeper.onEpoch(journalReplay.keptBlocks);
     this.#transition = this.#startEpoch(epoch, standbyCause, {
       ...replayed,
       amnesiaCause: isJournalOutdated ? this.#amnesiaCause : amnesiaCause,

@@ -3,7 +3,8 @@
  * begins a new epoch (protocol.md §9). An orderer may vote in that epoch if it learns of the block
  * from an operator while its ledger still lacks it, since then it cannot have voted there.
  *
- * Running orderers are restarted in two rounds. First each one is told of the block (`announce`, or
+ * Before that, the blocks that only journals have are certified (`restart/restart-plan.ts`).
+ * Then running orderers are restarted in two rounds. First each one is told of the block (`announce`, or
  * `sign` under Fabric's rules), and votes no more in the old epoch. Then the block is appended, by
  * `append` or as a copy from another orderer.
  */
@@ -32,6 +33,7 @@ import { whenDurable } from '../../ledger/store/when-durable.ts';
 import { verifyBlocks } from '../../ledger/verify/verify-blocks.ts';
 import type { Channel } from '../channel/channel.ts';
 import type { Epoch } from '../epoch/epoch.ts';
+import { BlockKeeper } from '../restart/block-keeper.ts';
 import type { Services } from '../services/services.ts';
 import { appendRun } from '../verification/received-blocks.ts';
 import { hasVotingQuorum } from './observer-mode.ts';
@@ -53,12 +55,21 @@ const notARestart = 'the block is not a restart of this chain under its current 
 
 export class OperatorRestart {
   readonly #dependencies: OperatorRestartDependencies;
+  readonly keeper: BlockKeeper;
   #challenge: Uint8Array | undefined;
   /** The restart block of the first round. */
   #announced: Block | undefined;
 
   constructor(dependencies: OperatorRestartDependencies) {
     this.#dependencies = dependencies;
+    this.keeper = new BlockKeeper({
+      ...dependencies,
+      challenge: () => this.challenge,
+      findObstacle: () =>
+        this.isAnnounced
+          ? 'this orderer expects a restart block in its place. If that will never be used, stop the orderer and start it again'
+          : this.#findObstacle(),
+    });
   }
 
   /** Chosen by this process; see `approveRestart`. */
@@ -161,6 +172,7 @@ export class OperatorRestart {
   /** Call when an epoch begins. True if its block was announced: this orderer may vote in it. */
   onEpoch({ id, config }: Epoch): boolean {
     const { crypto, log } = this.#dependencies;
+    this.keeper.onEpoch([]);
     const header = this.#announced?.header;
     if (header === undefined || !equalBytes(id, headerHash(crypto.sha256, header))) return false;
     this.#announced = undefined;

@@ -36,6 +36,8 @@ export type RecoveredState = ReplayedState & {
 export class JournalReplay {
   /** Config block that began the epoch; undefined if that is block 0. */
   epochBlock: Uint8Array | undefined;
+  /** The blocks that this orderer has signed for a restart in that epoch. */
+  keptBlocks: Uint8Array[] = [];
   #states = new Map<number, Uint8Array>();
   #stable: JournalRecord | undefined;
   #core: JournalRecord[] = [];
@@ -50,6 +52,7 @@ export class JournalReplay {
     if (kind === recordKinds.epochStart) this.#clear();
     if (kind === recordKinds.epochStart || kind === recordKinds.epochRepeated)
       this.epochBlock = bytes;
+    else if (kind === recordKinds.keptBlock) this.keptBlocks.push(bytes);
     else if (kind === recordKinds.batch) this.#batches.push(record);
     else if (kind === recordKinds.state) this.#states.set(sequence, bytes);
     else if (kind === recordKinds.stable) this.#onStable(record);
@@ -62,6 +65,7 @@ export class JournalReplay {
   }
 
   #clear(): void {
+    this.keptBlocks = [];
     this.#states.clear();
     this.#stable = undefined;
     this.#core = [];

@@ -2,8 +2,8 @@
 import t from 'tap';
 import { bearer, startGuardedApi } from './guarded-api.ts';
 
-const postRestart = (url: string, token: string | undefined, body = 'block') =>
-  fetch(`${url}/v1/restart`, {
+const postRestart = (url: string, token: string | undefined, body = 'block', path = '') =>
+  fetch(`${url}/v1/restart${path}`, {
     method: 'POST',
     headers: { 'content-type': 'application/octet-stream', ...bearer(token) },
     body,
@@ -16,6 +16,8 @@ t.test('administration: the routes need the role operator', async (t) => {
     const token = name || undefined;
     t.equal((await fetch(`${url}/v1/installation`, { headers: bearer(token) })).status, status);
     t.equal((await postRestart(url, token)).status, status);
+    t.equal((await fetch(`${url}/v1/restart/blocks`, { headers: bearer(token) })).status, status);
+    t.equal((await postRestart(url, token, '\x01x', '/blocks')).status, status);
   }
 });
 
@@ -32,4 +34,12 @@ t.test('administration: a restart is served while the pool is full', async (t) =
   port.main.isPoolFull = true;
   t.equal((await postRestart(url, 'operator')).status, 200);
   t.match(await (await postRestart(url, 'operator', 'x')).json(), { code: 'config-invalid' });
+});
+
+t.test('administration: voted blocks must be a list, and approvals hex', async (t) => {
+  const { url } = await startGuardedApi(t);
+  const codeOf = async (body: string, path: string) =>
+    ((await (await postRestart(url, 'operator', body, path)).json()) as { code: string }).code;
+  t.equal(await codeOf('\x05x', '/blocks'), 'config-invalid');
+  t.equal((await postRestart(url, 'operator', '\x01x', '/blocks?approvals=xy')).status, 400);
 });

@@ -85,6 +85,12 @@ export class InvariantChecker {
   readonly #pendingPlaces = new Map<number, ReportedPlace[]>();
   /** The first block that each orderer has not pruned. */
   readonly #oldest: number[];
+  /** Each place that a correct orderer has told a client. */
+  readonly answeredPlaces: { readonly envelopeId: string; readonly number: number }[] = [];
+  /** The correct orderer that first answered, signed or stored the highest block so far. */
+  #furthest = { ordererId: -1, number: 0 };
+  /** Header hashes of the blocks that the administrator has signed. */
+  readonly #restartBlocks = new Set<string>();
   readonly #voteOptions: VoteOptions | undefined;
   /** By epoch. */
   readonly #voteCheckers = new Map<string, VoteChecker>();
@@ -170,6 +176,20 @@ export class InvariantChecker {
     this.#configs.set(hash(envelope), config);
   }
 
+  /** The administrator has signed this block, with which an operator's restart begins an epoch. */
+  onRestartBlock(bytes: Uint8Array): void {
+    this.#restartBlocks.add(readBlock(Buffer.from(bytes)).headerHash);
+  }
+
+  /** A correct orderer that has decided every block that was answered, signed or stored; −1 if there is none. */
+  get furthestOrderer(): number {
+    return this.#furthest.ordererId;
+  }
+
+  #onDecided(ordererId: number, number: number): void {
+    if (number > this.#furthest.number) this.#furthest = { ordererId, number };
+  }
+
   /** The current consenters. */
   get members(): readonly number[] {
     return (this.#epochs.at(-1) as CheckedEpoch).members;
@@ -220,6 +240,8 @@ export class InvariantChecker {
   /** An orderer reported to a client that this envelope is decided at this place, or certified. */
   onPlaceReported(ordererId: number, envelopeId: string, number: number, index: number): void {
     if (this.#isFaulty(ordererId)) return;
+    this.answeredPlaces.push({ envelopeId, number });
+    this.#onDecided(ordererId, number);
     const place = { ordererId, envelopeId, index, time: this.#time };
     const known = this.#chain[number - 1];
     if (known !== undefined) this.#checkPlace(place, known);
@@ -298,7 +320,8 @@ export class InvariantChecker {
       return;
     }
     this.#heights[ordererId] = number + 1;
-    this.#checkCertificate(ordererId, block);
+    this.#onDecided(ordererId, number);
+    if (!this.#restartBlocks.has(block.headerHash)) this.#checkCertificate(ordererId, block);
     const known = this.#chain[number - 1];
     if (known === undefined) this.#extendChain(ordererId, block, bytes);
     else if (known.content !== block.content)
@@ -336,6 +359,12 @@ export class InvariantChecker {
       // consenters.
       const config = this.#configs.get(hash(...envelopes)) ?? epoch;
       this.#addEpoch({ ...config, configHash, block: number, sequence });
+      // A restart ends the sequences of its epoch here, whether they were decided or not.
+      if (this.#restartBlocks.has(configHash)) {
+        const times = Array.from({ length: sequence + 1 }, (_, each) => this.#allDecidableBy(each));
+        this.#allDecidableAt.length = 0;
+        for (const time of times) this.#allDecidableAt.push(Math.min(time, this.#time));
+      }
     }
     for (const signed of this.#pendingSignatures.get(number) ?? [])
       this.#checkSignedHeader(signed, block);
@@ -404,6 +433,7 @@ export class InvariantChecker {
     if (signerOf(identifier) !== ordererId + 1) return;
     const headerHash = hash(header);
     if (!this.#isFirstStatement(ordererId, `signature ${number}`, headerHash)) return;
+    this.#onDecided(ordererId, number);
     const signedHeader = { ordererId, headerHash, time: this.#time };
     const known = this.#chain[number - 1];
     if (known !== undefined) this.#checkSignedHeader(signedHeader, known);

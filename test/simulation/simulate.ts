@@ -235,7 +235,7 @@ function enabledEventsOf({ incidents, byzantine }: RunProfile): string[] {
   ];
 }
 
-function startWorkload(cluster: SimulatedCluster, clients: SimulatedClients): void {
+export function startWorkload(cluster: SimulatedCluster, clients: SimulatedClients): void {
   const { eventQueue, profile } = cluster;
   const random = cluster.random.clients;
   const submit = (): void => {

@@ -72,6 +72,8 @@ export class SimulatedOrderer {
   isRunning = false;
   /** True if the orderer may have lost votes and has not recovered yet. */
   mayHaveAmnesia = false;
+  /** True once an administrator has asked it to take part in a restart, which ends its votes in that epoch. */
+  isAbstaining = false;
   /** True if it has a fault that lasts for good. It is one of the f faulty ones then, but does not lie. */
   isLost = false;
   /** Such a fault of the process itself. */
@@ -138,6 +140,11 @@ export class SimulatedOrderer {
         this.start();
       },
     };
+  }
+
+  /** Undefined while the process is down or opens its files. */
+  get epochs(): EpochManager | undefined {
+    return this.#process?.epochs;
   }
 
   /** Undefined while the process is down or starting. */
@@ -376,7 +383,7 @@ export class SimulatedOrderer {
   /** A recovering orderer is one of the f faults. So it must have lost its votes or its counter. */
   #checkRecovery({ config, consensus }: Channel): void {
     const { recovering, self, counterFault = 'no cause is known' } = consensus;
-    if (recovering && self >= 0 && this.isCorrect && !this.mayHaveAmnesia)
+    if (recovering && self >= 0 && this.isCorrect && !this.mayHaveAmnesia && !this.isAbstaining)
       this.#cluster.addFailure(
         `orderer ${this.id} is recovering, but lost nothing: ${counterFault}`,
       );

@@ -109,6 +109,8 @@ export class FakeChannel implements ChannelPort {
       restartChallenge: '00',
     }),
     restart: async (block) => (block.length > 1 ? undefined : 'it is not a block'),
+    reportVotedBlocks: async () => ({ blocks: [] }),
+    checkVotedBlocks: async (blocks) => ({ accepted: blocks.length, signatures: [] }),
   };
   readonly envelopeBytesMax: number;
   isPoolFull = false;

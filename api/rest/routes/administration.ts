@@ -1,4 +1,5 @@
 /** Routes for the administrator's commands, which run on another machine than the orderer. */
+import { splitList } from '../../../ledger/envelope.ts';
 import { toBase64 } from '../../../ledger/text.ts';
 import { problem } from '../../http/errors.ts';
 import { octetStreamType } from '../../http/media-types.ts';
@@ -24,6 +25,15 @@ const challenge = parameter(
 const approval = parameter(
   "An administrator's signature for this orderer, in hex. With it the block is announced, which must succeed at all orderers that are left. Without it the block is appended",
   matching('^([0-9a-f]{2}){1,256}$'),
+  undefined,
+);
+
+/** No orderer reports more voted blocks at once. */
+const blocksMax = 1_000;
+
+const approvals = parameter(
+  'Signatures of the administrators for this orderer, in hex, separated by commas. With them the blocks are signed, and the orderer votes no more in this epoch. Without them they are only checked',
+  matching('^([0-9a-f]{2}){1,256}(,([0-9a-f]{2}){1,256}){0,31}$'),
   undefined,
 );
 
@@ -64,6 +74,40 @@ export async function administrationRoutes(app: App): Promise<void> {
       const why = await port.administration.restart(Uint8Array.from(body), signature);
       if (why !== undefined) return problem('config-invalid', `Restart block rejected: ${why}.`);
       return jsonResponse({ height: String(port.height) } satisfies JsonOf<'Restart'>, noStore);
+    },
+  });
+
+  app.get('/restart/blocks', {
+    schema: {
+      operationId: 'getVotedBlocks',
+      summary:
+        'For operators: the blocks that follow from the journal, and that a restart has to keep',
+      response: returnsJson('VotedBlocks'),
+    },
+    config: { role: 'operator' },
+    async handler({ channel: { port } }) {
+      if (port.administration === undefined) return notAdministered;
+      return jsonResponse(await port.administration.reportVotedBlocks(), noStore);
+    },
+  });
+
+  app.post('/restart/blocks', {
+    schema: {
+      operationId: 'checkVotedBlocks',
+      summary:
+        'For operators: check or sign such blocks of any orderer, each preceded by its length',
+      querystring: query({ approvals }),
+      body: bodyOf({ [octetStreamType]: binary }),
+      response: returnsJson('BlockVerdict'),
+    },
+    config: { role: 'operator' },
+    async handler({ channel: { port }, body, query }) {
+      if (port.administration === undefined) return notAdministered;
+      const blocks = splitList(Uint8Array.from(body), blocksMax);
+      if (blocks === undefined)
+        return problem('config-invalid', `The body is not a list of at most ${blocksMax} blocks.`);
+      const signatures = query.approvals?.split(',').map((each) => Buffer.from(each, 'hex')) ?? [];
+      return jsonResponse(await port.administration.checkVotedBlocks(blocks, signatures), noStore);
     },
   });
 }

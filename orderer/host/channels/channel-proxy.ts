@@ -61,8 +61,12 @@ export class ChannelProxy implements MirroredPort {
     this.#state = state;
     this.#findSigner();
     if (!state.isAdministered) return;
-    const [installation, restart] = [this.#forward('installation'), this.#forward('restart')];
-    this.administration = { installation, restart };
+    this.administration = {
+      installation: this.#forward('installation'),
+      restart: this.#forward('restart'),
+      reportVotedBlocks: this.#forward('reportVotedBlocks'),
+      checkVotedBlocks: this.#forward('checkVotedBlocks'),
+    };
   }
 
   onMessage(message: ToProxy): void {

@@ -136,6 +136,8 @@ t.test('restart: the first orderer cannot pass off a key as the one in force', a
     tls: undefined,
     peers: [],
     counters: new Map(),
+    isLossAccepted: false,
+    isDryRun: false,
     confirm: async () => false,
   });
   await t.rejects(restart, { kind: 'unverified', message: /has another config/ });

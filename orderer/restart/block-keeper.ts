@@ -1,0 +1,139 @@
+/**
+ * The part of an orderer in keeping the voted blocks of a stopped channel (`restart-plan.ts`): it reports its
+ * own, checks those of the others, and signs the ones that the operator has chosen.
+ *
+ * It journals a block before it signs it, and signs no other with that number. A restart may be interrupted when
+ * only a liar has the certificate. The next one then finds the block in the reports of its signers.
+ */
+import type { BlockVerdictJson, VotedBlocksJson } from '../../api/json-types.ts';
+import { headerDer, parseBlock, parseBlockHeader } from '../../ledger/block.ts';
+import { parseCertificate, signBlock } from '../../ledger/certificate.ts';
+import { orderOf } from '../../ledger/config/config.ts';
+import { restartSignerSet } from '../../ledger/config/operator-restart.ts';
+import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
+import { encodeList } from '../../ledger/envelope.ts';
+import { epochNonce } from '../../ledger/epoch-nonce.ts';
+import { concat, equalBytes, toUtf8 } from '../../ledger/protobuf.ts';
+import { toBase64 } from '../../ledger/text.ts';
+import type { Channel } from '../channel/channel.ts';
+import { recordKinds } from '../encoding/record-kinds.ts';
+import { checkBlocks } from './block-check.ts';
+import { decidedRank, reportVotedBlocks } from './voted-blocks.ts';
+
+export type BlockKeeperDependencies = {
+  /** The channel in the running epoch. */
+  channel(): Channel;
+  /** Why this orderer takes no part in a restart now. */
+  findObstacle(): string | undefined;
+  /** Ends the votes of this orderer in the running epoch. */
+  abstain(): void;
+  /** Chosen by this process. */
+  challenge(): Uint8Array;
+};
+
+/** With the approvals of more than half of the administrators, an orderer signs these blocks. */
+export function approveBlocks(
+  crypto: Crypto,
+  administrator: Signer,
+  blocks: readonly Uint8Array[],
+  challenge: Uint8Array,
+): Uint8Array {
+  return administrator.sign(approvedBytes(crypto, blocks, challenge));
+}
+
+const approvedBytes = ({ sha256 }: Crypto, blocks: readonly Uint8Array[], challenge: Uint8Array) =>
+  concat([toUtf8('verbatim voted blocks approval'), sha256(encodeList(blocks)), challenge]);
+
+const numberOf = (block: Uint8Array): number => parseBlockHeader(block)?.number ?? 0;
+
+export class BlockKeeper {
+  readonly #dependencies: BlockKeeperDependencies;
+  /** The blocks that this orderer has signed for a restart, by their numbers. */
+  readonly #signed = new Map<number, Uint8Array>();
+
+  constructor(dependencies: BlockKeeperDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** Call when an epoch begins, with the blocks that the journal has as signed in it. */
+  onEpoch(signed: readonly Uint8Array[]): void {
+    this.#signed.clear();
+    for (const block of signed) this.#signed.set(numberOf(block), block);
+  }
+
+  async report(): Promise<VotedBlocksJson> {
+    const channel = this.#dependencies.channel();
+    const { store, configs } = channel.services;
+    if (configs.newest.block !== channel.config.block) return { blocks: [] };
+    const signed = [...this.#signed].filter(([number]) => number >= store.height);
+    if (signed.length === 0) return reportVotedBlocks(channel);
+    // Its own votes are reported when these are in the ledger.
+    return { blocks: signed.map(([, block]) => ({ block: toBase64(block), rank: decidedRank })) };
+  }
+
+  /** Changes nothing. */
+  async check(blocks: readonly Uint8Array[]): Promise<BlockVerdictJson> {
+    const channel = this.#dependencies.channel();
+    const verdict = await checkBlocks(channel, blocks);
+    return {
+      ...(this.#findRefusal(channel, blocks.slice(0, verdict.accepted)) ?? verdict),
+      signatures: [],
+    };
+  }
+
+  /** The caller has authenticated the operator. Signs all of the blocks, or none. */
+  async sign(blocks: readonly Uint8Array[]): Promise<BlockVerdictJson> {
+    const channel = this.#dependencies.channel();
+    const checked = await checkBlocks(channel, blocks);
+    // Await nothing between this and the records: another request may be signing, too.
+    const verdict = this.#findRefusal(channel, blocks.slice(0, checked.accepted)) ?? checked;
+    if (verdict.why !== undefined || blocks.length === 0) return { ...verdict, signatures: [] };
+    const { journal, log } = channel.services;
+    this.#dependencies.abstain();
+    for (const block of blocks.filter((each) => !this.#signed.has(numberOf(each)))) {
+      this.#signed.set(numberOf(block), Uint8Array.from(block));
+      journal.append(recordKinds.keptBlock, orderOf(parseBlock(block)!).sequence, 0, [block]);
+    }
+    await new Promise<void>((resolve) => journal.whenDurable(resolve));
+    const message = 'voted blocks signed for a restart: this orderer votes no more in this epoch';
+    log({ level: 'warn', message, from: numberOf(blocks[0]!), count: blocks.length });
+    return { ...verdict, signatures: blocks.map((block) => signatureOf(channel, block)) };
+  }
+
+  /** As `sign`, if more than half of the administrators have approved that for this process. */
+  async signIfApproved(blocks: readonly Uint8Array[], approvals: readonly Uint8Array[]) {
+    const { services, config } = this.#dependencies.channel();
+    const bytes = approvedBytes(services.crypto, blocks, this.#dependencies.challenge());
+    const { members, quorum } = restartSignerSet(services.crypto, config);
+    const approvers = members.filter(({ key }) =>
+      approvals.some((each) => key.verify(bytes, each)),
+    );
+    if (approvers.length >= quorum) return this.sign(blocks);
+    const why = `${approvers.length} administrators have approved it for this start of the orderer, and ${quorum} must`;
+    return { accepted: 0, why, signatures: [] };
+  }
+
+  /** Why this orderer must not sign these blocks, although they are valid under the config of `channel`. */
+  #findRefusal(channel: Channel, valid: readonly Uint8Array[]) {
+    if (channel !== this.#dependencies.channel())
+      return { accepted: 0, why: 'a new epoch has begun' };
+    const obstacle =
+      channel.consensus.self < 0
+        ? 'this orderer is not a consenter'
+        : this.#dependencies.findObstacle();
+    if (obstacle !== undefined) return { accepted: 0, why: obstacle };
+    const accepted = valid.findIndex(
+      (block) => !equalBytes(block, this.#signed.get(numberOf(block)) ?? block),
+    );
+    if (accepted < 0) return undefined;
+    return { accepted, why: 'this orderer has signed another block with this number' };
+  }
+}
+
+function signatureOf({ config, consensus, signer, epoch }: Channel, bytes: Uint8Array) {
+  const { header, metadata } = parseBlock(bytes)!;
+  const { value } = parseCertificate(metadata)!;
+  const own = { ...config.consenters[consensus.self]!, signer };
+  const signed = signBlock(own, epochNonce(epoch.id), value, headerDer(header));
+  return { header: toBase64(signed.identifierHeader), signature: toBase64(signed.signature) };
+}

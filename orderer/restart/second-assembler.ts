@@ -1,0 +1,92 @@
+/**
+ * Assembles proposals by the rules of the running channel, but on a copy of its state, so that the same blocks
+ * come out and nothing in the channel changes. It waits for no peer: what this orderer lacks is an obstacle.
+ */
+import { validateUpdate } from '../../ledger/config/update.ts';
+import type { Store } from '../../ledger/store/store.ts';
+import { toHex } from '../../ledger/text.ts';
+import type { Place } from '../../ledger/types.ts';
+import { Assembler, type AssemblyResult } from '../blocks/assembler.ts';
+import type { ChannelState } from '../blocks/channel-state.ts';
+import type { BlockEnvelopeIds, DuplicateWindow } from '../blocks/duplicate-window.ts';
+import { StaleBatches, type StaleBatchesDependencies } from '../blocks/stale-batches.ts';
+import type { Channel } from '../channel/channel.ts';
+import type { Proposal } from '../consensus/types.ts';
+
+export type Chain = {
+  readonly state: ChannelState;
+  readonly duplicates: DuplicateWindow;
+  /** The blocks of `state` that the ledger lacks. The caller adds each new one before the next proposal. */
+  readonly blocks: readonly BlockEnvelopeIds[];
+};
+
+/** Returns a function that assembles the next sequence, or says why it cannot. */
+export function createSecondAssembler(channel: Channel, { state, duplicates, blocks }: Chain) {
+  const { services, epoch } = channel;
+  const { settings, faultModel } = channel.config;
+  let wake = (): void => {};
+  const dependencies = {
+    ...services,
+    jobs: undefined,
+    store: extendLedger(services.store, blocks),
+    validateConfig(envelope: Uint8Array, timeMs: number) {
+      const verdict = validateUpdate(services.crypto, epoch.configBlock, envelope, timeMs);
+      return verdict.kind === 'rejected' ? verdict.code : undefined;
+    },
+    port: { getBatch: (digest: string) => channel.getBatch(digest), scheduleTurn: () => wake() },
+  };
+  const staleBatches = settings.strictBlocks
+    ? new StaleBatches({ ...settings, n: faultModel.n }, dependencies, duplicates)
+    : undefined;
+  const assembler = new Assembler(dependencies, duplicates, () => state, staleBatches);
+  return async (proposal: Proposal): Promise<AssemblyResult | { readonly obstacle: string }> => {
+    assembler.add({ sequence: proposal.sequence, digest: '', proposal });
+    for (;;) {
+      if (assembler.missingBatches().length > 0) return { obstacle: 'it lacks a batch' };
+      const obstacle = staleBatches?.obstacleAt(state.chain);
+      if (obstacle !== undefined) return { obstacle };
+      const woken = new Promise<void>((resolve) => {
+        wake = resolve;
+      });
+      const result = assembler.assembleNext();
+      if (result !== undefined) return result;
+      await woken;
+    }
+  };
+}
+
+/** The ledger as if it had `blocks`, too. No filter covers those, so every envelope is looked up. */
+function extendLedger(
+  store: Store,
+  blocks: readonly BlockEnvelopeIds[],
+): StaleBatchesDependencies['store'] {
+  const places = new Map<string, Place>();
+  let indexedCount = 0;
+  /** Only blocks that have left the duplicate window are searched, and most restarts have none. */
+  function indexBlocksBelow(to: number): void {
+    for (; (blocks[indexedCount]?.number ?? to) < to; indexedCount++) {
+      const { number, envelopeIds } = blocks[indexedCount]!;
+      for (let at = 0; at < envelopeIds.length; at += 32)
+        places.set(toHex(envelopeIds.subarray(at, at + 32)), { block: number, index: at / 32 });
+    }
+  }
+  return {
+    get height() {
+      return Math.max(store.height, (blocks.at(-1)?.number ?? 0) + 1);
+    },
+    get oldest() {
+      return store.oldest;
+    },
+    unindexedBlocks: () => store.unindexedBlocks(),
+    mayHave(_envelopeIds, count, maybe) {
+      maybe.fill(1, 0, count);
+      return count;
+    },
+    async transaction(envelopeId, from = 0, to = Number.POSITIVE_INFINITY) {
+      indexBlocksBelow(to);
+      const place = places.get(toHex(envelopeId));
+      const isInRange = place !== undefined && place.block >= from && place.block < to;
+      return isInRange ? place : store.transaction(envelopeId, from, to);
+    },
+  };
+}

@@ -1,0 +1,164 @@
+/**
+ * Builds the *voted blocks* of this orderer: those that follow from the decisions and votes in its journal,
+ * and that its ledger lacks. An answer precedes the ledger's write, and `decided` precedes every signature,
+ * so these blocks may have been answered. Nothing in the running channel changes.
+ */
+import type { VotedBlocksJson } from '../../api/json-types.ts';
+import { encodeBlockPrefix, encodeBlockSuffix } from '../../ledger/block.ts';
+import {
+  certificateMetadata,
+  parseCertificate,
+  parseConsenterMetadata,
+} from '../../ledger/certificate.ts';
+import { concat, empty, equalBytes } from '../../ledger/protobuf.ts';
+import type { Store } from '../../ledger/store/store.ts';
+import { toBase64, toHex } from '../../ledger/text.ts';
+import type { DecidedBlock } from '../blocks/assembler.ts';
+import { ChannelState } from '../blocks/channel-state.ts';
+import { DuplicateWindow, readNewestEnvelopeIds } from '../blocks/duplicate-window.ts';
+import type { Channel } from '../channel/channel.ts';
+import type { JournalledOrder } from '../consensus/interface.ts';
+import type { Proposal, Sequence } from '../consensus/types.ts';
+import { createSecondAssembler } from './second-assembler.ts';
+
+/** The rank of a block that is known to be decided. It is above every view. */
+export const decidedRank = 2 ** 32;
+/** A report has no more than one request can carry. The next report has the rest. */
+export const reportMax = { blocks: 1_000, bytes: 24 << 20 } as const;
+
+/** A block without signatures, in memory of its own. */
+type VotedBlock = Pick<DecidedBlock, 'number' | 'headerHash' | 'envelopeIds'> & {
+  readonly previousHash: Uint8Array;
+  readonly bytes: Uint8Array;
+  readonly rank: number;
+};
+
+/** Where the assembly ended before the last proposal. */
+type Obstacle = { readonly why: string; readonly sequence: Sequence };
+
+export async function reportVotedBlocks(channel: Channel): Promise<VotedBlocksJson> {
+  const { store } = channel.services;
+  const { faultModel, settings } = channel.config;
+  const state = ChannelState.decode(channel.state.encode(), faultModel.n, settings.window)!;
+  const order = channel.epoch.protocol.journalledOrder(channel.protocolState, state.sequence);
+  const blocks = channel.uncertifiedBlocks.map((block) => copyOf(block, decidedRank));
+  const [{ height, tip }, last] = [store, order.proposals.at(-1)?.sequence ?? state.sequence];
+  const settled = await newestSequenceIn(store, height);
+  if (Math.max(last, channel.consensus.lastJournalled) <= settled) return { blocks: [] };
+  if (state.chain.height > height + blocks.length) {
+    const why = `its ledger has lost the blocks ${height} to ${state.chain.height - 1}`;
+    return { blocks: [], doubt: { why, transactions: [] } };
+  }
+  // The ledger has got another block than the one that this orderer had decided.
+  if (blocks[0] !== undefined && !equalBytes(blocks[0].previousHash, tip)) return { blocks: [] };
+  const obstacle = await assembleOrder(channel, { state, order, height }, blocks);
+  let bytes = 0;
+  const fitting = blocks.filter((block, index) => {
+    bytes += block.bytes.length;
+    return index === 0 || (index < reportMax.blocks && bytes <= reportMax.bytes);
+  });
+  const report = { blocks: fitting.map(({ bytes, rank }) => ({ block: toBase64(bytes), rank })) };
+  const why = obstacle?.why ?? (state.sequence === last ? order.doubt?.why : undefined);
+  if (why === undefined) return report;
+  const open = order.proposals.filter(
+    ({ sequence }) => sequence > settled && sequence >= (obstacle?.sequence ?? last + 1),
+  );
+  const transactions = transactionsOf(channel, [...open, ...(order.doubt?.proposals ?? [])]);
+  return { ...report, doubt: { why, transactions } };
+}
+
+type Start = {
+  readonly state: ChannelState;
+  readonly order: JournalledOrder;
+  /** Of the ledger. */
+  readonly height: number;
+};
+
+/** Adds the blocks of the proposals to `blocks`, which has the decided ones that the ledger lacks. */
+async function assembleOrder(
+  channel: Channel,
+  { state, order, height }: Start,
+  blocks: VotedBlock[],
+): Promise<Obstacle | undefined> {
+  const { store, bufferPool } = channel.services;
+  if (order.proposals.length === 0) return undefined;
+  const duplicates = await readDuplicates(channel, Math.min(height, state.chain.height), blocks);
+  if (duplicates === undefined)
+    return { why: 'the newest blocks of its ledger are damaged or pruned', sequence: 0 };
+  const assemble = createSecondAssembler(channel, { state, duplicates, blocks });
+  for (const proposal of order.proposals) {
+    const { sequence } = proposal;
+    // Nothing is decided after a config block.
+    if (state.chain.lastConfigBlock > channel.config.block) return undefined;
+    if (sequence !== state.sequence + 1)
+      return {
+        why: order.doubt?.why ?? `it has no vote for sequence ${state.sequence + 1}`,
+        sequence,
+      };
+    const result = await assemble(proposal);
+    if ('obstacle' in result)
+      return { why: `it cannot assemble sequence ${sequence}: ${result.obstacle}`, sequence };
+    if (result.block === undefined) continue;
+    const rank = sequence <= order.decided ? decidedRank : (order.chainView ?? 0);
+    const block = copyOf(result.block, rank);
+    if (result.block.buffer !== undefined) bufferPool.release(result.block.buffer);
+    // A chain is decided as a whole. Votes for single sequences may be right after a wrong one.
+    if (store.conflictsWith(block) && order.chainView !== undefined) return undefined;
+    if (store.conflictsWith(block))
+      return { why: `its vote for sequence ${sequence} was not the decision`, sequence };
+    if (block.number >= height) blocks.push(block);
+  }
+  return undefined;
+}
+
+/** The duplicate window after the ledger's blocks below `height` and after `blocks`; undefined if one is lost. */
+export async function readDuplicates(
+  channel: Channel,
+  height: number,
+  blocks: readonly VotedBlock[] = [],
+) {
+  const { store, bulk } = channel.services;
+  const { duplicateWindow: max, blockEnvelopesMax } = channel.config.settings;
+  const failAtDamage = () => Promise.reject(new Error('a block is damaged'));
+  const stored = await readNewestEnvelopeIds(
+    { from: 0, to: height, max },
+    store,
+    bulk,
+    failAtDamage,
+  ).catch(() => undefined);
+  if (stored === undefined) return undefined;
+  const duplicates = new DuplicateWindow(bulk, max, blockEnvelopesMax);
+  duplicates.addBlocks([...stored, ...blocks]);
+  return duplicates;
+}
+
+function copyOf(block: DecidedBlock, rank: number): VotedBlock {
+  const { number, header, data, metadataValue, lastConfigBlock } = block;
+  const metadata = certificateMetadata(metadataValue, [], lastConfigBlock);
+  return {
+    number,
+    rank,
+    headerHash: Uint8Array.from(block.headerHash),
+    previousHash: Uint8Array.from(header.previousHash),
+    envelopeIds: Uint8Array.from(block.envelopeIds),
+    bytes: concat([encodeBlockPrefix(header, data.length), data, encodeBlockSuffix(metadata)]),
+  };
+}
+
+/** The sequence of the newest block of a ledger with this height; 0 if that is unknown. */
+async function newestSequenceIn(store: Store, height: number): Promise<Sequence> {
+  const [record] = await store.records(height - 1, 1);
+  const { consenterMetadata = empty } = parseCertificate(record?.metadata ?? []) ?? {};
+  return parseConsenterMetadata(consenterMetadata)?.sequence ?? 0;
+}
+
+/** The IDs in those batches of the proposals that are here. */
+function transactionsOf(channel: Channel, proposals: readonly Proposal[]): string[] {
+  const ids = new Set<string>();
+  for (const { digest } of proposals.flatMap(({ references }) => references)) {
+    const { envelopeIds = empty } = channel.getBatch(digest) ?? {};
+    for (let at = 0; at < envelopeIds.length; at += 32)
+      ids.add(toHex(envelopeIds.subarray(at, at + 32)));
+  }
+  return [...ids];
+}

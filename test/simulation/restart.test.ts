@@ -1,0 +1,275 @@
+/** An operator's restart keeps what an intact orderer has answered, or stops and names it. */
+import t, { type Test } from 'tap';
+import { parseBlock } from '../../ledger/block.ts';
+import { operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
+import { encodeList } from '../../ledger/envelope.ts';
+import { type FaultModelName, faultModelNames } from '../../ledger/fault-model.ts';
+import { approveBlocks } from '../../orderer/restart/block-keeper.ts';
+import { certifyBlocks } from '../../orderer/restart/certify-blocks.ts';
+import { planRestart } from '../../orderer/restart/restart-plan.ts';
+import { SimulatedAdministrator, transactionsIn } from './operator-restart.ts';
+import { switchFastPath } from './reconfigure.ts';
+import { type Forgery, forgeBlock, reportInstead, withWrongSignature } from './restart-lies.ts';
+import type { ProfileOverrides } from './run-profile.ts';
+import { Scenario } from './scenario.ts';
+
+const firstPlan = { isLossAccepted: false, round: 0 };
+
+/** A channel with one block in all ledgers. Ledgers write a later one only after 100 ms. */
+async function start(faultModel: FaultModelName, changes: ProfileOverrides = {}) {
+  const n = faultModel === 'byzantine' ? 4 : 3;
+  const scenario = await Scenario.start({ profile: { faultModel, n, ...changes } });
+  const { cluster, clients, orderers } = scenario;
+  const administrator = new SimulatedAdministrator(cluster);
+  const answer = (id: number, wait: 'decided' | 'certified') =>
+    administrator.during(clients.submitOne(orderers[id]!, wait));
+  await answer(0, 'certified');
+  await scenario.advance(500);
+  return {
+    scenario,
+    administrator,
+    answer,
+    /** Cuts the power of all orderers, and starts them again. Those that are not named have lost their disks. */
+    killAllAndKeep(...intact: number[]): void {
+      for (const orderer of orderers) orderer.kill(false);
+      for (const orderer of orderers.filter(({ id }) => !intact.includes(id))) {
+        orderer.mayHaveAmnesia = true;
+        orderer.storage.wipe();
+      }
+      cluster.endFaults();
+    },
+    /** Fails unless the restart goes through, and the checker then finds each answered place in all ledgers. */
+    async expectKept(t: Test): Promise<void> {
+      t.match(await administrator.restart(), { next: 'restart', losses: { length: 0 } });
+      t.ok(cluster.eventCounts.has('voted blocks kept'));
+      await scenario.recover();
+    },
+    lastAnswer: () => cluster.checker.answeredPlaces.at(-1)!.envelopeId,
+  };
+}
+
+for (const faultModel of faultModelNames) {
+  for (const [intact, role] of ['has answered', 'has only voted for'].entries()) {
+    t.test(`restart, ${faultModel}: keeps what the one intact orderer ${role}`, async (t) => {
+      const { answer, killAllAndKeep, expectKept } = await start(faultModel);
+      await answer(0, 'certified');
+      await answer(0, 'decided');
+      killAllAndKeep(intact);
+      await expectKept(t);
+    });
+  }
+}
+
+t.test('restart: keeps a config that only a journal has, and follows it', async (t) => {
+  const { scenario, killAllAndKeep, expectKept } = await start('byzantine');
+  switchFastPath(scenario.cluster);
+  const isDecided = () => scenario.channelOf(0).state.chain.lastConfigBlock > 0;
+  await scenario.waitUntil('the config is decided', isDecided, 0.1);
+  killAllAndKeep(0);
+  await expectKept(t);
+  t.match(scenario.channelOf(1).config, { block: 3, settings: { fastPath: false } });
+});
+
+t.test('restart: leaves out a stale batch, as the orderers did when they answered', async (t) => {
+  const settings = { batchEnvelopesMax: 1, blockEnvelopesMax: 2, duplicateWindow: 2 };
+  const { scenario, answer, killAllAndKeep, expectKept } = await start('byzantine', { settings });
+  const { cluster, clients } = scenario;
+  const list = encodeList([clients.createEnvelope()]);
+  for (const peer of [0, 1, 2]) cluster.disconnect(3, peer, 1_000);
+  const options = { wait: 'decided', timeoutMs: 0 } as const;
+  const [late] = [3, 0].map((id) => scenario.channelOf(id).admission.submit(list, options));
+  for (let count = 0; count < 4; count++) await answer(0, 'certified');
+  const { pending } = (await late)!.runs[0]!;
+  await scenario.waitUntil('the second copy is decided', () => pending.hasDuplicates, 0.1);
+  await answer(0, 'decided');
+  killAllAndKeep(0);
+  await expectKept(t);
+});
+
+/** A primary that was cut off has voted for a block alone, and the next one has answered another. */
+async function voteInTwoViews(faultModel: FaultModelName) {
+  const started = await start(faultModel, { n: 5 });
+  const { scenario, answer, killAllAndKeep } = started;
+  for (const peer of [1, 2, 3, 4]) scenario.cluster.disconnect(0, peer, 10_000);
+  scenario.submit(0);
+  await answer(1, 'decided');
+  killAllAndKeep(0, 1);
+  return started;
+}
+
+t.test('restart, crash: of two votes for one place, that of the later view is kept', async (t) => {
+  await (await voteInTwoViews('crash')).expectKept(t);
+});
+
+t.test('restart, hybrid: two votes for one place stop it, since either may be a lie', async (t) => {
+  const { scenario, administrator, lastAnswer } = await voteInTwoViews('hybrid');
+  const plan = await administrator.restart();
+  t.match(plan, { next: 'stop', losses: [{ id: 1 }] });
+  t.ok(transactionsIn(scenario.cluster, plan).has(lastAnswer()));
+  t.match(scenario.replicaOf(1), { recovering: false }, 'nothing was changed');
+});
+
+t.test('restart: stops and names the blocks if too few are left to sign them', async (t) => {
+  const { scenario, answer, killAllAndKeep, lastAnswer } = await start('byzantine');
+  await answer(0, 'decided');
+  killAllAndKeep(0);
+  const { cluster, orderers } = scenario;
+  const plan = await new SimulatedAdministrator(cluster, orderers.slice(0, 2)).restart();
+  t.match(plan, { next: 'stop', losses: [{ why: /signatures of 3 consenters, and 2 are left/ }] });
+  t.ok(transactionsIn(cluster, plan).has(lastAnswer()));
+});
+
+t.test('restart: stops if an orderer does not report its journal', async (t) => {
+  const { administrator, killAllAndKeep } = await start('crash');
+  killAllAndKeep(0);
+  administrator.lies.set(0, (peer) => ({
+    ...peer,
+    report: () => Promise.reject(new Error('404')),
+  }));
+  t.match(await administrator.restart(), { next: 'stop', losses: [{ id: 1, why: /404/ }] });
+  t.match(await administrator.restart(true), { next: 'restart' });
+});
+
+t.test('restart: a block of a liar is refused unless an orderer could vote for it', async (t) => {
+  const { scenario, administrator, answer, killAllAndKeep } = await start('byzantine', {
+    writers: 'listed',
+  });
+  const { cluster, clients, orderers } = scenario;
+  await answer(0, 'decided');
+  killAllAndKeep(0);
+  const { config } = await administrator.findStoppedChannel();
+  const [stored] = await administrator.during(scenario.channelOf(0).services.store.blocks(1, 1, 1));
+  const restartBlock = operatorRestartBlock(cluster.keys, config, stored!, []);
+  const envelope = clients.createEnvelope();
+  const forgeries: [RegExp, Uint8Array[], Forgery?][] = [
+    [/invalid signature/, [withWrongSignature(envelope)]],
+    [/does not admit/, [envelope, Uint8Array.of(1, 2, 3)]],
+    [/does not admit/, [envelope, ...parseBlock(restartBlock)!.data]],
+    [/config is not valid/, [...parseBlock(restartBlock)!.data], { isConfig: true }],
+    [/does not follow block 1/, [envelope], { isConfig: true }],
+    [/repeats transaction/, [...parseBlock(stored!)!.data]],
+    [/repeats transaction/, [envelope, envelope]],
+    [/is empty/, []],
+    [/larger than a block/, Array.from({ length: 101 }, () => envelope)],
+    [/its sequence/, [envelope], { sequence: 1 }],
+    [/its sequence/, [envelope], { sequence: 2 ** 52 }],
+    [/time is before/, [envelope], { timeMs: 1 }],
+    [/time is ahead/, [envelope], { timeMs: 2 ** 50 }],
+  ];
+  for (const [why, data, forgery] of forgeries) {
+    const lie = reportInstead(() => forgeBlock(orderers[3]!, data, forgery));
+    administrator.lies.set(3, lie);
+    const plan = await administrator.restart();
+    t.match(plan, { next: 'stop', kept: { length: 1 }, losses: [{ id: 4, why }] }, `${why}`);
+  }
+  administrator.lies.set(
+    3,
+    reportInstead(() => forgeBlock(orderers[3]!, [])),
+  );
+  await administrator.restart(true);
+  await scenario.recover();
+});
+
+t.test('restart: an orderer signs only what the administrator has approved for it', async (t) => {
+  const { scenario, administrator, answer, killAllAndKeep } = await start('crash');
+  const { keys, client, signers } = scenario.cluster;
+  await answer(0, 'decided');
+  const { restart: earlier } = scenario.orderers[0]!.epochs!;
+  killAllAndKeep(0);
+  const stopped = await administrator.findStoppedChannel();
+  const { kept } = await administrator.during(planRestart(stopped, firstPlan));
+  const { keeper, challenge } = scenario.orderers[0]!.epochs!.restart;
+  for (const approval of [
+    approveBlocks(keys, signers[0]!, kept, challenge),
+    approveBlocks(keys, client, kept, earlier.challenge),
+    approveBlocks(keys, client, [], challenge),
+  ]) {
+    const verdict = await administrator.during(keeper.signIfApproved(kept, [approval]));
+    t.match(verdict, { why: /0 administrators/, signatures: { length: 0 } });
+  }
+  t.notOk(scenario.replicaOf(0).recovering);
+});
+
+t.test('restart: an orderer signs no voted block while a quorum votes', async (t) => {
+  const { scenario, administrator } = await start('crash');
+  const orderer = scenario.orderers[0]!;
+  const block = await forgeBlock(orderer, [scenario.clients.createEnvelope()]);
+  const verdict = await administrator.during(orderer.epochs!.restart.keeper.sign([block]));
+  t.match(verdict, { why: /a quorum of the orderers is voting/, signatures: { length: 0 } });
+});
+
+t.test(
+  'restart: after an interruption, keeps the block that a liar has got certified',
+  async (t) => {
+    const { scenario, administrator, killAllAndKeep } = await start('byzantine');
+    const { orderers, clients, cluster } = scenario;
+    const forge = () => forgeBlock(orderers[3]!, [clients.createEnvelope()]);
+    killAllAndKeep(0);
+    administrator.lies.set(3, reportInstead(forge));
+    const stopped = await administrator.findStoppedChannel();
+    const { kept } = await administrator.during(planRestart(stopped, firstPlan));
+    const peers = stopped.peers.map((peer) => ({ ...peer, append: async () => {} }));
+    t.match(await administrator.during(certifyBlocks({ ...stopped, peers }, kept)), {
+      certified: 1,
+    });
+    killAllAndKeep(0, 1, 2, 3);
+    administrator.lies.set(3, reportInstead(forge));
+    const plan = await administrator.restart();
+    t.match(plan, { next: 'stop', losses: [{ id: 4, why: /has signed another block/ }] });
+    t.strictSame(plan.kept, kept);
+    administrator.lies.clear();
+    await administrator.restart();
+    await scenario.recover();
+    t.equal(cluster.eventCounts.get('voted blocks kept'), 1);
+  },
+);
+
+t.test('restart: a client is not told that a displaced block is certified', async (t) => {
+  const { scenario, administrator } = await start('crash');
+  const { cluster, clients, orderers } = scenario;
+  const { admission } = scenario.channelOf(1);
+  const submitted = admission.submit(encodeList([clients.createEnvelope()]), {
+    wait: 'decided',
+    timeoutMs: 0,
+  });
+  await scenario.waitUntil(
+    'it is decided',
+    () => scenario.channelOf(1).state.chain.height > 2,
+    0.01,
+  );
+  for (const orderer of [orderers[0]!, orderers[2]!]) {
+    orderer.kill(false);
+    orderer.mayHaveAmnesia = true;
+    orderer.storage.wipe();
+  }
+  // The checker knows no accepted loss.
+  for (const { id } of orderers) cluster.faultyIds.add(id);
+  const { pending } = (await submitted)!.runs[0]!;
+  let epochAtAnswer: number | undefined;
+  pending.whenReached('certified', () => {
+    epochAtAnswer = scenario.channelOf(1).config.block;
+  });
+  for (const orderer of orderers) orderer.start();
+  for (const { id } of orderers)
+    administrator.lies.set(id, (peer) => ({ ...peer, report: async () => ({ blocks: [] }) }));
+  await administrator.restart();
+  await scenario.waitUntil('it is ordered again', () => epochAtAnswer !== undefined);
+  t.equal(epochAtAnswer, 2, 'in the epoch of the restart block');
+});
+
+for (const faultModel of faultModelNames) {
+  t.test(`start, ${faultModel}: a ledger that is ahead of the journal is an alarm`, async (t) => {
+    const { scenario, answer } = await start(faultModel);
+    const orderer = scenario.orderers[0]!;
+    // The blocks are not on this disk, so they stay.
+    const restore = orderer.storage.disk.snapshot();
+    await answer(0, 'certified');
+    await scenario.advance(500);
+    for (const each of scenario.orderers) each.kill();
+    restore('image');
+    orderer.mayHaveAmnesia = true;
+    orderer.start();
+    await scenario.waitUntil('it has started', () => orderer.channel !== undefined);
+    t.ok(scenario.replicaOf(0).recovering);
+  });
+}
