@@ -1,7 +1,7 @@
 /** `verbatim backup` and `verbatim restore`: the files that they take, and what they print. */
 import { createReadStream, existsSync, rmSync, statSync } from 'node:fs';
 import { open, realpath, rename } from 'node:fs/promises';
-import { basename, dirname } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { Command, Option } from 'commander';
 import { syncEntry, syncFile } from '../../ledger/io/durable-folder.ts';
 import { ArchiveReader, type Contents, magic, type Output } from '../backup/archive.ts';
@@ -158,6 +158,11 @@ function describeFiles({ files, replaced }: RestoreResult): string[] {
         ? `The previous ledger goes on for ${laterBlocks} ${laterBlocks === 1 ? 'block' : 'blocks'} after the backup. It is kept in ${folder}.`
         : `The previous ledger is kept in ${folder}; delete it when the orderer works.`,
     ),
+    ...(replaced.some(({ folder }) => existsSync(join(folder, 'journal')))
+      ? [
+          'The previous journal is there, too. It may have answered transactions that no ledger has, and a restart does not read it. If no other orderer is intact, move the previous files back before the start.',
+        ]
+      : []),
   ];
 }
 

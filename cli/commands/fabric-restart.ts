@@ -12,12 +12,13 @@ import { type RestartOptions, restartChannel } from '../fabric/restart.ts';
 import { provideRestartCounters, recordRestartCounters } from '../fabric/restart-counters.ts';
 import { normaliseAddress } from '../machine/addresses.ts';
 import { withLock } from '../machine/processes.ts';
+import { acceptLossOption } from '../members/restart-losses.ts';
 import { requireChannelName } from '../network/channels.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import { countersOption, exampleHelp, type FlagsOf } from '../terminal/output.ts';
 
 type Flags = FlagsOf<typeof command>;
-type Access = Pick<RestartOptions, 'orderers' | 'tls' | 'peers' | 'onSigned'> & {
+type Access = Pick<RestartOptions, 'orderers' | 'tls' | 'peers' | 'onSigned' | 'lostCount'> & {
   /** Only for a network on this machine. */
   readonly provideCounters?: (channel: string) => Promise<RestartOptions['counters']>;
 };
@@ -41,6 +42,7 @@ const command = new Command('restart')
       "for hybrid: a counter with a new key, or that of another operator's orderer; once for each consenter",
     ),
   )
+  .addOption(acceptLossOption())
   .option('--dry-run', 'only say what would be done')
   .option('--yes', 'do not ask on a terminal')
   .addHelpText(
@@ -71,7 +73,11 @@ async function restartChannels(flags: Flags): Promise<void> {
       const provided = (await access.provideCounters?.(channel)) ?? [];
       const counters = new Map([...provided, ...(flags.counter ?? [])]);
       const own = { channel, orderers, blockFile: flags.block, counters, confirm };
-      const result = await restartChannel({ ...access, ...own });
+      const consent = {
+        isLossAccepted: flags.acceptLoss === true,
+        isDryRun: flags.dryRun === true,
+      };
+      const result = await restartChannel({ ...access, ...own, ...consent });
       isNeeded ||= result !== undefined;
       console.log(result ?? `Channel "${channel}" is ordering, and needs no restart.`);
     } catch (error) {
@@ -124,6 +130,7 @@ async function accessToOwnNetwork(flags: Flags): Promise<Access> {
     orderers: ids.map((id) => participationClient(network, id)),
     tls,
     peers,
+    lostCount: network.orderers.length - ids.length,
     onSigned: (configBlock) => recordRestartCounters(network, configBlock, flags.counter),
   };
   if (network.hosts) return access;

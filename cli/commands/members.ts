@@ -4,6 +4,7 @@ import { requireMember } from '../machine/orderer-ids.ts';
 import { joinOrderer, removeOrderer } from '../members/members.ts';
 import { rekeyOrderer } from '../members/rekey.ts';
 import { restartNetwork } from '../members/restart.ts';
+import { acceptLossOption } from '../members/restart-losses.ts';
 import type { Network } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
 import {
@@ -110,15 +111,17 @@ const restart = changeCommand('restart')
     [],
   )
   .addOption(countersOption())
+  .addOption(acceptLossOption())
   .option('--dry-run', 'only say after which block it would continue, and what that risks')
   .addHelpText(
     'after',
     exampleHelp('verbatim network restart', 'verbatim network restart --replace 3 4'),
   )
-  .action(({ replace, dryRun, ...flags }) => {
+  .action(({ replace, dryRun, acceptLoss, ...flags }) => {
     const options = {
       lost: [...new Set(replace)],
       isDryRun: dryRun === true,
+      isLossAccepted: acceptLoss === true,
       counters: flags.counter,
     };
     return runChange(flags, replace, (orderers) => restartNetwork(orderers, options));

@@ -1,6 +1,7 @@
 /** A client of the participation API: finds and joins channels as `osnadmin` does, and restarts them. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { BlockVerdictJson, VotedBlocksJson } from '../../api/json-types.ts';
 import type { Check } from '../../api/port.ts';
 import type { RestartState } from '../../fabric/channels/restart-steps.ts';
 import { attempt } from '../../ledger/attempt.ts';
@@ -114,6 +115,23 @@ export class ParticipationClient {
     const query = counters.length > 0 ? `?counters=${counters.map(formatCounter).join(',')}` : '';
     const upload = { name: 'block', file: block };
     return this.#bodyOf(await this.#send('POST', `/${channel}/restart${query}`, upload));
+  }
+
+  /** The blocks that follow from the orderer's journal, and that its ledger lacks. */
+  async votedBlocks(channel: string): Promise<VotedBlocksJson> {
+    return this.#parse(await this.#send('GET', `/${channel}/restart/blocks`));
+  }
+
+  /** With `signs`, the orderer signs the blocks if it accepts all, and votes no more in this epoch. */
+  async checkVotedBlocks(
+    channel: string,
+    blocks: readonly Uint8Array[],
+    signs: boolean,
+  ): Promise<BlockVerdictJson> {
+    const upload = { name: 'blocks', file: encodeList(blocks) };
+    return this.#parse(
+      await this.#send('POST', `/${channel}/restart/blocks?sign=${signs}`, upload),
+    );
   }
 
   /** Resolves when the orderer has verified these certified blocks, and has them on disk. */

@@ -1,29 +1,33 @@
 /**
  * Continues a channel in which too many consenters have lost their votes, as after a restore or a
- * move of all orderers (`docs/backup.md`). The orderers first get the blocks that only peers have kept.
- * Then a quorum of them signs a config block that changes nothing, and it begins a new epoch.
+ * move of all orderers (`docs/backup.md`). The orderers first get the blocks that only peers or journals
+ * have kept. Then a quorum of them signs a config block that changes nothing, and it begins a new epoch.
  */
 
-import { existsSync, readFileSync } from 'node:fs';
 import type { DeliverClient } from '../../fabric/channels/deliver-client.ts';
 import { describeFailedChecks } from '../../fabric/operations/health.ts';
+import { channelConfig } from '../../ledger/config/config.ts';
 import { countSignatures } from '../../ledger/config/fabric-restart-block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { empty } from '../../ledger/protobuf.ts';
+import { planRestart } from '../../orderer/restart/restart-plan.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { waitForCommonChain } from '../members/common-chain.ts';
+import { describePlan, lossFailure } from '../members/restart-losses.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress, waitOut } from '../terminal/progress.ts';
 import type { NamedCounters } from './change-fault-model.ts';
-import {
-  type AdminTls,
-  type ChannelState,
-  needsConfig,
-  type ParticipationClient,
-} from './participation.ts';
+import { type AdminTls, needsConfig, type ParticipationClient } from './participation.ts';
 import { connectToPeer, type PeerAccess, readPeerBlocks } from './peer-blocks.ts';
 import { chooseCounters, requireChosenKeys } from './restart-counters.ts';
+import {
+  heightInBlockFile,
+  keepBlocks,
+  type Orderer,
+  readBlockFile,
+  toStoppedChannel,
+} from './restart-journals.ts';
 import { isSameBlock } from './witnesses.ts';
 
 export type RestartOptions = {
@@ -35,13 +39,16 @@ export type RestartOptions = {
   readonly blockFile?: string | undefined;
   /** Counters with new keys, and those of other operators' orderers. */
   readonly counters: NamedCounters;
+  /** The number of orderers that the operator has named as lost. */
+  readonly lostCount?: number;
+  readonly isLossAccepted: boolean;
+  readonly isDryRun: boolean;
   /** Shows what the restart risks. Nothing is changed if it resolves to false. */
   readonly confirm: (risks: string) => Promise<boolean>;
   /** Called when the orderers have signed the restart, with the config block before it. */
   readonly onSigned?: (configBlock: Uint8Array) => Promise<void>;
 };
 
-type Orderer = { readonly client: ParticipationClient; readonly state: ChannelState };
 type Peer = { readonly chain: DeliverClient; readonly height: number };
 
 /** Maximum time without a new block while blocks are copied, and until the orderers are ready. */
@@ -61,15 +68,47 @@ export async function restartChannel(options: RestartOptions): Promise<string | 
   }
   await fetchCounters(options, orderers);
   const { peers, notes } = await openPeers(options);
+  const { height } = orderers[0]!.state;
+  // The blocks of a peer may settle what the journals disagree on. Otherwise nothing is changed before a loss.
+  const isPeerAhead = peers.some((peer) => peer.height > height);
+  let shown = '';
   try {
-    if (!(await options.confirm(describeRisks(channel, orderers, peers, notes))))
-      return `Channel "${channel}" was not changed.`;
-    for (const peer of peers) await copyFromPeer(options, peer, orderers[0]!.state.height);
+    const { plan, text } = await planAt(options, orderers, 0);
+    shown = text;
+    if (plan.next === 'stop' && !isPeerAhead && !options.isDryRun) {
+      console.log(text);
+      throw lossFailure(false);
+    }
+    const risks = describeRisks(
+      channel,
+      orderers,
+      peers,
+      [...notes, ...(text ? [text] : [])],
+      plan.kept.length,
+    );
+    if (!(await options.confirm(risks))) return `Channel "${channel}" was not changed.`;
+    for (const peer of peers) await copyFromPeer(options, peer, height);
   } finally {
     for (const { chain } of peers) chain.close();
   }
-  orderers = await waitForOrderers(options);
-  return orderers && signAndAppend(options, orderers);
+  for (let round = 0; ; round++) {
+    orderers = await waitForOrderers(options);
+    if (orderers === undefined) return undefined;
+    const { stopped, plan, text } = await planAt(options, orderers, round);
+    if (text !== '' && text !== shown) console.log(text);
+    if (plan.next === 'stop') throw lossFailure(isPeerAhead || round > 0);
+    if (plan.next === 'restart') return signAndAppend(options, orderers);
+    const nextStep = await keepBlocks(stopped, plan.kept, blockFile);
+    if (nextStep !== undefined) return nextStep;
+  }
+}
+
+async function planAt(options: RestartOptions, orderers: readonly Orderer[], round: number) {
+  const { channel, isLossAccepted, isDryRun } = options;
+  const config = channelConfig(nodeCrypto, await fetchCommonConfig(options));
+  const stopped = toStoppedChannel(config, consentersAmong(orderers), options);
+  const plan = await planRestart(stopped, { isLossAccepted, round });
+  return { stopped, plan, text: describePlan(channel, plan, isDryRun).join('\n') };
 }
 
 const consentersAmong = (orderers: readonly Orderer[]): Orderer[] =>
@@ -90,6 +129,8 @@ async function fetchStates({ channel, orderers }: RestartOptions): Promise<Order
 
 /** The orderers when they have the same chain; undefined if a quorum of them votes. */
 async function waitForOrderers(options: RestartOptions): Promise<Orderer[] | undefined> {
+  // Another operator may have added blocks, which these orderers are still fetching.
+  const heightMin = heightInBlockFile(options.blockFile);
   const report = await waitForCommonChain(async () => {
     const orderers = await fetchStates(options);
     const states = orderers.map(({ state }) => state);
@@ -108,7 +149,7 @@ async function waitForOrderers(options: RestartOptions): Promise<Orderer[] | und
       orderers: orderers.map(({ client, state }) => ({
         client,
         state,
-        tip: state.isConfigInForce ? state.tip : undefined,
+        tip: state.isConfigInForce && state.height >= heightMin ? state.tip : undefined,
         height: state.height,
         description: describe({ client, state }),
       })),
@@ -144,9 +185,10 @@ function describeRisks(
   orderers: readonly Orderer[],
   peers: readonly Peer[],
   notes: readonly string[],
+  keptCount: number,
 ): string {
   const { height, consenters } = orderers[0]!.state;
-  const last = Math.max(height, ...peers.map((peer) => peer.height)) - 1;
+  const last = Math.max(height + keptCount, ...peers.map((peer) => peer.height)) - 1;
   const absent = consenters - consentersAmong(orderers).length;
   return [
     `Channel "${channel}" will continue after block ${last}. The orderers have the blocks up to ${height - 1}.`,
@@ -210,8 +252,7 @@ async function fetchCommonConfig({ channel, orderers }: RestartOptions): Promise
 async function signAndAppend(options: RestartOptions, orderers: readonly Orderer[]) {
   const { channel, blockFile } = options;
   const { height: number, quorum } = orderers[0]!.state;
-  let block: Uint8Array =
-    blockFile !== undefined && existsSync(blockFile) ? readFileSync(blockFile) : empty;
+  let block: Uint8Array = readBlockFile(blockFile).restartBlock;
   const counters = await fetchCounters(options, orderers);
   for (const { client } of consentersAmong(orderers)) {
     if (block.length > 0) requireChosenKeys(block, counters);

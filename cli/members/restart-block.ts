@@ -2,15 +2,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../../api/client/client.ts';
 import { ProblemError, request } from '../../api/client/request.ts';
-import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { approveRestart, operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
-import { equalBytes } from '../../ledger/protobuf.ts';
+import { empty, equalBytes } from '../../ledger/protobuf.ts';
 import { toHex } from '../../ledger/text.ts';
+import { auditBlock } from '../../ledger/verify/audit.ts';
 import type { Administration } from '../channel/administration.ts';
-import { fetchConfig, findAdministrator } from '../channel/config-change.ts';
+import { fetchConfigBlock, findAdministrator } from '../channel/config-change.ts';
 import {
   isHybrid,
   type NamedCounters,
@@ -27,16 +28,19 @@ import { replaceMember } from './consenter-change.ts';
 
 const requestTimeoutMs = 10_000;
 /** Time for the status of each orderer to reach the others. An idle one sends it every 2.5 s. */
-const statusTimeoutMs = 5_000;
+export const statusTimeoutMs = 5_000;
 
 /** An orderer that is left. `url`: the base URL of the channel there. */
 export type Survivor = { readonly id: number; readonly url: string };
 
-/** The number of the restart block; undefined if the channel is ordering. `quorum`: of all its members. */
-export async function findRestartNumber(
+/** The end of the chain that all survivors have. `number`: that of the restart block. */
+export type ChainEnd = { readonly number: number; readonly tip: string };
+
+/** Undefined if the channel is ordering. `quorum`: of all its members. */
+export async function findChainEnd(
   survivors: readonly Survivor[],
   quorum: number,
-): Promise<number | undefined> {
+): Promise<ChainEnd | undefined> {
   const report = await waitForCommonChain(async () => {
     const orderers = await Promise.all(survivors.map(fetchTip));
     const hasVotes = orderers.filter(({ isRecovering }) => !isRecovering).length >= quorum;
@@ -46,7 +50,8 @@ export async function findRestartNumber(
       verdict: isOrdering ? 'ordering' : hasVotes ? 'disconnected' : 'stopped',
     } as const;
   });
-  return report?.orderers[0]?.height;
+  const first = report?.orderers[0];
+  return first && { number: first.height, tip: first.tip! };
 }
 
 async function fetchTip({ id, url }: Survivor) {
@@ -66,19 +71,20 @@ async function fetchTip({ id, url }: Survivor) {
 }
 
 /**
- * Signs block `number`, with which ordering continues.
+ * Signs the block after `end`, with which ordering continues.
  * `members`: new orderers that take the places of lost ones.
  */
 export async function createRestartBlock(
   { adminKey, local }: Administration,
   survivors: readonly Survivor[],
-  number: number,
+  end: ChainEnd,
   members: readonly ConsenterEntry[],
   counters?: NamedCounters,
 ): Promise<Uint8Array> {
   const urls = survivors.map(({ url }) => url);
-  const newest = await new Client({ orderers: urls }).blockBytes(number - 1);
-  const config = await fetchConfig(urls);
+  const configBlock = await fetchConfigBlock(urls);
+  const config = channelConfig(nodeCrypto, configBlock);
+  const newest = await fetchNewestBlock(urls, end, configBlock);
   const administrator = findAdministrator(config, adminKey);
   let next = config;
   for (const member of members)
@@ -93,6 +99,33 @@ export async function createRestartBlock(
 }
 
 /**
+ * A liar that had the administrator sign a successor of an older block could fork the chain with it later. So
+ * the block must be the one that all survivors have, with a valid certificate for its sequence and time.
+ */
+async function fetchNewestBlock(urls: readonly string[], end: ChainEnd, configBlock: Uint8Array) {
+  const config = channelConfig(nodeCrypto, configBlock);
+  if (toHex(config.hash) === end.tip) return configBlock;
+  for (const url of urls) {
+    const client = new Client({ orderers: [url], firstRetryMs: 0 });
+    const bytes = await client.blockBytes(end.number - 1).catch(() => empty);
+    const audited = auditBlock(nodeCrypto, config, bytes);
+    if (typeof audited === 'string' || audited.head.config.block !== config.block) continue;
+    if (toHex(audited.head.tip) === end.tip) return bytes;
+  }
+  throw new Failure(
+    'unverified',
+    `No orderer serves a valid block ${end.number - 1} with the hash ${end.tip}, which all report as their newest. Run the same command again.`,
+  );
+}
+
+/** What an approval for this process of the orderer covers; undefined if it does not tell. */
+export async function fetchChallenge({ url }: Survivor): Promise<Uint8Array | undefined> {
+  const report = await fetchReport(url);
+  const text = report.kind === 'reported' ? report.installation.restartChallenge : undefined;
+  return text ? Buffer.from(text, 'hex') : undefined;
+}
+
+/**
  * Announces the block to all survivors, then appends it: one that gets it from another orderer
  * before the announcement would not vote. False if some accept it only as a file.
  * `patienceMs`: for how long an announcement that an orderer rejects is repeated.
@@ -103,16 +136,10 @@ export async function handOver(
   block: Uint8Array,
   patienceMs = 0,
 ): Promise<boolean> {
-  const challenges = await Promise.all(
-    survivors.map(async ({ url }) => {
-      const report = await fetchReport(url);
-      return report.kind === 'reported' ? report.installation.restartChallenge : undefined;
-    }),
-  );
+  const challenges = await Promise.all(survivors.map(fetchChallenge));
   if (!challenges.every(Boolean)) return false;
   for (const [index, survivor] of survivors.entries()) {
-    const challenge = Buffer.from(challenges[index]!, 'hex');
-    const approval = toHex(approveRestart(nodeCrypto, signer, block, challenge));
+    const approval = toHex(approveRestart(nodeCrypto, signer, block, challenges[index]!));
     const announce = () => postBlock(survivor, `?approval=${approval}`, block);
     await repeatUntil(performance.now() + patienceMs, announce);
   }
@@ -154,7 +181,12 @@ export async function listInstances(
     );
   }
   const { signer } = findAdministrator(config, administration.adminKey);
-  const block = await createRestartBlock(administration, usable, 1, []);
+  const block = await createRestartBlock(
+    administration,
+    usable,
+    { number: 1, tip: toHex(config.hash) },
+    [],
+  );
   // An orderer refuses the block until it has heard from the others that they cannot vote.
   if (await handOver(joined, signer, block, statusTimeoutMs)) return;
   throw new Failure(
@@ -171,7 +203,11 @@ async function checkInstance({ consenters }: ChannelConfig, orderer: Survivor) {
   return equalBytes(running.instance, listed.instance) ? 'listed' : 'other';
 }
 
-async function postBlock({ id, url }: Survivor, query: string, body: Uint8Array): Promise<void> {
+export async function postBlock(
+  { id, url }: Survivor,
+  query: string,
+  body: Uint8Array,
+): Promise<void> {
   const signal = AbortSignal.timeout(requestTimeoutMs);
   try {
     await request(`${url}/v1/restart${query}`, { type: 'application/octet-stream', body, signal });

@@ -1,6 +1,7 @@
 /**
  * `verbatim network restart`: continues each channel in which too many orderers are lost, or have lost
- * their votes. The administrator signs the block after the newest one that is left.
+ * their votes. First the blocks that only journals have are certified. Then the administrator signs the
+ * block after the newest one that is left.
  */
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -38,8 +39,16 @@ import {
 import { changeEntry, inEach } from './procedure.ts';
 import { stepsForOthers, stepsToInstall } from './remote-join.ts';
 import { layoutOf, listSteps, step } from './remote-steps.ts';
-import { createRestartBlock, findRestartNumber, handOver, type Survivor } from './restart-block.ts';
-import { findSurvivors } from './survivors.ts';
+import {
+  type ChainEnd,
+  createRestartBlock,
+  findChainEnd,
+  handOver,
+  type Survivor,
+  statusTimeoutMs,
+} from './restart-block.ts';
+import { keepVotedBlocks } from './restart-journals.ts';
+import { findSurvivors, waitForChannels } from './survivors.ts';
 
 /** An orderer reads this file in its folder when it starts. */
 const restartFile = 'restart.block';
@@ -49,34 +58,41 @@ export type RestartOptions = {
   readonly lost: readonly number[];
   /** True if the command only says what a restart would risk. */
   readonly isDryRun: boolean;
+  readonly isLossAccepted: boolean;
   /** New counters on other machines. */
   readonly counters?: NamedCounters | undefined;
 };
 
-/** `number`: that of the restart block. */
-type StoppedChannel = {
+type StoppedChannel = ChainEnd & {
   readonly name: string | undefined;
   readonly survivors: Survivor[];
-  readonly number: number;
 };
 
+/** `round`: how often this command has added voted blocks to the ledgers. */
 export async function restartNetwork(
   administration: Administration,
-  { lost, isDryRun, counters }: RestartOptions,
+  options: RestartOptions,
+  round = 0,
 ): Promise<string> {
+  const { lost, isDryRun, counters } = options;
   const { home, local, adminKey } = administration;
   const survivors = await findSurvivors(administration, lost);
   const left = { ...administration, urls: survivors.map(({ url }) => url) };
   const earlier = await surveyNetwork(left);
   const further = await fetchFurtherChannels(earlier);
+  await waitForChannels(survivors, further);
   const configs = await fetchConfigs(earlier, further);
   const named = await requireCounters(local, configs, survivors, counters);
   const stopped = await findStoppedChannels(configs, survivors);
   // Only now: the survivors may have fetched a newer config meanwhile.
   const survey = await surveyNetwork(left);
   requireKeys(survey, survivors);
+  const keptCounts = await keepVotedBlocks(stopped, adminKey, { ...options, round });
+  // One of those blocks may have changed the members.
+  if (!isDryRun && keptCounts.some((count) => count > 0))
+    return restartNetwork(administration, options, round + 1);
   const running = survey.responders.map(({ id }) => id).filter((id) => lost.includes(id));
-  console.error(describeRisks(stopped, lost, running));
+  console.error(describeRisks(stopped, keptCounts, lost, running));
   const kept = configs.some(isHybrid) ? lost.filter((id) => !named.has(id)) : [];
   if (kept.length > 0)
     console.error(
@@ -96,9 +112,10 @@ export async function restartNetwork(
   }
   const { signer } = findAdministrator(survey.config, adminKey);
   const steps: string[] = [];
-  await inEach(stopped, async ({ name, survivors, number }) => {
-    const block = await createRestartBlock(survey, survivors, number, members, counters);
-    if (await handOver(survivors, signer, block)) return;
+  await inEach(stopped, async ({ name, survivors, ...end }) => {
+    const block = await createRestartBlock(survey, survivors, end, members, counters);
+    // After a config among the voted blocks, the orderers need a moment to begin its epoch.
+    if (await handOver(survivors, signer, block, round > 0 ? statusTimeoutMs : 0)) return;
     if (name !== undefined)
       throw new Failure(
         'failed',
@@ -169,8 +186,8 @@ async function findStoppedChannels(
     ],
     async ({ name, faultModel }) => {
       const survivors = orderers.map(({ id, url }) => ({ id, url: channelUrl(url, name) }));
-      const number = await findRestartNumber(survivors, faultModel.quorum);
-      if (number !== undefined) stopped.push({ name, survivors, number });
+      const end = await findChainEnd(survivors, faultModel.quorum);
+      if (end !== undefined) stopped.push({ name, survivors, ...end });
     },
   );
   if (stopped.length > 0) return stopped;
@@ -183,12 +200,15 @@ async function findStoppedChannels(
 /** `running`: those of the lost orderers that still respond. */
 function describeRisks(
   stopped: readonly StoppedChannel[],
+  keptCounts: readonly number[],
   lost: readonly number[],
   running: readonly number[],
 ): string {
-  const blocks = stopped.map(({ name, number }) => `block ${number - 1}${ofChannel(name)}`);
+  const blocks = stopped.map(
+    ({ name, number }, index) => `block ${number - 1 + keptCounts[index]!}${ofChannel(name)}`,
+  );
   return [
-    `The restart continues after ${blocks.join(', ')}, the newest that is left. If later blocks were certified, their transactions are lost, and their receipts no longer match the chain.`,
+    `The restart continues after ${blocks.join(', ')}, the newest that is left. If orderers that have lost their folder or journal had later blocks, their transactions are lost, and their receipts no longer match the chain.`,
     ...(lost.length > 0
       ? [`If the orderers ${lost.join(', ')} continue elsewhere, there will be two chains.`]
       : []),

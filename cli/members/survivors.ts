@@ -1,12 +1,14 @@
 /** Finds the orderers that are left for a restart. Any of them may have the newest block. */
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { ProblemError } from '../../api/client/request.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { type Administration, findConsenter } from '../channel/administration.ts';
 import { fetchConfig, findAdministrator } from '../channel/config-change.ts';
 import { requestFailure } from '../client/connection.ts';
 import { findResponders, type Responder, urlsOf } from '../client/installations.ts';
-import { apiUrl, type Network, ordererHome } from '../network/home.ts';
+import { fetchChain } from '../network/health.ts';
+import { apiUrl, channelUrl, type Network, ordererHome } from '../network/home.ts';
 import { supervise } from '../network/orderers.ts';
 import { exitCodes, Failure } from '../terminal/failure.ts';
 import type { Survivor } from './restart-block.ts';
@@ -60,6 +62,23 @@ export async function findSurvivors(
     if (problem !== previous) console.error(`${problem} Waiting up to ${startTimeoutMs / 1000} s.`);
     previous = problem;
   }
+}
+
+/** An orderer that was started just now responds before it has opened its further channels. */
+export async function waitForChannels(
+  survivors: readonly Survivor[],
+  names: readonly string[],
+): Promise<void> {
+  const deadline = performance.now() + startTimeoutMs;
+  const isOpening = (url: string): Promise<boolean> =>
+    fetchChain(url).then(
+      () => false,
+      (error) => error instanceof ProblemError && error.problem.status === 503,
+    );
+  for (const { url } of survivors)
+    for (const name of names)
+      while (performance.now() < deadline && (await isOpening(channelUrl(url, name))))
+        await sleep(200);
 }
 
 const isUnreachable = (error: unknown): boolean =>

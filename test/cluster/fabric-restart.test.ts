@@ -1,6 +1,6 @@
 /** Fabric networks that were restored or moved continue with blocks that peers accept. */
 import { execFileSync } from 'node:child_process';
-import { readFileSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js';
@@ -16,6 +16,9 @@ import {
   uintField,
 } from '../../ledger/protobuf.ts';
 import { organisation, startNetwork } from '../fabric/support/cli-network.ts';
+
+const channelFolderOf = (home: string, id: number): string =>
+  join(ordererFolder(home, id), 'ledger', 'mychannel');
 
 /** The Deliver service of a peer that has committed these blocks. Returns its address. */
 async function servePeer(t: Test, home: string, chain: readonly Uint8Array[]): Promise<string> {
@@ -102,6 +105,7 @@ t.test('fabric restart: the operators of moved orderers sign one after another',
     ['--block', join(folder, 'rival.pb')],
   ];
   t.match(await restartAt([2]), { code: 1, stderr: /needs the signatures of 3 consenters/ });
+  t.match(await restartAt([1, 2, 3]), { code: 6, stdout: /consenter 4 .* takes no part/ });
   t.match(await restartAt([1, 2], ...block), { code: 0, stdout: /has 2 of the 3 signatures/ });
   t.match(await restartAt([4], ...rival), { code: 0, stdout: /has 1 of the 3 signatures/ });
   t.match(await restartAt([2], ...rival), {
@@ -111,4 +115,66 @@ t.test('fabric restart: the operators of moved orderers sign one after another',
   t.match(await restartAt([3], ...block), { code: 0, stdout: /orders again/ });
   t.match(await submit(1), /^block \d+$/);
   t.strictSame(findRejections(await fetchChain(1), 'v2.5'), []);
+});
+
+/** A network in which block 2 was delivered, and is now only in the journal of orderer 1. */
+async function loseAllButOneJournal(t: Test) {
+  const started = await startNetwork(t);
+  const { folder, home, network, fabric, submit, fetchChain } = started;
+  const ledgerFiles = network.orderers.flatMap((id) =>
+    ['ledger', 'tip', 'mark'].map((name) => join(channelFolderOf(home, id), name)),
+  );
+  t.equal(await submit(1), 'block 1');
+  await fabric('down');
+  for (const [index, file] of ledgerFiles.entries())
+    cpSync(file, join(folder, `earlier-${index}`), { recursive: true });
+  await fabric();
+  t.equal(await submit(1), 'block 2');
+  const delivered = await fetchChain(1);
+  await fabric('down');
+  // As after a kill before the ledgers' next write, which no test can time.
+  for (const [index, file] of ledgerFiles.entries()) {
+    rmSync(file, { recursive: true });
+    if (!file.endsWith('mark')) renameSync(join(folder, `earlier-${index}`), file);
+  }
+  for (const id of [2, 3, 4])
+    rmSync(join(channelFolderOf(home, id), 'journal'), { recursive: true });
+  return {
+    ...started,
+    async expectKept(): Promise<void> {
+      t.match(await submit(2), /^block \d+$/);
+      const chain = await fetchChain(2);
+      t.strictSame(parseBlock(chain[2]!)?.header, parseBlock(delivered[2]!)?.header);
+      t.strictSame(started.findRejections(chain, 'v3'), []);
+    },
+  };
+}
+
+t.test(
+  'fabric restart: keeps a block that only one journal has, and peers accept it',
+  async (t) => {
+    const { fabric, expectKept } = await loseAllButOneJournal(t);
+    t.match(await fabric('restart'), {
+      code: 0,
+      stdout: /keeps block 2.*after the config block 3/s,
+    });
+    await expectKept();
+  },
+);
+
+t.test('fabric restart: several operators sign such a block before the restart', async (t) => {
+  const { folder, home, network, fabric, expectKept } = await loseAllButOneJournal(t);
+  await fabric();
+  const tls = (name: string): string => join(administratorFolder(home), 'tls', name);
+  const restartAt = (...ids: number[]) =>
+    fabric(
+      ...['restart', '--orderer', ...ids.map((id) => adminAddress(network, id))],
+      ...['--ca-file', tls('ca.crt'), '--client-cert', tls('client.crt')],
+      ...['--client-key', tls('client.key'), '--channel', 'mychannel'],
+      ...['--block', join(folder, 'restart.pb')],
+    );
+  t.match(await restartAt(1, 2), { code: 0, stdout: /that only journals have, with too few/ });
+  t.match(await restartAt(3), { code: 0, stdout: /has 1 of the 3 signatures/ });
+  t.match(await restartAt(1, 2), { code: 0, stdout: /orders again, after the config block 3/ });
+  await expectKept();
 });

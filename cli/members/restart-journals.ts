@@ -1,0 +1,78 @@
+/** Keeps the blocks that only the journals of stopped REST channels have (`restart-plan.ts`). */
+import { readBody, request } from '../../api/client/request.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
+import { encodeList } from '../../ledger/envelope.ts';
+import { fromUtf8 } from '../../ledger/protobuf.ts';
+import { toHex } from '../../ledger/text.ts';
+import { approveBlocks } from '../../orderer/restart/block-keeper.ts';
+import { certifyBlocks } from '../../orderer/restart/certify-blocks.ts';
+import {
+  type PlanOptions,
+  planRestart,
+  type RestartPeer,
+} from '../../orderer/restart/restart-plan.ts';
+import type { Administration } from '../channel/administration.ts';
+import { fetchConfig, findAdministrator } from '../channel/config-change.ts';
+import { Failure } from '../terminal/failure.ts';
+import { fetchChallenge, postBlock, type Survivor } from './restart-block.ts';
+import { describePlan, lossFailure } from './restart-losses.ts';
+
+/** An orderer verifies the signature of each transaction in the blocks. */
+const requestTimeoutMs = 120_000;
+const responseBytesMax = 100 << 20;
+
+/**
+ * Returns the number of kept blocks of each channel. Throws a Failure at a loss that is not accepted, before
+ * it has changed any channel.
+ */
+export async function keepVotedBlocks(
+  channels: readonly { readonly survivors: readonly Survivor[] }[],
+  adminKey: Administration['adminKey'],
+  options: PlanOptions & { readonly isDryRun: boolean },
+): Promise<number[]> {
+  const planned = [];
+  for (const { survivors } of channels) {
+    const config = await fetchConfig(survivors.map(({ url }) => url));
+    const { signer } = findAdministrator(config, adminKey);
+    const stopped = { config, peers: survivors.map((survivor) => restartPeerOf(survivor, signer)) };
+    const plan = await planRestart(stopped, options);
+    for (const line of describePlan(config.channel, plan, options.isDryRun)) console.error(line);
+    planned.push({ stopped, ...plan });
+  }
+  const keptCounts = planned.map(({ kept }) => kept.length);
+  if (options.isDryRun) return keptCounts;
+  if (planned.some(({ next }) => next === 'stop')) throw lossFailure(options.round > 0);
+  for (const { stopped, kept } of planned.filter(({ next }) => next === 'keep')) {
+    const { certified, refusals } = await certifyBlocks(stopped, kept);
+    if (certified === kept.length) continue;
+    const problem = `The voted blocks of "${stopped.config.channel}" were not certified. Run the same command again.`;
+    throw new Failure('rejected', [problem, ...refusals].join('\n'));
+  }
+  return keptCounts;
+}
+
+/** `administrator` approves the blocks that the orderer is to sign. */
+function restartPeerOf(survivor: Survivor, administrator: Signer): RestartPeer {
+  const send = async (query: string, blocks?: readonly Uint8Array[]) => {
+    const response = await request(`${survivor.url}/v1/restart/blocks${query}`, {
+      signal: AbortSignal.timeout(requestTimeoutMs),
+      ...(blocks && { type: 'application/octet-stream', body: encodeList(blocks) }),
+    });
+    return JSON.parse(fromUtf8(await readBody(response, responseBytesMax)));
+  };
+  return {
+    id: survivor.id,
+    report: () => send(''),
+    check: (blocks) => send('', blocks),
+    async sign(blocks) {
+      const challenge = await fetchChallenge(survivor);
+      if (challenge === undefined) throw new Error('it does not report its installation');
+      const approval = approveBlocks(nodeCrypto, administrator, blocks, challenge);
+      return send(`?approvals=${toHex(approval)}`, blocks);
+    },
+    async append(blocks) {
+      for (const block of blocks) await postBlock(survivor, '', block);
+    },
+  };
+}

@@ -1,0 +1,78 @@
+/** Tells the operator what a restart keeps and what it would lose, for REST and for Fabric. */
+import { Option } from 'commander';
+import { headerHash, parseBlock } from '../../ledger/block.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { computeEnvelopeId } from '../../ledger/envelope.ts';
+import { toUtf8 } from '../../ledger/protobuf.ts';
+import { toHex } from '../../ledger/text.ts';
+import type { Loss, RestartPlan } from '../../orderer/restart/restart-plan.ts';
+import { Failure } from '../terminal/failure.ts';
+import { escapeForTerminal } from '../terminal/terminal-text.ts';
+
+/** Of one loss. A dry run lists all. */
+const linesMax = 50;
+
+export const acceptLossOption = () =>
+  new Option(
+    '--accept-loss',
+    'go on although transactions that may have been answered cannot be kept',
+  );
+
+/** One line for the kept blocks, and some for each loss. Empty if the journals have nothing to add. */
+export function describePlan(
+  channel: string,
+  { kept, losses }: RestartPlan,
+  isDryRun: boolean,
+): string[] {
+  const [first, last] = [kept[0], kept.at(-1)].map(
+    (block) => block && parseBlock(block)?.header.number,
+  );
+  const blocks = first === last ? `block ${first}` : `the blocks ${first} to ${last}`;
+  const keptLine = `Channel "${channel}": the restart keeps ${blocks}, which only journals have.`;
+  const lossLines = losses.flatMap((loss) => {
+    const [heading, ...lines] = describeLoss(channel, loss);
+    const omitted = isDryRun ? 0 : Math.max(0, lines.length - linesMax);
+    const rest = omitted > 0 ? [`  … and ${omitted} more lines, which --dry-run shows`] : [];
+    return [heading!, ...lines.slice(0, lines.length - omitted), ...rest];
+  });
+  // Most of the text comes from orderers.
+  return [
+    ...(kept.length > 0 ? [keptLine] : []),
+    ...lossLines.map((line) => escapeForTerminal(toUtf8(line))),
+  ];
+}
+
+function describeLoss(channel: string, { id, why, blocks, transactions }: Loss): string[] {
+  const source = id === undefined ? 'an earlier operator' : `consenter ${id}`;
+  if (blocks.length === 0) {
+    return [
+      `Channel "${channel}": what ${source} has answered cannot be verified: ${why}.`,
+      ...transactions.map((each) => `  transaction ${each} may be lost, or get another place`),
+    ];
+  }
+  const heading = `Channel "${channel}": these blocks of ${source} may have been answered, and would be lost: ${why}.`;
+  return [heading, ...blocks.flatMap(describeBlock)];
+}
+
+function describeBlock(bytes: Uint8Array): string[] {
+  const { sha256 } = nodeCrypto;
+  const block = parseBlock(bytes);
+  if (block === undefined) return ['  a malformed block'];
+  return [
+    `  block ${block.header.number}, hash ${toHex(headerHash(sha256, block.header))}`,
+    ...block.data.map(
+      (envelope) => `    transaction ${toHex(computeEnvelopeId(sha256, envelope))}`,
+    ),
+  ];
+}
+
+/** `hasChanged`: true if this command has added certified blocks to the ledgers before it found the loss. */
+export function lossFailure(hasChanged: boolean): Failure {
+  const state = hasChanged
+    ? 'Certified blocks were added, and nothing else was changed.'
+    : 'Nothing was changed.';
+  return new Failure(
+    'unverified',
+    `The restart cannot keep all that may have been answered. ${state} Remove the cause if that is possible (docs/operations.md, "Restart"), or go on with --accept-loss.`,
+  );
+}
