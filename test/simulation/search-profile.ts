@@ -61,6 +61,8 @@ export function drawSearchProfile(
     callKinds: faultModel === 'hybrid' ? Object.keys(counterCalls) : [],
     fromMs: firstMutationMs,
     toMs: shape === 'timed' ? 1000 : run.safetyMs,
+    shortCount: random.pick(shape === 'undisturbed' ? [0, 60, 60] : [0, 0, 30]),
+    deathChance: shape === 'disturbed' ? 0.35 : 0.1,
   };
   return {
     ...run,
@@ -94,7 +96,7 @@ function drawShortRun(
   isDisturbed: boolean,
 ) {
   const isPruned = isDisturbed && random.chance(0.3);
-  const checkpointInterval = random.pick(isPruned ? [4] : [4, 8, 16]);
+  const checkpointInterval = random.pick(isPruned ? [4] : [4, 4, 8, 16, 64]);
   const batchEnvelopesMax = random.pick([3, 10]);
   const blockEnvelopesMax = batchEnvelopesMax * random.pick(isPruned ? [1, 2] : [1, 2, 10, 10]);
   const strictBlocks = random.chance(0.85);
@@ -108,6 +110,8 @@ function drawShortRun(
     safetyMs,
     rate: random.pick(isPruned ? [50] : [20, 50, 100]),
     mode: 'sync',
+    // A liar that is banned for long tells few lies.
+    banMs: random.pick([20, 20, 300]),
     ending: isDisturbed && random.chance(0.25) ? 'power cut' : 'silence',
     areClientsWaiting: random.chance(0.3),
     clocks: Array.from({ length: n }, () => Math.round(random.between(0, 500))),

@@ -39,6 +39,8 @@ export type RunResult = {
 const blocksMax = 100;
 /** Virtual time in which the cluster must recover after the faults have ended. */
 const recoveryTimeoutMs = 60_000;
+/** Longer than the view timeout on a good network. */
+const settlingMs = 1000;
 /**
  * Maximum number of frames from one correct orderer to another in one idle second. Byzantine peers
  * cause some dozens; a loop of requests and responses causes thousands.
@@ -106,6 +108,8 @@ async function runPhases(cluster: SimulatedCluster): Promise<Measured> {
   }
   for (const { channel } of cluster.orderers)
     if (channel?.consensus.fastDecisions) cluster.countEvent('orderer decided fast');
+  // What a liar has left behind may end a view only after a timeout.
+  if (hasPassed() && profile.isUndisturbed) await cluster.run(settlingMs);
   // A measurement is slow, so each run takes one orderer.
   const victim = cluster.random.faults.pick(
     cluster.orderers.filter(({ mustRecover }) => mustRecover),

@@ -51,8 +51,6 @@ const streams = {
   clients: 'clients',
   counters: 'counters',
 } as const;
-/** A banned peer may reconnect after this time. */
-const banMs = 300;
 
 /** Begins the failures and the lines of the trace that concern the other chain. */
 export const otherChainPrefix = 'other chain: ';
@@ -405,6 +403,7 @@ export class SimulatedCluster {
         this.trace(ordererId, `bans ${peer}: ${reason}`);
         this.countEvent('ban');
         checker.onAccusation(ordererId, peer, reason);
+        const { banMs = 300 } = this.profile;
         this.eventQueue.schedule(banMs, () => this.epochNetworks.connect(ordererId, peer));
       },
     };

@@ -18,7 +18,7 @@ import { WireCodec } from './wire-codec.ts';
 /** The name of this adversary in `RunProfile.byzantine`. */
 export const unscripted = 'unscripted';
 
-/** Copies leave so far apart that a peer reads each by itself. */
+/** The copies of a flood leave so far apart that a peer reads each by itself. */
 export const copyIntervalMs = 1.2;
 /** Limits the CPU time of a run in which forgeries cause messages that cause forgeries. */
 const forgedMessagesMax = 4000;
@@ -171,7 +171,7 @@ export class Adversary {
           respond(forged.fields);
         }
       };
-      const delayMs = forgery.delayMs + i * copyIntervalMs;
+      const delayMs = forgery.delayMs + i * forgery.intervalMs;
       if (delayMs > 0) this.#later(delayMs, send);
       else send();
     }
@@ -195,9 +195,8 @@ export class Adversary {
     const converted = kind === passage.kind ? fields : forgeries.convert(kind, fields, context);
     const { copies } = forgery;
     return Array.from({ length: converted === undefined ? 0 : copies }, (_, i) => {
-      const run = copies === 1 ? undefined : ([i, copies] as const);
-      const options = { unchanged: source, isServed, run };
-      const forged = forgeries.forge({ kind, fields: converted! }, context, options);
+      const copy = copies === 1 ? undefined : { index: i, count: copies };
+      const forged = forgeries.forge({ kind, fields: converted! }, context, copy);
       return forged === undefined ? [] : [{ ...forged, note: `${forgery.source}, ${forged.note}` }];
     }).flat();
   }
@@ -259,8 +258,7 @@ export class Adversary {
     const peer = codec.setup.epoch.config.consenters.findIndex(({ id }) => id === peerId + 1);
     if (source === undefined || peer < 0 || codec.self < 0) return;
     const sendCopy = (index: number): void => {
-      const run = [index, to] as const;
-      const forged = forgeries.forge({ kind, fields: source }, context, { run });
+      const forged = forgeries.forge({ kind, fields: source }, context, { index });
       if (forged !== undefined) this.#send('flood', forgeries, forged, [peer]);
       if (index + 1 < to) this.#later(copyIntervalMs, () => sendCopy(index + 1));
     };

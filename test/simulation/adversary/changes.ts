@@ -117,7 +117,7 @@ export function changeField(
   message: Fields,
   choice: Choice,
   context: ChangeContext,
-): { readonly path: string; readonly name: string } | undefined {
+): string | undefined {
   const field = context.random.pick(chooseFields(fieldsOf(message), choice.field)) as
     | Field
     | undefined;
@@ -134,7 +134,7 @@ export function changeField(
   const changed = change(value as never, { ...context, detail, recall });
   if (changed === undefined || typeof changed !== typeof value) return undefined;
   field.set(copyOf(changed));
-  return { path, name };
+  return `${path}: ${name}`;
 }
 
 /** The number in the field that `choice` selects; undefined if the message has no numbers. */

@@ -1,9 +1,11 @@
 /** Makes the messages of one mutation or flood: changed copies of a message, and their companions. */
 import type { WireMessage } from '../byzantine/interceptor.ts';
+import { servedKinds } from '../public-chain.ts';
 import { SeededRandom } from '../seeded-random.ts';
 import { type Choice, changeField, chooseNumber, chosen } from './changes.ts';
+import { counterCalls } from './counter-calls.ts';
 import { copyOf, type Fields, fieldsOf, fillFrom } from './fields.ts';
-import type { MessageMemory, RememberedMessage } from './message-memory.ts';
+import type { MessageMemory } from './message-memory.ts';
 import type { Forgery } from './mutation.ts';
 import type { Message, WireCodec } from './wire-codec.ts';
 
@@ -28,9 +30,10 @@ const attemptsMax = 6;
 export class Forgeries {
   readonly random: SeededRandom;
   readonly #forgery: Pick<Forgery, 'changes' | 'companions'>;
-  /** For each attempt, the choices of its changes. */
-  readonly #attempts: readonly (readonly Choice[])[];
-  readonly #running: Choice;
+  /** For each attempt, the choices of its changes and of its running number. */
+  readonly #attempts: readonly { readonly changes: readonly Choice[]; readonly running: Choice }[];
+  /** The last source, and its encoding without any change. */
+  #plain: { readonly source: Fields; readonly wire: WireMessage | undefined } | undefined;
 
   constructor(forgery: Pick<Forgery, 'changes' | 'companions'>, dice: number) {
     const random = new SeededRandom(BigInt(dice), 'forgeries');
@@ -41,10 +44,10 @@ export class Forgeries {
     });
     this.random = random;
     this.#forgery = forgery;
-    this.#running = drawChoice();
-    this.#attempts = Array.from({ length: attemptsMax }, () =>
-      Array.from({ length: forgery.changes }, drawChoice),
-    );
+    this.#attempts = Array.from({ length: attemptsMax }, () => ({
+      changes: Array.from({ length: forgery.changes }, drawChoice),
+      running: drawChoice(),
+    }));
   }
 
   /** A message of this kind, with the values of `source` where it has fields for them. */
@@ -53,46 +56,42 @@ export class Forgeries {
     return template && fillFrom(template, source);
   }
 
-  /**
-   * The changed message; undefined if no change gives a new one that is well-formed. `run`: the number of
-   * this copy, and of all copies.
-   */
-  forge(
-    { kind, fields: source }: Message,
-    context: ForgingContext,
-    { unchanged, isServed = false, run }: ForgeOptions,
-  ): Forged | undefined {
+  /** The changed message; undefined if no change gives a new one that is well-formed. */
+  forge(message: Message, context: ForgingContext, copy?: Copy): Forged | undefined {
+    const { kind } = message;
     const { codec } = context;
-    const {
-      settings,
-      context: { n },
-    } = codec.setup;
-    const strides = [n, settings.checkpointInterval, settings.window];
-    for (const choices of this.#forgery.changes === 0 ? [[]] : this.#attempts) {
-      const fields = copyOf(source);
-      const changes = choices.map((choice) =>
-        changeField(fields, choice, { ...context, random: this.random, strides }),
-      );
-      if (changes.includes(undefined)) continue;
-      const notes = changes.map((change) => `${change!.path}: ${change!.name}`);
-      if (run !== undefined) notes.push(this.#advanceRunningField(fields, run, strides));
+    const { settings } = codec.setup;
+    const strides = [codec.setup.context.n, settings.checkpointInterval, settings.window];
+    const changeContext = { ...context, random: this.random, strides };
+    for (const attempt of this.#attempts) {
+      const fields = copyOf(message.fields);
+      const notes = attempt.changes.map((choice) => changeField(fields, choice, changeContext));
+      if (notes.includes(undefined)) continue;
+      const counting = copy && advanceNumber(fields, copy, attempt.running, strides);
+      if (counting !== undefined) notes.push(counting);
       const note = notes.join(', ');
-      if (isServed) return { kind, fields, wire: undefined, note };
+      if (servedKinds.some((served) => served === kind))
+        return { kind, fields, wire: undefined, note };
       const wire = codec.encode({ kind, fields }, !/signature|proof/.test(note));
-      if (wire === undefined) continue;
-      if (changes.length > 0 && isSameMessage(wire, unchanged?.wire)) continue;
+      if (wire === undefined || (notes.length > 0 && this.#isPlain(wire, message, codec))) continue;
       return { kind: codec.kindOf(wire)!, fields: codec.decode(wire)!, wire, note };
     }
     return undefined;
   }
 
-  #advanceRunningField(fields: Fields, [index, count]: Run, strides: readonly number[]): string {
-    const { field: choice, change, detail } = this.#running;
-    const field = chooseNumber(fields, choice);
-    if (field === undefined) return 'repeated';
-    const step = (change < 0.6 ? index + 1 : count - index) * chosen([1, 1, 1, ...strides], detail);
-    field.set((field.value as number) + step);
-    return `${field.path}: +${step}`;
+  /** True if the message would be the same without the changes. */
+  #isPlain(wire: WireMessage, message: Message, codec: WireCodec): boolean {
+    // To encode a call is to make it.
+    if (message.kind in counterCalls) return false;
+    if (this.#plain?.source !== message.fields)
+      this.#plain = { source: message.fields, wire: codec.encode(message, true) };
+    const plain = this.#plain.wire;
+    const placeOf = (each: WireMessage) => (each.lane === 'register' ? each.register : each.lane);
+    return (
+      plain !== undefined &&
+      placeOf(plain) === placeOf(wire) &&
+      Buffer.compare(plain.bytes, wire.bytes) === 0
+    );
   }
 
   /** Those of the companions that have a field in common with the message. */
@@ -107,17 +106,21 @@ export class Forgeries {
   }
 }
 
-type Run = readonly [index: number, count: number];
+/** One of several copies of a message. Without their `count`, the running number only rises. */
+type Copy = { readonly index: number; readonly count?: number };
 
-type ForgeOptions = {
-  /** The message from which a changed one must differ. */
-  readonly unchanged?: RememberedMessage | undefined;
-  /** True for an answer of the API, which has no encoding. */
-  readonly isServed?: boolean;
-  readonly run?: Run | undefined;
-};
-
-function isSameMessage(a: WireMessage, b: WireMessage | undefined): boolean {
-  const placeOf = (wire: WireMessage) => (wire.lane === 'register' ? wire.register : wire.lane);
-  return b !== undefined && placeOf(a) === placeOf(b) && Buffer.compare(a.bytes, b.bytes) === 0;
+/** Adds to one number what distinguishes this copy from the others. Returns a note for the trace. */
+function advanceNumber(
+  fields: Fields,
+  { index, count }: Copy,
+  { field: choice, change, detail }: Choice,
+  strides: readonly number[],
+): string | undefined {
+  const field = chooseNumber(fields, choice);
+  if (field === undefined) return undefined;
+  const stride = chosen([1, 1, 1, ...strides], detail);
+  const steps = count === undefined || change < 0.5 ? index : count - 1 - index;
+  const added = 1 + Math.floor(((64 * change) % 1) * stride) + steps * stride;
+  field.set((field.value as number) + added);
+  return `${field.path}: +${added}`;
 }

@@ -45,6 +45,8 @@ export type Forgery = {
   readonly changes: number;
   /** More than one differ in a number that runs up or down. */
   readonly copies: number;
+  /** Between two copies. */
+  readonly intervalMs: number;
   /** Messages of these kinds follow each copy, and take its values. */
   readonly companions: readonly string[];
   /** `same`: the peer of the original. */
@@ -67,7 +69,24 @@ export type MutationScope = {
   readonly callKinds: readonly string[];
   readonly fromMs: number;
   readonly toMs: number;
+  /** Mutations of a few rounds each, for each orderer. */
+  readonly shortCount: number;
+  /** Probability that an orderer dies for good in between. */
+  readonly deathChance: number;
 };
+
+// What is listed twice is drawn twice as often.
+const fates = ['withheld', 'withheld', 'delayed', 'delayed', 'slowed', 'queued'] as const;
+const fatesBesideForgery = [
+  'withheld',
+  'withheld',
+  'withheld',
+  'passed',
+  'passed',
+  'delayed',
+] as const;
+const aftermaths = ['dies', 'dies', 'restarts', 'loses its disk'] as const;
+const rememberedSources = ['recent', 'old', 'other chain', 'other chain'] as const;
 
 const drawDice = (random: SeededRandom): number => random.below(2 ** 31);
 
@@ -78,54 +97,74 @@ function drawSome<T>(random: SeededRandom, list: readonly T[], count: number): T
   return [...new Set(Array.from({ length: count }, () => random.pick(list)))];
 }
 
+/** What the mutations of one orderer tend to share. */
+type Theme = {
+  readonly ordererId: number;
+  readonly kinds: readonly string[];
+  readonly atMs: number;
+  /** The sets of peers to choose from. */
+  readonly groups: readonly (readonly number[])[];
+};
+
 /**
- * Harm mostly needs several lies that fit together. So the mutations of a run tend to share their kinds of
- * messages, their peers and their time.
+ * Harm mostly needs several lies that fit together. So a few mutations share their kinds of messages, their
+ * peers and their time. Most single lies are harmless, so a run may try many short ones besides.
  */
 export function drawMutations(random: SeededRandom, scope: MutationScope): Mutation[] {
-  const { n, ordererIds, kinds, fromMs, toMs } = scope;
-  const theme = drawSome(random, kinds, 3);
-  const themeMs = random.between(fromMs, (fromMs + toMs) / 2);
-  const drawKinds = (): string[] =>
-    drawSome(random, random.chance(0.6) ? theme : kinds, random.pick([1, 1, 1, 2, 4]));
+  const { n, ordererIds, fromMs, toMs, shortCount } = scope;
+  const kinds = drawSome(random, scope.kinds, 3);
+  const atMs = random.between(fromMs, (fromMs + toMs) / 2);
+  const drawTime = (): number => Math.round(random.between(fromMs, toMs));
   return ordererIds.flatMap((ordererId) => {
     const others = [...Array(n).keys()].filter((peer) => peer !== ordererId);
-    const victims = drawSome(random, others, 1 + random.below(others.length));
-    const rest = others.filter((peer) => !victims.includes(peer));
-    return Array.from({ length: 1 + random.below(6) }, (): Mutation => {
-      const direction = random.chance(0.7) ? 'sent' : 'received';
-      const hasForgery = random.chance(direction === 'sent' ? 0.7 : 0.35);
-      const rounds = random.pick([1, 3, 3, 10, 30, undefined, undefined, undefined]);
-      const fates = ['withheld', 'withheld', 'delayed', 'delayed', 'slowed', 'queued'] as const;
-      const fatesBesideForgery = [
-        'withheld',
-        'withheld',
-        'withheld',
-        'passed',
-        'passed',
-        'delayed',
-      ] as const;
-      const aftermaths = ['dies', 'dies', 'restarts', 'loses its disk'] as const;
-      const delayMs = drawDelayMs(random);
-      return {
-        ordererId,
-        atMs: Math.round(random.pick([fromMs, themeMs, themeMs, random.between(fromMs, toMs)])),
-        rounds,
-        direction,
-        kinds: random.chance(0.1) ? undefined : drawKinds(),
-        modulus: random.chance(0.15) ? random.pick([2, n]) : undefined,
-        peers: random.pick([others, others, victims, victims, rest.length > 0 ? rest : others]),
-        isRotating: random.chance(0.2) || undefined,
-        isExclusive: random.chance(0.15) || undefined,
-        original: random.pick(hasForgery ? fatesBesideForgery : fates),
-        delayMs,
-        forgery: hasForgery ? drawForgery(random, scope, direction) : undefined,
-        aftermath:
-          rounds !== undefined && random.chance(0.25) ? random.pick(aftermaths) : undefined,
-        dice: drawDice(random),
-      };
-    });
+    const drawGroups = (): number[][] => {
+      const some = drawSome(random, others, 1 + random.below(others.length - 1));
+      return [others, some, others.filter((peer) => !some.includes(peer))];
+    };
+    const theme = { ordererId, kinds, atMs, groups: drawGroups() };
+    const longCount = shortCount > 0 ? random.below(2) : 1 + random.below(6);
+    const long = Array.from({ length: longCount }, () => drawMutation(random, scope, theme));
+    const short = Array.from({ length: shortCount }, () => ({
+      ...drawMutation(random, scope, { ...theme, groups: drawGroups() }),
+      atMs: drawTime(),
+      rounds: random.pick([1, 1, 3]),
+      aftermath: undefined,
+    }));
+    // What a liar has left behind often does harm only when the others need each other.
+    const end = {
+      ordererId,
+      atMs: drawTime(),
+      rounds: 1,
+      direction: 'sent',
+      peers: others,
+    } as const;
+    const death = { ...end, original: 'passed', delayMs: 0, aftermath: 'dies', dice: 0 } as const;
+    return [...long, ...short, ...(random.chance(scope.deathChance) ? [death] : [])];
   });
+}
+
+function drawMutation(random: SeededRandom, scope: MutationScope, theme: Theme): Mutation {
+  const { fromMs, toMs } = scope;
+  const direction = random.chance(0.7) ? 'sent' : 'received';
+  const hasForgery = random.chance(direction === 'sent' ? 0.7 : 0.35);
+  const rounds = random.pick([1, 3, 3, 10, 30, undefined, undefined, undefined]);
+  const kinds = random.chance(0.6) ? theme.kinds : scope.kinds;
+  return {
+    ordererId: theme.ordererId,
+    atMs: Math.round(random.pick([fromMs, theme.atMs, theme.atMs, random.between(fromMs, toMs)])),
+    rounds,
+    direction,
+    kinds: random.chance(0.1) ? undefined : drawSome(random, kinds, random.pick([1, 1, 1, 2, 4])),
+    modulus: random.chance(0.15) ? random.pick([2, scope.n]) : undefined,
+    peers: random.pick(theme.groups),
+    isRotating: random.chance(0.2) || undefined,
+    isExclusive: random.chance(0.3) || undefined,
+    original: random.pick(hasForgery ? fatesBesideForgery : fates),
+    delayMs: drawDelayMs(random),
+    forgery: hasForgery ? drawForgery(random, scope, direction) : undefined,
+    aftermath: rounds !== undefined && random.chance(0.25) ? random.pick(aftermaths) : undefined,
+    dice: drawDice(random),
+  };
 }
 
 function drawForgery(
@@ -133,21 +172,20 @@ function drawForgery(
   { kinds, callKinds }: MutationScope,
   direction: Mutation['direction'],
 ): Forgery {
-  const source = random.chance(0.7)
-    ? 'same'
-    : random.pick(['recent', 'old', 'other chain', 'other chain'] as const);
+  const isSent = direction === 'sent';
+  const source = random.chance(0.75) ? 'same' : random.pick(rememberedSources);
   const allKinds = [...kinds, ...callKinds];
-  const kind = random.chance(direction === 'sent' ? 0.1 : 0.5) ? random.pick(allKinds) : undefined;
-  const isCopyOfOwn = source === 'same' && kind === undefined && direction === 'sent';
+  const kind = random.chance(isSent ? 0.1 : 0.5) ? random.pick(allKinds) : undefined;
+  const copies = random.pick([1, 1, 1, 1, 2, 2, 3, 20]);
+  const needsChange = source === 'same' && kind === undefined && copies === 1 && isSent;
   return {
     source,
     kind,
-    changes: random.pick(isCopyOfOwn ? [0, 1, 1, 1, 1, 1, 2] : [0, 0, 1]),
-    copies: random.pick([1, 1, 1, 1, 2, 3, 20]),
+    changes: random.pick(needsChange ? [0, 1, 1, 1, 1, 1, 2] : [0, 0, 1]),
+    copies,
+    intervalMs: random.pick([1, 15, 60]),
     companions: random.chance(0.2) ? drawSome(random, allKinds, 3) : [],
-    to: random.pick(
-      direction === 'sent' ? ['same', 'same', 'same', 'others'] : ['same', 'others', 'all'],
-    ),
+    to: random.pick(isSent ? ['same', 'same', 'same', 'others'] : ['same', 'others', 'all']),
     delayMs: random.chance(0.8) ? 0 : drawDelayMs(random),
   };
 }
