@@ -23,6 +23,8 @@ async function orderBlocks(scenario: Scenario, count: number): Promise<void> {
       [1, 2, 3].map(() => scenario.clients.createEnvelope()),
     );
     await scenario.waitUntil('a further block is certified', () => scenario.height > height, 1);
+    // An orderer rejects submissions while too many of its batches are not in its ledger yet.
+    await scenario.advance(5);
   }
 }
 
