@@ -21,6 +21,7 @@ type Requests = {
   readonly rejections: { readonly ordererId: number; readonly code: string }[];
   /** The block that has the envelope. */
   number: number | undefined;
+  envelopeId?: string;
 };
 
 export class EnvelopeChecker {
@@ -35,6 +36,8 @@ export class EnvelopeChecker {
   readonly #requests = new Map<string, Requests>();
   /** Number of the latest block that contains each envelope ID. */
   readonly #blockNumbers = new Map<string, number>();
+  /** The envelope IDs that are in more than one block. */
+  readonly #repeatedIds = new Set<string>();
   /** By block number: the envelopes in the chain up to and including that block. */
   readonly #totals = [0];
   readonly #batches: { readonly origin: number; readonly bytes: Buffer }[] = [];
@@ -82,8 +85,11 @@ export class EnvelopeChecker {
   }
 
   /** A rejection concerns one request. Another request may get the same envelope ordered. */
-  #checkRejections({ unrejected, rejections, number }: Requests): void {
+  #checkRejections({ unrejected, rejections, number, envelopeId = '' }: Requests): void {
     if (unrejected > 0 || rejections.length === 0 || number === undefined) return;
+    // Where an ID may be ordered twice, each of its envelopes conflicts with the other.
+    const isConflict = rejections.some(({ code }) => code === 'identity-conflict');
+    if (isConflict && this.#repeatedIds.has(envelopeId)) return;
     const codes = [...new Set(rejections.map(({ code }) => code))].sort().join(' and ');
     const problem = `rejected an envelope with ${codes}, but block ${number} has it`;
     this.#context.reportViolation(rejections[0]!.ordererId, problem);
@@ -109,9 +115,11 @@ export class EnvelopeChecker {
         this.#findRepetition(envelopeId, envelope, number, config);
       if (problem !== undefined)
         this.#context.reportViolation(ordererId, `block ${number} ${problem}`);
+      if (this.#blockNumbers.has(envelopeId)) this.#repeatedIds.add(envelopeId);
       this.#blockNumbers.set(envelopeId, number);
       const requests = this.#requestsOf(envelopeHash);
       requests.number = number;
+      requests.envelopeId = envelopeId;
       this.#checkRejections(requests);
       return envelopeId;
     });

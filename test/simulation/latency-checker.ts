@@ -4,6 +4,7 @@
  * - A faulty primary delays no envelope by more than 200 ms, or it is replaced.
  * - Under a correct primary, the median at each orderer is at most 5 times the healthy one. Single envelopes
  *   may wait for a timeout, but none for more than 200 ms.
+ * - A new epoch, which any orderer can request now and then, may cost as much as the replacement of a primary.
  */
 
 /** `ms` is infinite if the list was rejected, or is not certified yet. */
@@ -11,6 +12,8 @@ export type Latency = {
   readonly ordererId: number;
   readonly submittedMs: number;
   readonly ms: number;
+  /** True if it was submitted in one epoch, and certified in the next. */
+  readonly spansEpochs?: boolean;
 };
 
 const medianFactorMax = 5;
@@ -30,8 +33,8 @@ export function findLatencyViolation(
   run: { readonly healthyMedianMs: number; readonly faultyPrimaryUntilMs: number | undefined },
 ): string | undefined {
   const { healthyMedianMs, faultyPrimaryUntilMs = Number.NEGATIVE_INFINITY } = run;
-  for (const { ordererId, submittedMs, ms } of latencies) {
-    if (ms <= latencyMsMax) continue;
+  for (const { ordererId, submittedMs, ms, spansEpochs } of latencies) {
+    if (ms <= (spansEpochs ? replacementMsMax : latencyMsMax)) continue;
     const delay = `orderer ${ordererId}: an envelope of ${submittedMs.toFixed(0)} ms ${Number.isFinite(ms) ? `took ${ms.toFixed(0)} ms` : 'was rejected or not certified'}`;
     if (faultyPrimaryUntilMs < submittedMs - latencyMsMax)
       return `${delay} under a correct primary`;

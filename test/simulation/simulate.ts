@@ -242,9 +242,13 @@ function enabledEventsOf({ incidents, byzantine }: RunProfile): string[] {
 export function startWorkload(cluster: SimulatedCluster, clients: SimulatedClients): void {
   const { eventQueue, profile } = cluster;
   const random = cluster.random.clients;
+  const isStarting = ({ isCorrect, channel }: SimulatedOrderer): boolean =>
+    isCorrect && channel?.consensus.isAwaitingPeerHistory !== false;
   const submit = (): void => {
     if (cluster.areFaultsOver) return;
-    void clients.submit(random.pick(cluster.orderers), 1 + random.below(8));
+    // A primary that may not vote yet is rightly replaced, and that would be a second fault.
+    if (!profile.isUndisturbed || !cluster.orderers.some(isStarting))
+      void clients.submit(random.pick(cluster.orderers), 1 + random.below(8));
     eventQueue.schedule(random.between(0, 2000 / profile.rate), submit);
   };
   eventQueue.schedule(200, submit);

@@ -56,11 +56,18 @@ async function measureLatencies(
     const submittedMs = eventQueue.now;
     if (submittedMs >= profile.safetyMs) return;
     eventQueue.schedule(intervalMs * random.clients.between(0.5, 1.5), () => void submit(orderer));
-    const latency = { ordererId: orderer.id, submittedMs, ms: Number.POSITIVE_INFINITY };
+    const latency = {
+      ordererId: orderer.id,
+      submittedMs,
+      ms: Number.POSITIVE_INFINITY,
+      spansEpochs: false,
+    };
+    const configBlock = orderer.channel?.config.block;
     if (orderer.isCorrect && submittedMs >= fromMs) latencies.push(latency);
     // Batches of one envelope and of several are verified in different ways.
     const count = 1 + random.clients.below(2);
     if (await clients.submitAndWait(orderer, count)) latency.ms = eventQueue.now - submittedMs;
+    latency.spansEpochs = orderer.channel?.config.block !== configBlock;
   };
   // No queue of verifiers is full.
   cluster.areFaultsOver = true;

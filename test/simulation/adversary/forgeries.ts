@@ -27,15 +27,17 @@ export type ForgingContext = {
 /** A change is often without effect, as that of a digest which the encoder derives. Then the next is tried. */
 const attemptsMax = 6;
 
+type Recipe = Pick<Forgery, 'changes' | 'companions'> & { readonly runningNumbers?: number };
+
 export class Forgeries {
   readonly random: SeededRandom;
-  readonly #forgery: Pick<Forgery, 'changes' | 'companions'>;
-  /** For each attempt, the choices of its changes and of its running number. */
-  readonly #attempts: readonly { readonly changes: readonly Choice[]; readonly running: Choice }[];
+  readonly #forgery: Recipe;
+  /** For each attempt, the choices of its changes and of its running numbers. */
+  readonly #attempts: readonly Readonly<Record<'changes' | 'running', readonly Choice[]>>[];
   /** The last source, and its encoding without any change. */
   #plain: { readonly source: Fields; readonly wire: WireMessage | undefined } | undefined;
 
-  constructor(forgery: Pick<Forgery, 'changes' | 'companions'>, dice: number) {
+  constructor(forgery: Recipe, dice: number) {
     const random = new SeededRandom(BigInt(dice), 'forgeries');
     const drawChoice = () => ({
       field: random.next(),
@@ -46,7 +48,7 @@ export class Forgeries {
     this.#forgery = forgery;
     this.#attempts = Array.from({ length: attemptsMax }, () => ({
       changes: Array.from({ length: forgery.changes }, drawChoice),
-      running: drawChoice(),
+      running: Array.from({ length: forgery.runningNumbers ?? 1 }, drawChoice),
     }));
   }
 
@@ -67,8 +69,12 @@ export class Forgeries {
       const fields = copyOf(message.fields);
       const notes = attempt.changes.map((choice) => changeField(fields, choice, changeContext));
       if (notes.includes(undefined)) continue;
-      const counting = copy && advanceNumber(fields, copy, attempt.running, strides);
-      if (counting !== undefined) notes.push(counting);
+      if (copy !== undefined)
+        notes.push(
+          ...attempt.running.flatMap(
+            (choice) => advanceNumber(fields, copy, choice, strides) ?? [],
+          ),
+        );
       const note = notes.join(', ');
       if (servedKinds.some((served) => served === kind))
         return { kind, fields, wire: undefined, note };

@@ -58,6 +58,8 @@ export type Forgery = {
 export type Flood = Pick<Forgery, 'changes' | 'companions'> & {
   readonly ordererId: number;
   readonly kind: string;
+  /** How many numbers run at once. One that lets a copy pass a check may not be one that makes it new. */
+  readonly runningNumbers: number;
   readonly dice: number;
 };
 
@@ -195,7 +197,8 @@ export function drawFloods(random: SeededRandom, { ordererIds, kinds }: Mutation
     ordererId: random.pick(ordererIds),
     kind: random.pick(kinds),
     changes: random.pick([0, 0, 1]),
-    companions: drawSome(random, kinds, random.pick([0, 4, 8])),
+    runningNumbers: random.pick([1, 2, 2, 3]),
+    companions: random.chance(0.3) ? [] : [...new Set(kinds)].filter(() => random.chance(0.6)),
     dice: drawDice(random),
   }));
 }

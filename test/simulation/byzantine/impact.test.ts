@@ -1,69 +1,47 @@
 /**
- * Limits for what one Byzantine orderer may cost clients, in virtual time, so that the speed of the
- * machine does not matter. `npm run byzantine -- --costs` measures all strategies.
+ * The bounds of `latency-checker.ts` under the strategies that aim at time, in each fault model that has liars.
+ * `npm run byzantine -- --costs` measures all strategies.
  */
 import t from 'tap';
-import { measureService, type ServiceQuality } from './impact.ts';
-import { attacksByOrderer, type Placement } from './placement.ts';
+import { caseOf } from '../batch-run.ts';
+import { runCase } from '../regression-case.ts';
+import { faultModelsFor, replayArgumentsOf } from '../runs.ts';
+import { describeLatencies } from '../timed-run.ts';
+import type { Placement } from './placement.ts';
 
-/** Longer than any client may wait. */
-const measuredMs = 1500;
+/** The seed of a timed run selects the writers. */
+const seeds = { listed: 1n, anyone: 2n };
 
-async function serviceUnder(attack: Placement): Promise<ServiceQuality> {
-  const attacks = attacksByOrderer(attack);
-  return measureService(measuredMs, [...attacks.keys()], attacks);
+function testBounds(title: string, placements: readonly Placement[]): void {
+  t.test(title, async (t) => {
+    for (const kind of placements) {
+      for (const faultModel of faultModelsFor(kind, 'mixed')) {
+        for (const [writers, seed] of Object.entries(seeds)) {
+          const run = { kind, faultModel, seed, isTimed: true };
+          const timedCase = caseOf(run);
+          const { failures, latencies } = await runCase(timedCase);
+          t.match(
+            { writers: timedCase.profile?.writers, failures: failures.join('\n') },
+            { writers, failures: /^$/ },
+            `${replayArgumentsOf(run)}: ${describeLatencies(latencies!)}`,
+          );
+        }
+      }
+    }
+  });
 }
 
-t.test(
-  'attack impact: clients wait at most 1 s for the replacement of a bad primary (B1, B3, B5, B6, S10)',
-  async (t) => {
-    for (const attack of ['B1', 'B3', 'B5', 'B6'] as const) {
-      const { longestWaitMs, views } = await serviceUnder(`${attack}@primary`);
-      t.ok(longestWaitMs <= 1000, `${attack}: ${longestWaitMs} ms`);
-      t.ok(views <= 2, `${attack}: ${views} views`);
-    }
-  },
+testBounds(
+  'attack impact: a faulty backup costs at most 5 times the healthy median (B9, B31, B55, B56, B57, S4)',
+  ['B9@backup', 'B31@backup', 'B55@backup', 'B56@origin', 'B57@backup', 'S4@origin'],
 );
 
-t.test(
-  'attack impact: clients wait at most 1 s when a primary releases payload late (B41)',
-  async (t) => {
-    const { longestWaitMs } = await measureService(
-      measuredMs,
-      [0],
-      attacksByOrderer('B41@primary'),
-    );
-    t.ok(longestWaitMs <= 1000, `${longestWaitMs} ms`);
-  },
+testBounds(
+  'attack impact: a slow primary costs at most 200 ms, or is replaced (B4, B41, B58, B59, B60)',
+  ['B4@primary', 'B41@primary', 'B58@primary', 'B59@primary', 'B60@primary'],
 );
 
-t.test(
-  'attack impact: a primary that delays proposals costs at most half the throughput (B4)',
-  async (t) => {
-    const baseline = await measureService(measuredMs, [0]);
-    const { envelopes } = await serviceUnder('B4@primary');
-    t.ok(envelopes >= baseline.envelopes / 2, `${envelopes} of ${baseline.envelopes}`);
-  },
-);
-
-t.test(
-  'attack impact: a Byzantine backup costs at most a tenth of the throughput (B9, B31)',
-  async (t) => {
-    const baseline = await measureService(measuredMs, [2]);
-    for (const attack of ['B9', 'B31'] as const) {
-      const { envelopes } = await serviceUnder(`${attack}@backup`);
-      t.ok(
-        envelopes >= 0.9 * baseline.envelopes,
-        `${attack}: ${envelopes} of ${baseline.envelopes}`,
-      );
-    }
-  },
-);
-
-t.test(
-  'attack impact: a batch that only one correct orderer has is ordered within 1 s (S4)',
-  async (t) => {
-    const { longestWaitMs } = await measureService(measuredMs, [], attacksByOrderer('S4@origin'));
-    t.ok(longestWaitMs <= 1000, `${longestWaitMs} ms`);
-  },
+testBounds(
+  'attack impact: so does a primary that misleads, or leaves batches out (B1, B3, B5, B6, S10)',
+  ['B1@primary', 'B3@primary', 'B5@primary', 'B6@primary'],
 );

@@ -22,8 +22,8 @@ import {
 import { forgeProposals } from './proposals.ts';
 
 const tickMs = 10;
-/** The longest pause that the default view timeout of 150 ms does not notice. */
-const roundMs = 120;
+/** About the longest pause that the backups do not notice with the default view timeout. */
+const roundMs = 100;
 
 const copyOf = (message: WireMessage): WireMessage => ({
   ...message,
