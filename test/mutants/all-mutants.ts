@@ -1,11 +1,13 @@
 /** All mutants, and the sample of them that CI runs. */
 import type { SeededRandom } from '../simulation/seeded-random.ts';
+import { brokenPromises } from './broken-promises.ts';
 import { counterBugs } from './counter.ts';
 import { fastPathBugs } from './fast-path.ts';
 import { knownBugs } from './known-bugs.ts';
 import type { Mutant } from './mutant.ts';
 import { omittedGuards } from './omitted-guards.ts';
 import { omittedRules } from './omitted-rules.ts';
+import { rareCases } from './rare-cases.ts';
 import { apiRights } from './rights-api.ts';
 import { coordinationRights } from './rights-coordination.ts';
 import { fabricRights } from './rights-fabric.ts';
@@ -25,6 +27,8 @@ export const allMutants: readonly Mutant[] = [
   ...twoPhaseForks,
   ...twoPhaseStalls,
   ...twoPhaseRules,
+  ...brokenPromises,
+  ...rareCases,
 ];
 
 /** The top-level folder of its file. */

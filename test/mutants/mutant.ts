@@ -4,16 +4,21 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-export type Mutant = {
-  /** Permanent ID. Numbers are never reused. */
-  readonly id: `M${number}`;
-  /** What the changed code does, such as "counts q−1 PREPAREs as a quorum". */
-  readonly bug: string;
+type Edit = {
   /** Compiled file without `.js`, or a source file of the addon with its extension. */
   readonly file: string;
   /** The original code. It must occur exactly once. */
   readonly was: string;
   readonly becomes: string;
+};
+
+export type Mutant = Edit & {
+  /** Permanent ID. Numbers are never reused. */
+  readonly id: `M${number}`;
+  /** What the changed code does, such as "counts q−1 PREPAREs as a quorum". */
+  readonly bug: string;
+  /** Further edits, if the code prevents the bug in several places. */
+  readonly also?: readonly Edit[];
   /** The test files that must detect it, such as `api/access`. By default, `checks.ts` selects them. */
   readonly tests?: readonly string[];
 };
@@ -25,25 +30,32 @@ export type OmittedMutant = {
   readonly why: string;
 };
 
-export const isNative = ({ file }: Mutant): boolean => /\.(cc|h)$/.test(file);
+export const isNative = ({ file }: Edit): boolean => /\.(cc|h)$/.test(file);
 
-function pathOf(home: string, mutant: Mutant): string {
-  return join(home, isNative(mutant) ? mutant.file : `out/${mutant.file}.js`);
+function pathOf(home: string, edit: Edit): string {
+  return join(home, isNative(edit) ? edit.file : `out/${edit.file}.js`);
 }
 
-/** The changed file; undefined if the mutant is stale. */
-export function applyMutant(home: string, mutant: Mutant): string | undefined {
-  const pieces = readFileSync(pathOf(home, mutant), 'utf8').split(mutant.was);
-  return pieces.length === 2 ? pieces.join(mutant.becomes) : undefined;
+/** The changed files by their paths; undefined if the mutant is stale. */
+export function applyMutant(home: string, mutant: Mutant): Map<string, string> | undefined {
+  const changed = new Map<string, string>();
+  for (const edit of [mutant, ...(mutant.also ?? [])]) {
+    const path = pathOf(home, edit);
+    const pieces = (changed.get(path) ?? readFileSync(path, 'utf8')).split(edit.was);
+    if (pieces.length !== 2) return undefined;
+    changed.set(path, pieces.join(edit.becomes));
+  }
+  return changed;
 }
 
 /** Writes the mutant into the code. Returns a function that restores it. */
 export function injectMutant(home: string, mutant: Mutant): () => void {
-  const path = pathOf(home, mutant);
-  const text = readFileSync(path, 'utf8');
   const changed = applyMutant(home, mutant);
   if (changed === undefined)
     throw new Error(`${mutant.id} is stale: its code must occur once in ${mutant.file}`);
-  writeFileSync(path, changed);
-  return () => writeFileSync(path, text);
+  const originals = new Map([...changed.keys()].map((path) => [path, readFileSync(path, 'utf8')]));
+  for (const [path, text] of changed) writeFileSync(path, text);
+  return () => {
+    for (const [path, text] of originals) writeFileSync(path, text);
+  };
 }

@@ -122,3 +122,13 @@ t.test(
     t.notOk(payload.isBusy);
   },
 );
+
+t.test('batch fetcher: the request for a batch does not end with that of an alias', async (t) => {
+  for (const alias of [{ origin: 2 }, { incarnation: 2 }, { number: 2 }]) {
+    const { payload, respond, votable } = createReplica({ verify: 'none' });
+    const created = createBatch();
+    payload.fetch([{ ...created.reference, ...alias }], [0], false);
+    respond(0, created);
+    t.strictSame({ votable, isBusy: payload.isBusy }, { votable: [], isBusy: true });
+  }
+});

@@ -1,0 +1,145 @@
+/**
+ * The faults with which one faulty orderer broke a promise of release c97ce103. They are the test bed of the
+ * search without a script: `npm run mutants:search` shows which of them it finds.
+ */
+import type { FaultModelName } from '../../ledger/fault-model.ts';
+import type { Mutant } from './mutant.ts';
+
+export type BrokenPromise = Mutant & {
+  readonly fault: `P${number}`;
+  /** The fault model in which the search looks for it, and a seed that has found it. */
+  readonly search: { readonly faultModel: FaultModelName; readonly seed?: number };
+};
+
+export const brokenPromises: readonly BrokenPromise[] = [
+  {
+    id: 'M293',
+    fault: 'P1',
+    bug: 'takes a certified block of another chain for one of its own',
+    file: 'ledger/verify/audit',
+    was: 'const foreign = checkChannelName(config, data) ??',
+    becomes: 'const foreign = true ? undefined :',
+    tests: ['ledger/foreign-blocks'],
+    search: { faultModel: 'byzantine' },
+  },
+  {
+    id: 'M294',
+    fault: 'P2',
+    bug: 'takes a batch for proposed although another proposal was decided for its sequence',
+    file: 'orderer/consensus/shared/batch-pool',
+    was: 'return sequence <= assembled;',
+    becomes: 'return sequence === 0;',
+    also: [
+      {
+        file: 'orderer/consensus/shared/checkpoint',
+        was: 'markOrdered(state, effective);',
+        becomes: `for (const { digest } of findSlot(state, sequence)?.decision?.references ?? [])
+          if (state.pool.batches.has(digest)) state.pool.batches.get(digest).sequence = 0;
+          markOrdered(state, effective);`,
+      },
+      {
+        file: 'orderer/consensus/shared/catch-up',
+        was: 'state.isEpochOver = isEpochOver;',
+        becomes: `for (const batch of state.pool.batches.values()) if (batch.sequence <= sequence) batch.sequence = 0;
+          state.isEpochOver = isEpochOver;`,
+      },
+    ],
+    tests: ['consensus/pre-prepare'],
+    search: { faultModel: 'byzantine' },
+  },
+  {
+    id: 'M295',
+    fault: 'P3',
+    bug: 'keeps every proposal that its sender requests back',
+    file: 'orderer/consensus/pbft/data-requests',
+    was: 'const proposal = slot && findProposal(state, slot, digest);',
+    becomes:
+      'const proposal = slot && findProposal(state, slot, digest); if (proposal) slot.proposals.set(digest, proposal);',
+    tests: ['consensus/pre-prepare'],
+    search: { faultModel: 'byzantine' },
+  },
+  {
+    id: 'M296',
+    fault: 'P4',
+    bug: 'lets the primary lengthen the view timeout, and order one batch of an origin in each',
+    file: 'orderer/replica/round-timer',
+    was: 'Math.min(quorum - 1, awaited.size)',
+    becomes: 'awaited.size',
+    also: [
+      {
+        file: 'orderer/consensus/shared/due-batches',
+        was: 'const dueBatchesMax = 32;',
+        becomes: 'const dueBatchesMax = 1;',
+      },
+    ],
+    tests: ['replica/round-timer'],
+    search: { faultModel: 'byzantine' },
+  },
+  {
+    id: 'M297',
+    fault: 'P5',
+    bug: 'cannot offer a batch whose register has held one of a later incarnation',
+    file: 'orderer/payload/batch-life',
+    was: 'isTaken && !(isUnordered(state) && comesBefore(reference, current))',
+    becomes:
+      'current !== undefined && (reference.incarnation - current.incarnation || reference.number - current.number) <= 0',
+    tests: ['payload/batch-life'],
+    search: { faultModel: 'byzantine' },
+  },
+  {
+    id: 'M298',
+    fault: 'P6',
+    bug: 'orders an envelope again that has left the duplicate window',
+    file: 'orderer/blocks/blocks',
+    was: 'this.#staleBatches = options.strictBlocks',
+    becomes: 'this.#staleBatches = false',
+    tests: ['simulation/ordered-once'],
+    search: { faultModel: 'byzantine' },
+  },
+  {
+    // No batch counts by its senders any more, so this is the nearest equivalent. One lie is enough for it.
+    id: 'M299',
+    fault: 'P7',
+    bug: 'bans the origin of a batch whose signature another replica has spoiled',
+    file: 'orderer/payload/batch-receiver',
+    was: 'if (!mayHaveUnsigned(this.#options))',
+    becomes:
+      "port.ban(received.reference.origin, 'inadmissible-batch'); if (!mayHaveUnsigned(this.#options))",
+    tests: ['payload/batch-receiver'],
+    search: { faultModel: 'byzantine' },
+  },
+  {
+    id: 'M300',
+    fault: 'P8',
+    bug: 'drops an invalid config at a replay, although it may be decided',
+    file: 'orderer/payload/batch-receiver',
+    was: "if (stored.state !== 'unsigned' || !verifyOrigin(",
+    becomes: `if (stored.batch.isConfig && port.validateConfig(stored.batch.envelopes, received.reference.origin))
+      return store.delete(stored);
+      if (stored.state !== 'unsigned' || !verifyOrigin(`,
+    tests: ['payload/batch-life'],
+    search: { faultModel: 'hybrid' },
+  },
+  {
+    id: 'M301',
+    fault: 'P9',
+    bug: 'can reach a checkpoint that it has signed only with the help of another signer',
+    file: 'orderer/channel/stages',
+    was: 'from, this.blocks.stateAt(certificate.sequence))',
+    becomes: 'from)',
+    also: [
+      {
+        file: 'orderer/channel/stages',
+        was: 'this.journalCompactor.appendState(sequence);',
+        becomes: ';',
+      },
+      {
+        file: 'orderer/consensus/shared/catch-up',
+        was: 'hasSigned || (state.peers[peer]?.status?.stable ?? 0) >= sequence',
+        becomes: 'hasSigned',
+      },
+    ],
+    tests: ['simulation/lone-signer'],
+    search: { faultModel: 'hybrid' },
+  },
+];
