@@ -319,7 +319,9 @@ export class SimulatedOrderer {
       injectedBug.environment?.(environment) ?? environment,
       cluster.genesisBlock,
     );
-    const { metrics: _, ...given } = environment;
+    const { metrics, ...given } = environment;
+    // The statistics follow the real clock, so their size would differ between two runs of one seed.
+    surroundings.push(metrics.statistics);
     surroundings.push(...Object.values(given).filter((part) => typeof part === 'object'));
     this.#process = { epochs, journal, store, surroundings };
     await epochs.start(journalReplay, state);
