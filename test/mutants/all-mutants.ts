@@ -7,7 +7,11 @@ import { knownBugs } from './known-bugs.ts';
 import type { Mutant } from './mutant.ts';
 import { omittedGuards } from './omitted-guards.ts';
 import { omittedRules } from './omitted-rules.ts';
+
 import { rareCases } from './rare-cases.ts';
+
+import { restartBugs } from './restart.ts';
+
 import { apiRights } from './rights-api.ts';
 import { coordinationRights } from './rights-coordination.ts';
 import { fabricRights } from './rights-fabric.ts';
@@ -29,6 +33,7 @@ export const allMutants: readonly Mutant[] = [
   ...twoPhaseRules,
   ...brokenPromises,
   ...rareCases,
+  ...restartBugs,
 ];
 
 /** The top-level folder of its file. */

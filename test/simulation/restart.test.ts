@@ -101,13 +101,28 @@ t.test('restart, crash: of two votes for one place, that of the later view is ke
   await (await voteInTwoViews('crash')).expectKept(t);
 });
 
-t.test('restart, hybrid: two votes for one place stop it, since either may be a lie', async (t) => {
+t.test('restart, hybrid: several proposals for one place in a journal stop it', async (t) => {
   const { scenario, administrator, lastAnswer } = await voteInTwoViews('hybrid');
   const plan = await administrator.restart();
-  t.match(plan, { next: 'stop', losses: [{ id: 1 }] });
+  t.match(plan, { next: 'stop', losses: [{ id: 1, why: /several proposals/ }] });
   t.ok(transactionsIn(scenario.cluster, plan).has(lastAnswer()));
   t.match(scenario.replicaOf(1), { recovering: false }, 'nothing was changed');
 });
+
+for (const faultModel of ['byzantine', 'hybrid'] as const) {
+  t.test(`restart, ${faultModel}: a liar cannot displace an answer by a valid block`, async (t) => {
+    const { scenario, administrator, answer, killAllAndKeep, lastAnswer } = await start(faultModel);
+    const { cluster, clients, orderers } = scenario;
+    await answer(0, 'decided');
+    killAllAndKeep(1);
+    const forge = () => forgeBlock(orderers[0]!, [clients.createEnvelope()]);
+    administrator.lies.set(0, reportInstead(forge));
+    const plan = await administrator.restart();
+    const why = /another block in this place/;
+    t.match(plan, { next: 'stop', kept: { length: 0 }, losses: [{ why }, { id: 2, why }] });
+    t.ok(transactionsIn(cluster, plan).has(lastAnswer()));
+  });
+}
 
 t.test('restart: stops and names the blocks if too few are left to sign them', async (t) => {
   const { scenario, answer, killAllAndKeep, lastAnswer } = await start('byzantine');

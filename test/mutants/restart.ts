@@ -1,0 +1,77 @@
+/** Each mutant omits one rule by which answered transactions outlive damage and an operator's restart. */
+import type { Mutant } from './mutant.ts';
+
+export const restartBugs: readonly Mutant[] = [
+  {
+    id: 'M313',
+    bug: 'votes although its ledger is ahead of its journal',
+    file: 'orderer/reconfiguration/rollback-guard',
+    was: 'lastSigned.sequence > consensus.lastJournalled',
+    becomes: 'false',
+    tests: ['simulation/restart'],
+  },
+  {
+    id: 'M314',
+    bug: 'restarts after a loss that the operator has not accepted',
+    file: 'orderer/restart/restart-plan',
+    was: 'losses.length > 0 && !isLossAccepted',
+    becomes: 'false',
+    tests: ['simulation/restart'],
+  },
+  {
+    id: 'M315',
+    bug: 'believes the view that a liar names for its block',
+    file: 'orderer/restart/restart-plan',
+    was: "config.faultModel.name === 'crash'",
+    becomes: 'true',
+    tests: ['simulation/restart'],
+  },
+  {
+    id: 'M316',
+    bug: 'keeps one of two different blocks for one place',
+    file: 'orderer/restart/restart-plan',
+    was: '!believed.every(isSame)',
+    becomes: 'false',
+    tests: ['simulation/restart'],
+  },
+  {
+    id: 'M317',
+    bug: 'signs a voted block without verifying the signatures of its clients',
+    file: 'orderer/restart/block-check',
+    was: 'signatureVerifiers === undefined',
+    becomes: 'true',
+    tests: ['simulation/restart'],
+  },
+  {
+    id: 'M318',
+    bug: 'signs two voted blocks with one number',
+    file: 'orderer/restart/block-keeper',
+    was: 'accepted < 0',
+    becomes: 'true',
+    tests: ['simulation/restart'],
+  },
+  {
+    id: 'M319',
+    bug: 'signs voted blocks that no administrator has approved',
+    file: 'orderer/restart/block-keeper',
+    was: 'approvers.length >= quorum',
+    becomes: 'true',
+    tests: ['simulation/restart'],
+  },
+  {
+    id: 'M320',
+    bug: 'puts a stale batch into a voted block',
+    file: 'orderer/restart/second-assembler',
+    was: 'settings.strictBlocks',
+    becomes: 'false',
+    tests: ['simulation/restart'],
+  },
+  {
+    id: 'M321',
+    bug: 'stops in `crash` at a vote that a later view has overruled',
+    file: 'orderer/restart/restart-plan',
+    was: "config.faultModel.name === 'crash'",
+    becomes: 'false',
+    tests: ['simulation/restart'],
+  },
+];
