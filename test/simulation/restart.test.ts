@@ -98,7 +98,10 @@ async function voteInTwoViews(faultModel: FaultModelName) {
 }
 
 t.test('restart, crash: of two votes for one place, that of the later view is kept', async (t) => {
-  await (await voteInTwoViews('crash')).expectKept(t);
+  const { scenario, expectKept } = await voteInTwoViews('crash');
+  // Otherwise it would change its vote before the restart.
+  for (const peer of [1, 2, 3, 4]) scenario.cluster.disconnect(0, peer, 2_000);
+  await expectKept(t);
 });
 
 t.test('restart, hybrid: several proposals for one place in a journal stop it', async (t) => {
