@@ -144,7 +144,8 @@ export class SimulatedCluster {
     this.client = this.keys.signer('client');
     const creator = serializedIdentity('ClientMSP', this.client.publicKeyPem);
     this.genesisBlock = makeGenesis({
-      channel: main?.profile.otherChain === 'of another channel' ? 'other' : 'main',
+      channel: 'main',
+      ...(main?.profile.otherChain === 'of another channel' && { channel: 'other' }),
       consenters: this.signers
         .slice(0, n)
         .map((signer, id) => ({ ...consenterOf(signer, id), counter: this.counters[id]!.entry })),
