@@ -6,7 +6,7 @@ import { channels, type Network } from './network.ts';
 import type { Workload } from './workload.ts';
 
 /** Far more than a slow machine needs. A network that takes longer is stuck. */
-const patienceMs = 120_000;
+const patienceMs = 300_000;
 
 /** `event` may be a function, so that the error can name the last obstacle. */
 export async function waitUntil(

@@ -19,6 +19,9 @@ const usage = `npm run history -- [options]
   --pruning on          on or off, for the second of the two channels
   --build FOLDER        another built checkout, whose orderers and commands are tested`;
 
+/** A longer run takes several networks, because an orderer that often loses its votes may rejoin ever later. */
+const networkMinutesMax = 5;
+
 function fail(message: string): never {
   console.error(`${message}\n\n${usage}`);
   process.exit(2);
@@ -58,15 +61,13 @@ function readRuns(): Omit<RunOptions, 'home'>[] {
   if (needsCounters && flags['fault-model'] !== 'hybrid') fail('Only hybrid has counters.');
   if (pruning !== 'on' && pruning !== 'off') fail(`--pruning must be on or off, not "${pruning}".`);
   if (!existsSync(join(build, 'out/deploy/cli.js'))) fail(`${build} is not a built checkout.`);
-  const durationMs = (60_000 * Number(minutes)) / models.length;
-  const common = {
-    seed,
-    faultNames,
-    durationMs,
-    isPruning: pruning === 'on',
-    build: resolve(build),
-  };
-  return models.map((faultModel) => ({ ...common, faultModel }));
+  const minutesOfModel = Number(minutes) / models.length;
+  const roundCount = Math.ceil(minutesOfModel / networkMinutesMax);
+  const durationMs = (60_000 * minutesOfModel) / roundCount;
+  const common = { faultNames, durationMs, isPruning: pruning === 'on', build: resolve(build) };
+  return Array.from({ length: roundCount }, (_, round) =>
+    round === 0 ? seed : `${seed}.${round}`,
+  ).flatMap((seed) => models.map((faultModel) => ({ ...common, seed, faultModel })));
 }
 
 function formatCounts(counts: Iterable<readonly [string, number]>): string {
