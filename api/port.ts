@@ -74,6 +74,7 @@ export type SubmitOptions = {
 
 export type TransactionStatus = {
   readonly status: TransactionStage;
+  /** With `unknownIndex` the status is not known, because this block is damaged. */
   readonly place: Place | undefined;
 };
 

@@ -14,6 +14,9 @@ export type BlockNumber = number;
 /** Position of an envelope: the block's number, and the envelope's index in the block. */
 export type Place = { readonly block: BlockNumber; readonly index: number };
 
+/** The index of a place whose block is damaged. The envelope may or may not be in that block. */
+export const unknownIndex = -1;
+
 /** The name of a channel. Each channel has a chain of its own. */
 export type ChannelId = string;
 

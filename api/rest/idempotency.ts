@@ -9,6 +9,7 @@
 import { encodeList, parseHeaders, splitList } from '../../ledger/envelope.ts';
 import { equalBytes, getBytes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
+import { unknownIndex } from '../../ledger/types.ts';
 import type { Client } from '../access/roles.ts';
 import { isProblem, type Problem, problem, schemaProblem, unknownOutcome } from '../http/errors.ts';
 import type {
@@ -173,6 +174,8 @@ class KeyedSubmission {
     { id, place }: Extract<SignedForClient, { kind: 'ordered' }>,
     data: Uint8Array,
   ): Promise<Outcome> {
+    if (place.index === unknownIndex)
+      return unknownOutcome(`Block ${place.block} is damaged, and may contain the key.`);
     const block = await this.#readBlock(place.block);
     if (!(block instanceof ParsedBlock)) {
       const detail = `Block ${place.block} contains the key, and cannot be compared with the data. ${block.detail}`;

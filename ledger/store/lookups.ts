@@ -6,7 +6,7 @@ import { parseBlock } from '../block.ts';
 import type { BlockRecord, CreatorName } from '../block-record.ts';
 import { computeEnvelopeId } from '../envelope.ts';
 import { equalBytes } from '../protobuf.ts';
-import type { BlockNumber, Digest, Place } from '../types.ts';
+import { type BlockNumber, type Digest, type Place, unknownIndex } from '../types.ts';
 import type { ChainStore, ChainStoreDependencies } from './chain-store.ts';
 import { type BlockDescription, describeUnwritten } from './describe-block.ts';
 import { isStored } from './pruning-marks.ts';
@@ -101,8 +101,12 @@ export function createLookups(
       const [shortIds] = waiting
         ? [shortIdsOf(waiting.summary)]
         : await chain.shortIds(block, block + 1);
-      if (shortIds === undefined) await reader.block(block); // reports the damage
-      for (const index of shortIds ? matchingIndexes(shortIds, envelopeId) : [])
+      if (shortIds === undefined) {
+        // The read reports the damage. A block that was pruned meanwhile has no transactions.
+        if ((await reader.block(block)).kind === 'pruned') continue;
+        return { block, index: unknownIndex };
+      }
+      for (const index of matchingIndexes(shortIds, envelopeId))
         if (await isTransactionAt(envelopeId, block, index)) return { block, index };
     }
     return undefined;

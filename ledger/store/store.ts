@@ -138,7 +138,8 @@ export interface Lookups {
   numberOf(headerHash: Digest): Promise<BlockNumber | undefined>;
   /**
    * The first position of the envelope with this envelope ID; undefined if there is none. By default the whole
-   * chain is searched, and otherwise the blocks from `from` up to, and without, `to`.
+   * chain is searched, and otherwise the blocks from `from` up to, and without, `to`. If a damaged block may have it,
+   * the position has `unknownIndex`.
    */
   transaction(
     envelopeId: Uint8Array,

@@ -1,4 +1,5 @@
 /** Implements the API's view of a channel (`api/port.ts`), in the thread of the channel. */
+
 import type { ClusterJson } from '../../api/json-types.ts';
 import type {
   Administration,
@@ -16,6 +17,7 @@ import type {
 import { confirmNewestBlocks } from '../../api/waits.ts';
 import type { BlockRecord } from '../../ledger/block-record.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { unknownIndex } from '../../ledger/types.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
 import type { SubmissionResult } from '../admission/submission-result.ts';
 import type { Channel } from '../channel/channel.ts';
@@ -227,8 +229,13 @@ export class ChannelApi implements MirroredPort {
     if (stored !== undefined) return { status: 'certified', place: stored };
     const { duplicates, pool, certifiedHeight } = this.#activeChannel;
     const recent = duplicates.find(envelopeId);
-    if (recent === undefined)
-      return pool.pendingEnvelopeIds.find(envelopeId) && { status: 'admitted', place: undefined };
+    if (recent === undefined) {
+      if (pool.pendingEnvelopeIds.find(envelopeId)) return { status: 'admitted', place: undefined };
+      const [block] = store.unindexedBlocks();
+      return block === undefined
+        ? undefined
+        : { status: 'certified', place: { block, index: unknownIndex } };
+    }
     const place = { block: recent.high, index: recent.low };
     if (place.block < certifiedHeight) return { status: 'certified', place };
     // Before the start, this orderer may have answered that the block is certified.

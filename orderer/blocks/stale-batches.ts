@@ -13,6 +13,7 @@
  */
 
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
+import { unknownIndex } from '../../ledger/types.ts';
 import type { Decision, Digest, ReplicaId } from '../consensus/types.ts';
 import type { Batch } from '../payload/batch.ts';
 import type { Services } from '../services/services.ts';
@@ -100,8 +101,12 @@ export class StaleBatches {
     const search = { decision, stale: undefined as ReadonlySet<Digest> | undefined };
     this.#search = search;
     this.#searchLedger(batches, suspects, range).then((repeating) => {
-      // The ledger was pruned meanwhile only if it is far ahead. A state transfer then skips this decision.
-      if (store.oldest > range.from) this.#search = undefined;
+      // The next turn searches again. A damaged block is being repaired, and a ledger that was pruned meanwhile is
+      // so far ahead that a state transfer will skip this decision.
+      if (repeating === undefined || store.oldest > range.from) {
+        if (this.#search === search) this.#search = undefined;
+        return;
+      }
       search.stale = digestsOf([...expired, ...repeating]);
       port.scheduleTurn();
     }, onFatal);
@@ -118,13 +123,13 @@ export class StaleBatches {
     return { from: Math.min(to, Math.max(lastConfigBlock, height - this.#options.window)), to };
   }
 
-  /** Why the ledger cannot answer for these blocks now. A single orderer has no peer that could repair one. */
+  /** Why the ledger cannot answer for these blocks now. */
   #findObstacle({ from, to }: BlockRange): string | undefined {
     const { store } = this.#dependencies;
     if (from >= to) return undefined;
     if (store.height < to) return 'blocks below the duplicate window are not certified';
     if (store.oldest > from) return 'blocks below the duplicate window were pruned';
-    for (const number of this.#options.n > 1 ? store.unindexedBlocks() : [])
+    for (const number of this.#canBeRepaired ? store.unindexedBlocks() : [])
       if (number >= from && number < to) return 'a damaged block is not repaired yet';
     return undefined;
   }
@@ -144,25 +149,32 @@ export class StaleBatches {
     return envelopeIds.length === 0 ? undefined : { batch, envelopeIds };
   }
 
+  /** Undefined if that depends on a damaged block. */
   async #searchLedger(
     batches: readonly Batch[],
     suspects: readonly Suspect[],
     range: BlockRange,
-  ): Promise<Batch[]> {
+  ): Promise<Batch[] | undefined> {
     const staleOrigins = new Set<ReplicaId>();
     const stale: Batch[] = [];
     for (const batch of batches) {
       const { origin } = batch.reference;
       const suspect = suspects.find((each) => each.batch === batch);
-      if (!staleOrigins.has(origin) && suspect && (await this.#hasAny(suspect.envelopeIds, range)))
-        staleOrigins.add(origin);
+      if (suspect !== undefined && !staleOrigins.has(origin)) {
+        const hasAny = await this.#hasAny(suspect.envelopeIds, range);
+        if (hasAny === undefined) return undefined;
+        if (hasAny) staleOrigins.add(origin);
+      }
       if (staleOrigins.has(origin)) stale.push(batch);
     }
     return stale;
   }
 
   /** The ledger may be ahead of the decisions after a restart, so what it has from `to` on does not count. */
-  async #hasAny(envelopeIds: readonly Uint8Array[], { from, to }: BlockRange): Promise<boolean> {
+  async #hasAny(
+    envelopeIds: readonly Uint8Array[],
+    { from, to }: BlockRange,
+  ): Promise<boolean | undefined> {
     const { store } = this.#dependencies;
     for (
       let at = 0, count = 1;
@@ -173,8 +185,15 @@ export class StaleBatches {
       const places = await Promise.all(
         group.map((envelopeId) => store.transaction(envelopeId, from, to)),
       );
-      if (places.some((place) => place !== undefined)) return true;
+      const found = places.filter((place) => place !== undefined);
+      if (found.some(({ index }) => index !== unknownIndex)) return true;
+      if (found.length > 0 && this.#canBeRepaired) return undefined;
     }
     return false;
+  }
+
+  /** A single orderer has no peer that could repair a block, and none with which it has to agree. */
+  get #canBeRepaired(): boolean {
+    return this.#options.n > 1;
   }
 }

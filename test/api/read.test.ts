@@ -2,6 +2,7 @@ import t from 'tap';
 import { parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { splitList } from '../../ledger/envelope.ts';
+import { unknownIndex } from '../../ledger/types.ts';
 import { verifyReceipt } from '../../ledger/verify/receipt.ts';
 import { Auditor } from '../support/auditor.ts';
 import { transactionIdOf, Writer } from '../support/fake-port.ts';
@@ -126,6 +127,16 @@ t.test('transactions: status, envelope and receipt', async (t) => {
     block: 1,
     index: 0,
   });
+});
+
+t.test('transaction: one that may be in a damaged block is neither found nor absent', async (t) => {
+  const { app, port } = createTestApi(t);
+  const place = { block: 1, index: unknownIndex };
+  port.main.transaction = async () => ({ status: 'certified', place });
+  for (const path of ['', '/receipt']) {
+    const response = await app.inject(`/v1/transactions/${'ab'.repeat(32)}${path}`);
+    t.match(response.json(), { status: 503, code: 'damaged-block' }, path);
+  }
 });
 
 t.test('blocks: missing, damaged and pruned blocks are reported as problems', async (t) => {

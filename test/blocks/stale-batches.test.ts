@@ -2,6 +2,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
+import { unknownIndex } from '../../ledger/types.ts';
 import { DuplicateWindow } from '../../orderer/blocks/duplicate-window.ts';
 import { StaleBatches } from '../../orderer/blocks/stale-batches.ts';
 import type { Decision } from '../../orderer/consensus/types.ts';
@@ -26,6 +27,7 @@ function createSearch({ pruning = 'forbidden' as 'forbidden' | 'allowed', n = 4 
   );
   const lookups: number[] = [];
   const unindexed = new Set<number>();
+  const damaged = new Set<number>();
   const store = {
     height: 50,
     oldest: 0,
@@ -38,6 +40,7 @@ function createSearch({ pruning = 'forbidden' as 'forbidden' | 'allowed', n = 4 
     },
     async transaction([block]: Uint8Array, from = 0, to = 0) {
       lookups.push(block!);
+      if (damaged.has(block!)) return { block: block!, index: unknownIndex };
       return block! >= from && block! < to ? { block: block!, index: 0 } : undefined;
     },
   };
@@ -51,7 +54,7 @@ function createSearch({ pruning = 'forbidden' as 'forbidden' | 'allowed', n = 4 
     const stale = search.find(decision, batches, chain);
     return stale && [...stale];
   }
-  return { findStale, store, lookups, unindexed, chain };
+  return { findStale, store, lookups, unindexed, damaged, chain };
 }
 
 t.test(
@@ -120,3 +123,14 @@ t.test('stale batches: a ledger that cannot answer for a block gives no result',
   alone.unindexed.add(34);
   t.strictSame(await alone.findStale(fresh), [], 'unless no other orderer could repair it');
 });
+
+t.test(
+  'stale batches: a block that turns out to be damaged gives no result until its repair',
+  async (t) => {
+    const { findStale, damaged } = createSearch();
+    damaged.add(20);
+    t.equal(await findStale(batchOf('a', 0, [20])), undefined);
+    damaged.clear();
+    t.strictSame(await findStale(batchOf('a', 0, [20])), ['a']);
+  },
+);

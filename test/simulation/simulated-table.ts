@@ -173,7 +173,8 @@ export function openSimulatedChain(
     return entry && describeBlock(crypto, entry, 0).record;
   };
   const shortIdsAt = (number: BlockNumber): Uint8Array | undefined => {
-    const entry = writtenOf(number);
+    // They are stored with the block, and are lost with it.
+    const entry = blocks.isIntact(number) ? writtenOf(number) : copies.entry(number);
     return entry && shortIdsOf(entry.summary);
   };
   return {

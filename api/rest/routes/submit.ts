@@ -1,6 +1,7 @@
 /** Route that submits one transaction or a list, and waits for the requested stage. */
 
 import type { FastifyRequest } from 'fastify';
+import { unknownIndex } from '../../../ledger/types.ts';
 import {
   isProblem,
   type Problem,
@@ -227,7 +228,7 @@ function rejectionProblem({ code, detail, id, place }: RejectedItem, limit?: num
   const extensions = {
     id,
     ...(code === 'too-large' && { limit }),
-    ...(place && { block: placeJson(place) }),
+    ...(place && place.index !== unknownIndex && { block: placeJson(place) }),
   };
   return code === 'catching-up'
     ? unknownOutcome(detail, extensions)

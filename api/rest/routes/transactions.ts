@@ -1,6 +1,8 @@
 /** Routes that read a transaction: its status, its data, its envelope, its receipt. */
+
 import { strict as assert } from 'node:assert';
 import type { Crypto } from '../../../ledger/crypto-interface.ts';
+import { unknownIndex } from '../../../ledger/types.ts';
 import { makeReceipt } from '../../../ledger/verify/receipt.ts';
 import { isProblem, type Problem, problem, schemaProblem } from '../../http/errors.ts';
 import { jsonType, octetStreamType } from '../../http/media-types.ts';
@@ -13,6 +15,7 @@ import {
 } from '../../http/responses.ts';
 import { binary, digest } from '../../json-schema.ts';
 import type { TransactionJson } from '../../json-types.ts';
+import type { TransactionStatus } from '../../port.ts';
 import type { ParsedBlock } from '../block-cache.ts';
 import { placeIn, placeJson } from '../block-head.ts';
 import type { ChannelContext } from '../channel-contexts.ts';
@@ -51,13 +54,24 @@ function unknownProblem(port: ChannelContext['port'], id: string): Problem {
   return problem('no-such-transaction', detail, { id, oldest: String(oldest) });
 }
 
+async function findStatus(
+  port: ChannelContext['port'],
+  id: string,
+): Promise<TransactionStatus | Problem> {
+  const status = await port.transaction(id);
+  if (status === undefined) return unknownProblem(port, id);
+  if (status.place?.index !== unknownIndex) return status;
+  const detail = `Transaction ${id} may be in block ${status.place.block}, whose copy is damaged.`;
+  return problem('damaged-block', detail);
+}
+
 /** Finds a certified transaction and its block. */
 async function findCertified(
   { port, blockCache }: ChannelContext,
   id: string,
 ): Promise<CertifiedTransaction | Problem> {
-  const status = await port.transaction(id);
-  if (status === undefined) return unknownProblem(port, id);
+  const status = await findStatus(port, id);
+  if (isProblem(status)) return status;
   if (status.status !== 'certified' || status.place === undefined) {
     const detail = `Transaction ${id} is ${status.status}, not certified.`;
     return problem('no-such-transaction', detail, { id });
@@ -88,8 +102,8 @@ export async function transactionRoutes(app: App): Promise<void> {
         if (isProblem(transaction)) return transaction;
         return httpResponse(octetStreamType, transaction.envelope, noCache);
       }
-      const status = await channel.port.transaction(id);
-      if (!status) return unknownProblem(channel.port, id);
+      const status = await findStatus(channel.port, id);
+      if (isProblem(status)) return status;
       if (decode !== undefined && status.status === 'certified') {
         const transaction = await findCertified(channel, id);
         return isProblem(transaction)

@@ -9,6 +9,7 @@ import t, { type Test } from 'tap';
 import { diskFolder } from '../../../ledger/io/disk.ts';
 import { createStore } from '../../../ledger/store/disk-store.ts';
 import type { NewBlock } from '../../../ledger/store/store.ts';
+import { unknownIndex } from '../../../ledger/types.ts';
 import {
   changeFile,
   checkRepair,
@@ -17,7 +18,12 @@ import {
   openLedger,
 } from '../../support/damaged-ledger.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
-import { makeChain, namedEnvelope, nextBlock } from '../../support/unsigned-chain.ts';
+import {
+  envelopeIdOfName,
+  makeChain,
+  namedEnvelope,
+  nextBlock,
+} from '../../support/unsigned-chain.ts';
 
 const chain = makeChain(60);
 
@@ -68,6 +74,20 @@ t.test('damage: a read into a buffer ends before a damaged block, and names it',
     (await store.blocks(15, 9, 2 ** 20)).map((block) => Buffer.from(block)),
     chain.slice(15, 24).map(({ parts }) => Buffer.concat(parts)),
   );
+  await store.close();
+});
+
+t.test('damage: a transaction in a lost sector is not said to be absent', async (t) => {
+  const home = await createLedger(t);
+  const store = await openLedger(home);
+  await changeFile(await findSegment(home), (bytes) => {
+    const sector = bytes.indexOf(chain[20]!.parts[1]!) & ~4095;
+    bytes.fill(0, sector, sector + 4096);
+  });
+  const id = envelopeIdOfName('20/1');
+  t.strictSame(await store.transaction(id), { block: 20, index: unknownIndex });
+  await store.repair(chain[20]!);
+  t.strictSame(await store.transaction(id), { block: 20, index: 1 });
   await store.close();
 });
 
