@@ -41,25 +41,28 @@ function byzantineMessages(count: number): Message[] {
   ];
 }
 
-t.test('proposal requests: the number of answers per status interval is limited', async (t) => {
-  const state = initialState(config, { certificate: genesis });
-  const references = [batch(0, 1)];
-  const proposal = { content: 'batches', sequence: 1, time: 0, references } as const;
-  const digest = config.digests.proposal(proposal);
-  const countSent = (message: Message, from = byzantine): number =>
-    step(state, { kind: 'message', from, message }).filter(({ kind }) => kind === 'send').length;
-  countSent({ kind: 'pre-prepare', view: 0, proposal, digest }, 0);
-  const count = (): number => {
-    let sent = 0;
-    for (let i = 0; i < 100; i++)
-      sent += countSent({ kind: 'proposal-request', sequence: 1, digest });
-    return sent;
-  };
-  t.equal(count(), config.checkpointInterval);
-  for (let ticks = 0; ticks < config.statusTicks; ticks++)
-    step(state, { kind: 'tick', clock: 0, missedTicks: 0, connected: [true, true, true, true] });
-  t.equal(count(), config.checkpointInterval, 'again in the next status interval');
-});
+t.test(
+  'proposal requests: the number of repeated answers per status interval is limited',
+  async (t) => {
+    const state = initialState(config, { certificate: genesis });
+    const references = [batch(0, 1)];
+    const proposal = { content: 'batches', sequence: 1, time: 0, references } as const;
+    const digest = config.digests.proposal(proposal);
+    const countSent = (message: Message, from = byzantine): number =>
+      step(state, { kind: 'message', from, message }).filter(({ kind }) => kind === 'send').length;
+    countSent({ kind: 'pre-prepare', view: 0, proposal, digest }, 0);
+    const count = (): number => {
+      let sent = 0;
+      for (let i = 0; i < 100; i++)
+        sent += countSent({ kind: 'proposal-request', sequence: 1, digest });
+      return sent;
+    };
+    t.equal(count(), 1 + config.checkpointInterval, 'the first answer is no repetition');
+    for (let ticks = 0; ticks < config.statusTicks; ticks++)
+      step(state, { kind: 'tick', clock: 0, missedTicks: 0, connected: [true, true, true, true] });
+    t.equal(count(), config.checkpointInterval, 'again in the next status interval');
+  },
+);
 
 t.test('state: messages of a Byzantine replica take bounded memory (M44)', async (t) => {
   const kinds = byzantineMessages(1).map(({ kind }) => kind);

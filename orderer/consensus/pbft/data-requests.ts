@@ -109,6 +109,7 @@ function findHolders(state: Replica, slot: Slot, digest: Digest): ReplicaId[] {
   return holders;
 }
 
+/** A replica gets at most K repeated proposals per status interval. Those above all that it has got are not limited. */
 export function onProposalRequest(
   state: Replica,
   from: ReplicaId,
@@ -118,12 +119,17 @@ export function onProposalRequest(
   const peer = state.peers[from] as Peer;
   const slot = findSlot(state, sequence);
   const proposal = slot && findProposal(state, slot, digest);
-  if (proposal === undefined || peer.proposalsSent >= state.config.checkpointInterval) {
+  const isRepetition = sequence <= peer.proposalsSentTo;
+  if (
+    proposal === undefined ||
+    (isRepetition && peer.proposalsSent >= state.config.checkpointInterval)
+  ) {
     const reason = proposal === undefined ? 'the proposal is not here' : tooManyRequests;
     state.config.trace?.('proposal request ignored', { reason, replica: from, sequence });
     return;
   }
-  peer.proposalsSent++;
+  if (isRepetition) peer.proposalsSent++;
+  else peer.proposalsSentTo = sequence;
   out.push({ kind: 'send', to: from, message: { kind: 'proposal-response', proposal, digest } });
 }
 

@@ -66,6 +66,7 @@ export function initialSharedState<Config extends ReplicaConfig, Slot extends Sh
       nullRequestsAt: Number.NEGATIVE_INFINITY,
       viewChangesSent: 0,
       proposalsSent: 0,
+      proposalsSentTo: 0,
     })),
     ticks: 0,
     elapsedTicks: 0,

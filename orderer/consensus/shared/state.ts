@@ -144,6 +144,8 @@ export type Peer = {
   /** View-changes and proposals sent at its request in this status interval. */
   viewChangesSent: number;
   proposalsSent: number;
+  /** The highest sequence whose proposal was sent at its request. */
+  proposalsSentTo: Sequence;
 };
 
 /** Why a primary is suspected. */

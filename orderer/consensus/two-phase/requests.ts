@@ -55,7 +55,10 @@ export function requestPayload(state: Replica, out: Effect[]): void {
   }
 }
 
-/** A request is short and its answer long. So a replica gets at most K links per status interval. */
+/**
+ * A request is short and its answer long, so a replica gets at most K repeated links per status interval. Links above
+ * all that it has got are not limited: a primary must not be able to propose faster than a replica can follow.
+ */
 export function onLinkRequest(
   state: Replica,
   from: ReplicaId,
@@ -63,8 +66,10 @@ export function onLinkRequest(
   out: Effect[],
 ): void {
   const peer = state.peers[from] as Peer;
+  const { proposalsSentTo } = peer;
   for (const { previous, proposal, digest, head } of linksOf(state, request, request.above)) {
-    if (peer.proposalsSent >= state.config.checkpointInterval) {
+    const isRepetition = proposal.sequence <= proposalsSentTo;
+    if (isRepetition && peer.proposalsSent >= state.config.checkpointInterval) {
       const reason = 'too many requests in this status interval';
       state.config.trace?.('link request ignored', {
         reason,
@@ -73,7 +78,8 @@ export function onLinkRequest(
       });
       return;
     }
-    peer.proposalsSent++;
+    if (isRepetition) peer.proposalsSent++;
+    peer.proposalsSentTo = Math.max(peer.proposalsSentTo, proposal.sequence);
     const link = { previous, proposal, digest, head };
     out.push({ kind: 'send', to: from, message: { kind: 'link', link } });
   }

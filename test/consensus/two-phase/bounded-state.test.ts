@@ -76,21 +76,25 @@ t.test(
   },
 );
 
-t.test('link requests: the number of answers per status interval is limited', async (t) => {
-  const core = new TestedCore();
-  const primary = new Host(0);
-  for (let i = 0; i < 3; i++) core.follow(primary);
-  const { sequence, head } = core.state.own;
-  const request = (above: number): number[] =>
-    sent(core.receive(2, { kind: 'link-request', sequence, head, above }), 'link').map(
-      ({ link }) => link.proposal.sequence,
-    );
-  t.strictSame(request(1), [3, 2]);
-  t.strictSame(request(0), [3, 2], `${config.checkpointInterval} in all`);
-  t.strictSame(request(0), []);
-  core.tick(config.statusTicks);
-  t.strictSame(request(0), [3, 2, 1]);
-});
+t.test(
+  'link requests: the number of repeated answers per status interval is limited',
+  async (t) => {
+    const core = new TestedCore();
+    const primary = new Host(0);
+    for (let i = 0; i < 3; i++) core.follow(primary);
+    const { sequence, head } = core.state.own;
+    const request = (above: number): number[] =>
+      sent(core.receive(2, { kind: 'link-request', sequence, head, above }), 'link').map(
+        ({ link }) => link.proposal.sequence,
+      );
+    t.strictSame(request(1), [3, 2]);
+    t.strictSame(request(0), [3, 2, 1]);
+    t.strictSame(request(0), [3], `${config.checkpointInterval} repetitions in all`);
+    t.strictSame(request(0), []);
+    core.tick(config.statusTicks);
+    t.strictSame(request(0), [3, 2, 1]);
+  },
+);
 
 t.test('missing data: it is requested once per status interval', async (t) => {
   const core = new TestedCore();
