@@ -85,9 +85,14 @@ export class ReplicaRunner {
     this.#durable = new DurableActions(journal, () => port.turn());
     this.#signatureChecks = replicas.map(() => 0);
     this.#registerVersions = replicas.map(() => new RegisterVersions(board.voteRegisterCount));
+    const status = dependencies.protocol.status(state);
     this.roundTimer = new RoundTimer(
       { self, n: context.n, quorum: dependencies.quorum },
-      { ...dependencies, whenDurable: (action) => this.#durable.whenDurable(action) },
+      {
+        ...dependencies,
+        primary: () => status.primary,
+        whenDurable: (action) => this.#durable.whenDurable(action),
+      },
     );
   }
 

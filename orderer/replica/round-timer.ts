@@ -16,13 +16,19 @@ type RoundTimerOptions = { readonly self: ReplicaId; readonly n: number; readonl
 type RoundTimerDependencies = Pick<Services, 'transport'> & {
   /** Runs the action when all records of this replica are durable. */
   whenDurable(action: () => void): void;
+  primary(): ReplicaId;
 };
 
 /** A frame has one of these bytes, and then the number of the echo, modulo 256. */
 const directions = { request: 0, answer: 1 } as const;
 
 /** The echo that is under way. */
-type Echo = { readonly awaited: Set<ReplicaId>; missingAnswers: number; ticks: number };
+type Echo = {
+  readonly awaited: Set<ReplicaId>;
+  readonly answered: Set<ReplicaId>;
+  missingAnswers: number;
+  ticks: number;
+};
 
 export class RoundTimer {
   readonly #options: RoundTimerOptions;
@@ -38,9 +44,17 @@ export class RoundTimer {
     this.#dependencies = dependencies;
   }
 
-  /** The duration of the last echo, or the age of the one under way if that is longer. */
+  /**
+   * The duration of the last echo, or the age of the one under way if that is longer. That one does not count while
+   * the answer of the primary would complete it: a primary must not gain time by being silent.
+   */
   get roundTicks(): number {
-    return Math.max(this.#lastTicks, this.#echo?.ticks ?? 0);
+    const echo = this.#echo;
+    const lacksPrimary =
+      echo?.missingAnswers === 1 && echo.awaited.has(this.#dependencies.primary());
+    return echo === undefined || lacksPrimary
+      ? this.#lastTicks
+      : Math.max(this.#lastTicks, echo.ticks);
   }
 
   /** `isWaiting`: the order has waited long enough for the view timeout to matter. No echo is sent otherwise. */
@@ -50,10 +64,14 @@ export class RoundTimer {
     else this.#echo.ticks += ticksPassed;
   }
 
-  /** An echo is lost with its connection, so it is sent to that replica again. */
+  /** A replica that has just connected is asked, too, even if an earlier connection has carried the request. */
   onConnection(peer: ReplicaId): void {
     const frame = Uint8Array.of(directions.request, this.#number);
-    if (this.#echo?.awaited.has(peer)) this.#trySend(peer, frame);
+    const echo = this.#echo;
+    if (echo === undefined || echo.answered.has(peer) || !this.#trySend(peer, frame)) return;
+    // A quorum may have been missing until now, which says nothing about its speed.
+    echo.ticks = 0;
+    echo.awaited.add(peer);
   }
 
   /** Call after a suspension of this process, which says nothing about the others. */
@@ -71,7 +89,7 @@ export class RoundTimer {
     for (let peer = 0; peer < n; peer++)
       if (peer !== self && this.#trySend(peer, frame)) awaited.add(peer);
     const missingAnswers = Math.min(quorum - 1, awaited.size);
-    if (missingAnswers > 0) this.#echo = { awaited, missingAnswers, ticks: 0 };
+    if (missingAnswers > 0) this.#echo = { awaited, answered: new Set(), missingAnswers, ticks: 0 };
   }
 
   #trySend(peer: ReplicaId, frame: Uint8Array): boolean {
@@ -88,6 +106,7 @@ export class RoundTimer {
     if (direction === directions.request) this.#answer(from, number);
     else if (direction !== directions.answer) return false;
     else if (number === this.#number && this.#echo?.awaited.delete(from)) {
+      this.#echo.answered.add(from);
       if (--this.#echo.missingAnswers > 0) return true;
       this.#lastTicks = this.#echo.ticks;
       this.#echo = undefined;

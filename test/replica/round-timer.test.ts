@@ -5,11 +5,12 @@ import { RoundTimer } from '../../orderer/replica/round-timer.ts';
 import type { Transport } from '../../orderer/transport/transport.ts';
 
 /** Replica 0 of four. */
-function createTimer(earlierPeers: readonly number[] = []) {
+function createTimer(earlierPeers: readonly number[] = [], primary = 0) {
+  const disconnected = new Set<number>();
   const sent: { to: number; frame: Uint8Array }[] = [];
   const undurable: (() => void)[] = [];
   const transport: Partial<Transport> = {
-    isConnected: () => true,
+    isConnected: (peer) => !disconnected.has(peer),
     peerInfo: (peer) => ({
       protocol: echoProtocolMin - Number(earlierPeers.includes(peer)),
       release: '',
@@ -19,11 +20,15 @@ function createTimer(earlierPeers: readonly number[] = []) {
   };
   const timer = new RoundTimer(
     { self: 0, n: 4, quorum: 3 },
-    { transport: transport as Transport, whenDurable: (action) => undurable.push(action) },
+    {
+      transport: transport as Transport,
+      primary: () => primary,
+      whenDurable: (action) => undurable.push(action),
+    },
   );
   const answer = (from: number, number = sent.at(-1)!.frame[1]!) =>
     timer.onFrame(from, Uint8Array.of(1, number));
-  return { timer, sent, undurable, answer };
+  return { timer, sent, undurable, answer, disconnected };
 }
 
 t.test('round timer: an echo lasts until a quorum has answered, and no longer', async (t) => {
@@ -68,5 +73,23 @@ t.test(
     t.strictSame(sent, [{ to: 2, frame: Uint8Array.of(1, 99) }]);
     for (const frame of [[], [0], [2, 0], [0, 0, 0]])
       t.notOk(timer.onFrame(2, Uint8Array.from(frame)));
+  },
+);
+
+t.test(
+  'round timer: a silent primary gains no time while another replica cannot answer',
+  async (t) => {
+    const { timer, answer, disconnected } = createTimer([], 1);
+    disconnected.add(3);
+    timer.tick(1, true);
+    answer(2);
+    timer.tick(50, true);
+    t.equal(timer.roundTicks, 0);
+    disconnected.clear();
+    for (const peer of [2, 3]) timer.onConnection(peer);
+    answer(2);
+    t.equal(timer.roundTicks, 0, 'no replica counts twice');
+    answer(3);
+    t.equal(timer.roundTicks, 0, 'the wait for a connection is no round trip');
   },
 );
