@@ -287,7 +287,7 @@ export class Channel implements Receiver {
    * writes, and flushes the transport. A stage without work returns at once.
    */
   turn(): void {
-    const { ownBatches, blocks, journalCompactor, replica, peers } = this.#stages;
+    const { ownBatches, payload, blocks, journalCompactor, replica, peers } = this.#stages;
     if (this.#isClosed) return;
     try {
       // The journal's write usually begins after the turn's promises, because they send the responses to
@@ -302,6 +302,7 @@ export class Channel implements Receiver {
       this.#stages.noteSequenceInFlight();
       // After the decisions: the open batch waits for that of the previous one.
       ownBatches.sealIfDue();
+      payload.server.sendWaiting();
       journalCompactor.trim();
       if (writesAtOnce) this.transport.flush();
       replica.turn(writesAtOnce);

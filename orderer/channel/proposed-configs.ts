@@ -43,12 +43,23 @@ export class ProposedConfigs {
   }
 
   /**
-   * The same for an envelope in a peer's batch. The origin's clock may be ahead of the local one. The
-   * origin has checked the versions of all orderers, unless its own is an earlier one.
+   * The same for an envelope in a peer's batch. The origin's clock may be ahead of the local one. The origin has
+   * checked the versions of all orderers, unless its own is an earlier one.
+   *
+   * `vouchers`: the origin and the replicas that attest the batch. Any one of them suffices. A faulty origin can
+   * announce another version to each replica, and the others must be able to follow one that has believed it.
    */
-  checkFromPeer(envelope: Uint8Array, origin: ReplicaId): ProposalRejection | undefined {
-    const peers = this.#dependencies.transport.isConnected(origin) ? [origin] : [];
-    return this.#check(envelope, clockAheadMsMax, (next) => this.#findVersionObstacle(next, peers));
+  checkFromPeer(
+    envelope: Uint8Array,
+    vouchers: readonly ReplicaId[],
+  ): ProposalRejection | undefined {
+    const { transport } = this.#dependencies;
+    return this.#check(envelope, clockAheadMsMax, (next) => {
+      const obstacles = vouchers.map((peer) =>
+        this.#findVersionObstacle(next, transport.isConnected(peer) ? [peer] : []),
+      );
+      return obstacles.includes(undefined) ? undefined : obstacles[0];
+    });
   }
 
   /** Checks for the time `aheadMs` from now. */

@@ -117,7 +117,7 @@ export class Stages {
     this.epochHandover = new EpochHandover(trace);
     this.journalCompactor = new JournalCompactor(epoch, journal, restored.state, {
       stateAt: (sequence) => this.blocks.stateAt(sequence),
-      beforeTrim: (sequence) => this.payload.life.onCheckpoint(sequence + 1),
+      onStable: (sequence) => this.payload.life.onCheckpoint(sequence),
       afterTrim: (sequence) => this.blocks.forgetStatesBelow(sequence + 1),
     });
     this.pool = new EnvelopePool(
@@ -241,8 +241,8 @@ export class Stages {
           onVotable: (reference, content) =>
             this.replica.input({ kind: 'votable', reference, content }),
           scheduleTurn: () => this.#port.scheduleTurn(),
-          validateConfig: (envelope, origin) => {
-            const rejection = this.#proposedConfigs.checkFromPeer(envelope, origin);
+          validateConfig: (envelope, vouchers) => {
+            const rejection = this.#proposedConfigs.checkFromPeer(envelope, vouchers);
             return rejection?.isHazard ? 'hazard' : rejection?.code;
           },
           primary: () => this.consensus.primary,

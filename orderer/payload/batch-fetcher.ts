@@ -7,6 +7,7 @@
  * number. So a request is for a whole batch ID, and each holder has limits of its own.
  */
 
+import { isSameReference } from '../consensus/references.ts';
 import type { Trace } from '../consensus/trace.ts';
 import type { BatchId, Digest, Reference, ReplicaId } from '../consensus/types.ts';
 
@@ -22,6 +23,7 @@ export type FetcherPort = {
   onObsolete(reference: Reference): void;
   /** The time that a quorum takes to answer. */
   roundTicks(): number;
+  nowMs(): number;
   readonly trace?: Trace | undefined;
 };
 
@@ -33,6 +35,8 @@ type Request = {
   readonly offeredBy: ReplicaId | undefined;
   /** `isVoted`: b+1 replicas have voted for the proposal. */
   need: { readonly reference: Reference; readonly isVoted: boolean; untilTick: number } | undefined;
+  /** When a proposal first needed the batch, on the monotonic clock. */
+  neededAtMs: number;
   attempts: number;
   nextTick: number;
 };
@@ -49,7 +53,11 @@ const jobTicksMax = 4;
 /** A batch counts as needed for this long. The core repeats its request at least every 10 ticks. */
 const neededTicks = 50;
 
-/** For this long after one of its batches had to be fetched, the pushes of an origin are not waited for. */
+/** A push is late if it follows the proposal by more than this time for itself, and that for each of its bytes. */
+const pushMsMax = 3;
+const pushMsPerByte = 2 ** -15;
+
+/** For this long after one of its batches was late or had to be fetched, the pushes of an origin are not waited for. */
 const distrustTicks = 100;
 
 /** An offer is given up after this many attempts: its holder is gone, has lost the batch, or never had it. */
@@ -91,12 +99,24 @@ export class BatchFetcher {
     return this.#requests.size === 0 ? undefined : this.#requests.get(keyOf(id));
   }
 
-  isNeeded(id: BatchId): boolean {
-    return this.#find(id)?.need !== undefined;
+  isRequested(id: BatchId): boolean {
+    return this.#find(id) !== undefined;
   }
 
-  isVoted(id: BatchId): boolean {
-    return this.#find(id)?.need?.isVoted === true;
+  /** A faulty primary can name a large batch with a small size, so a batch that has arrived must match in that, too. */
+  #needOf(batch: BatchId | Reference): Request['need'] {
+    const need = this.#find(batch)?.need;
+    return need && (!('bytes' in batch) || isSameReference(need.reference, batch))
+      ? need
+      : undefined;
+  }
+
+  isNeeded(batch: BatchId | Reference): boolean {
+    return this.#needOf(batch) !== undefined;
+  }
+
+  isVoted(reference: Reference): boolean {
+    return this.#needOf(reference)?.isVoted === true;
   }
 
   /** The first request waits a moment, because the push of the origin is usually on its way. */
@@ -124,6 +144,7 @@ export class BatchFetcher {
     const request = this.#find(reference) ?? this.#create(reference, undefined, 0);
     const isNew = request.need === undefined;
     if (isNew) {
+      request.neededAtMs = this.#port.nowMs();
       request.attempts = 0;
       request.nextTick = this.#ticks + this.#ticksForPush(reference);
       request.holders.length = 0;
@@ -136,24 +157,35 @@ export class BatchFetcher {
 
   #create(id: BatchId, offeredBy: ReplicaId | undefined, waitTicks: number): Request {
     const nextTick = this.#ticks + waitTicks;
-    const request = { id, holders: [], offeredBy, need: undefined, attempts: 0, nextTick };
+    const request = {
+      id,
+      holders: [],
+      offeredBy,
+      need: undefined,
+      neededAtMs: Number.POSITIVE_INFINITY,
+      attempts: 0,
+      nextTick,
+    };
     this.#requests.set(keyOf(id), request);
     if (offeredBy !== undefined) this.#offerCounts[offeredBy]!++;
     return request;
   }
 
   /** The batch has arrived: by a push, or from a holder. False if it was not requested. */
-  onArrived(id: BatchId, isPushed: boolean): boolean {
-    if (!this.#cancel(id)) return false;
-    if (!isPushed) this.#trustedFrom[id.origin] = this.#ticks + distrustTicks;
+  onArrived(reference: Reference, isPushed: boolean): boolean {
+    const request = this.#find(reference);
+    if (request === undefined) return false;
+    const isLate =
+      this.#port.nowMs() > request.neededAtMs + pushMsMax + pushMsPerByte * reference.bytes;
+    if (!isPushed || isLate) this.#trustedFrom[reference.origin] = this.#ticks + distrustTicks;
+    this.#cancel(reference);
     return true;
   }
 
-  #cancel(id: BatchId): boolean {
-    const request = this.#find(id);
-    if (request === undefined) return false;
-    if (request.offeredBy !== undefined) this.#offerCounts[request.offeredBy]!--;
-    return this.#requests.delete(keyOf(id));
+  #cancel(id: BatchId): void {
+    const offeredBy = this.#find(id)?.offeredBy;
+    if (offeredBy !== undefined) this.#offerCounts[offeredBy]!--;
+    this.#requests.delete(keyOf(id));
   }
 
   tick(): void {

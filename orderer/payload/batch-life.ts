@@ -4,27 +4,30 @@
  *      arrives, signed by its origin, and is journalled
  *        │
  *        ▼
- *      held ──► verifying ──► (deleted: an envelope is invalid, and the origin is banned)
+ *      held ──► verifying ──► (deleted)   An envelope is invalid. The origin is banned.
  *        │          │
- *        ▼          ▼
+ *        ▼          │
  *      valid ◄──────┘     This replica has verified the envelopes, or b+1 replicas attest them.
  *        │
  *        ▼
  *      ready              The others can find it valid too, and its number can take effect next.
  *        │                The core proposes it, votes for it, and suspects a primary that does not.
+ *        ├──► obsolete ──► (deleted)      Its number can no longer take effect.
  *        ▼
- *      ordered ──► settled ──► (deleted)
+ *      ordered            It has taken effect in a decided sequence.
+ *        │
+ *        ▼
+ *      settled ──► (deleted)              Its block is in the ledger. It is kept a while for peers that lag.
  *
- * An own batch begins as `valid`, because admission has verified its envelopes. A batch is `ordered` when it
- * takes effect, and `settled` when its block is in the ledger. It is then kept for peers that lag.
+ * An own batch begins as `valid`, because admission has verified its envelopes. A decision leads to `ordered` or
+ * `obsolete` from any earlier state. A config that is not valid by this replica's clock stays `held`, and is tried
+ * again (`batch-verifier.ts`).
  *
- * Three rules complete the picture:
+ * Two things happen to a batch without changing its state:
  *
- * - A decision overrides all of this. It makes a batch `ordered` from any earlier state, or `obsolete` if its
- *   number can no longer take effect. An obsolete batch is deleted at the next stable checkpoint.
- * - A replica also votes for a batch that is only `valid`, if a proposal *needs* it.
- * - A batch that is late is attested, which offers it to the replicas that lack it. So no replica suspects the
- *   primary because of a batch that the primary cannot get.
+ * - If a proposal *needs* a batch that is only `valid`, the core is told that it may vote for that proposal.
+ * - A valid batch that is *late* is attested, which offers it to the replicas that lack it. So no replica suspects
+ *   the primary because of a batch that the primary cannot get.
  *
  * The state `unsigned` lies outside this life, and exists only for upgrades (`origin-signature.ts`).
  */
@@ -105,18 +108,26 @@ export class BatchLife {
     return this.#endObsolete(unsettled, sequence);
   }
 
-  /**
-   * Call before the journal drops its records up to this sequence. A batch that cannot become ready was stored
-   * for a proposal, or sent by a faulty origin. It is kept as long as a vote of this replica may name it.
-   */
+  /** A checkpoint is stable. The journal is about to drop the batches that it keeps for lower sequences. */
   onCheckpoint(sequence: number): void {
     for (const stored of this.#store.all) {
       const { state, batch, endSequence, journalled } = stored;
-      if (state === 'obsolete' && endSequence <= sequence) this.#delete(stored);
-      else if (journalled >= sequence || (state === 'settled' && endSequence < sequence)) continue;
-      else if (isUnordered(state) && !this.#canBecomeReady(state, batch)) this.#delete(stored);
-      else this.#store.keepForWindow(stored);
+      // A peer that lags below the checkpoint needs a state transfer anyway.
+      const isPassed = state === 'obsolete' && endSequence <= sequence;
+      // It was stored for a proposal, or sent by a faulty origin. No open sequence has a vote of this replica for it.
+      const isAbandoned =
+        journalled < sequence && isUnordered(state) && !this.#canBecomeReady(state, batch);
+      if (isPassed || isAbandoned) this.#delete(stored);
+      else if (journalled < sequence && (state !== 'settled' || endSequence >= sequence))
+        this.#store.keepForWindow(stored);
     }
+  }
+
+  /** An envelope of this batch is invalid. No correct replica has sealed or attested it. */
+  reject({ origin, digest }: Reference): void {
+    this.#store.remember(digest);
+    for (const replica of new Set([origin, ...this.#attestations.attestersOf(digest)]))
+      this.#dependencies.port.ban(replica, 'inadmissible-batch');
   }
 
   tick(): void {
@@ -181,8 +192,7 @@ export class BatchLife {
       this.#advance(stored);
     } else if (verdict === 'invalid' && isOpen) {
       this.#delete(stored);
-      this.#store.remember(stored.batch.reference.digest);
-      this.#dependencies.port.ban(stored.batch.reference.origin, 'inadmissible-batch');
+      this.reject(stored.batch.reference);
     } else if (verdict === 'left-to-the-block' && stored.isNeeded) this.#allowVotes(stored);
   }
 
@@ -205,7 +215,7 @@ export class BatchLife {
   }
 
   #delete(stored: StoredBatch): void {
-    this.#enter(stored, 'obsolete');
+    this.#verifier.forget(stored.batch);
     this.#store.delete(stored);
   }
 

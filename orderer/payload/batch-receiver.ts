@@ -71,11 +71,22 @@ export class BatchReceiver {
     return true;
   }
 
-  /** Receives a batch from any replica that holds it. False if no correct replica would send it. */
+  /** Receives a batch that was requested, or that its origin sends as a reminder. False if no correct replica would send it. */
   onResponse(peer: PeerId, bytes: Uint8Array): boolean {
     const { bulk, port } = this.#dependencies;
     const received = readBatch(bulk, this.#options.epoch, bytes, this.#options);
     if (received === undefined) return false;
+    if (
+      peer !== received.reference.origin &&
+      !this.#parts.fetcher.isRequested(received.reference)
+    ) {
+      this.#explain(
+        'batch ignored',
+        'it was not requested, or is no longer needed',
+        received.reference,
+      );
+      return true;
+    }
     if (this.#receive(peer, received, 'response') !== 'unsigned') return true;
     if (!mayHaveUnsigned(this.#options)) return false;
     // Either the origin or the sender is faulty, and this replica cannot tell which.
@@ -135,8 +146,7 @@ export class BatchReceiver {
     const stored = this.#store(received, account, undefined, scanned);
     if (stored === undefined) {
       this.#explain('batch rejected', 'an envelope is malformed or not admissible', reference);
-      store.remember(reference.digest);
-      port.ban(reference.origin, 'inadmissible-batch');
+      life.reject(reference);
       return 'done';
     }
     if (stored === unsigned) {
@@ -163,7 +173,7 @@ export class BatchReceiver {
   }
 
   /** The account against which a batch from this sender would count. Undefined if it cannot be stored now. */
-  findAccount(id: BatchId, sender: PeerId): Account | undefined {
+  findAccount(id: BatchId | Reference, sender: PeerId): Account | undefined {
     const { store, fetcher, attestations } = this.#parts;
     const ofOrigin = store.originAccounts[id.origin]!;
     if (fetcher.isNeeded(id)) return ofOrigin;

@@ -1,6 +1,7 @@
 /**
- * Sends batches to the replicas that lack them. A request costs its sender nothing, so the answers are limited:
- * for each peer and tick, to a few MiB of batches that it has not got from here yet, and to less of those that it has.
+ * Sends batches to the replicas that lack them. A faulty origin can give many large batches to the primary alone, and
+ * the order waits until the backups have them. So a peer gets each batch once as fast as its connection takes it.
+ * A request costs its sender nothing, so repetitions are limited in each tick.
  */
 
 import type { Digest } from '../consensus/types.ts';
@@ -10,7 +11,9 @@ import type { Attestations } from './attestations.ts';
 import type { BatchStore, StoredBatch } from './batch-store.ts';
 import type { PayloadDependencies, PayloadOptions } from './port.ts';
 
-const bytesPerTickMax = { first: 4 << 20, repeated: 1 << 20 } as const;
+const repeatedBytesPerTickMax = 1 << 20;
+
+const waitingBatchesMax = 4096;
 
 /** An own batch that has waited for this many ticks may have been lost on its way, together with its offer. */
 const reminderTicks = 100;
@@ -20,8 +23,10 @@ export class BatchServer {
   readonly #dependencies: PayloadDependencies;
   readonly #store: BatchStore;
   readonly #attestations: Attestations;
-  /** By peer, in this tick. */
-  readonly #sentBytes: number[];
+  /** By peer: the repetitions of this tick, and the stored batches that wait for its connection. */
+  readonly #repeatedBytes: number[];
+  readonly #waiting: readonly Set<Digest>[];
+  #waitingCount = 0;
   readonly #receivers = new WeakMap<StoredBatch, Set<PeerId>>();
   #ticks = 0;
 
@@ -35,33 +40,63 @@ export class BatchServer {
     this.#dependencies = dependencies;
     this.#store = store;
     this.#attestations = attestations;
-    this.#sentBytes = Array.from({ length: options.n }, () => 0);
+    this.#repeatedBytes = Array.from({ length: options.n }, () => 0);
+    this.#waiting = Array.from({ length: options.n }, () => new Set());
   }
 
-  /** True while a limit has to be renewed by a tick. */
+  /** True while there is work that depends on ticks. */
   get isBusy(): boolean {
-    return this.#sentBytes.some((bytes) => bytes > 0);
+    return this.#waitingCount > 0 || this.#repeatedBytes.some((bytes) => bytes > 0);
   }
 
   onRequest(peer: PeerId, digest: Digest): void {
-    const stored = this.#store.get(digest);
-    if (stored !== undefined && this.#trySend(peer, stored)) return;
-    const reason = stored === undefined ? 'the batch is not here' : 'too many bytes in one tick';
-    this.#dependencies.trace?.('batch request ignored', { reason, replica: peer });
+    const waiting = this.#waiting[peer]!;
+    if (this.#store.get(digest) === undefined) this.#explain('the batch is not here', peer);
+    else if (waiting.size >= waitingBatchesMax) this.#explain('too many requests wait', peer);
+    else if (!waiting.has(digest)) {
+      waiting.add(digest);
+      this.#waitingCount++;
+      this.#sendWaitingTo(peer);
+    }
   }
 
-  #trySend(peer: PeerId, stored: StoredBatch): boolean {
+  /** Call in each turn: a connection may have room again. */
+  sendWaiting(): void {
+    for (let peer = 0; this.#waitingCount > 0 && peer < this.#options.n; peer++)
+      this.#sendWaitingTo(peer);
+  }
+
+  #sendWaitingTo(peer: PeerId): void {
+    const { transport } = this.#dependencies;
+    for (const digest of this.#waiting[peer]!) {
+      if (transport.isConnected(peer) && transport.isCongested?.(peer)) return;
+      this.#waiting[peer]!.delete(digest);
+      this.#waitingCount--;
+      const stored = this.#store.get(digest);
+      if (stored !== undefined) this.#send(peer, stored);
+    }
+  }
+
+  #send(peer: PeerId, stored: StoredBatch): void {
+    const { bytes } = stored.batch;
     const receivers = this.#receivers.get(stored) ?? new Set();
-    const bytesMax = receivers.has(peer) ? bytesPerTickMax.repeated : bytesPerTickMax.first;
-    if (this.#sentBytes[peer]! >= bytesMax) return false;
+    if (receivers.has(peer)) {
+      if (this.#repeatedBytes[peer]! >= repeatedBytesPerTickMax) {
+        this.#explain('too many bytes in one tick', peer);
+        return;
+      }
+      this.#repeatedBytes[peer]! += bytes.length;
+    }
     this.#receivers.set(stored, receivers.add(peer));
-    this.#sentBytes[peer]! += stored.batch.bytes.length;
-    this.#dependencies.transport.send(peer, frameKinds.payloadResponse, stored.batch.bytes);
-    return true;
+    this.#dependencies.transport.send(peer, frameKinds.payloadResponse, bytes);
+  }
+
+  #explain(reason: string, replica: PeerId): void {
+    this.#dependencies.trace?.('batch request ignored', { reason, replica });
   }
 
   tick(): void {
-    this.#sentBytes.fill(0);
+    this.#repeatedBytes.fill(0);
     if (++this.#ticks % reminderTicks === 0) this.#remind();
   }
 
@@ -74,7 +109,7 @@ export class BatchServer {
       if (stored.stateTicks < reminderTicks) return;
       const attesters = this.#attestations.attestersOf(digest);
       for (let peer = 0; peer < n; peer++)
-        if (peer !== self && !attesters.includes(peer)) this.#trySend(peer, stored);
+        if (peer !== self && !attesters.includes(peer)) this.onRequest(peer, digest);
       return;
     }
   }

@@ -88,6 +88,10 @@ export class BatchVerifier {
     else this.#schedule.remove(batch);
   }
 
+  forget(batch: Batch): void {
+    this.#schedule.remove(batch);
+  }
+
   /** True if this replica is to verify the held batch now. */
   isDue({ batch, isNeeded }: StoredBatch): boolean {
     if (batch.isConfig) return this.#schedule.takeConfigTurn(batch);
@@ -128,10 +132,9 @@ export class BatchVerifier {
    * their verdict is one that changes with time.
    */
   #validateConfig(batch: Batch): Verdict {
-    const rejection = this.#dependencies.port.validateConfig(
-      batch.envelopes,
-      batch.reference.origin,
-    );
+    const { origin, digest } = batch.reference;
+    const vouchers = [origin, ...this.#attestations.attestersOf(digest)];
+    const rejection = this.#dependencies.port.validateConfig(batch.envelopes, vouchers);
     if (rejection === undefined) return 'valid';
     this.#explain('config not valid', rejection, batch);
     const mayChange = rejection === 'hazard' || rejection === 'restart-too-soon';

@@ -31,15 +31,15 @@ export class PayloadStage {
   readonly life: BatchLife;
   readonly pushes: PushQueue;
   readonly receiver: BatchReceiver;
+  readonly server: BatchServer;
   readonly #options: PayloadOptions;
   readonly #dependencies: PayloadDependencies;
   readonly #store: BatchStore;
   readonly #attestations: Attestations;
   readonly #fetcher: BatchFetcher;
-  readonly #server: BatchServer;
 
   constructor(options: PayloadOptions, dependencies: PayloadDependencies) {
-    const { transport, port, trace } = dependencies;
+    const { transport, port, timers, trace } = dependencies;
     const store = new BatchStore(options, dependencies);
     const attestations = new Attestations(options.n, options.window);
     const fetcher = new BatchFetcher(options.n, {
@@ -53,6 +53,7 @@ export class PayloadStage {
       hasRoom: (id, holder) => this.receiver.findAccount(id, holder) !== undefined,
       onObsolete: (reference) => port.onVotable(reference, 'any'),
       roundTicks: () => port.roundTicks(),
+      nowMs: () => timers.nowMs(),
       trace,
     });
     const life = new BatchLife(options, dependencies, store, attestations);
@@ -61,7 +62,7 @@ export class PayloadStage {
     this.#store = store;
     this.#attestations = attestations;
     this.#fetcher = fetcher;
-    this.#server = new BatchServer(options, dependencies, store, attestations);
+    this.server = new BatchServer(options, dependencies, store, attestations);
     this.life = life;
     this.receiver = new BatchReceiver(options, dependencies, {
       store,
@@ -79,7 +80,7 @@ export class PayloadStage {
 
   /** True while there is work that depends on ticks. */
   get isBusy(): boolean {
-    return this.hasUnorderedBatches || this.#server.isBusy || this.#fetcher.isBusy;
+    return this.hasUnorderedBatches || this.server.isBusy || this.#fetcher.isBusy;
   }
 
   get hasUnorderedBatches(): boolean {
@@ -119,7 +120,7 @@ export class PayloadStage {
     const reader = new ByteReader(bytes);
     const digest = reader.digest();
     if (!reader.isComplete()) return false;
-    this.#server.onRequest(peer, digest);
+    this.server.onRequest(peer, digest);
     return true;
   }
 
@@ -183,7 +184,7 @@ export class PayloadStage {
   }
 
   tick(): void {
-    this.#server.tick();
+    this.server.tick();
     this.#fetcher.tick();
     this.life.tick();
   }

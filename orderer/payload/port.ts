@@ -59,11 +59,11 @@ export interface PayloadPort {
   scheduleTurn(): void;
   /**
    * Undefined if the config in force permits this config envelope now. `hazard`: it does, but the
-   * channel could not work afterwards.
+   * channel could not work afterwards. `vouchers`: its origin, and the replicas that attest it.
    */
   validateConfig(
     envelope: Uint8Array,
-    origin: ReplicaId,
+    vouchers: readonly ReplicaId[],
   ): ConfigRejection['code'] | 'hazard' | undefined;
   /** The primary of the current view. */
   primary(): ReplicaId;

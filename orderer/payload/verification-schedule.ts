@@ -25,7 +25,7 @@ const backlogMsMin = 20;
 const primaryWaitMsMax = 40;
 
 /** Between two validations of configs from one origin. Each takes milliseconds, and sending one costs nothing. */
-const configIntervalMs = 100;
+const configIntervalMs = 50;
 
 /** Times on the monotonic clock. `waitMs` is the wait of the first replica that steps in. */
 type Plan = { sinceMs: number; waitMs: number; latestMs: number };
@@ -70,6 +70,8 @@ export class VerificationSchedule {
     const { port, timers } = this.#dependencies;
     this.#origins[origin]!.passedOver.delete(replica);
     const plan = batch && this.#plans.get(batch);
+    // The verdict on a config can depend on its attesters.
+    if (plan !== undefined && batch?.isConfig) plan.waitMs = 0;
     if (plan !== undefined && port.primary() === this.#options.self)
       plan.latestMs = Math.min(plan.latestMs, timers.nowMs() + primaryWaitMsMax);
   }

@@ -11,8 +11,8 @@ import type { Journal } from '../journal/journal.ts';
 export type JournalCompactorPort = {
   /** The encoded channel state at a checkpoint. */
   stateAt(sequence: number): Uint8Array | undefined;
-  /** Writes batches again that are still needed, before records up to this sequence are removed. */
-  beforeTrim(sequence: number): void;
+  /** Writes batches again that are still needed. A replay ignores those that were journalled below this checkpoint. */
+  onStable(sequence: number): void;
   afterTrim(sequence: number): void;
 };
 
@@ -35,10 +35,11 @@ export class JournalCompactor {
     this.#port = port;
   }
 
-  /** Journals a record. The channel state of a stable checkpoint is written before it. */
+  /** Journals a record. A stable checkpoint follows all that a replay needs with it: its state, and the batches. */
   append(record: Tagged): void {
     if (isStable(record)) {
       const { sequence } = record.certificate;
+      this.#port.onStable(sequence);
       this.appendState(sequence);
       this.#checkpointSequence = sequence;
     }
@@ -84,7 +85,6 @@ export class JournalCompactor {
     if (this.#checkpointSequence === 0) return;
     const sequence = this.#checkpointSequence - 1;
     this.#checkpointSequence = 0;
-    this.#port.beforeTrim(sequence);
     const { configBlock, config, protocol } = this.#epoch;
     const horizon = this.#horizon();
     for (const record of protocol.retainedRecords(this.#state)) this.#write(record, horizon);

@@ -168,6 +168,10 @@ export class FallbackTransport implements Transport {
     return this.#sendToEach(to, (peer) => this.#transportFor(peer).send(peer, kind, bytes));
   }
 
+  isCongested(peer: PeerId): boolean {
+    return this.#transportFor(peer).isCongested?.(peer) === true;
+  }
+
   #sendToEach(to: Recipient, send: (peer: PeerId) => boolean): boolean {
     return to === 'all' ? [...this.#knownPeers].map(send).includes(true) : send(to);
   }

@@ -171,6 +171,10 @@ class RdmaTransport implements Transport {
     return isSent;
   }
 
+  isCongested(peer: PeerId): boolean {
+    return hasQueuedFrames(this.#peerStates[peer]!);
+  }
+
   #sendFrame(peer: PeerId, kind: number, bytes: Uint8Array): boolean {
     if (!this.isConnected(peer)) {
       this.#options.trace?.('frame not sent', peer, { reason: notConnected, kind });

@@ -98,6 +98,8 @@ export interface Transport {
    * peer is left.
    */
   send(to: Recipient, kind: number, bytes: Uint8Array): boolean;
+  /** True while frames for this peer wait for room in its ring. A transport without a queue lacks this member. */
+  isCongested?(peer: PeerId): boolean;
   /**
    * Sends everything written since the last call, with at most one wake-up per peer. It costs
    * nothing if nothing was written.

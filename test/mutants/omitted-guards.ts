@@ -169,9 +169,9 @@ export const omittedGuards: readonly Mutant[] = [
     id: 'M285',
     bug: 'takes the votes for an alias as votes for the batch with its digest',
     file: 'orderer/payload/batch-fetcher',
-    was: 'this.#find(id)?.need?.isVoted === true',
+    was: 'this.#needOf(reference)?.isVoted === true',
     becomes:
-      '[...this.#requests.values()].some((each) => each.id.digest === id.digest && each.need?.isVoted)',
+      '[...this.#requests.values()].some((each) => each.id.digest === reference.digest && each.need?.isVoted)',
     tests: ['payload/batch-receiver'],
   },
   {

@@ -49,6 +49,16 @@ t.test(
   },
 );
 
+t.test('batch fetcher: nor is the push of an origin awaited whose last one was late', async (t) => {
+  const { payload, push, tick, asked } = createReplica();
+  payload.fetch([createBatch().reference], [], false);
+  tick();
+  push();
+  t.strictSame(asked(), []);
+  payload.fetch([createBatch({ number: 2 }).reference], [], false);
+  t.strictSame(asked(), [0]);
+});
+
 t.test('batch fetcher: a batch is requested from a replica that offers it (M51)', async (t) => {
   const { payload, tick, asked } = createReplica();
   const { attestation } = createBatch();

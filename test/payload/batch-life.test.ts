@@ -240,7 +240,7 @@ t.test('batch life: config validations are limited, and each config gets its tur
     for (let times = 0; times < 10; times++) payload.onAttestation(3, attestation);
   t.equal(validations, 1);
   tick(100);
-  t.ok(validations > 5 && validations <= 11, `${validations} times`);
+  t.ok(validations > 5 && validations <= 21, `${validations} times`);
   isTooSoon = false;
   tick(200);
   t.equal(ready.length, 3);

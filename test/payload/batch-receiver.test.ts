@@ -27,7 +27,7 @@ t.test(
   async (t) => {
     const { respond, ready } = createReplica({ model: 'crash', verify: 'none' });
     const created = createBatch(unsigned);
-    t.ok(respond(2, created));
+    t.ok(respond(3, created));
     t.strictSame(ready, [created.digest]);
   },
 );
@@ -39,9 +39,38 @@ t.test('batch receiver: a push in the name of another origin is malformed', asyn
 t.test('batch receiver: an envelope that is not admissible bans the origin', async (t) => {
   const { payload, respond, banned } = createReplica({ areAdmissible: false });
   const created = createBatch();
+  payload.fetch([created.reference], [2], false);
   t.ok(respond(2, created), 'the signature shows that the sender is not at fault');
   t.strictSame([banned, payload.get(created.digest)], [[3], undefined]);
 });
+
+t.test('batch receiver: who attests a batch that is not admissible is banned, too', async (t) => {
+  const { payload, respond, banned } = createReplica({ areAdmissible: false });
+  const created = createBatch();
+  payload.onAttestation(2, created.attestation);
+  respond(2, created);
+  t.strictSame(banned, [3, 2]);
+});
+
+t.test('batch receiver: only the origin may send a batch that was not requested', async (t) => {
+  const { payload, respond } = createReplica();
+  const created = createBatch();
+  t.ok(respond(2, created), 'a late response is not malformed');
+  t.equal(payload.get(created.digest), undefined);
+  respond(3, created);
+  t.ok(payload.get(created.digest));
+});
+
+t.test(
+  'batch receiver: a proposal that understates the size of a batch gains no room',
+  async (t) => {
+    const { payload, push, respond } = createReplica();
+    const last = Array.from({ length: 17 }, (_, index) => push({ number: 1 + index })).at(-1)!;
+    payload.fetch([{ ...last.reference, bytes: 1 }], [0], false);
+    respond(0, last);
+    t.equal(payload.get(last.digest), undefined);
+  },
+);
 
 t.test('batch receiver: a batch sealed under another config is ignored (M19)', async (t) => {
   const { payload, push } = createReplica({ strictBlocks: false });
@@ -110,7 +139,7 @@ t.test('upgrade: an unsigned copy only completes a proposal with b+1 votes', asy
   }
   tick(20);
   t.strictSame({ ready, attested, banned }, { ready: [], attested: [], banned: [] });
-  respond(2, createBatch());
+  respond(3, createBatch());
   t.strictSame(ready, [created.digest], 'a signed copy begins its life');
   t.strictSame(payload.get(created.digest)?.bytes, createBatch().batch.bytes);
 });

@@ -4,34 +4,39 @@ import { fromHex } from '../../orderer/encoding/bytes.ts';
 import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import { createBatch, createReplica } from './replica.ts';
 
-t.test(
-  'batch server: each peer gets limited bytes in a tick, and fewer of what it has got',
-  async (t) => {
-    const { payload, tick, served } = createReplica();
-    const digests = [1, 2, 3, 4, 5, 6].map((number) => {
-      const { batch, digest } = createBatch({
-        origin: 1,
-        number,
-        envelopes: Buffer.alloc(2 ** 20),
-      });
-      payload.publish(batch);
-      return digest;
-    });
-    const request = (peer: number): number => {
-      const before = served().length;
-      for (const digest of digests)
-        payload.onFrame(peer, frameKinds.payloadRequest, fromHex(digest));
-      return served().length - before;
-    };
-    t.strictSame([request(2), request(2), request(3)], [4, 0, 4]);
-    tick();
-    t.equal(request(2), 3, 'one repetition, and the two that it has not got');
-    t.notOk(
-      payload.onFrame(2, frameKinds.payloadRequest, new Uint8Array(31)),
-      'a malformed request',
-    );
-  },
-);
+/** A replica with six own batches of 1 MiB. `request` returns how many of them a peer gets at once. */
+function createHolder() {
+  const replica = createReplica();
+  const digests = [1, 2, 3, 4, 5, 6].map((number) => {
+    const { batch, digest } = createBatch({ origin: 1, number, envelopes: Buffer.alloc(2 ** 20) });
+    replica.payload.publish(batch);
+    return digest;
+  });
+  function request(peer: number): number {
+    const before = replica.served().length;
+    for (const digest of digests)
+      replica.payload.onFrame(peer, frameKinds.payloadRequest, fromHex(digest));
+    return replica.served().length - before;
+  }
+  return { ...replica, request };
+}
+
+t.test('batch server: a peer gets each batch at once, and few repetitions in a tick', async (t) => {
+  const { payload, tick, request } = createHolder();
+  t.strictSame([request(2), request(2), request(2), request(3)], [6, 1, 0, 6]);
+  tick();
+  t.equal(request(2), 1);
+  t.notOk(payload.onFrame(2, frameKinds.payloadRequest, new Uint8Array(31)), 'a malformed request');
+});
+
+t.test('batch server: a peer that does not read has no batch copied for it', async (t) => {
+  const { payload, congested, request, served } = createHolder();
+  congested.add(2);
+  t.strictSame([request(2), request(2), request(3)], [0, 0, 6]);
+  congested.clear();
+  payload.server.sendWaiting();
+  t.strictSame(served().slice(6), Array(6).fill(2), 'its requests have waited, each once');
+});
 
 t.test(
   'batch server: an own batch that waits for long is sent to those that do not attest it',

@@ -81,11 +81,13 @@ export function createReplica({
   };
   /** The calls of transport and journal for a batch, in their order. */
   const steps: string[] = [];
+  const congested = new Set<number>();
   const transport: Partial<Transport> = {
     isConnected: (peer) => peer !== disconnected,
     peerInfo: () => ({ protocol, release: '', problem: undefined }),
     broadcastPayload: () => steps.push('broadcast'),
     flush: () => steps.push('flush'),
+    isCongested: (peer) => congested.has(peer),
     send: (to: number, kind) => frames.push({ to, kind }) > 0,
   };
   const scanner: Partial<Scanner> = { scanBatch: ({ length }) => (areAdmissible ? length / 4 : 0) };
@@ -173,6 +175,7 @@ export function createReplica({
     served: () => receiversOf(frameKinds.payloadResponse),
     effective,
     proposed,
+    congested,
     log,
     runJobs,
     bufferPool,

@@ -27,7 +27,7 @@ t.test('journal compactor: removes only records below the stable checkpoint', as
   } as Epoch;
   const compactor = new JournalCompactor(epoch, journal as Journal, replica, {
     stateAt: (sequence) => Uint8Array.of(sequence),
-    beforeTrim: (sequence) => void calls.push(`keep batches above ${sequence}`),
+    onStable: (sequence) => void calls.push(`keep batches from ${sequence}`),
     afterTrim: () => {},
   });
   const stable: CoreRecord = {
@@ -37,5 +37,6 @@ t.test('journal compactor: removes only records below the stable checkpoint', as
   compactor.append(stable);
   compactor.trim();
   compactor.trim();
-  t.strictSame(calls, ['append 64', 'append 64', 'keep batches above 63', 'trim 63']);
+  // A crash may cut the journal off behind any record, so the checkpoint follows the batches that it keeps.
+  t.strictSame(calls, ['keep batches from 64', 'append 64', 'append 64', 'trim 63']);
 });

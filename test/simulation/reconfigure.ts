@@ -105,6 +105,12 @@ export function submitFaultModel(cluster: SimulatedCluster, faultModel: FaultMod
   return submitChange(cluster, model, 0);
 }
 
+/** Switches `strictBlocks` on through this orderer, which may be a faulty one. */
+export function submitStrictBlocks(cluster: SimulatedCluster, orderer: SimulatedOrderer): boolean {
+  const strictBlocks: ConfigChanger = () => ({ settings: { strictBlocks: true } });
+  return submitChange(cluster, strictBlocks, 0, [orderer]);
+}
+
 /**
  * In `hybrid`, adds the counter of each consenter that has none. A change to `hybrid` lists the
  * instances that the counters have at the moment.
@@ -138,11 +144,14 @@ export function forgeConfig(cluster: SimulatedCluster, { channel }: SimulatedOrd
 }
 
 /** Submits a config update to an orderer that knows the newest config. */
-function submitChange(cluster: SimulatedCluster, changer: ConfigChanger, dice: number): boolean {
-  const { keys, client, checker, orderers, random } = cluster;
-  const channels = orderers.flatMap(({ isCorrect, channel }) =>
-    isCorrect && channel !== undefined ? [channel] : [],
-  );
+function submitChange(
+  cluster: SimulatedCluster,
+  changer: ConfigChanger,
+  dice: number,
+  orderers = cluster.orderers.filter(({ isCorrect }) => isCorrect),
+): boolean {
+  const { keys, client, checker, random } = cluster;
+  const channels = orderers.flatMap(({ channel }) => channel ?? []);
   const [channel] = channels.sort((a, b) => b.config.sequence - a.config.sequence);
   const drawn = channel && changer(cluster, channel.config, dice);
   if (channel === undefined || drawn === undefined) return false;
