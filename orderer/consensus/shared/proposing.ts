@@ -119,7 +119,7 @@ function nextProposal(state: SharedState, sequence: Sequence): Proposal | undefi
     return undefined;
   }
   // After a full proposal the rotation goes on where it has stopped. Otherwise, among many origins, each would
-  // be served many times in a row and then wait as long, which the backups take for unfairness.
+  // be served many times in a row and then wait as long, which the backups would take for a delay by the primary.
   const lastOrigin = isFull ? (references.at(-1) as Reference).origin : pool.nextOrigin;
   pool.nextOrigin = (lastOrigin + 1) % config.n;
   return { content, sequence, time: proposalTime(state), references };
