@@ -7,17 +7,15 @@ import { knownBugs } from './known-bugs.ts';
 import type { Mutant } from './mutant.ts';
 import { omittedGuards } from './omitted-guards.ts';
 import { omittedRules } from './omitted-rules.ts';
-
 import { rareCases } from './rare-cases.ts';
-
 import { restartBugs } from './restart.ts';
-
 import { apiRights } from './rights-api.ts';
 import { coordinationRights } from './rights-coordination.ts';
 import { fabricRights } from './rights-fabric.ts';
 import { twoPhaseForks } from './two-phase-forks.ts';
 import { twoPhaseRules } from './two-phase-rules.ts';
 import { twoPhaseStalls } from './two-phase-stalls.ts';
+import { unequalReplicas } from './unequal-replicas.ts';
 
 export const allMutants: readonly Mutant[] = [
   ...knownBugs,
@@ -34,6 +32,7 @@ export const allMutants: readonly Mutant[] = [
   ...brokenPromises,
   ...rareCases,
   ...restartBugs,
+  ...unequalReplicas,
 ];
 
 /** The top-level folder of its file. */
