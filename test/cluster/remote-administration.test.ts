@@ -99,11 +99,10 @@ t.test(title, async (t: Test) => {
   await run('network access clients');
   const token = (await run('network clients add reader --role reader')).stdout.trim();
   const all = network.orderers.map((id) => apiUrl(network, id)).join();
-  const restarted = await verbatim('network restart --replace 3 4'.split(' '), {
-    VERBATIM_HOME: home,
-    VERBATIM_API: all,
-    VERBATIM_TOKEN: token,
-  });
+  const environment = { VERBATIM_HOME: home, VERBATIM_API: all, VERBATIM_TOKEN: token };
+  const restart = 'network restart --replace 3 4'.split(' ');
+  t.match(await verbatim(restart, environment), { code: 6, stderr: /journal cannot be read/ });
+  const restarted = await verbatim([...restart, '--accept-loss'], environment);
   t.match(restarted, { code: 0, stdout: /Copy .*restart.block into the folder of each/ });
   for (const id of [1, 2]) {
     await stop(id);
