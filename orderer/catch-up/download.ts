@@ -2,10 +2,11 @@
  * Downloads blocks from several sources in parallel and appends them to the ledger in order
  * (consensus/protocol.md §9).
  *
- * The missing blocks are divided into pieces, and each source works on one piece at a time. A late
- * piece is requested from a second source as well, and the first response is used. Blocks are
- * verified before they are appended. A source of invalid blocks is not asked again for a long time,
- * and its other pieces are requested from other sources.
+ * The missing blocks are divided into pieces, and each source works on one piece at a time. The source
+ * that has been idle for longest gets the first open piece. A late piece is requested from a second
+ * source as well, and the first response is used. Blocks are verified before they are appended.
+ * A source of invalid blocks is not asked again for a long time, and its other pieces are requested
+ * from other sources.
  */
 
 import type { Store } from '../../ledger/store/store.ts';
@@ -72,6 +73,8 @@ type Holder<S> = {
   requested: Piece<S> | undefined;
   /** Ticks since the last request. */
   requestTicks: number;
+  /** The number of its last response among those of all sources. */
+  lastResponse: number;
   isSlow: boolean;
   /** Ticks until the source may be asked again. */
   waitTicks: number;
@@ -105,6 +108,7 @@ export class Download<S extends BlockSource> {
   #pieces: Piece<S>[] = [];
   /** Mean size of the blocks that were appended last. */
   #blockBytes = 0;
+  #responses = 0;
   /** An error between two ticks. The next tick throws it, so that it ends this channel only. */
   #failure: Error | undefined;
   readonly #fail = (error: Error): void => {
@@ -133,7 +137,13 @@ export class Download<S extends BlockSource> {
     const holder = this.#holders.get(source);
     if (holder !== undefined) holder.height = height;
     else {
-      const idle = { requested: undefined, requestTicks: 0, waitTicks: 0, failures: 0 };
+      const idle = {
+        requested: undefined,
+        requestTicks: 0,
+        lastResponse: 0,
+        waitTicks: 0,
+        failures: 0,
+      };
       this.#holders.set(source, { source, height, isSlow: false, unprovenTicks: 0, ...idle });
     }
     this.#advance();
@@ -173,9 +183,12 @@ export class Download<S extends BlockSource> {
   #advance(): void {
     this.#appendReady();
     this.#addPiece();
-    for (const holder of this.#holders.values()) {
-      if (holder.requested === undefined && holder.waitTicks <= 0) this.#request(holder);
-    }
+    const idle = [...this.#holders.values()].filter(
+      ({ requested, waitTicks }) => requested === undefined && waitTicks <= 0,
+    );
+    // Otherwise a source that returns one block, just in time, would get the rest of its piece again and again.
+    idle.sort((a, b) => a.lastResponse - b.lastResponse);
+    for (const holder of idle) this.#request(holder);
   }
 
   /** Appends verified pieces up to the first one that is missing. */
@@ -273,6 +286,7 @@ export class Download<S extends BlockSource> {
     const { from, to } = piece;
     const isNeeded = piece.response === undefined && this.#pieces.includes(piece);
     if (blocks?.length === 0) holder.height = Math.min(holder.height, from);
+    holder.lastResponse = ++this.#responses;
     holder.isSlow = holder.requestTicks >= slowResponseTicks;
     // Otherwise the request had timed out, and the source may be working on another piece.
     if (holder.requested === piece) {

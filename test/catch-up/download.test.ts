@@ -105,6 +105,19 @@ for (const [description, faulty] of Object.entries(faultySources)) {
   });
 }
 
+t.test('download: sources that return one block just in time do not keep a piece', async (t) => {
+  const waiting: (() => void)[] = [];
+  const dripping: Respond = (from) =>
+    new Promise((resolve) => waiting.push(() => resolve(rangeOf(from, 1))));
+  const { download, store } = startDownload([dripping, dripping, honest], 5_000);
+  for (let tick = 1; tick <= 2 * ticksPerSecond; tick++) {
+    if (tick % 17 === 0) for (const respond of waiting.splice(0)) respond();
+    await new Promise(setImmediate);
+    download.tick();
+  }
+  t.equal(store.height, 5_000);
+});
+
 t.test(
   'download: a source of invalid blocks is not asked again for a long time (R22 R38)',
   async (t) => {
