@@ -24,10 +24,12 @@ const directions = { request: 0, answer: 1 } as const;
 
 /** The echo that is under way. */
 type Echo = {
-  readonly awaited: Set<ReplicaId>;
+  /** With the age that the echo had when each was asked. */
+  readonly awaited: Map<ReplicaId, number>;
   readonly answered: Set<ReplicaId>;
   missingAnswers: number;
   ticks: number;
+  slowestAnswerTicks: number;
 };
 
 export class RoundTimer {
@@ -52,9 +54,11 @@ export class RoundTimer {
     const echo = this.#echo;
     const lacksPrimary =
       echo?.missingAnswers === 1 && echo.awaited.has(this.#dependencies.primary());
-    return echo === undefined || lacksPrimary
-      ? this.#lastTicks
-      : Math.max(this.#lastTicks, echo.ticks);
+    if (echo === undefined || lacksPrimary) return this.#lastTicks;
+    const ages = [...echo.awaited.values()]
+      .map((askedAt) => echo.ticks - askedAt)
+      .sort((a, b) => a - b);
+    return Math.max(this.#lastTicks, echo.slowestAnswerTicks, ages[echo.missingAnswers - 1]!);
   }
 
   /** `isWaiting`: the order has waited long enough for the view timeout to matter. No echo is sent otherwise. */
@@ -69,9 +73,8 @@ export class RoundTimer {
     const frame = Uint8Array.of(directions.request, this.#number);
     const echo = this.#echo;
     if (echo === undefined || echo.answered.has(peer) || !this.#trySend(peer, frame)) return;
-    // A quorum may have been missing until now, which says nothing about its speed.
-    echo.ticks = 0;
-    echo.awaited.add(peer);
+    // Each replica has an age of its own, because the wait for a connection says nothing about its speed.
+    echo.awaited.set(peer, echo.ticks);
   }
 
   /** Call after a suspension of this process, which says nothing about the others. */
@@ -85,11 +88,18 @@ export class RoundTimer {
     const { self, n, quorum } = this.#options;
     this.#number = (this.#number + 1) % 256;
     const frame = Uint8Array.of(directions.request, this.#number);
-    const awaited = new Set<ReplicaId>();
+    const awaited = new Map<ReplicaId, number>();
     for (let peer = 0; peer < n; peer++)
-      if (peer !== self && this.#trySend(peer, frame)) awaited.add(peer);
+      if (peer !== self && this.#trySend(peer, frame)) awaited.set(peer, 0);
     const missingAnswers = Math.min(quorum - 1, awaited.size);
-    if (missingAnswers > 0) this.#echo = { awaited, answered: new Set(), missingAnswers, ticks: 0 };
+    if (missingAnswers > 0)
+      this.#echo = {
+        awaited,
+        answered: new Set(),
+        missingAnswers,
+        ticks: 0,
+        slowestAnswerTicks: 0,
+      };
   }
 
   #trySend(peer: ReplicaId, frame: Uint8Array): boolean {
@@ -105,13 +115,19 @@ export class RoundTimer {
     if (frame.length !== 2 || number === undefined) return false;
     if (direction === directions.request) this.#answer(from, number);
     else if (direction !== directions.answer) return false;
-    else if (number === this.#number && this.#echo?.awaited.delete(from)) {
-      this.#echo.answered.add(from);
-      if (--this.#echo.missingAnswers > 0) return true;
-      this.#lastTicks = this.#echo.ticks;
-      this.#echo = undefined;
-    }
+    else if (number === this.#number && this.#echo !== undefined) this.#onAnswer(from, this.#echo);
     return true;
+  }
+
+  #onAnswer(from: ReplicaId, echo: Echo): void {
+    const askedAt = echo.awaited.get(from);
+    if (askedAt === undefined) return;
+    echo.awaited.delete(from);
+    echo.answered.add(from);
+    echo.slowestAnswerTicks = Math.max(echo.slowestAnswerTicks, echo.ticks - askedAt);
+    if (--echo.missingAnswers > 0) return;
+    this.#lastTicks = echo.slowestAnswerTicks;
+    this.#echo = undefined;
   }
 
   #answer(to: ReplicaId, number: number): void {

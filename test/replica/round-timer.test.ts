@@ -93,3 +93,14 @@ t.test(
     t.equal(timer.roundTicks, 0, 'the wait for a connection is no round trip');
   },
 );
+
+t.test(
+  'round timer: a replica that connects again and again does not shorten an echo',
+  async (t) => {
+    const { timer } = createTimer();
+    timer.tick(1, true);
+    timer.tick(20, true);
+    timer.onConnection(3);
+    t.equal(timer.roundTicks, 20);
+  },
+);
