@@ -134,7 +134,9 @@ export class ChainFollower {
       void this.#poll(polled);
     }
     this.#download.tick();
-    const all = [...this.#polledChains.values()];
+    // Claims are counted, and an orderer that has moved must not claim at its old address, too.
+    const listed = this.#dependencies.port.addresses(this.config);
+    const all = listed.flatMap((address) => this.#polledChains.get(address) ?? []);
     this.#prunedGap.tick(
       all.map(({ chain }) => chain),
       all

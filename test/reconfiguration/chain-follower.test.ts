@@ -24,7 +24,7 @@ type Chains = Readonly<Record<string, RemoteChain>>;
 
 /**
  * A follower with this ledger, or with one that has only block 0. The remote chain named `n` is
- * known from config `n` on. Those named `#id` and `#id again` belong to that consenter.
+ * known from config `n` on, and `0 only` in config 0. Those named `#id` and `#id again` belong to that consenter.
  */
 async function startFollower(genesis: Uint8Array, chains: Chains, store = memoryStore(crypto)) {
   const { config, hash } = readGenesis(crypto, genesis);
@@ -33,15 +33,22 @@ async function startFollower(genesis: Uint8Array, chains: Chains, store = memory
   const configs = new ConfigHistory(config);
   await configs.load(crypto, store);
   const rejectedChains: unknown[] = [];
+  const reasons: unknown[] = [];
   const follower = new ChainFollower({
     crypto,
     configs,
     genesis: hash,
     store,
     blockVerifier: inlineBlockVerifier(crypto),
-    log: ({ from }) => rejectedChains.push(from),
+    log: ({ from, why }) => {
+      rejectedChains.push(from);
+      reasons.push(why);
+    },
     port: {
-      addresses: ({ sequence }) => Object.keys(chains).filter((name) => name <= String(sequence)),
+      addresses: ({ sequence }) =>
+        Object.keys(chains).filter((name) =>
+          name === '0 only' ? sequence === 0 : name <= String(sequence),
+        ),
       addressesOf: ({ id }) => [`#${id}`, `#${id} again`],
       open: (name) => chains[name] as RemoteChain,
       onConflict: () => undefined,
@@ -56,7 +63,7 @@ async function startFollower(genesis: Uint8Array, chains: Chains, store = memory
       follower.tick();
     }
   };
-  return { follower, store, configs, rejectedChains, reach };
+  return { follower, store, configs, rejectedChains, reasons, reach };
 }
 
 t.test('chain follower: verifies each block under its own config', async (t) => {
@@ -137,6 +144,19 @@ t.test('chain follower: uses the addresses in the newest config', async (t) => {
   });
   await reach(3);
   t.equal(store.height, 3);
+});
+
+t.test('chain follower: an address that is no longer listed claims no pruning', async (t) => {
+  const chain = new SignedChain(4);
+  chain.reconfigure(4);
+  const moved = { ...createRemote(chain.blocks), oldest: 9 };
+  const { follower, reach, reasons } = await startFollower(chain.blocks[0]!, {
+    '0 only': { ...moved, name: 'old address' },
+    1: { ...moved, name: 'new address' },
+  });
+  await reach(2);
+  for (let ticks = 0; ticks < 30; ticks++) follower.tick();
+  t.match(reasons, [/^1 of the other orderers claim to have pruned block 2/]);
 });
 
 t.test('chain follower: follows a chain over REST, with another address unreachable', async (t) => {
