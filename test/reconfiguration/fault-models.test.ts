@@ -173,7 +173,8 @@ t.test(
     await cluster.start(1, { store });
     cluster.heal(1);
     await network.whenInEpoch(1);
-    t.match(network.logged(1, 'counter renewed'), /journal/);
+    // The peers may report its votes before the counter does.
+    t.match(network.logged(1, 'counter renewed'), /journal|votes that it has lost/);
     await network.whenReady(1);
     await network.expectOrderWithout(0);
   },
