@@ -20,7 +20,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
     was: 'const foreign = checkChannelName(config, data) ??',
     becomes: 'const foreign = true ? undefined :',
     tests: ['ledger/foreign-blocks'],
-    search: { faultModel: 'byzantine' },
+    search: { faultModel: 'byzantine', seed: 3 },
   },
   {
     id: 'M294',
@@ -56,7 +56,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
     becomes:
       'const proposal = slot && findProposal(state, slot, digest); if (proposal) slot.proposals.set(digest, proposal);',
     tests: ['consensus/pre-prepare'],
-    search: { faultModel: 'byzantine' },
+    search: { faultModel: 'byzantine', seed: 105 },
   },
   {
     id: 'M296',
@@ -73,7 +73,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
       },
     ],
     tests: ['replica/round-timer'],
-    search: { faultModel: 'byzantine' },
+    search: { faultModel: 'byzantine', seed: 76 },
   },
   {
     id: 'M297',
@@ -84,7 +84,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
     becomes:
       'current !== undefined && (reference.incarnation - current.incarnation || reference.number - current.number) <= 0',
     tests: ['payload/batch-life'],
-    search: { faultModel: 'byzantine' },
+    search: { faultModel: 'byzantine', seed: 82 },
   },
   {
     id: 'M298',
@@ -94,7 +94,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
     was: 'this.#staleBatches = options.strictBlocks',
     becomes: 'this.#staleBatches = false',
     tests: ['simulation/ordered-once'],
-    search: { faultModel: 'byzantine' },
+    search: { faultModel: 'byzantine', seed: 4 },
   },
   {
     // No batch counts by its senders any more, so this is the nearest equivalent. One lie is enough for it.
@@ -106,7 +106,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
     becomes:
       "port.ban(received.reference.origin, 'inadmissible-batch'); if (!mayHaveUnsigned(this.#options))",
     tests: ['payload/batch-receiver'],
-    search: { faultModel: 'byzantine' },
+    search: { faultModel: 'byzantine', seed: 7 },
   },
   {
     id: 'M300',
@@ -118,7 +118,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
       return store.delete(stored);
       if (stored.state !== 'unsigned' || !verifyOrigin(`,
     tests: ['payload/batch-life'],
-    search: { faultModel: 'hybrid' },
+    search: { faultModel: 'hybrid', seed: 1648 },
   },
   {
     id: 'M301',

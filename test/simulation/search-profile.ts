@@ -62,7 +62,8 @@ export function drawSearchProfile(
     fromMs: firstMutationMs,
     toMs: shape === 'timed' ? 1000 : run.safetyMs,
     shortCount: random.pick(shape === 'undisturbed' ? [0, 60, 60] : [0, 0, 30]),
-    deathChance: shape === 'disturbed' ? 0.35 : 0.1,
+    deathChance: shape === 'disturbed' ? 0.5 : 0.1,
+    aimsAtTime: shape === 'timed',
   };
   return {
     ...run,
@@ -112,7 +113,7 @@ function drawShortRun(
     mode: 'sync',
     // A liar that is banned for long tells few lies.
     banMs: random.pick([20, 20, 300]),
-    ending: isDisturbed && random.chance(0.25) ? 'power cut' : 'silence',
+    ending: isDisturbed && random.chance(0.4) ? 'power cut' : 'silence',
     areClientsWaiting: random.chance(0.3),
     clocks: Array.from({ length: n }, () => Math.round(random.between(0, 500))),
     otherChain: random.chance(isDisturbed ? 0.25 : 0.1) ? random.pick(otherChains) : undefined,
@@ -168,7 +169,7 @@ function drawDisturbances(
     amnesia: maybe(isPruned ? 0.6 : 0.15, 0.1),
     lostLedger: maybe(0.15, 0.05),
     reconfigure: maybe(0.15, 0.1),
-    forgedConfig: maybe(0.3, 0.3),
+    forgedConfig: maybe(0.5, 0.4),
   };
   const { frameKinds } = protocolOf(faultModel).forger;
   // The moment after a message is a narrow one, which a random time seldom hits.

@@ -10,6 +10,8 @@ import type { SimulatedOrderer } from './simulated-orderer.ts';
 import type { StateSize } from './state-size.ts';
 
 const firstCopies = 24;
+/** Items for each copy. Less growth than this is not told from noise. */
+const noticedPace = 0.5;
 
 function stateBoundOf(
   { n, poolBytesMax }: Pick<RunProfile, 'n' | 'poolBytesMax'>,
@@ -57,13 +59,13 @@ export async function flood(cluster: SimulatedCluster, victim: SimulatedOrderer)
     return (items - before) / (to - from);
   };
   // At first all together, because most floods have no effect, and a measurement is slow.
-  if (floods.length === 0 || (await send(floods, 0, firstCopies)) < 1) return;
+  if (floods.length === 0 || (await send(floods, 0, firstCopies)) < noticedPace) return;
   for (const each of floods) {
-    let paceMin = 1;
+    let paceMin = noticedPace;
     for (let from = firstCopies; cluster.failures.length === 0; from *= 3) {
       const pace = await send([each], from, 3 * from);
       if (pace < paceMin) break;
-      paceMin = Math.max(1, 0.7 * pace);
+      paceMin = Math.max(noticedPace, 0.7 * pace);
     }
   }
 }

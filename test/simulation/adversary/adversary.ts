@@ -233,7 +233,9 @@ export class Adversary {
     receivers: readonly PeerId[],
   ): void {
     const { self, setup } = this.#codec;
-    for (const { kind, wire, note } of [forged, ...forgeries.companionsOf(forged, this.#context)]) {
+    const shared = index === 'flood' ? 'every' : 'some';
+    const companions = forgeries.companionsOf(forged, this.#context, shared);
+    for (const { kind, wire, note } of [forged, ...companions]) {
       if (index !== 'flood') this.#remember(kind, wire!);
       for (const to of receivers) {
         this.#forgedMessages++;

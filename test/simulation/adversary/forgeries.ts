@@ -100,12 +100,19 @@ export class Forgeries {
     );
   }
 
-  /** Those of the companions that have a field in common with the message. */
-  companionsOf({ fields: source }: Forged, context: ForgingContext): Forged[] {
+  /**
+   * Those of the companions that have `some` field in common with the message, or take `every` field from it.
+   * The latter are seldom malformed, and a ban would interrupt a flood.
+   */
+  companionsOf(
+    { fields: source }: Forged,
+    context: ForgingContext,
+    shared: 'some' | 'every',
+  ): Forged[] {
     const keys = new Set(fieldsOf(source).map(({ key }) => key));
     return this.#forgery.companions.flatMap((kind) => {
       const fields = this.convert(kind, source, context);
-      if (fields === undefined || !fieldsOf(fields).some(({ key }) => keys.has(key))) return [];
+      if (fields === undefined || !fieldsOf(fields)[shared](({ key }) => keys.has(key))) return [];
       const wire = context.codec.encode({ kind, fields }, true);
       return wire === undefined ? [] : [{ kind, fields, wire, note: 'as a companion' }];
     });

@@ -75,6 +75,8 @@ export type MutationScope = {
   readonly shortCount: number;
   /** Probability that an orderer dies for good in between. */
   readonly deathChance: number;
+  /** True for more delays that last for good, of many kinds of messages: only those raise a median. */
+  readonly aimsAtTime: boolean;
 };
 
 // What is listed twice is drawn twice as often.
@@ -125,7 +127,12 @@ export function drawMutations(random: SeededRandom, scope: MutationScope): Mutat
     };
     const theme = { ordererId, kinds, atMs, groups: drawGroups() };
     const longCount = shortCount > 0 ? random.below(2) : 1 + random.below(6);
-    const long = Array.from({ length: longCount }, () => drawMutation(random, scope, theme));
+    const long = Array.from({ length: longCount }, () => {
+      const mutation = drawMutation(random, scope, theme);
+      return scope.aimsAtTime && random.chance(0.6)
+        ? asSlowdown(random, scope, mutation)
+        : mutation;
+    });
     const short = Array.from({ length: shortCount }, () => ({
       ...drawMutation(random, scope, { ...theme, groups: drawGroups() }),
       atMs: drawTime(),
@@ -135,7 +142,8 @@ export function drawMutations(random: SeededRandom, scope: MutationScope): Mutat
     // What a liar has left behind often does harm only when the others need each other.
     const end = {
       ordererId,
-      atMs: drawTime(),
+      // Mostly late, so that it has told its lies before.
+      atMs: Math.round(fromMs + Math.sqrt(random.next()) * (toMs - fromMs)),
       rounds: 1,
       direction: 'sent',
       peers: others,
@@ -166,6 +174,17 @@ function drawMutation(random: SeededRandom, scope: MutationScope, theme: Theme):
     forgery: hasForgery ? drawForgery(random, scope, direction) : undefined,
     aftermath: rounds !== undefined && random.chance(0.25) ? random.pick(aftermaths) : undefined,
     dice: drawDice(random),
+  };
+}
+
+function asSlowdown(random: SeededRandom, { kinds }: MutationScope, mutation: Mutation): Mutation {
+  return {
+    ...mutation,
+    rounds: undefined,
+    kinds: random.chance(0.3) ? undefined : drawSome(random, kinds, random.pick([2, 4, 8])),
+    original: random.pick([...fates, 'queued'] as const),
+    forgery: undefined,
+    aftermath: undefined,
   };
 }
 
