@@ -7,8 +7,8 @@ import type { Mutant } from './mutant.ts';
 
 export type BrokenPromise = Mutant & {
   readonly fault: `P${number}`;
-  /** The fault model in which the search looks for it, and a seed that has found it. */
-  readonly search: { readonly faultModel: FaultModelName; readonly seed?: number };
+  /** Where the search looks for it, and seeds that have found it. A change of the product can spoil some. */
+  readonly search: { readonly faultModel: FaultModelName; readonly seeds: readonly number[] };
 };
 
 export const brokenPromises: readonly BrokenPromise[] = [
@@ -20,7 +20,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
     was: 'const foreign = checkChannelName(config, data) ??',
     becomes: 'const foreign = true ? undefined :',
     tests: ['ledger/foreign-blocks'],
-    search: { faultModel: 'byzantine', seed: 3 },
+    search: { faultModel: 'byzantine', seeds: [3] },
   },
   {
     id: 'M294',
@@ -45,7 +45,8 @@ export const brokenPromises: readonly BrokenPromise[] = [
       },
     ],
     tests: ['consensus/pre-prepare'],
-    search: { faultModel: 'byzantine' },
+    // The same batch must be slipped to each backup in another sequence, and never be proposed in earnest.
+    search: { faultModel: 'byzantine', seeds: [] },
   },
   {
     id: 'M295',
@@ -56,7 +57,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
     becomes:
       'const proposal = slot && findProposal(state, slot, digest); if (proposal) slot.proposals.set(digest, proposal);',
     tests: ['consensus/pre-prepare'],
-    search: { faultModel: 'byzantine', seed: 105 },
+    search: { faultModel: 'byzantine', seeds: [105, 432] },
   },
   {
     id: 'M296',
@@ -73,7 +74,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
       },
     ],
     tests: ['replica/round-timer'],
-    search: { faultModel: 'byzantine', seed: 76 },
+    search: { faultModel: 'byzantine', seeds: [76, 236, 253, 455] },
   },
   {
     id: 'M297',
@@ -84,7 +85,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
     becomes:
       'current !== undefined && (reference.incarnation - current.incarnation || reference.number - current.number) <= 0',
     tests: ['payload/batch-life'],
-    search: { faultModel: 'byzantine', seed: 82 },
+    search: { faultModel: 'byzantine', seeds: [82, 198, 331, 373] },
   },
   {
     id: 'M298',
@@ -94,10 +95,10 @@ export const brokenPromises: readonly BrokenPromise[] = [
     was: 'this.#staleBatches = options.strictBlocks',
     becomes: 'this.#staleBatches = false',
     tests: ['simulation/ordered-once'],
-    search: { faultModel: 'byzantine', seed: 4 },
+    search: { faultModel: 'byzantine', seeds: [4] },
   },
   {
-    // No batch counts by its senders any more, so this is the nearest equivalent. One lie is enough for it.
+    // No batch counts by its senders any more, so this is the nearest equivalent. It needs fewer lies.
     id: 'M299',
     fault: 'P7',
     bug: 'bans the origin of a batch whose signature another replica has spoiled',
@@ -106,7 +107,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
     becomes:
       "port.ban(received.reference.origin, 'inadmissible-batch'); if (!mayHaveUnsigned(this.#options))",
     tests: ['payload/batch-receiver'],
-    search: { faultModel: 'byzantine', seed: 7 },
+    search: { faultModel: 'byzantine', seeds: [771] },
   },
   {
     id: 'M300',
@@ -118,7 +119,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
       return store.delete(stored);
       if (stored.state !== 'unsigned' || !verifyOrigin(`,
     tests: ['payload/batch-life'],
-    search: { faultModel: 'hybrid', seed: 1648 },
+    search: { faultModel: 'hybrid', seeds: [1648, 1787] },
   },
   {
     id: 'M301',
@@ -140,6 +141,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
       },
     ],
     tests: ['simulation/lone-signer'],
-    search: { faultModel: 'hybrid' },
+    // One signer must restart just after it has signed, and the other be gone before the next checkpoint.
+    search: { faultModel: 'hybrid', seeds: [] },
   },
 ];

@@ -1,6 +1,6 @@
 /**
  * `npm run mutants:search` applies each mutant of `broken-promises.ts`, and prints the seed at which the search
- * without a script finds it. It tries the recorded seed, and then all from 1 on until `--cpu-seconds` are used
+ * without a script finds it. It tries the recorded seeds, and then all from 1 on until `--cpu-seconds` are used
  * up. A seed counts only if its run passes without the mutant. `-- P3 P5` selects faults.
  */
 import { parseArgs } from 'node:util';
@@ -47,14 +47,19 @@ async function searchMutant(
     : { ...result, failure: undefined };
 }
 
+async function findSeed(mutant: BrokenPromise): Promise<SearchResult> {
+  for (const seed of mutant.search.seeds) {
+    const result = await searchMutant(mutant, seed, 0);
+    if (result.failure !== undefined) return result;
+  }
+  return searchMutant(mutant, 1, Number(values['cpu-seconds']));
+}
+
 console.log('| | fault | model | found at seed | failure |\n|---|---|---|---|---|');
 for (const mutant of brokenPromises) {
   const { fault, bug, search } = mutant;
   if (positionals.length > 0 && !positionals.includes(fault)) continue;
-  let result = search.seed === undefined ? undefined : await searchMutant(mutant, search.seed, 0);
-  if (result?.failure === undefined)
-    result = await searchMutant(mutant, 1, Number(values['cpu-seconds']));
-  const { seed, failure } = result;
+  const { seed, failure } = await findSeed(mutant);
   const place = failure === undefined ? `**not up to ${seed}**` : seed;
   console.log(`| ${fault} | ${bug} | ${search.faultModel} | ${place} | ${failure ?? ''} |`);
 }
