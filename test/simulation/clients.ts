@@ -147,7 +147,9 @@ export class SimulatedClients {
           const number = placed === undefined ? undefined : Math.min(placed, own ?? placed);
           const rejection = pending.rejections.get(id);
           if (rejection === undefined) checker.onCertifiedReported(orderer.id, id, number);
-          else onRejected[index]!(rejection);
+          // Admission answers these two as an unknown outcome.
+          else if (rejection !== 'shutting-down' && rejection !== 'recovering')
+            onRejected[index]!(rejection);
         }
       });
     }
