@@ -376,12 +376,13 @@ export const votedBlocks = object(
         rank: described(uint, 'The view of its vote, or 2^32 if it is known to be decided.'),
       }),
     ),
+    hasMore: described(bool, 'Further blocks may follow, when these are in the ledger.'),
     doubt: described(
       object({ why: text, transactions: arrayOf(digest) }),
       'Why the orderer may have answered more, and the transactions of votes that it cannot place.',
     ),
   },
-  ['doubt'],
+  ['hasMore', 'doubt'],
 );
 
 export type BlockVerdictJson = ValueOf<typeof blockVerdict>;

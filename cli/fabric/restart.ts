@@ -7,10 +7,12 @@
 import type { DeliverClient } from '../../fabric/channels/deliver-client.ts';
 import { describeFailedChecks } from '../../fabric/operations/health.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
-import { countSignatures } from '../../ledger/config/fabric-restart-block.ts';
+import { countSignatures, mergeSignatures } from '../../ledger/config/fabric-restart-block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { empty } from '../../ledger/protobuf.ts';
+import { withoutSignatures } from '../../orderer/restart/certify-blocks.ts';
+import { reachAll } from '../../orderer/restart/hand-over.ts';
 import { planRestart } from '../../orderer/restart/restart-plan.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { waitForCommonChain } from '../members/common-chain.ts';
@@ -254,16 +256,18 @@ async function signAndAppend(options: RestartOptions, orderers: readonly Orderer
   const { height: number, quorum } = orderers[0]!.state;
   let block: Uint8Array = readBlockFile(blockFile).restartBlock;
   const counters = await fetchCounters(options, orderers);
+  // A consenter that saw the signatures of the others could complete the block, and keep it to itself.
   for (const { client } of consentersAmong(orderers)) {
     if (block.length > 0) requireChosenKeys(block, counters);
-    block = await client.signRestart(channel, block, counters);
+    const signed = await client.signRestart(channel, withoutSignatures(block) ?? empty, counters);
+    block = mergeSignatures(block, signed);
   }
   if (blockFile !== undefined) await writeDurably(blockFile, block);
   await options.onSigned?.(await fetchCommonConfig(options));
   const count = countSignatures(block);
   if (count < quorum)
     return `${blockFile} has ${count} of the ${quorum} signatures that "${channel}" needs. The operator of the next orderer runs this command with that file.`;
-  for (const { client } of orderers) await client.append(channel, [block]);
+  await reachAll(orderers.map(({ client }) => client.append(channel, [block])));
   const problem = await waitOut(timeoutMs, async () => {
     const now = consentersAmong(await fetchStates(options));
     const isReady = ({ state }: Orderer): boolean =>

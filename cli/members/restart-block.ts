@@ -1,15 +1,21 @@
 /** Signs the block with which one channel of a REST network continues, and hands it to the orderers. */
+import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../../api/client/client.ts';
 import { ProblemError, request } from '../../api/client/request.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
-import { approveRestart, operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
+import {
+  approveRestart,
+  haveSameConfig,
+  operatorRestartBlock,
+} from '../../ledger/config/operator-restart.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { empty, equalBytes } from '../../ledger/protobuf.ts';
 import { toHex } from '../../ledger/text.ts';
 import { auditBlock } from '../../ledger/verify/audit.ts';
+import { handOverBlock, type RestartReceiver, reachAll } from '../../orderer/restart/hand-over.ts';
 import type { Administration } from '../channel/administration.ts';
 import { fetchConfigBlock, findAdministrator } from '../channel/config-change.ts';
 import {
@@ -25,8 +31,10 @@ import { fetchChain, fetchHealth, hasOtherCounter } from '../network/health.ts';
 import { Failure } from '../terminal/failure.ts';
 import { waitForCommonChain } from './common-chain.ts';
 import { replaceMember } from './consenter-change.ts';
+import { SignedRestart } from './signed-restart.ts';
 
 const requestTimeoutMs = 10_000;
+const saltBytes = 24;
 /** Time for the status of each orderer to reach the others. An idle one sends it every 2.5 s. */
 export const statusTimeoutMs = 5_000;
 
@@ -95,7 +103,20 @@ export async function createRestartBlock(
     const named = withNamedCounters(consenters, await nameCounters(local, config, counters));
     consenters = await withRunningCounters(named, survivors);
   }
-  return operatorRestartBlock(nodeCrypto, config, newest, [administrator], { consenters, writers });
+  const change = { consenters, writers };
+  const block = operatorRestartBlock(
+    nodeCrypto,
+    config,
+    newest,
+    [administrator],
+    change,
+    randomBytes(saltBytes),
+  );
+  // The orderers stop to vote before they see the signature, so they must not find a fault in the block later.
+  const audited = auditBlock(nodeCrypto, config, block);
+  if (typeof audited === 'string')
+    throw new Failure('rejected', `Restart block rejected: ${audited}.`);
+  return block;
 }
 
 /**
@@ -126,25 +147,53 @@ export async function fetchChallenge({ url }: Survivor): Promise<Uint8Array | un
 }
 
 /**
- * Announces the block to all survivors, then appends it: one that gets it from another orderer
- * before the announcement would not vote. False if some accept it only as a file.
+ * Hands the block over as `orderer/restart/hand-over.ts` says. False if some survivors accept it only as a file.
  * `patienceMs`: for how long an announcement that an orderer rejects is repeated.
  */
 export async function handOver(
   survivors: readonly Survivor[],
   signer: Signer,
   block: Uint8Array,
+  record: SignedRestart,
   patienceMs = 0,
 ): Promise<boolean> {
   const challenges = await Promise.all(survivors.map(fetchChallenge));
   if (!challenges.every(Boolean)) return false;
-  for (const [index, survivor] of survivors.entries()) {
-    const approval = toHex(approveRestart(nodeCrypto, signer, block, challenges[index]!));
-    const announce = () => postBlock(survivor, `?approval=${approval}`, block);
-    await repeatUntil(performance.now() + patienceMs, announce);
-  }
-  await Promise.all(survivors.map((survivor) => postBlock(survivor, '', block)));
+  const receivers = survivors.map(
+    (survivor, index): RestartReceiver => ({
+      announce(announcement) {
+        const approval = toHex(approveRestart(nodeCrypto, signer, block, challenges[index]!));
+        const announce = () => postBlock(survivor, `?approval=${approval}`, announcement);
+        return repeatUntil(performance.now() + patienceMs, announce);
+      },
+      append: (signed) => postBlock(survivor, '', signed),
+    }),
+  );
+  await handOverBlock(channelConfig(nodeCrypto, block), receivers, block, () =>
+    record.remember(block),
+  );
+  await record.forget();
   return true;
+}
+
+/**
+ * The block that an interrupted command has signed in the place of `wanted`, or else `wanted`. If that one has other
+ * members or counters, the survivors get it without an announcement, and a Failure asks for a further restart.
+ */
+export async function preferSigned(
+  survivors: readonly Survivor[],
+  { number, tip }: ChainEnd,
+  record: SignedRestart,
+  wanted: Uint8Array,
+): Promise<Uint8Array> {
+  const signed = record.find(tip);
+  if (signed === undefined || haveSameConfig(signed, wanted)) return signed ?? wanted;
+  await reachAll(survivors.map((survivor) => postBlock(survivor, '', signed)));
+  await record.forget();
+  throw new Failure(
+    'failed',
+    `An interrupted command has signed block ${number} with other members or counters, and the orderers have that block now. Run the same command again.`,
+  );
 }
 
 async function repeatUntil(deadlineMs: number, action: () => Promise<void>): Promise<void> {
@@ -181,14 +230,12 @@ export async function listInstances(
     );
   }
   const { signer } = findAdministrator(config, administration.adminKey);
-  const block = await createRestartBlock(
-    administration,
-    usable,
-    { number: 1, tip: toHex(config.hash) },
-    [],
-  );
+  const end = { number: 1, tip: toHex(config.hash) };
+  const record = new SignedRestart(administration.home, config.channel);
+  const wanted = await createRestartBlock(administration, usable, end, []);
+  const block = await preferSigned(joined, end, record, wanted);
   // An orderer refuses the block until it has heard from the others that they cannot vote.
-  if (await handOver(joined, signer, block, statusTimeoutMs)) return;
+  if (await handOver(joined, signer, block, record, statusTimeoutMs)) return;
   throw new Failure(
     'failed',
     `Channel "${config.channel}" was created, and its counters have other instances than it lists. Run \`verbatim network restart\` with a token that has the role operator.`,

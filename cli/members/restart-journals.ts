@@ -24,18 +24,19 @@ const responseBytesMax = 100 << 20;
 
 /**
  * Returns the number of kept blocks of each channel. Throws a Failure at a loss that is not accepted, before
- * it has changed any channel.
+ * it has changed any channel. `isSigned`: an interrupted command has signed the restart block, so nothing is kept in its place.
  */
 export async function keepVotedBlocks(
-  channels: readonly { readonly survivors: readonly Survivor[] }[],
+  channels: readonly { readonly survivors: readonly Survivor[]; readonly isSigned: boolean }[],
   adminKey: Administration['adminKey'],
   options: PlanOptions & { readonly isDryRun: boolean },
 ): Promise<number[]> {
   const planned = [];
-  for (const { survivors } of channels) {
+  for (const { survivors, isSigned } of channels) {
     const config = await fetchConfig(survivors.map(({ url }) => url));
     const { signer } = findAdministrator(config, adminKey);
-    const stopped = { config, peers: survivors.map((survivor) => restartPeerOf(survivor, signer)) };
+    const peers = isSigned ? [] : survivors.map((survivor) => restartPeerOf(survivor, signer));
+    const stopped = { config, peers };
     const plan = await planRestart(stopped, options);
     for (const line of describePlan(config.channel, plan, options.isDryRun)) console.error(line);
     planned.push({ stopped, ...plan });
@@ -46,7 +47,7 @@ export async function keepVotedBlocks(
   for (const { stopped, kept } of planned.filter(({ next }) => next === 'keep')) {
     const { certified, refusals } = await certifyBlocks(stopped, kept);
     if (certified === kept.length) continue;
-    const problem = `The voted blocks of "${stopped.config.channel}" were not certified. Run the same command again.`;
+    const problem = `The voted blocks of "${stopped.config.channel}" were not certified. Run the same command again, and name an orderer that keeps refusing with --replace.`;
     throw new Failure('rejected', [problem, ...refusals].join('\n'));
   }
   return keptCounts;

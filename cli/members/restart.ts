@@ -44,10 +44,12 @@ import {
   createRestartBlock,
   findChainEnd,
   handOver,
+  preferSigned,
   type Survivor,
   statusTimeoutMs,
 } from './restart-block.ts';
 import { keepVotedBlocks } from './restart-journals.ts';
+import { SignedRestart } from './signed-restart.ts';
 import { findSurvivors, waitForChannels } from './survivors.ts';
 
 /** An orderer reads this file in its folder when it starts. */
@@ -87,7 +89,11 @@ export async function restartNetwork(
   // Only now: the survivors may have fetched a newer config meanwhile.
   const survey = await surveyNetwork(left);
   requireKeys(survey, survivors);
-  const keptCounts = await keepVotedBlocks(stopped, adminKey, { ...options, round });
+  const journalled = stopped.map(({ name, tip, survivors }) => ({
+    survivors,
+    isSigned: new SignedRestart(home, name).find(tip) !== undefined,
+  }));
+  const keptCounts = await keepVotedBlocks(journalled, adminKey, { ...options, round });
   // One of those blocks may have changed the members.
   if (!isDryRun && keptCounts.some((count) => count > 0))
     return restartNetwork(administration, options, round + 1);
@@ -113,14 +119,17 @@ export async function restartNetwork(
   const { signer } = findAdministrator(survey.config, adminKey);
   const steps: string[] = [];
   await inEach(stopped, async ({ name, survivors, ...end }) => {
-    const block = await createRestartBlock(survey, survivors, end, members, counters);
+    const record = new SignedRestart(home, name);
+    const wanted = await createRestartBlock(survey, survivors, end, members, counters);
+    const block = await preferSigned(survivors, end, record, wanted);
     // After a config among the voted blocks, the orderers need a moment to begin its epoch.
-    if (await handOver(survivors, signer, block, round > 0 ? statusTimeoutMs : 0)) return;
+    if (await handOver(survivors, signer, block, record, round > 0 ? statusTimeoutMs : 0)) return;
     if (name !== undefined)
       throw new Failure(
         'failed',
         'An orderer does not accept the block: this command needs the role operator.',
       );
+    await record.remember(block);
     steps.push(...(await handOverAsFile(survey, survivors, block)));
   });
 

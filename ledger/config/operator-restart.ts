@@ -28,13 +28,17 @@ import { type ConfigContent, encodeConfig } from './encode-config.ts';
 /** The parts of a config that an operator restart can change. */
 export type RestartChange = Partial<Pick<ConfigContent, 'consenters' | 'writers'>>;
 
+const noSalt = Uint8Array.of(0);
+
 /**
- * The only envelope of the block. It needs no signature, because the block's signatures cover it.
+ * The only envelope of the block. It needs no signature, because the block's signatures cover it. With
+ * `strictBlocks` a salt stands in its place, so that two restarts from one backup begin different epochs.
  */
 function restartEnvelope(
   config: ChannelConfig,
   previousHash: Uint8Array,
-  change: RestartChange = {},
+  change: RestartChange,
+  salt: Uint8Array,
 ): Uint8Array {
   const next = encodeConfig({ ...config, ...change, sequence: config.sequence + 1 });
   const payload = encodePayload({
@@ -45,7 +49,7 @@ function restartEnvelope(
     nonce: previousHash,
     data: bytesField(proto.ConfigEnvelope.config, next),
   });
-  return encodeEnvelope(payload, Uint8Array.of(0));
+  return encodeEnvelope(payload, config.settings.strictBlocks ? salt : noSalt);
 }
 
 /**
@@ -59,8 +63,9 @@ export function isOperatorRestart(
 ): boolean {
   const [envelope = empty, ...others] = data;
   if (others.length > 0) return false;
+  const salt = getBytes(envelope, proto.Envelope.signature);
   const isRestartWith = (change: RestartChange): boolean =>
-    equalBytes(envelope, restartEnvelope(config, header.previousHash, change));
+    equalBytes(envelope, restartEnvelope(config, header.previousHash, change, salt));
   if (isRestartWith({})) return true;
   try {
     const { consenters, writers } = readConfig(
@@ -72,6 +77,13 @@ export function isOperatorRestart(
   } catch {
     return false;
   }
+}
+
+/** True if two restart blocks differ in their salts and signatures at most. */
+export function haveSameConfig(a: Uint8Array, b: Uint8Array): boolean {
+  const payloadOf = (block: Uint8Array) =>
+    getBytes(parseBlock(block)?.data[0] ?? empty, proto.Envelope.payload);
+  return equalBytes(payloadOf(a), payloadOf(b));
 }
 
 /** The signers that a block accepts, and how many of them must sign. */
@@ -106,11 +118,12 @@ export function operatorRestartBlock(
   lastBlock: Uint8Array,
   administrators: readonly { readonly id: number; readonly signer: Signer }[],
   change: RestartChange = {},
+  salt: Uint8Array = noSalt,
 ): Uint8Array {
   const block = parseBlock(lastBlock)!;
   const [last, lastOrdered] = [block.header, orderOf(block)];
   const previousHash = headerHash(sha256, last);
-  const data = [restartEnvelope(config, previousHash, change)];
+  const data = [restartEnvelope(config, previousHash, change, salt)];
   const header = { number: last.number + 1, previousHash, dataHash: hashData(sha256, data) };
   const value = metadataValue(
     header.number,

@@ -11,6 +11,7 @@
 import {
   type Block,
   encodeBlock,
+  hashData,
   headerHash,
   parseBlock,
   parseRawDataBlock,
@@ -23,7 +24,11 @@ import {
   unsignedRestartBlock,
 } from '../../ledger/config/fabric-restart-block.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
-import { isOperatorRestart, isRestartApproved } from '../../ledger/config/operator-restart.ts';
+import {
+  isOperatorRestart,
+  isRestartApproved,
+  restartSignerSet,
+} from '../../ledger/config/operator-restart.ts';
 import { restartRequest } from '../../ledger/config/update.ts';
 import type { CounterEntry } from '../../ledger/counters.ts';
 import { countersOf } from '../../ledger/fabric/counters-in-force.ts';
@@ -89,8 +94,8 @@ export class OperatorRestart {
     return !isAbandoned && number > this.#dependencies.channel().config.block;
   }
 
-  /** The first round, for a block that the administrators have signed. Returns why it is refused. */
-  announce(bytes: Uint8Array, approval: Uint8Array): string | undefined {
+  /** The first round, for a block that an administrator has approved. Returns why it is refused. */
+  async announce(bytes: Uint8Array, approval: Uint8Array): Promise<string | undefined> {
     const { crypto, configs, store, counter } = this.#dependencies;
     const config = configs.newest;
     const block = parseBlock(bytes);
@@ -98,15 +103,21 @@ export class OperatorRestart {
     if (!isRestartApproved(crypto, config, block, this.challenge, approval))
       return 'no administrator has approved the block for this start of the orderer';
     if (!isOperatorRestart(crypto, config, block)) return notARestart;
-    const { error, previousHash } = verifyBlocks({ crypto, config }, store.height, [bytes]);
-    if (error !== undefined) return error;
+    const { number, previousHash, dataHash } = block.header;
+    if (number !== store.height) return `expected block ${store.height}, got block ${number}`;
     if (!equalBytes(previousHash, store.tip)) return 'the block follows another chain';
+    if (!equalBytes(dataHash, hashData(crypto.sha256, block.data))) return notARestart;
+    // The signatures follow in the second round (`restart/hand-over.ts`). One approval proves a majority only of one.
+    if (restartSignerSet(crypto, config).quorum > 1) {
+      const { error } = verifyBlocks({ crypto, config }, store.height, [bytes]);
+      if (error !== undefined) return error;
+    }
     // An orderer whose counter is unreachable must not keep the others from a restart.
     const isCounterKnown = counter.status.kind === 'reachable';
     const obstacle =
       this.#findObstacle() ??
       (isCounterKnown ? counter.findMismatch(channelConfig(crypto, bytes)) : undefined);
-    if (obstacle === undefined) this.#expect(block);
+    if (obstacle === undefined) await this.#expect(block);
     return obstacle;
   }
 
@@ -144,7 +155,7 @@ export class OperatorRestart {
       restartBlockError(crypto, end, block, clock()) ??
       counter.findMismatch(channelConfig(crypto, encodeBlock(block)));
     if (error !== undefined) return error;
-    this.#expect(block);
+    await this.#expect(block);
     return signRestartBlock(block, { ...own, signer: channel.signer }, channel.epoch.id);
   }
 
@@ -221,12 +232,14 @@ export class OperatorRestart {
       : undefined;
   }
 
-  #expect(block: Block): void {
-    const { log, abstain } = this.#dependencies;
+  /** Resolves when the journal has that this orderer votes no more. */
+  #expect(block: Block): Promise<void> {
+    const { log, abstain, channel } = this.#dependencies;
     this.#announced = block;
     abstain();
     const message = 'restart announced: this orderer votes no more in this epoch';
     log({ level: 'warn', message, block: block.header.number });
+    return new Promise((resolve) => channel().services.journal.whenDurable(resolve));
   }
 
   /** A config envelope that changes nothing, as in `amnesia-recovery.ts`. */

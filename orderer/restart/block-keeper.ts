@@ -8,7 +8,6 @@
 import type { BlockVerdictJson, VotedBlocksJson } from '../../api/json-types.ts';
 import { headerDer, parseBlock, parseBlockHeader } from '../../ledger/block.ts';
 import { parseCertificate, signBlock } from '../../ledger/certificate.ts';
-import { orderOf } from '../../ledger/config/config.ts';
 import { restartSignerSet } from '../../ledger/config/operator-restart.ts';
 import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
 import { encodeList } from '../../ledger/envelope.ts';
@@ -68,7 +67,8 @@ export class BlockKeeper {
     const signed = [...this.#signed].filter(([number]) => number >= store.height);
     if (signed.length === 0) return reportVotedBlocks(channel);
     // Its own votes are reported when these are in the ledger.
-    return { blocks: signed.map(([, block]) => ({ block: toBase64(block), rank: decidedRank })) };
+    const blocks = signed.map(([, block]) => ({ block: toBase64(block), rank: decidedRank }));
+    return { blocks, hasMore: true };
   }
 
   /** Changes nothing. */
@@ -89,10 +89,12 @@ export class BlockKeeper {
     const verdict = this.#findRefusal(channel, blocks.slice(0, checked.accepted)) ?? checked;
     if (verdict.why !== undefined || blocks.length === 0) return { ...verdict, signatures: [] };
     const { journal, log } = channel.services;
+    // Not the sequence of the block: a liar may have chosen one that keeps the journal from being trimmed.
+    const horizon = channel.state.sequence + channel.config.settings.window;
     this.#dependencies.abstain();
     for (const block of blocks.filter((each) => !this.#signed.has(numberOf(each)))) {
       this.#signed.set(numberOf(block), Uint8Array.from(block));
-      journal.append(recordKinds.keptBlock, orderOf(parseBlock(block)!).sequence, 0, [block]);
+      journal.append(recordKinds.keptBlock, horizon, 0, [block]);
     }
     await new Promise<void>((resolve) => journal.whenDurable(resolve));
     const message = 'voted blocks signed for a restart: this orderer votes no more in this epoch';

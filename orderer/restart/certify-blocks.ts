@@ -1,6 +1,9 @@
 /**
  * Carries out a plan of `restart-plan.ts`: collects the signatures of the kept blocks, and gives the orderers the
- * certified blocks. No orderer sees a signature of another one before the certificate is complete. It has no I/O.
+ * certified blocks. It has no I/O.
+ *
+ * No orderer sees a signature of another one before all have signed. A quorum would not do: it may consist of a liar
+ * and of orderers that have lost their disks, while the one that refuses has another block, or still votes for one.
  */
 import { type Block, encodeBlock, headerDer, parseBlock } from '../../ledger/block.ts';
 import {
@@ -17,7 +20,7 @@ import type { BlockSignature } from '../../ledger/types.ts';
 import { type RestartPeer, refusalOf, type StoppedChannel } from './restart-plan.ts';
 
 export type SignedBlocks = {
-  /** The kept blocks, each with its valid signatures, and at most with a quorum of them. */
+  /** The kept blocks, each with its valid signatures, and at most with a quorum of them. After a refusal, the earlier ones. */
   readonly blocks: readonly Uint8Array[];
   /** The first this many have a certificate, and are in the ledgers. */
   readonly certified: number;
@@ -49,6 +52,7 @@ export async function certifyBlocks(
       }),
     ),
   );
+  if (refusals.length > 0) return { blocks: earlier, certified: 0, refusals };
   const signed = kept.map((bytes, index) => {
     const collected = parseCertificate(parseBlock(earlier[index] ?? empty)?.metadata ?? []);
     const candidates = [

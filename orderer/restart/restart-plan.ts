@@ -71,6 +71,7 @@ const roundsMax = 16;
 type Report = {
   readonly id: number | undefined;
   readonly blocks: readonly { readonly bytes: Uint8Array; readonly rank: number }[];
+  readonly hasMore?: boolean;
   readonly doubt?: { readonly why: string; readonly transactions: readonly string[] } | undefined;
 };
 
@@ -98,9 +99,10 @@ export async function planRestart(
 async function fetchReport(peer: RestartPeer): Promise<Report> {
   const { id } = peer;
   try {
-    const { blocks, doubt } = await peer.report();
+    const { blocks, hasMore, doubt } = await peer.report();
     return {
       id,
+      hasMore: hasMore === true,
       blocks: blocks.map(({ block, rank }) => ({
         bytes: fromBase64(block) ?? new Uint8Array(0),
         rank,
@@ -168,5 +170,8 @@ function chooseBlocks(reports: readonly CheckedReport[], areRanksTrue: boolean) 
     }
     agreeing = valid.filter(isSame);
     kept.push(bytes);
+    // Another orderer may report a wrong block in the place of one that is still to come.
+    if (agreeing.some(({ blocks, hasMore }) => hasMore && blocks.length === kept.length))
+      return { kept, losses };
   }
 }

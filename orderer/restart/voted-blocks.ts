@@ -49,15 +49,23 @@ export async function reportVotedBlocks(channel: Channel): Promise<VotedBlocksJs
     const why = `its ledger has lost the blocks ${height} to ${state.chain.height - 1}`;
     return { blocks: [], doubt: { why, transactions: [] } };
   }
-  // The ledger has got another block than the one that this orderer had decided.
-  if (blocks[0] !== undefined && !equalBytes(blocks[0].previousHash, tip)) return { blocks: [] };
+  if (blocks[0] !== undefined && !equalBytes(blocks[0].previousHash, tip)) {
+    const why = `its ledger has got another block ${height - 1} than the one that it had decided`;
+    return {
+      blocks: [],
+      doubt: { why, transactions: blocks.flatMap(({ envelopeIds }) => idsIn(envelopeIds)) },
+    };
+  }
   const obstacle = await assembleOrder(channel, { state, order, height }, blocks);
   let bytes = 0;
   const fitting = blocks.filter((block, index) => {
     bytes += block.bytes.length;
     return index === 0 || (index < reportMax.blocks && bytes <= reportMax.bytes);
   });
-  const report = { blocks: fitting.map(({ bytes, rank }) => ({ block: toBase64(bytes), rank })) };
+  const report = {
+    blocks: fitting.map(({ bytes, rank }) => ({ block: toBase64(bytes), rank })),
+    hasMore: fitting.length < blocks.length,
+  };
   const why = obstacle?.why ?? (state.sequence === last ? order.doubt?.why : undefined);
   if (why === undefined) return report;
   const open = order.proposals.filter(
@@ -103,7 +111,8 @@ async function assembleOrder(
     const block = copyOf(result.block, rank);
     if (result.block.buffer !== undefined) bufferPool.release(result.block.buffer);
     // A chain is decided as a whole. Votes for single sequences may be right after a wrong one.
-    if (store.conflictsWith(block) && order.chainView !== undefined) return undefined;
+    if (store.conflictsWith(block) && order.chainView !== undefined && rank !== decidedRank)
+      return undefined;
     if (store.conflictsWith(block))
       return { why: `its vote for sequence ${sequence} was not the decision`, sequence };
     if (block.number >= height) blocks.push(block);
@@ -154,11 +163,11 @@ async function newestSequenceIn(store: Store, height: number): Promise<Sequence>
 
 /** The IDs in those batches of the proposals that are here. */
 function transactionsOf(channel: Channel, proposals: readonly Proposal[]): string[] {
-  const ids = new Set<string>();
-  for (const { digest } of proposals.flatMap(({ references }) => references)) {
-    const { envelopeIds = empty } = channel.getBatch(digest) ?? {};
-    for (let at = 0; at < envelopeIds.length; at += 32)
-      ids.add(toHex(envelopeIds.subarray(at, at + 32)));
-  }
-  return [...ids];
+  const batches = proposals
+    .flatMap(({ references }) => references)
+    .map(({ digest }) => channel.getBatch(digest));
+  return [...new Set(batches.flatMap((batch) => idsIn(batch?.envelopeIds ?? empty)))];
 }
+
+const idsIn = (ids: Uint8Array): string[] =>
+  Array.from({ length: ids.length / 32 }, (_, row) => toHex(ids.subarray(32 * row, 32 * row + 32)));

@@ -4,18 +4,22 @@ import { existsSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import t from 'tap';
 import type { Administration } from '../../cli/channel/administration.ts';
 import { requireRemovable } from '../../cli/machine/orderer-ids.ts';
 import { replaceMember } from '../../cli/members/consenter-change.ts';
-import { handOver, listInstances } from '../../cli/members/restart-block.ts';
+import { handOver, listInstances, preferSigned } from '../../cli/members/restart-block.ts';
+import { SignedRestart } from '../../cli/members/signed-restart.ts';
 import { counterHome, keyFile, readGenesisFile } from '../../cli/network/home.ts';
 import { countersOption } from '../../cli/terminal/output.ts';
 import { readCounter } from '../../counter/process/folder.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
+import { operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
 import { formatCounter } from '../../ledger/counters.ts';
 import { nodeCrypto, signerFromPem } from '../../ledger/crypto/node.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
+import { toHex } from '../../ledger/text.ts';
 import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
@@ -99,9 +103,50 @@ t.test('restart block: a refused announcement is repeated only with patience', a
   t.teardown(() => server.close().closeAllConnections());
   const orderers = [{ id: 1, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` }];
   const signer = signerFromPem(readFileSync(keyFile(home, 'admin'), 'utf8'))!;
-  await t.rejects(handOver(orderers, signer, readGenesisFile(home)), /A quorum is voting/);
-  t.ok(await handOver(orderers, signer, readGenesisFile(home), 20_000));
+  const record = new SignedRestart(home, undefined);
+  await t.rejects(handOver(orderers, signer, readGenesisFile(home), record), /A quorum is voting/);
+  t.ok(await handOver(orderers, signer, readGenesisFile(home), record, 20_000));
   t.strictSame(posts, ['announce', 'announce', 'announce', 'append']);
+});
+
+t.test('restart block: one that an interrupted command has signed keeps its number', async (t) => {
+  const appended: Buffer[] = [];
+  const server = createServer(async (request, response) => {
+    appended.push(await buffer(request));
+    response.writeHead(200, { 'content-type': 'application/json' }).end('{}');
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  t.teardown(() => server.close().closeAllConnections());
+  const orderers = [{ id: 1, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` }];
+  const config = channelConfig(nodeCrypto, readGenesisFile(home));
+  const sign = (salt: number, change = {}) =>
+    Buffer.from(
+      operatorRestartBlock(
+        nodeCrypto,
+        config,
+        readGenesisFile(home),
+        [],
+        change,
+        Uint8Array.of(salt),
+      ),
+    );
+  const [end, record] = [
+    { number: 1, tip: toHex(config.hash) },
+    new SignedRestart(home, undefined),
+  ];
+  await record.remember(sign(1));
+  t.strictSame(await preferSigned(orderers, end, record, sign(2)), sign(1));
+  t.strictSame(
+    await preferSigned(orderers, { number: 2, tip: '00' }, record, sign(2)),
+    sign(2),
+    'another end',
+  );
+  const replacing = sign(2, { consenters: config.consenters.toReversed() });
+  await t.rejects(
+    preferSigned(orderers, end, record, replacing),
+    /has signed block 1 with other members/,
+  );
+  t.strictSame([appended, record.find(end.tip)], [[sign(1)], undefined]);
 });
 
 t.test(

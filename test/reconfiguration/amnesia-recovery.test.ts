@@ -136,19 +136,22 @@ t.test('operator restart: running orderers vote again after two rounds', async (
   await until(() => cluster.orderers.every((orderer) => orderer?.store.durableHeight === 2));
   const newest = (await cluster.orderers[3]!.store.blocks(1, 1, 1))[0]!;
   const block = operatorRestartBlock(nodeCrypto, config, newest, [{ id: 1, signer }]);
-  t.match(restartOf(0).announce(block, approve(0, block)), /a quorum of the orderers is voting/);
+  t.match(
+    await restartOf(0).announce(block, approve(0, block)),
+    /a quorum of the orderers is voting/,
+  );
 
   const ofEarlierProcess = approve(1, block);
   await Promise.all([loseVotes(cluster, 1), loseVotes(cluster, 2)]);
   await until(() => cluster.orderers.every((orderer) => !hasVotingQuorum(orderer!.channel)));
-  t.match(restartOf(1).announce(block, ofEarlierProcess), /no administrator has approved/);
+  t.match(await restartOf(1).announce(block, ofEarlierProcess), /no administrator has approved/);
   const byOrderer = approve(1, block, cluster.signers[1]);
-  t.match(restartOf(1).announce(block, byOrderer), /no administrator has approved/);
+  t.match(await restartOf(1).announce(block, byOrderer), /no administrator has approved/);
   const early = operatorRestartBlock(nodeCrypto, config, cluster.genesisBlock, [{ id: 1, signer }]);
-  t.match(restartOf(1).announce(early, approve(1, early)), /expected block 2, got block 1/);
+  t.match(await restartOf(1).announce(early, approve(1, early)), /expected block 2, got block 1/);
 
   for (const self of [0, 1, 2, 3])
-    t.equal(restartOf(self).announce(block, approve(self, block)), undefined);
+    t.equal(await restartOf(self).announce(block, approve(self, block)), undefined);
   t.notOk(cluster.orderers.some(isVoting), 'the intact orderers have left the old epoch, too');
   // The others fetch the block from this one.
   t.equal(restartOf(0).append([newest, block]), undefined);

@@ -123,12 +123,12 @@ for (const model of ['crash', 'hybrid'] as const) {
     };
     if (model === 'hybrid') {
       await until(() => network.logged(1, 'counter renewed') !== undefined);
-      t.match(announce(1, blockWith()), /the config lists the counter .* whose counter is/);
+      t.match(await announce(1, blockWith()), /the config lists the counter .* whose counter is/);
     }
     const block = blockWith(
       (model === 'hybrid' && { consenters: network.withPresentCounters() }) || {},
     );
-    for (const self of all) t.equal(announce(self, block), undefined);
+    for (const self of all) t.equal(await announce(self, block), undefined);
     t.equal(at(0).epochs.restart.append([block]), undefined);
     await network.whenReady(...all);
     t.equal(at(0).channel.config.sequence, 1);

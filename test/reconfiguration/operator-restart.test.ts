@@ -13,7 +13,7 @@ t.test('operator restart: an announcement ends when another block takes its numb
   for (const appended of [block, other]) {
     const { restart } = (await startLoneOrderer(t, chain.blocks)).epochs;
     const approval = approveRestart(crypto, administrator.signer, block, restart.challenge);
-    t.equal(restart.announce(block, approval), undefined);
+    t.equal(await restart.announce(block, approval), undefined);
     t.ok(restart.isAnnounced);
     t.equal(restart.append([appended]), undefined);
     t.equal(restart.isAnnounced, appended === block);

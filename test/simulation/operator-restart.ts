@@ -10,6 +10,7 @@ import type { EpochManager } from '../../orderer/reconfiguration/epoch-manager.t
 import { hasVotingQuorum } from '../../orderer/reconfiguration/observer-mode.ts';
 import { approveBlocks } from '../../orderer/restart/block-keeper.ts';
 import { certifyBlocks } from '../../orderer/restart/certify-blocks.ts';
+import { handOverBlock, type RestartReceiver } from '../../orderer/restart/hand-over.ts';
 import {
   planRestart,
   type RestartPeer,
@@ -27,6 +28,9 @@ const timeoutMs = 60_000;
 export class SimulatedAdministrator {
   /** By orderer. */
   readonly lies = new Map<number, Lie>();
+  readonly receiverLies = new Map<number, (truthful: RestartReceiver) => RestartReceiver>();
+  /** The restart block of an interrupted restart, which the command keeps in a file. */
+  #signed: Uint8Array | undefined;
   readonly #cluster: SimulatedCluster;
   readonly #survivors: readonly SimulatedOrderer[];
 
@@ -39,7 +43,8 @@ export class SimulatedAdministrator {
   async restart(isLossAccepted = false): Promise<RestartPlan> {
     for (let round = 0; ; round++) {
       const stopped = await this.findStoppedChannel();
-      const plan = await this.during(planRestart(stopped, { isLossAccepted, round }));
+      const asked = this.#signed === undefined ? stopped : { ...stopped, peers: [] };
+      const plan = await this.during(planRestart(asked, { isLossAccepted, round }));
       if (plan.next === 'restart') await this.#handOver();
       if (plan.next !== 'keep') return plan;
       const { certified, refusals } = await this.during(certifyBlocks(stopped, plan.kept));
@@ -102,7 +107,7 @@ export class SimulatedAdministrator {
   }
 
   async #handOver(): Promise<void> {
-    const { keys, client, checker, counters } = this.#cluster;
+    const { keys, client, checker, counters, random } = this.#cluster;
     const { config, services } = this.#survivors[0]!.channel!;
     const newest = await this.during(services.store.block(services.store.height - 1));
     if (newest.kind !== 'block') throw new Error(`the newest block is ${newest.kind}`);
@@ -111,17 +116,43 @@ export class SimulatedAdministrator {
       counter: consenter.counter && counters[consenter.id - 1]!.entry,
     }));
     const administrators = [{ id: 1, signer: client }];
-    const block = operatorRestartBlock(keys, config, newest.bytes, administrators, { consenters });
+    const block =
+      this.#signed ??
+      operatorRestartBlock(
+        keys,
+        config,
+        newest.bytes,
+        administrators,
+        { consenters },
+        random.nonces.bytes(24),
+      );
     checker.onRestartBlock(block);
-    for (const orderer of this.#survivors) orderer.isAbstaining = true;
-    const restarts = this.#survivors.map(({ epochs }) => epochs!.restart);
-    const refusals = [
-      ...restarts.map((each) =>
-        each.announce(block, approveRestart(keys, client, block, each.challenge)),
-      ),
-      ...restarts.map((each) => each.append([block])),
-    ].filter((why) => why !== undefined);
-    if (refusals.length > 0) throw new Error(`restart block refused: ${refusals.join(', ')}`);
+    const receivers = this.#survivors.map((orderer) => {
+      const truthful = this.#receiverOf(orderer);
+      return this.receiverLies.get(orderer.id)?.(truthful) ?? truthful;
+    });
+    const remember = async (): Promise<void> => {
+      this.#signed = block;
+    };
+    await this.during(handOverBlock(config, receivers, block, remember));
+    this.#signed = undefined;
+  }
+
+  #receiverOf(orderer: SimulatedOrderer): RestartReceiver {
+    const { keys, client } = this.#cluster;
+    const { restart } = orderer.epochs as EpochManager;
+    const throwRefusal = (why: string | undefined): void => {
+      if (why !== undefined) throw new Error(`restart block refused: ${why}`);
+    };
+    return {
+      async announce(block) {
+        orderer.isAbstaining = true;
+        throwRefusal(
+          await restart.announce(block, approveRestart(keys, client, block, restart.challenge)),
+        );
+      },
+      append: async (block) => throwRefusal(restart.append([block])),
+    };
   }
 }
 

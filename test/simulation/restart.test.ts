@@ -4,6 +4,7 @@ import { parseBlock } from '../../ledger/block.ts';
 import { operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { type FaultModelName, faultModelNames } from '../../ledger/fault-model.ts';
+import { auditBlock } from '../../ledger/verify/audit.ts';
 import { approveBlocks } from '../../orderer/restart/block-keeper.ts';
 import { certifyBlocks } from '../../orderer/restart/certify-blocks.ts';
 import { planRestart } from '../../orderer/restart/restart-plan.ts';
@@ -241,6 +242,101 @@ t.test(
     t.equal(cluster.eventCounts.get('voted blocks kept'), 1);
   },
 );
+
+for (const faultModel of ['byzantine', 'hybrid'] as const) {
+  t.test(
+    `restart, ${faultModel}: a liar that refuses the announcement gets no valid block`,
+    async (t) => {
+      const { scenario, administrator, killAllAndKeep } = await start(faultModel);
+      killAllAndKeep(1);
+      let announced: Uint8Array | undefined;
+      administrator.receiverLies.set(0, (truthful) => ({
+        ...truthful,
+        async announce(block) {
+          announced = block;
+          throw new Error('no');
+        },
+      }));
+      await t.rejects(administrator.restart(), /no/);
+      t.match(
+        auditBlock(scenario.cluster.keys, scenario.channelOf(1).config, announced!),
+        /signatures/,
+      );
+      administrator.receiverLies.clear();
+      await administrator.restart();
+      await scenario.recover();
+    },
+  );
+
+  t.test(
+    `restart, ${faultModel}: a signed block that only a liar has got keeps its number`,
+    async (t) => {
+      const { scenario, administrator, killAllAndKeep } = await start(faultModel);
+      const { orderers, clients } = scenario;
+      killAllAndKeep(1);
+      let signed: Uint8Array | undefined;
+      for (const { id } of orderers) {
+        administrator.receiverLies.set(id, (truthful) => ({
+          ...truthful,
+          async append(block) {
+            signed = block;
+            throw new Error('interrupted');
+          },
+        }));
+      }
+      await t.rejects(administrator.restart(), /interrupted/);
+      killAllAndKeep(...orderers.map(({ id }) => id));
+      await administrator.findStoppedChannel();
+      t.ok(
+        scenario.replicaOf(1).recovering,
+        'the intact orderer votes no more, also after a power cut',
+      );
+      administrator.receiverLies.clear();
+      administrator.lies.set(
+        0,
+        reportInstead(() => forgeBlock(orderers[0]!, [clients.createEnvelope()])),
+      );
+      await administrator.restart();
+      await scenario.recover();
+      t.strictSame(
+        parseBlock(scenario.channelOf(1).epoch.configBlock)!.header,
+        parseBlock(signed!)!.header,
+      );
+    },
+  );
+
+  t.test(
+    `restart, ${faultModel}: no block is certified that one orderer refuses to sign`,
+    async (t) => {
+      const { scenario, administrator, killAllAndKeep } = await start(faultModel);
+      const { orderers, clients } = scenario;
+      killAllAndKeep(1);
+      administrator.lies.set(
+        0,
+        reportInstead(() => forgeBlock(orderers[0]!, [clients.createEnvelope()])),
+      );
+      // The liar has voted with it meanwhile, or has given it a certified block.
+      const refusal = { accepted: 0, why: 'a quorum is voting', signatures: [] };
+      administrator.lies.set(1, (truthful) => ({ ...truthful, sign: async () => refusal }));
+      await t.rejects(administrator.restart(), /not certified: Consenter 2 has not signed/);
+      t.equal(scenario.heightOf(0), 2);
+    },
+  );
+}
+
+t.test('restart: no block is kept beyond the end of a report that has more', async (t) => {
+  const { administrator, answer, killAllAndKeep } = await start('byzantine');
+  for (let count = 0; count < 2; count++) await answer(0, 'decided');
+  killAllAndKeep(0, 1);
+  administrator.lies.set(1, (truthful) => ({
+    ...truthful,
+    report: async () => ({ blocks: (await truthful.report()).blocks.slice(0, 1), hasMore: true }),
+  }));
+  const stopped = await administrator.findStoppedChannel();
+  t.equal((await administrator.during(stopped.peers[0]!.report())).blocks.length, 2);
+  const plan = await administrator.during(planRestart(stopped, firstPlan));
+  t.match(plan, { next: 'keep', kept: { length: 1 }, losses: { length: 0 } });
+});
 
 t.test('restart: a client is not told that a displaced block is certified', async (t) => {
   const { scenario, administrator } = await start('crash');

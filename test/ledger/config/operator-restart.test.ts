@@ -3,7 +3,8 @@ import { makeGenesis } from '../../../ledger/config/genesis.ts';
 import { operatorRestartBlock } from '../../../ledger/config/operator-restart.ts';
 import { generateSigner, nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { encodeEnvelope, serializedIdentity } from '../../../ledger/envelope.ts';
-import { readGenesis } from '../../../ledger/verify/audit.ts';
+import { toHex } from '../../../ledger/text.ts';
+import { auditBlock, readGenesis } from '../../../ledger/verify/audit.ts';
 import { Auditor } from '../../support/auditor.ts';
 import { certifiedBlock } from '../../support/certified-block.ts';
 import { flipped } from '../vectors.ts';
@@ -51,6 +52,25 @@ t.test('operator restart: more than half of the administrators can sign the bloc
   );
   const next = certifiedBlock(good, [data], orderers.slice(0, 3), { lastConfig: 2 });
   t.equal(restartedChain.check(next), undefined, 'consenters sign the next block');
+});
+
+t.test('operator restart: with strictBlocks, each salt begins another epoch', async (t) => {
+  for (const strictBlocks of [true, false]) {
+    const inForce = { ...config, settings: { ...config.settings, strictBlocks } };
+    const tips = [1, 2].map((salt) => {
+      const block = operatorRestartBlock(
+        nodeCrypto,
+        inForce,
+        last,
+        administrators,
+        {},
+        Uint8Array.of(salt),
+      );
+      const audited = auditBlock(nodeCrypto, inForce, block);
+      return typeof audited === 'string' ? t.fail(audited) : toHex(audited.head.tip);
+    });
+    t.equal(new Set(tips).size, strictBlocks ? 2 : 1, 'earlier verifiers know no salt');
+  }
 });
 
 t.test('operator restart: rejects other signers, and other positions in the chain', async (t) => {
