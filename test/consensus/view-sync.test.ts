@@ -62,6 +62,20 @@ t.test('view sync: a primary gains no time by a renewal', async (t) => {
   t.match(state, { suspectedView: 4, suspicionCause: 'a batch is overdue' });
 });
 
+t.test('view sync: nor by renewals that leave no tick to an active view', async (t) => {
+  const state = createReplica(1);
+  step(state, { kind: 'ready', reference: batch(2, 1) });
+  for (;;) {
+    state.peers[0]!.requestedView = state.view + 4;
+    const view = countSuspicions(state);
+    if (view === undefined) break;
+    requestView(state, view);
+    for (let ticks = 0; ticks < 3; ticks++) step(state, tick);
+    beginView(state, view, 0);
+  }
+  t.match(state, { view: 4 * 3, suspectedView: 4 * 3 });
+});
+
 t.test('view sync: a primary that renews its view again and again is replaced', async (t) => {
   const state = createReplica(1);
   for (;;) {

@@ -84,6 +84,10 @@ function isPrimaryLost(state: SharedState): boolean {
   );
 }
 
+function isBatchOverdue(state: SharedState): boolean {
+  return state.timers.oldestDue >= dueShare * timeoutTicks(state);
+}
+
 /** The reason to suspect the primary of the active view, from this replica's own observations. */
 function findSuspicionCause(state: SharedState): SuspicionCause | undefined {
   const { timers, config } = state;
@@ -96,7 +100,7 @@ function findSuspicionCause(state: SharedState): SuspicionCause | undefined {
   if (hasPendingWork(state) && isUnreachable(state, primary)) return 'disconnected';
   if (timers.primaryLost > (config.idleTimeoutTicks ?? 0)) return 'disconnected';
   if (timers.noProgress >= timeout) return 'no progress';
-  if (timers.oldestDue >= dueShare * timeout) return 'a batch is overdue';
+  if (isBatchOverdue(state)) return 'a batch is overdue';
   return timers.uncertified >= certificateTimeouts * timeout ? 'no certificates' : undefined;
 }
 
@@ -152,7 +156,8 @@ export function watchPrimary(state: SharedState, ticksPassed: number): View | un
     state.newestCheckpoint.sequence > state.decided ? timers.behindCheckpoint + 1 : 0;
   timers.primaryLost = isPrimaryLost(state) ? timers.primaryLost + 1 : 0;
   // While the primary renews its view, the batches go on waiting for it.
-  if (state.requestedView === state.view + state.config.n) countDueTicks(state, false);
+  if (state.requestedView === state.view + state.config.n)
+    timers.oldestDue = countDueTicks(state, false);
   if (!isViewActive(state)) return undefined;
 
   updateTimers(state);
@@ -184,7 +189,9 @@ export function suspect(state: SharedState, cause: SuspicionCause): void {
  * the view. Returns the view to request, if any.
  */
 export function countSuspicions(state: SharedState): View | undefined {
-  const joined = findRenewal(state) ?? findViewToJoin(state);
+  // With one renewal right after the other, no tick would fall into an active view.
+  const renewal = isBatchOverdue(state) ? undefined : findRenewal(state);
+  const joined = renewal ?? findViewToJoin(state);
   if (!isViewActive(state) || (joined !== undefined && !isNonVoting(state))) return joined;
   const { config, view } = state;
   const primary = primaryOf(state, view);
