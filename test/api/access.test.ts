@@ -51,7 +51,7 @@ t.test('access: every read of a channel needs the role reader', async (t) => {
   const reads = Object.keys(paths).filter((path) => path.startsWith('/v1') && paths[path]?.['get']);
   t.ok(reads.length > 30);
   for (const path of reads) {
-    const isForOperators = path.endsWith('/installation');
+    const isForOperators = /\/(installation|restart\/blocks)$/.test(path);
     const target = url + path.replace('{channel}', 'main').replaceAll(/\{\w+\}/g, '0');
     const results = [undefined, 'wrong', 'suspended'].map((token) =>
       outcome(target, { headers: bearer(token) }),
