@@ -79,7 +79,7 @@ async function start(options?: Parameters<typeof Scenario.start>[0]) {
 }
 
 t.test(
-  'spare copies: the primary carries them; if it drops them, the next orderer does',
+  'spare copies: the primary carries them; if it drops them, one other orderer does',
   async (t) => {
     const { gateway, scenario } = await start();
     await gateway.send(2, all);
@@ -91,10 +91,10 @@ t.test(
       'one view timeout',
     );
     await gateway.send(10, [1, 2, 3]);
-    t.strictSame(await gateway.send(10, [1, 2, 3]), {
-      admitted: [0, 10, 0, 0],
-      spare: [0, 0, 10, 10],
-    });
+    // The carrier is now the orderer whose wait has ended first, which depends on the phases of the ticks.
+    const { admitted, spare } = await gateway.send(10, [1, 2, 3]);
+    t.strictSame(admitted.toSorted(), [0, 0, 0, 10]);
+    t.strictSame(spare, [0, ...admitted.slice(1).map((count) => 10 - count)]);
     t.equal(scenario.view, 0);
   },
 );
