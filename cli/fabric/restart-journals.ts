@@ -8,8 +8,14 @@ import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { encodeList, splitList } from '../../ledger/envelope.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import { certifyBlocks, withoutSignatures } from '../../orderer/restart/certify-blocks.ts';
-import type { RestartPeer, StoppedChannel } from '../../orderer/restart/restart-plan.ts';
+import {
+  endVotes,
+  type RestartPeer,
+  type RestartPlan,
+  type StoppedChannel,
+} from '../../orderer/restart/restart-plan.ts';
 import { writeDurably } from '../machine/durable-files.ts';
+import { refusalFailure } from '../members/restart-losses.ts';
 import { Failure } from '../terminal/failure.ts';
 import type { ChannelState, ParticipationClient } from './participation.ts';
 
@@ -65,13 +71,20 @@ export function toStoppedChannel(
   return { config, peers, passedOn: passedOn.map((block) => withoutSignatures(block)!) };
 }
 
-/** Returns what the next operator has to do; undefined if all blocks are certified. */
+/** Carries out a plan `abstain` or `keep`. Returns what the next operator has to do; undefined if the plan is done. */
 export async function keepBlocks(
   stopped: StoppedChannel,
-  kept: readonly Uint8Array[],
+  plan: RestartPlan,
   blockFile: string | undefined,
 ): Promise<string | undefined> {
   const { channel } = stopped.config;
+  const { kept } = plan;
+  const advice = 'Run the same command again.';
+  if (plan.next === 'abstain') {
+    const refusals = await endVotes(plan);
+    if (refusals.length > 0) throw refusalFailure(channel, refusals, advice);
+    return undefined;
+  }
   const { number } = parseBlock(kept[0]!)!.header;
   if (readBlockFile(blockFile).restartBlock.length > 0) {
     throw new Failure(
@@ -83,9 +96,7 @@ export async function keepBlocks(
   const { blocks, certified, refusals } = await certifyBlocks(stopped, kept, earlier);
   if (blockFile !== undefined) await writeDurably(blockFile, encodeList(blocks.slice(certified)));
   if (certified === kept.length) return undefined;
-  if (blockFile === undefined || refusals.length > 0) {
-    const problem = `The voted blocks of "${channel}" were not certified. Run the same command again.`;
-    throw new Failure('rejected', [problem, ...refusals].join('\n'));
-  }
+  if (blockFile === undefined || refusals.length > 0)
+    throw refusalFailure(channel, refusals, advice);
   return `${blockFile} has the blocks of "${channel}" that only journals have, with too few signatures yet. The operator of the next orderer runs this command with that file, which comes back here for the restart block.`;
 }

@@ -100,7 +100,7 @@ export async function restartChannel(options: RestartOptions): Promise<string | 
     if (text !== '' && text !== shown) console.log(text);
     if (plan.next === 'stop') throw lossFailure(isPeerAhead || round > 0);
     if (plan.next === 'restart') return signAndAppend(options, orderers);
-    const nextStep = await keepBlocks(stopped, plan.kept, blockFile);
+    const nextStep = await keepBlocks(stopped, plan, blockFile);
     if (nextStep !== undefined) return nextStep;
   }
 }

@@ -196,7 +196,8 @@ export async function preferSigned(
   );
 }
 
-async function repeatUntil(deadlineMs: number, action: () => Promise<void>): Promise<void> {
+/** Repeats an action that an orderer rejects. */
+export async function repeatUntil(deadlineMs: number, action: () => Promise<void>): Promise<void> {
   for (; ; await sleep(100)) {
     try {
       return await action();

@@ -8,29 +8,36 @@ import { toHex } from '../../ledger/text.ts';
 import { approveBlocks } from '../../orderer/restart/block-keeper.ts';
 import { certifyBlocks } from '../../orderer/restart/certify-blocks.ts';
 import {
+  endVotes,
   type PlanOptions,
   planRestart,
   type RestartPeer,
+  type RestartPlan,
 } from '../../orderer/restart/restart-plan.ts';
 import type { Administration } from '../channel/administration.ts';
 import { fetchConfig, findAdministrator } from '../channel/config-change.ts';
-import { Failure } from '../terminal/failure.ts';
-import { fetchChallenge, postBlock, type Survivor } from './restart-block.ts';
-import { describePlan, lossFailure } from './restart-losses.ts';
+import {
+  fetchChallenge,
+  postBlock,
+  repeatUntil,
+  type Survivor,
+  statusTimeoutMs,
+} from './restart-block.ts';
+import { describePlan, lossFailure, refusalFailure } from './restart-losses.ts';
 
 /** An orderer verifies the signature of each transaction in the blocks. */
 const requestTimeoutMs = 120_000;
 const responseBytesMax = 100 << 20;
 
 /**
- * Returns the number of kept blocks of each channel. Throws a Failure at a loss that is not accepted, before
+ * Carries out one plan for each channel, and returns them. Throws a Failure at a loss that is not accepted, before
  * it has changed any channel. `isSigned`: an interrupted command has signed the restart block, so nothing is kept in its place.
  */
 export async function keepVotedBlocks(
   channels: readonly { readonly survivors: readonly Survivor[]; readonly isSigned: boolean }[],
   adminKey: Administration['adminKey'],
   options: PlanOptions & { readonly isDryRun: boolean },
-): Promise<number[]> {
+): Promise<RestartPlan[]> {
   const planned = [];
   for (const { survivors, isSigned } of channels) {
     const config = await fetchConfig(survivors.map(({ url }) => url));
@@ -38,19 +45,29 @@ export async function keepVotedBlocks(
     const peers = isSigned ? [] : survivors.map((survivor) => restartPeerOf(survivor, signer));
     const stopped = { config, peers };
     const plan = await planRestart(stopped, options);
-    for (const line of describePlan(config.channel, plan, options.isDryRun)) console.error(line);
+    // The plan after `abstain` says the same again.
+    if (options.isDryRun || plan.next !== 'abstain')
+      for (const line of describePlan(config.channel, plan, options.isDryRun)) console.error(line);
     planned.push({ stopped, ...plan });
   }
-  const keptCounts = planned.map(({ kept }) => kept.length);
-  if (options.isDryRun) return keptCounts;
+  if (options.isDryRun) return planned;
   if (planned.some(({ next }) => next === 'stop')) throw lossFailure(options.round > 0);
-  for (const { stopped, kept } of planned.filter(({ next }) => next === 'keep')) {
-    const { certified, refusals } = await certifyBlocks(stopped, kept);
-    if (certified === kept.length) continue;
-    const problem = `The voted blocks of "${stopped.config.channel}" were not certified. Run the same command again, and name an orderer that keeps refusing with --replace.`;
-    throw new Failure('rejected', [problem, ...refusals].join('\n'));
+  const advice =
+    'Run the same command again, and name an orderer that keeps refusing with --replace.';
+  for (const plan of planned) {
+    const { stopped, next, kept } = plan;
+    if (next === 'abstain') {
+      // After a config among the voted blocks, the orderers need a moment to begin its epoch.
+      await repeatUntil(performance.now() + (options.round > 0 ? statusTimeoutMs : 0), async () => {
+        const refusals = await endVotes(plan);
+        if (refusals.length > 0) throw refusalFailure(stopped.config.channel, refusals, advice);
+      });
+    } else if (next === 'keep') {
+      const { certified, refusals } = await certifyBlocks(stopped, kept);
+      if (certified < kept.length) throw refusalFailure(stopped.config.channel, refusals, advice);
+    }
   }
-  return keptCounts;
+  return planned;
 }
 
 /** `administrator` approves the blocks that the orderer is to sign. */

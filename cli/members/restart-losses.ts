@@ -66,10 +66,18 @@ function describeBlock(bytes: Uint8Array): string[] {
   ];
 }
 
-/** `hasChanged`: true if this command has added certified blocks to the ledgers before it found the loss. */
+/** `refusals`: why orderers have not stopped to vote, or have not signed the voted blocks. */
+export function refusalFailure(channel: string, refusals: readonly string[], advice: string) {
+  const problem = `The voted blocks of "${channel}" were not certified. ${advice}`;
+  // They come from orderers.
+  const lines = refusals.map((refusal) => escapeForTerminal(toUtf8(refusal)));
+  return new Failure('rejected', [problem, ...lines].join('\n'));
+}
+
+/** `hasChanged`: true if this command has carried out an earlier plan, or copied blocks, before it found the loss. */
 export function lossFailure(hasChanged: boolean): Failure {
   const state = hasChanged
-    ? 'Certified blocks were added, and nothing else was changed.'
+    ? 'Orderers may have stopped to vote or got certified blocks, and nothing else was changed.'
     : 'Nothing was changed.';
   return new Failure(
     'unverified',

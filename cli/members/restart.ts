@@ -70,7 +70,7 @@ type StoppedChannel = ChainEnd & {
   readonly survivors: Survivor[];
 };
 
-/** `round`: how often this command has added voted blocks to the ledgers. */
+/** `round`: the number of plans for the voted blocks that this command has carried out. */
 export async function restartNetwork(
   administration: Administration,
   options: RestartOptions,
@@ -93,10 +93,11 @@ export async function restartNetwork(
     survivors,
     isSigned: new SignedRestart(home, name).find(tip) !== undefined,
   }));
-  const keptCounts = await keepVotedBlocks(journalled, adminKey, { ...options, round });
-  // One of those blocks may have changed the members.
-  if (!isDryRun && keptCounts.some((count) => count > 0))
+  const plans = await keepVotedBlocks(journalled, adminKey, { ...options, round });
+  // From the start, because a kept block may have changed the members.
+  if (!isDryRun && plans.some(({ next }) => next !== 'restart'))
     return restartNetwork(administration, options, round + 1);
+  const keptCounts = plans.map(({ kept }) => kept.length);
   const running = survey.responders.map(({ id }) => id).filter((id) => lost.includes(id));
   console.error(describeRisks(stopped, keptCounts, lost, running));
   const kept = configs.some(isHybrid) ? lost.filter((id) => !named.has(id)) : [];

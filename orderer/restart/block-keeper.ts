@@ -62,8 +62,17 @@ export class BlockKeeper {
 
   async report(): Promise<VotedBlocksJson> {
     const channel = this.#dependencies.channel();
-    const { store, configs } = channel.services;
-    if (configs.newest.block !== channel.config.block) return { blocks: [] };
+    const { configs, journal } = channel.services;
+    if (configs.newest.block !== channel.config.block) return { blocks: [], mayVote: true };
+    const mayVote = channel.consensus.self >= 0 && !channel.consensus.recovering;
+    const report = await this.#reportBlocks(channel);
+    // Otherwise this orderer would vote again after a crash.
+    if (!mayVote) await new Promise<void>((resolve) => journal.whenDurable(resolve));
+    return { ...report, mayVote };
+  }
+
+  async #reportBlocks(channel: Channel): Promise<VotedBlocksJson> {
+    const { store } = channel.services;
     const signed = [...this.#signed].filter(([number]) => number >= store.height);
     if (signed.length === 0) return reportVotedBlocks(channel);
     // Its own votes are reported when these are in the ledger.
@@ -81,13 +90,13 @@ export class BlockKeeper {
     };
   }
 
-  /** The caller has authenticated the operator. Signs all of the blocks, or none. */
+  /** The caller has authenticated the operator. Signs all of the blocks or none, and abstains, also for an empty list. */
   async sign(blocks: readonly Uint8Array[]): Promise<BlockVerdictJson> {
     const channel = this.#dependencies.channel();
     const checked = await checkBlocks(channel, blocks);
     // Await nothing between this and the records: another request may be signing, too.
     const verdict = this.#findRefusal(channel, blocks.slice(0, checked.accepted)) ?? checked;
-    if (verdict.why !== undefined || blocks.length === 0) return { ...verdict, signatures: [] };
+    if (verdict.why !== undefined) return { ...verdict, signatures: [] };
     const { journal, log } = channel.services;
     // Not the sequence of the block: a liar may have chosen one that keeps the journal from being trimmed.
     const horizon = channel.state.sequence + channel.config.settings.window;
@@ -97,8 +106,8 @@ export class BlockKeeper {
       journal.append(recordKinds.keptBlock, horizon, 0, [block]);
     }
     await new Promise<void>((resolve) => journal.whenDurable(resolve));
-    const message = 'voted blocks signed for a restart: this orderer votes no more in this epoch';
-    log({ level: 'warn', message, from: numberOf(blocks[0]!), count: blocks.length });
+    const message = 'restart begun: this orderer votes no more in this epoch';
+    log({ level: 'warn', message, signedBlocks: blocks.length });
     return { ...verdict, signatures: blocks.map((block) => signatureOf(channel, block)) };
   }
 

@@ -8,6 +8,9 @@
  * Where one does, either of them may lie, and nothing shows which block was answered. Only in `crash` is a rank
  * believed: the block of a later view contains whatever was decided before.
  *
+ * A report is final only if its orderer has stopped to vote: a liar can complete a quorum at any moment, and a block
+ * that is decided after the report would be displaced. So the first plan only has the orderers abstain.
+ *
  * All that is reported and not kept is a *loss*, and so is a journal that cannot be read. The restart goes on
  * after a loss only if the operator accepts it.
  */
@@ -51,10 +54,12 @@ export type Loss = {
 
 export type RestartPlan = {
   /**
-   * `stop`: nothing may be changed. `keep`: certify `kept`, and plan again, since that may end the epoch or
-   * make room for further reports. `restart`: nothing is left to keep, and the restart block may follow.
+   * `stop`: nothing may be changed. `abstain`: end the votes of `voters`, and plan again. `keep`: certify `kept`, and
+   * plan again, since that may end the epoch or make room for further reports. `restart`: nothing is left to keep,
+   * and the restart block may follow.
    */
-  readonly next: 'stop' | 'keep' | 'restart';
+  readonly next: 'stop' | 'abstain' | 'keep' | 'restart';
+  readonly voters: readonly RestartPeer[];
   readonly kept: readonly Uint8Array[];
   readonly losses: readonly Loss[];
 };
@@ -72,6 +77,7 @@ type Report = {
   readonly id: number | undefined;
   readonly blocks: readonly { readonly bytes: Uint8Array; readonly rank: number }[];
   readonly hasMore?: boolean;
+  readonly mayVote?: boolean;
   readonly doubt?: { readonly why: string; readonly transactions: readonly string[] } | undefined;
 };
 
@@ -92,17 +98,31 @@ export async function planRestart(
   for (const { id, doubt } of reports) if (doubt) losses.push({ id, blocks: [], ...doubt });
   for (const id of absent)
     losses.push({ id, why: 'it takes no part in the restart', blocks: [], transactions: [] });
-  if (losses.length > 0 && !isLossAccepted) return { next: 'stop', kept, losses };
-  return { next: kept.length > 0 ? 'keep' : 'restart', kept, losses };
+  const voters = peers.filter((_, index) => reports[index]!.mayVote);
+  for (const { id } of round >= roundsMax ? voters.splice(0) : [])
+    losses.push({ id, why: 'it does not stop to vote', blocks: [], transactions: [] });
+  const plan = { voters, kept, losses };
+  if (losses.length > 0 && !isLossAccepted) return { next: 'stop', ...plan };
+  if (voters.length > 0) return { next: 'abstain', ...plan };
+  return { next: kept.length > 0 ? 'keep' : 'restart', ...plan };
+}
+
+/** Carries out the plan `abstain`. Returns why orderers have not done so. */
+export async function endVotes({ voters }: Pick<RestartPlan, 'voters'>): Promise<string[]> {
+  const verdicts = await Promise.all(voters.map((peer) => peer.sign([]).catch(refusalOf)));
+  return verdicts.flatMap(({ why }, index) =>
+    why === undefined ? [] : [`Consenter ${voters[index]!.id} has not stopped to vote: ${why}.`],
+  );
 }
 
 async function fetchReport(peer: RestartPeer): Promise<Report> {
   const { id } = peer;
   try {
-    const { blocks, hasMore, doubt } = await peer.report();
+    const { blocks, hasMore, mayVote, doubt } = await peer.report();
     return {
       id,
       hasMore: hasMore === true,
+      mayVote: mayVote === true,
       blocks: blocks.map(({ block, rank }) => ({
         bytes: fromBase64(block) ?? new Uint8Array(0),
         rank,

@@ -74,4 +74,12 @@ export const restartBugs: readonly Mutant[] = [
     becomes: 'false',
     tests: ['simulation/restart'],
   },
+  {
+    id: 'M322',
+    bug: 'believes the report of an orderer that still votes',
+    file: 'orderer/restart/restart-plan',
+    was: 'mayVote === true',
+    becomes: 'false',
+    tests: ['simulation/restart'],
+  },
 ];

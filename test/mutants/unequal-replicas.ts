@@ -3,7 +3,7 @@ import type { Mutant } from './mutant.ts';
 
 export const unequalReplicas: readonly Mutant[] = [
   {
-    id: 'M322',
+    id: 'M323',
     bug: 'takes an envelope in a damaged block for a new one',
     file: 'orderer/blocks/stale-batches',
     was: 'found.length > 0 && this.#canBeRepaired',
@@ -11,7 +11,7 @@ export const unequalReplicas: readonly Mutant[] = [
     tests: ['blocks/stale-batches'],
   },
   {
-    id: 'M323',
+    id: 'M324',
     bug: 'judges a config only by the version that its origin has announced here',
     file: 'orderer/channel/proposed-configs',
     was: 'obstacles.includes(undefined)',
@@ -19,7 +19,7 @@ export const unequalReplicas: readonly Mutant[] = [
     tests: ['simulation/announced-versions'],
   },
   {
-    id: 'M324',
+    id: 'M325',
     bug: 'gives a silent primary the time that the echo waits for it',
     file: 'orderer/replica/round-timer',
     was: 'echo === undefined || lacksPrimary',
@@ -27,7 +27,7 @@ export const unequalReplicas: readonly Mutant[] = [
     tests: ['replica/round-timer'],
   },
   {
-    id: 'M325',
+    id: 'M326',
     bug: 'forwards links more slowly than a primary can propose them',
     file: 'orderer/consensus/two-phase/requests',
     was: 'proposal.sequence <= proposalsSentTo',
@@ -35,7 +35,7 @@ export const unequalReplicas: readonly Mutant[] = [
     tests: ['consensus/two-phase/bounded-state'],
   },
   {
-    id: 'M326',
+    id: 'M327',
     bug: 'makes room for a batch whose size a proposal understates',
     file: 'orderer/payload/batch-fetcher',
     was: 'isSameReference(need.reference, batch)',
@@ -43,7 +43,7 @@ export const unequalReplicas: readonly Mutant[] = [
     tests: ['payload/batch-receiver'],
   },
   {
-    id: 'M327',
+    id: 'M328',
     bug: 'waits for the pushes of an origin that always sends them late',
     file: 'orderer/payload/batch-fetcher',
     was: '!isPushed || isLate',

@@ -12,6 +12,7 @@ import { approveBlocks } from '../../orderer/restart/block-keeper.ts';
 import { certifyBlocks } from '../../orderer/restart/certify-blocks.ts';
 import { handOverBlock, type RestartReceiver } from '../../orderer/restart/hand-over.ts';
 import {
+  endVotes,
   planRestart,
   type RestartPeer,
   type RestartPlan,
@@ -46,6 +47,11 @@ export class SimulatedAdministrator {
       const asked = this.#signed === undefined ? stopped : { ...stopped, peers: [] };
       const plan = await this.during(planRestart(asked, { isLossAccepted, round }));
       if (plan.next === 'restart') await this.#handOver();
+      if (plan.next === 'abstain') {
+        const refusals = await this.during(endVotes(plan));
+        if (refusals.length > 0) throw new Error(refusals.join(' '));
+        continue;
+      }
       if (plan.next !== 'keep') return plan;
       const { certified, refusals } = await this.during(certifyBlocks(stopped, plan.kept));
       if (certified < plan.kept.length) throw new Error(`not certified: ${refusals.join(' ')}`);

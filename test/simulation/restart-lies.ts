@@ -35,15 +35,17 @@ export async function forgeBlock(
   return encodeBlock({ header, data, metadata });
 }
 
-/** The orderer reports the block of `forge` as decided, in its first report. */
+/** The orderer reports the block of `forge` as decided, until it is asked to sign blocks. */
 export function reportInstead(forge: () => Promise<Uint8Array>): Lie {
-  let hasReported = false;
+  let hasSigned = false;
   return (truthful) => ({
     ...truthful,
     async report() {
-      if (hasReported) return { blocks: [] };
-      hasReported = true;
-      return { blocks: [{ block: toBase64(await forge()), rank: decidedRank }] };
+      return { blocks: hasSigned ? [] : [{ block: toBase64(await forge()), rank: decidedRank }] };
+    },
+    sign(blocks) {
+      hasSigned ||= blocks.length > 0;
+      return truthful.sign(blocks);
     },
   });
 }

@@ -8,7 +8,9 @@ import { auditBlock } from '../../ledger/verify/audit.ts';
 import { approveBlocks } from '../../orderer/restart/block-keeper.ts';
 import { certifyBlocks } from '../../orderer/restart/certify-blocks.ts';
 import { planRestart } from '../../orderer/restart/restart-plan.ts';
+import { isFrame } from './byzantine/messages.ts';
 import { SimulatedAdministrator, transactionsIn } from './operator-restart.ts';
+import type { Attack } from './pbft/messages.ts';
 import { switchFastPath } from './reconfigure.ts';
 import { type Forgery, forgeBlock, reportInstead, withWrongSignature } from './restart-lies.ts';
 import type { ProfileOverrides } from './run-profile.ts';
@@ -17,9 +19,12 @@ import { Scenario } from './scenario.ts';
 const firstPlan = { isLossAccepted: false, round: 0 };
 
 /** A channel with one block in all ledgers. Ledgers write a later one only after 100 ms. */
-async function start(faultModel: FaultModelName, changes: ProfileOverrides = {}) {
+async function start(faultModel: FaultModelName, changes: ProfileOverrides = {}, liar?: Attack) {
   const n = faultModel === 'byzantine' ? 4 : 3;
-  const scenario = await Scenario.start({ profile: { faultModel, n, ...changes } });
+  const scenario = await Scenario.start({
+    profile: { faultModel, n, ...changes },
+    attacks: new Map(liar && [[0, liar]]),
+  });
   const { cluster, clients, orderers } = scenario;
   const administrator = new SimulatedAdministrator(cluster);
   const answer = (id: number, wait: 'decided' | 'certified') =>
@@ -317,12 +322,79 @@ for (const faultModel of ['byzantine', 'hybrid'] as const) {
       );
       // The liar has voted with it meanwhile, or has given it a certified block.
       const refusal = { accepted: 0, why: 'a quorum is voting', signatures: [] };
-      administrator.lies.set(1, (truthful) => ({ ...truthful, sign: async () => refusal }));
+      administrator.lies.set(1, (truthful) => ({
+        ...truthful,
+        sign: async (blocks) => (blocks.length === 0 ? truthful.sign(blocks) : refusal),
+      }));
       await t.rejects(administrator.restart(), /not certified: Consenter 2 has not signed/);
       t.equal(scenario.heightOf(0), 2);
     },
   );
 }
+
+for (const faultModel of ['byzantine', 'hybrid'] as const) {
+  for (const moment of ['report', 'announce'] as const) {
+    const name = `a liar that completes a quorum during its ${moment} displaces no answer`;
+    t.test(`restart, ${faultModel}: ${name}`, async (t) => {
+      let isHiding = false;
+      const hideSignatures: Attack = () => ({
+        transformSent: (_, sent) => (isHiding && isFrame(sent, 'blockSignature') ? [] : [sent]),
+      });
+      const { scenario, administrator } = await start(faultModel, {}, hideSignatures);
+      const { cluster, clients, orderers } = scenario;
+      const [, ...others] = orderers.map(({ id }) => id);
+      const pass = (ms: number) =>
+        new Promise<void>((resolve) => cluster.eventQueue.schedule(ms, resolve));
+      let answersDuringLie: number | undefined;
+      const voteOnce = async (): Promise<void> => {
+        if (isHiding) return;
+        isHiding = true;
+        await pass(20);
+        for (const peer of others.slice(0, -1)) cluster.epochNetworks.connect(0, peer);
+        const answersBefore = cluster.checker.answeredPlaces.length;
+        void clients.submitOne(orderers[1]!, 'decided');
+        await pass(150);
+        answersDuringLie = cluster.checker.answeredPlaces.length - answersBefore;
+        for (const peer of others) cluster.epochNetworks.disconnect(0, peer);
+        // Until the others have noticed that no quorum votes.
+        await pass(500);
+      };
+      for (const peer of others) cluster.epochNetworks.disconnect(0, peer);
+      const wiped = orderers.at(-1)!;
+      wiped.kill(false);
+      wiped.mayHaveAmnesia = true;
+      wiped.storage.wipe();
+      wiped.start();
+      // Otherwise the block would be certified with the request for a new epoch.
+      for (const peer of others.slice(0, -1)) cluster.epochNetworks.disconnect(wiped.id, peer);
+      if (moment === 'report')
+        administrator.lies.set(0, (truthful) => ({
+          ...truthful,
+          report: () => voteOnce().then(truthful.report),
+        }));
+      else
+        administrator.receiverLies.set(0, (truthful) => ({
+          ...truthful,
+          announce: (block) => voteOnce().then(() => truthful.announce(block)),
+        }));
+      t.match(await administrator.restart(), { next: 'restart', losses: { length: 0 } });
+      t.equal(answersDuringLie, moment === 'report' ? 1 : 0, 'no quorum votes after the reports');
+      await scenario.recover();
+    });
+  }
+}
+
+t.test('restart: stops if an orderer says again and again that it still votes', async (t) => {
+  const { administrator, killAllAndKeep } = await start('byzantine');
+  killAllAndKeep(0);
+  administrator.lies.set(3, (truthful) => ({
+    ...truthful,
+    report: async () => ({ blocks: [], mayVote: true }),
+  }));
+  const losses = [{ id: 4, why: 'it does not stop to vote' }];
+  t.match(await administrator.restart(), { next: 'stop', losses });
+  t.match(await administrator.restart(true), { next: 'restart', losses });
+});
 
 t.test('restart: no block is kept beyond the end of a report that has more', async (t) => {
   const { administrator, answer, killAllAndKeep } = await start('byzantine');
@@ -335,7 +407,7 @@ t.test('restart: no block is kept beyond the end of a report that has more', asy
   const stopped = await administrator.findStoppedChannel();
   t.equal((await administrator.during(stopped.peers[0]!.report())).blocks.length, 2);
   const plan = await administrator.during(planRestart(stopped, firstPlan));
-  t.match(plan, { next: 'keep', kept: { length: 1 }, losses: { length: 0 } });
+  t.match(plan, { kept: { length: 1 }, losses: { length: 0 } });
 });
 
 t.test('restart: a client is not told that a displaced block is certified', async (t) => {
