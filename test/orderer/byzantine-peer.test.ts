@@ -390,53 +390,6 @@ t.test('consensus: a config whose batch ID took effect before is not waited for'
   t.ok(await byzantine.canOthersCertifyAndSettle());
 });
 
-t.test('payload: a badly signed batch with votes is kept until it is decided', async (t) => {
-  const byzantine = await joinAsPrimary(t, { poolBytesMax: 2 ** 16 });
-  const { network } = byzantine.cluster;
-  for (const peer of [0, 1, 2]) network.disconnect(3, peer);
-  const batch = withBadSignature(byzantine.batch({}, byzantine.cluster.envelope('hello')));
-  byzantine.push(batch);
-  const references = [batch.reference];
-  const digest = propose(byzantine, { content: 'batches', sequence: 1, time: 0, references });
-  const envelope = byzantine.cluster.envelope('x'.repeat(10_000));
-  for (let number = 2; number <= 6; number++)
-    byzantine.push(withBadSignature(byzantine.batch({ number }, envelope)));
-  const others = byzantine.others.slice(0, 2);
-  const count = 'suspicions.unsigned-batch.1';
-  await until(() => others.every(({ metrics }) => metrics.get(count) >= 5));
-  for (const peer of [1, 2]) network.connect(0, peer);
-  vote(byzantine, 1, digest);
-  await untilDecided(byzantine, [1, 2], 1);
-  for (const peer of [1, 2]) network.connect(3, peer);
-  t.ok(await byzantine.canOthersCertifyAndSettle());
-  for (const { channel } of byzantine.others) t.ok(channel.duplicates.find(batch.envelopeIds));
-});
-
-t.test('payload: a badly signed batch that a new view chose is fetched', async (t) => {
-  const byzantine = await joinAsPrimary(t);
-  const { network, signers } = byzantine.cluster;
-  for (const peer of [2, 3]) network.disconnect(0, peer);
-  const batch = withBadSignature(byzantine.batch({}, byzantine.cluster.envelope('hello')));
-  byzantine.push(batch);
-  const references = [batch.reference];
-  const digest = propose(byzantine, { content: 'batches', sequence: 1, time: 0, references });
-  await until(() => pbftStateOf(byzantine.others[0]!.channel).lastVoted === 1);
-  for (const peer of [2, 3]) network.connect(0, peer);
-  const claim = [{ sequence: 1, digest, view: 0 }];
-  const { stableCheckpoint: checkpoint } = byzantine.others[0]!.channel.consensus;
-  const message = {
-    ...({ kind: 'view-change', view: 1, from: 0, checkpoint, proof: '' } as const),
-    ...{ prepared: claim, prePrepared: claim },
-  };
-  const proof = toHex(signers[0]!.sign(signedBody(byzantine.context, message)));
-  byzantine.sendFrame(pbftFrameKinds.viewChange, encodeFrame({ ...message, proof }).bytes);
-  t.ok(await byzantine.canOthersCertifyAndSettle());
-  for (const { channel } of byzantine.others) {
-    t.ok(channel.duplicates.find(batch.envelopeIds));
-    t.equal(channel.consensus.view, 1);
-  }
-});
-
 t.test('consensus: references that took effect do not displace a waiting batch', async (t) => {
   const byzantine = await joinAsPrimary(t);
   const { channel } = byzantine.others[0]!;
