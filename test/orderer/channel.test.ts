@@ -270,12 +270,13 @@ t.test(
     const kept = cluster.crash(1);
     kept.journal.damage('a flipped byte');
     await cluster.start(1, kept);
+    // Later its request for a new epoch may have been granted.
+    t.equal(cluster.orderers[1]?.channel.consensus.recovering, true);
     cluster.heal(1);
     for (let i = 0; i < 6; i++) {
       await cluster.orderers[2]?.channel.admission.submit(cluster.list(`more ${i}`), certified);
     }
     await agree(t, cluster);
-    t.equal(cluster.orderers[1]?.channel.consensus.recovering, true);
     const submitted = await cluster.orderers[1]?.channel.admission.submit(
       cluster.list('through it'),
       certified,
