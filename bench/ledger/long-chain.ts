@@ -19,6 +19,7 @@ import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { nodeCrypto, signerFromPem } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { computeEnvelopeId, splitList } from '../../ledger/envelope.ts';
+import { epochNonce } from '../../ledger/epoch-nonce.ts';
 import { diskFolder } from '../../ledger/io/disk.ts';
 import { makeDurable } from '../../ledger/io/durable-folder.ts';
 import { concat } from '../../ledger/protobuf.ts';
@@ -70,7 +71,9 @@ export async function writeLongChain(
   const [firstHome = '', ...otherHomes] = homes;
   const store = await openStore({ home: diskFolder(firstHome), crypto: nodeCrypto });
   const sign = (metadata: Uint8Array, header: Uint8Array) =>
-    signers.map((signer, i) => signBlock({ id: i + 1, signer }, randomBytes(24), metadata, header));
+    signers.map((signer, i) =>
+      signBlock({ id: i + 1, signer }, epochNonce(config.hash), metadata, header),
+    );
   const sample: NewBlock[] = [genesis];
   let bytes = 0;
   store.append(genesis);
