@@ -224,8 +224,10 @@ t.test('manual: the steps for systemd work as pasted', { skip }, async (t) => {
   await install(t, site);
   await checkFolderCommands(t, site);
   await site.paste('Channels');
-  t.match(await atAdministrator(site, 'network settings fastPath=false'), { code: 0 });
+  const switchOff = 'network settings fastPath=false strictBlocks=false';
+  t.match(await atAdministrator(site, switchOff), { code: 0 });
   await site.paste('The fast path');
+  await site.paste('Strict blocks');
   await rekey(t, site);
   await replace(t, site);
   await addAndRemove(t, site);
