@@ -6,6 +6,8 @@ import {
   countSuspicions,
   suspect,
   timeoutTicks,
+  watchPrimary,
+  watchViewChange,
 } from '../../orderer/consensus/shared/suspicion.ts';
 import { watchHigherViews } from '../../orderer/consensus/shared/view-sync.ts';
 import { beginView, requestView } from '../../orderer/consensus/shared/views.ts';
@@ -62,18 +64,14 @@ t.test('view sync: a primary gains no time by a renewal', async (t) => {
   t.match(state, { suspectedView: 4, suspicionCause: 'a batch is overdue' });
 });
 
-t.test('view sync: nor by renewals that leave no tick to an active view', async (t) => {
+t.test('view sync: a renewal is given up when a batch is overdue', async (t) => {
   const state = createReplica(1);
   step(state, { kind: 'ready', reference: batch(2, 1) });
-  for (;;) {
-    state.peers[0]!.requestedView = state.view + 4;
-    const view = countSuspicions(state);
-    if (view === undefined) break;
-    requestView(state, view);
-    for (let ticks = 0; ticks < 3; ticks++) step(state, tick);
-    beginView(state, view, 0);
-  }
-  t.match(state, { view: 4 * 3, suspectedView: 4 * 3 });
+  for (let ticks = 0; ticks < 4; ticks++) step(state, tick);
+  requestView(state, 4);
+  for (const peer of state.peers) peer.requestedView = 4;
+  const views = Array.from({ length: 4 }, () => watchPrimary(state, 1) ?? watchViewChange(state));
+  t.strictSame(views, [undefined, undefined, undefined, 5]);
 });
 
 t.test('view sync: a primary that renews its view again and again is replaced', async (t) => {

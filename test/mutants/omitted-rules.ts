@@ -234,8 +234,8 @@ export const omittedRules: readonly Mutant[] = [
     id: 'M82',
     bug: 'waits for a next primary that is unreachable',
     file: `${shared}/suspicion`,
-    was: 'if (isPrimaryUnreachable || ',
-    becomes: 'if (',
+    was: 'isOver = isPrimaryUnreachable || ',
+    becomes: 'isOver = ',
   },
   {
     id: 'M83',

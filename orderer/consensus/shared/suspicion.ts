@@ -17,7 +17,7 @@ import {
   type SharedState,
   type SuspicionCause,
 } from './state.ts';
-import { findRenewal, watchHigherViews } from './view-sync.ts';
+import { findRenewal, isRenewing, watchHigherViews } from './view-sync.ts';
 import { countViewRequests, findViewToJoin, isUnreachable, timeoutDoublingsMax } from './views.ts';
 
 /**
@@ -156,8 +156,7 @@ export function watchPrimary(state: SharedState, ticksPassed: number): View | un
     state.newestCheckpoint.sequence > state.decided ? timers.behindCheckpoint + 1 : 0;
   timers.primaryLost = isPrimaryLost(state) ? timers.primaryLost + 1 : 0;
   // While the primary renews its view, the batches go on waiting for it.
-  if (state.requestedView === state.view + state.config.n)
-    timers.oldestDue = countDueTicks(state, false);
+  if (isRenewing(state)) timers.oldestDue = countDueTicks(state, false);
   if (!isViewActive(state)) return undefined;
 
   updateTimers(state);
@@ -189,9 +188,7 @@ export function suspect(state: SharedState, cause: SuspicionCause): void {
  * the view. Returns the view to request, if any.
  */
 export function countSuspicions(state: SharedState): View | undefined {
-  // With one renewal right after the other, no tick would fall into an active view.
-  const renewal = isBatchOverdue(state) ? undefined : findRenewal(state);
-  const joined = renewal ?? findViewToJoin(state);
+  const joined = findRenewal(state) ?? findViewToJoin(state);
   if (!isViewActive(state) || (joined !== undefined && !isNonVoting(state))) return joined;
   const { config, view } = state;
   const primary = primaryOf(state, view);
@@ -215,7 +212,7 @@ export function countSuspicions(state: SharedState): View | undefined {
  * quorum requests this view or a higher one, and stops when f+1 replicas have entered it: they will
  * send the new-view, and a replica that went on would be alone. If the next primary is unreachable
  * and a quorum is connected, the timeout is T/3, and not 0: others may still be connected to that
- * primary and enter its view.
+ * primary and enter its view. A renewal gets no time beyond the deadline of the due batches.
  */
 export function watchViewChange(state: SharedState): View | undefined {
   if (isViewActive(state)) return undefined;
@@ -229,6 +226,7 @@ export function watchViewChange(state: SharedState): View | undefined {
     3 * timers.viewChange >= timeoutTicks(state) &&
     timers.quorumConnected > 0 &&
     isUnreachable(state, primaryOf(state, requestedView));
-  if (isPrimaryUnreachable || timers.viewChange >= timeoutTicks(state)) return requestedView + 1;
-  return undefined;
+  const isRenewalLate = isRequested && isRenewing(state) && isBatchOverdue(state);
+  const isOver = isPrimaryUnreachable || isRenewalLate || timers.viewChange >= timeoutTicks(state);
+  return isOver ? requestedView + 1 : undefined;
 }

@@ -34,6 +34,11 @@ export function watchHigherViews(state: SharedState, ticksPassed: number): View 
   return isDue && state.suspectedView < view ? view + config.n : undefined;
 }
 
+/** True while this replica waits for the new-view of a renewal. */
+export function isRenewing({ view, requestedView, suspectedView, config }: SharedState): boolean {
+  return requestedView === view + config.n && suspectedView < view;
+}
+
 /** The view with which the primary renews the active one, if it does so and this backup does not suspect it. */
 export function findRenewal(state: SharedState): View | undefined {
   const { view, config } = state;
