@@ -6,12 +6,16 @@
 
 import type { DeliverClient } from '../../fabric/channels/deliver-client.ts';
 import { describeFailedChecks } from '../../fabric/operations/health.ts';
+import { parseBlock } from '../../ledger/block.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
-import { countSignatures, mergeSignatures } from '../../ledger/config/fabric-restart-block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { empty } from '../../ledger/protobuf.ts';
-import { withoutSignatures } from '../../orderer/restart/certify-blocks.ts';
+import {
+  addSignatures,
+  signaturesIn,
+  withoutSignatures,
+} from '../../orderer/restart/certify-blocks.ts';
 import { reachAll } from '../../orderer/restart/hand-over.ts';
 import { planRestart } from '../../orderer/restart/restart-plan.ts';
 import { writeDurably } from '../machine/durable-files.ts';
@@ -256,15 +260,30 @@ async function signAndAppend(options: RestartOptions, orderers: readonly Orderer
   const { height: number, quorum } = orderers[0]!.state;
   let block: Uint8Array = readBlockFile(blockFile).restartBlock;
   const counters = await fetchCounters(options, orderers);
+  const configBlock = await fetchCommonConfig(options);
+  const config = channelConfig(nodeCrypto, configBlock);
+  let count = 0;
   // A consenter that saw the signatures of the others could complete the block, and keep it to itself.
   for (const { client } of consentersAmong(orderers)) {
     if (block.length > 0) requireChosenKeys(block, counters);
     const signed = await client.signRestart(channel, withoutSignatures(block) ?? empty, counters);
-    block = mergeSignatures(block, signed);
+    const unsigned = parseBlock(withoutSignatures(block.length > 0 ? block : signed) ?? empty);
+    if (unsigned === undefined)
+      throw new Failure(
+        'unverified',
+        `The orderer at ${client.address} returned no restart block.`,
+      );
+    // With a wrong signature in it, the block would be valid only for the liar that knows the right one.
+    const candidates = [...signaturesIn(block), ...signaturesIn(signed)];
+    ({ bytes: block, count } = addSignatures(config, unsigned, candidates));
   }
   if (blockFile !== undefined) await writeDurably(blockFile, block);
-  await options.onSigned?.(await fetchCommonConfig(options));
-  const count = countSignatures(block);
+  else if (count < quorum)
+    throw new Failure(
+      'unverified',
+      `The restart block of "${channel}" has ${count} valid signatures, and needs ${quorum}. Restart the channel without the faulty orderer.`,
+    );
+  await options.onSigned?.(configBlock);
   if (count < quorum)
     return `${blockFile} has ${count} of the ${quorum} signatures that "${channel}" needs. The operator of the next orderer runs this command with that file.`;
   await reachAll(orderers.map(({ client }) => client.append(channel, [block])));

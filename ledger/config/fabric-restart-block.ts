@@ -6,7 +6,7 @@
  * fault model `hybrid` its envelope lists the present counters, which the operators vouch for.
  */
 
-import { type Block, encodeBlock, hashData, headerDer, headerHash, parseBlock } from '../block.ts';
+import { type Block, encodeBlock, hashData, headerDer, headerHash } from '../block.ts';
 import {
   certificateMetadata,
   consenterMetadata,
@@ -19,10 +19,7 @@ import {
 import type { Crypto, Signer } from '../crypto-interface.ts';
 import { epochNonce } from '../epoch-nonce.ts';
 import { hasSameContent } from '../fabric/config-tree.ts';
-import { empty, equalBytes, getBytes } from '../protobuf.ts';
-import { proto } from '../protobuf-fields.ts';
-import { toHex } from '../text.ts';
-import type { BlockSignature } from '../types.ts';
+import { empty, equalBytes } from '../protobuf.ts';
 import { channelConfig, orderOf } from './config.ts';
 import { validateFabricConfig } from './fabric-update.ts';
 
@@ -95,26 +92,4 @@ export function signRestartBlock(
   const own = signBlock(consenter, epochNonce(epoch), value, headerDer(header));
   const signed = certificateMetadata(value, [...others, own], header.number);
   return encodeBlock({ header, data, metadata: signed });
-}
-
-/** `block` with the signatures of `signed`, too, in place of earlier ones of their signers. If `block` is empty, `signed`. */
-export function mergeSignatures(block: Uint8Array, signed: Uint8Array): Uint8Array {
-  const own = parseBlock(block);
-  if (own === undefined) return signed;
-  const { value, signatures } = parseCertificate(own.metadata)!;
-  const added = parseCertificate(parseBlock(signed)?.metadata ?? [])?.signatures ?? [];
-  const signers = new Set(added.map(signerOf));
-  const others = signatures.filter((each) => !signers.has(signerOf(each)));
-  return encodeBlock({
-    ...own,
-    metadata: certificateMetadata(value, [...others, ...added], own.header.number),
-  });
-}
-
-const signerOf = ({ consenter, identifierHeader }: BlockSignature): number | string =>
-  consenter || toHex(getBytes(identifierHeader, proto.SignatureHeader.creator));
-
-/** The number of signatures in a block, which are not verified. */
-export function countSignatures(block: Uint8Array): number {
-  return parseCertificate(parseBlock(block)?.metadata ?? [])?.signatures.length ?? 0;
 }

@@ -54,9 +54,8 @@ export async function certifyBlocks(
   );
   if (refusals.length > 0) return { blocks: earlier, certified: 0, refusals };
   const signed = kept.map((bytes, index) => {
-    const collected = parseCertificate(parseBlock(earlier[index] ?? empty)?.metadata ?? []);
     const candidates = [
-      ...(collected?.signatures ?? []),
+      ...signaturesIn(earlier[index] ?? empty),
       ...answers.flatMap((each) => each[index] ?? []),
     ];
     return addSignatures(config, parseBlock(bytes)!, candidates);
@@ -70,18 +69,24 @@ export async function certifyBlocks(
   return { blocks, certified, refusals };
 }
 
-/** One invalid signature of a liar would make the whole certificate invalid. */
-function addSignatures(config: ChannelConfig, block: Block, candidates: readonly BlockSignature[]) {
+/** The block with those of the signatures that are valid. One invalid signature of a liar would spoil the certificate. */
+export function addSignatures(
+  config: ChannelConfig,
+  block: Block,
+  candidates: readonly BlockSignature[],
+) {
   const { value, lastConfig } = parseCertificate(block.metadata)!;
   const encode = (signatures: readonly BlockSignature[]) =>
     certificateMetadata(value, signatures, lastConfig);
   const der = headerDer(block.header);
+  // Orderers of earlier versions name no epoch.
+  const epochs = config.settings.strictBlocks ? ['this'] : ['this', 'none'];
   const valid = config.consenters.flatMap(
     (consenter) =>
       candidates.find(
         (candidate) =>
           isSignerHeader(consenter, candidate.identifierHeader) &&
-          epochNamedBy(candidate.identifierHeader, config.hash) === 'this' &&
+          epochs.includes(epochNamedBy(candidate.identifierHeader, config.hash)) &&
           parseCertificate(encode([candidate])) !== undefined &&
           consenter.key.verify(
             signedBytes(value, candidate.identifierHeader, der),
@@ -94,6 +99,11 @@ function addSignatures(config: ChannelConfig, block: Block, candidates: readonly
     bytes: encodeBlock({ ...block, metadata: encode(signatures) }),
     count: signatures.length,
   };
+}
+
+/** They are not verified. Empty if the block is malformed. */
+export function signaturesIn(block: Uint8Array): readonly BlockSignature[] {
+  return parseCertificate(parseBlock(block)?.metadata ?? [])?.signatures ?? [];
 }
 
 /** A block as its orderers report it: without signatures. Undefined if it is malformed. */

@@ -1,12 +1,13 @@
 /** Fabric networks that were restored or moved continue with blocks that peers accept. */
 import { execFileSync } from 'node:child_process';
-import { cpSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js';
 import t, { type Test } from 'tap';
 import { adminAddress, administratorFolder, ordererFolder } from '../../cli/fabric/home.ts';
 import { encodeBlock, parseBlock } from '../../ledger/block.ts';
+import { parseCertificate } from '../../ledger/certificate.ts';
 import {
   bytesField,
   empty,
@@ -77,6 +78,14 @@ t.test('fabric restart: restored orderers take back the later blocks of a peer',
   t.strictSame(findRejections(after, 'v3'), []);
 });
 
+/** As a liar would return the block, who keeps its valid signature to itself. */
+function withSpoiledSignature(block: Uint8Array): Uint8Array {
+  const copy = Uint8Array.from(block);
+  const { signature } = parseCertificate(parseBlock(copy)!.metadata)!.signatures[0]!;
+  signature[signature.length - 1]! ^= 1;
+  return copy;
+}
+
 t.test('fabric restart: the operators of moved orderers sign one after another', async (t) => {
   const { folder, home, network, fabric, submit, fetchChain, findRejections } = await startNetwork(
     t,
@@ -107,6 +116,10 @@ t.test('fabric restart: the operators of moved orderers sign one after another',
   t.match(await restartAt([2]), { code: 1, stderr: /needs the signatures of 3 consenters/ });
   t.match(await restartAt([1, 2, 3]), { code: 6, stdout: /consenter 4 .* takes no part/ });
   t.match(await restartAt([1, 2], ...block), { code: 0, stdout: /has 2 of the 3 signatures/ });
+  const signedByTwo = readFileSync(block[1]!);
+  const spoiled = ['--block', join(folder, 'spoiled.pb')];
+  writeFileSync(spoiled[1]!, withSpoiledSignature(signedByTwo));
+  t.match(await restartAt([3], ...spoiled), { code: 0, stdout: /has 2 of the 3 signatures/ });
   t.match(await restartAt([4], ...rival), { code: 0, stdout: /has 1 of the 3 signatures/ });
   t.match(await restartAt([2], ...rival), {
     code: 7,
