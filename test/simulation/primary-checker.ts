@@ -9,15 +9,24 @@ export type PrimaryCheckerOptions = {
   reportViolation(problem: string): void;
 };
 
+/** A primary proposes nothing while it checks its history after a start. The view change may end this much later. */
+const startGraceMs = 300;
+
 export class PrimaryChecker {
   /** The last time at which a correct orderer followed a faulty primary. Undefined if none ever did. */
   faultyPrimaryUntilMs: number | undefined;
   readonly #options: PrimaryCheckerOptions;
   /** By orderer. */
   readonly #primaries: number[] = [];
+  readonly #startingUntilMs: number[] = [];
 
   constructor(options: PrimaryCheckerOptions) {
     this.#options = options;
+  }
+
+  /** Call at each tick of an orderer that has not begun to vote since its start. */
+  onStarting(ordererId: number, nowMs: number): void {
+    this.#startingUntilMs[ordererId] = nowMs;
   }
 
   /** Call at each tick of an orderer. */
@@ -26,7 +35,10 @@ export class PrimaryChecker {
     if (isFaulty(ordererId)) return;
     const previous = this.#primaries[ordererId] ?? primary;
     this.#primaries[ordererId] = primary;
-    if (previous !== primary && areLiarsTheOnlyFault && this.faultyPrimaryUntilMs === undefined)
+    const isExcused =
+      this.faultyPrimaryUntilMs !== undefined ||
+      nowMs < (this.#startingUntilMs[previous] ?? -Infinity) + startGraceMs;
+    if (previous !== primary && areLiarsTheOnlyFault && !isExcused)
       reportViolation(`orderer ${ordererId}: the correct primary ${previous} was replaced`);
     if (isFaulty(primary)) this.faultyPrimaryUntilMs = nowMs;
   }

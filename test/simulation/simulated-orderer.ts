@@ -373,8 +373,9 @@ export class SimulatedOrderer {
   #checkChannel(channel: Channel): void {
     const { config, consensus, conflict } = channel;
     const primary = config.consenters[consensus.primary];
-    if (primary !== undefined)
-      this.#cluster.primaryChecker.onPrimary(this.id, primary.id - 1, this.#cluster.eventQueue.now);
+    const { primaryChecker, eventQueue } = this.#cluster;
+    if (consensus.isAwaitingPeerHistory) primaryChecker.onStarting(this.id, eventQueue.now);
+    if (primary !== undefined) primaryChecker.onPrimary(this.id, primary.id - 1, eventQueue.now);
     if (conflict !== undefined && this.isCorrect)
       this.#cluster.addFailure(
         `orderer ${this.id} reports conflicting chains at block ${conflict}`,
