@@ -32,6 +32,13 @@ import { SubmissionResult } from './submission-result.ts';
 /** Submissions that may wait for their result at a time. */
 const waitersMax = 10_000;
 
+/** These say nothing against an envelope. If it was sent to the others before, one of them may still carry it. */
+const codesOfThisOrderer: ReadonlySet<RejectionCode> = new Set([
+  'shutting-down',
+  'recovering',
+  'not-a-consenter',
+]);
+
 /** Verdicts on the signatures of a list. They hold only in the epoch in which they were made. */
 type Verified = { readonly verdicts: Uint8Array; readonly epoch: AdmissionDependencies };
 
@@ -286,9 +293,7 @@ export class Admission {
     for (const [row, place] of places) result.markPlaced(row, place);
     for (const row of newRows) {
       const code = lateCodes.get(row);
-      // A channel that stops may have sent the envelope before.
-      const isUnknown = code === undefined || code === 'shutting-down' || code === 'recovering';
-      if (isUnknown) result.markUnconfirmed(row);
+      if (code === undefined || codesOfThisOrderer.has(code)) result.markUnconfirmed(row);
       else result.reject(row, code);
     }
     const timeoutMs = hasTimedOut ? 0 : options.timeoutMs;

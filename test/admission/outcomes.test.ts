@@ -47,13 +47,18 @@ t.test('admission: the next epoch rejects no envelope that the last one has orde
       { status: 'certified', duplicate: false },
       { status: 'certified', duplicate: true },
     ]);
-    t.has(await completeBatch([], { code }), [{ code }, { code }], 'it rejects the others');
   }
+  const code = 'not-a-writer';
+  t.has(await completeBatch([], { code }), [{ code }, { code }], 'it rejects the others');
 });
 
-t.test('admission: a channel that stops rejects no envelope that it has admitted', async (t) => {
-  t.has(await completeBatch([], { code: 'shutting-down' }), [unconfirmed, unconfirmed]);
-});
+t.test(
+  'admission: an orderer that stops or leaves rejects no envelope that it has admitted',
+  async (t) => {
+    for (const code of ['shutting-down', 'not-a-consenter'] as const)
+      t.has(await completeBatch([], { code }), [unconfirmed, unconfirmed], code);
+  },
+);
 
 t.test('admission: a repeat does not get the place of another envelope with its ID', async (t) => {
   const conflict = { kind: 'rejected', code: 'identity-conflict', place: { block: 1 } };

@@ -147,8 +147,8 @@ export class SimulatedClients {
           const number = placed === undefined ? undefined : Math.min(placed, own ?? placed);
           const rejection = pending.rejections.get(id);
           if (rejection === undefined) checker.onCertifiedReported(orderer.id, id, number);
-          // Admission answers these two as an unknown outcome.
-          else if (rejection !== 'shutting-down' && rejection !== 'recovering')
+          // Admission answers these as an unknown outcome.
+          else if (!['shutting-down', 'recovering', 'not-a-consenter'].includes(rejection))
             onRejected[index]!(rejection);
         }
       });
