@@ -42,7 +42,9 @@ export async function keepVotedBlocks(
   for (const { survivors, isSigned } of channels) {
     const config = await fetchConfig(survivors.map(({ url }) => url));
     const { signer } = findAdministrator(config, adminKey);
-    const peers = isSigned ? [] : survivors.map((survivor) => restartPeerOf(survivor, signer));
+    const peers = isSigned
+      ? []
+      : survivors.map((survivor) => restartPeerOf(survivor, signer, config.hash));
     const stopped = { config, peers };
     const plan = await planRestart(stopped, options);
     // The plan after `abstain` says the same again.
@@ -70,8 +72,8 @@ export async function keepVotedBlocks(
   return planned;
 }
 
-/** `administrator` approves the blocks that the orderer is to sign. */
-function restartPeerOf(survivor: Survivor, administrator: Signer): RestartPeer {
+/** `administrator` approves the blocks that the orderer is to sign in `epoch`. */
+function restartPeerOf(survivor: Survivor, administrator: Signer, epoch: Uint8Array): RestartPeer {
   const send = async (query: string, blocks?: readonly Uint8Array[]) => {
     const response = await request(`${survivor.url}/v1/restart/blocks${query}`, {
       signal: AbortSignal.timeout(requestTimeoutMs),
@@ -86,7 +88,7 @@ function restartPeerOf(survivor: Survivor, administrator: Signer): RestartPeer {
     async sign(blocks) {
       const challenge = await fetchChallenge(survivor);
       if (challenge === undefined) throw new Error('it does not report its installation');
-      const approval = approveBlocks(nodeCrypto, administrator, blocks, challenge);
+      const approval = approveBlocks(nodeCrypto, administrator, blocks, { epoch, challenge });
       return send(`?approvals=${toHex(approval)}`, blocks);
     },
     async append(blocks) {

@@ -30,18 +30,26 @@ export type BlockKeeperDependencies = {
   challenge(): Uint8Array;
 };
 
+/**
+ * An approval holds for one epoch, and for the process that has chosen the challenge. A liar can name the challenge
+ * of another orderer as its own, so without the epoch it could make that one abstain at any later time.
+ */
+type ApprovalScope = { readonly epoch: Uint8Array; readonly challenge: Uint8Array };
+
 /** With the approvals of more than half of the administrators, an orderer signs these blocks. */
 export function approveBlocks(
   crypto: Crypto,
   administrator: Signer,
   blocks: readonly Uint8Array[],
-  challenge: Uint8Array,
+  scope: ApprovalScope,
 ): Uint8Array {
-  return administrator.sign(approvedBytes(crypto, blocks, challenge));
+  return administrator.sign(approvedBytes(crypto, blocks, scope));
 }
 
-const approvedBytes = ({ sha256 }: Crypto, blocks: readonly Uint8Array[], challenge: Uint8Array) =>
-  concat([toUtf8('verbatim voted blocks approval'), sha256(encodeList(blocks)), challenge]);
+function approvedBytes({ sha256 }: Crypto, blocks: readonly Uint8Array[], scope: ApprovalScope) {
+  const purpose = toUtf8('verbatim voted blocks approval');
+  return concat([purpose, scope.epoch, sha256(encodeList(blocks)), scope.challenge]);
+}
 
 const numberOf = (block: Uint8Array): number => parseBlockHeader(block)?.number ?? 0;
 
@@ -114,13 +122,14 @@ export class BlockKeeper {
   /** As `sign`, if more than half of the administrators have approved that for this process. */
   async signIfApproved(blocks: readonly Uint8Array[], approvals: readonly Uint8Array[]) {
     const { services, config } = this.#dependencies.channel();
-    const bytes = approvedBytes(services.crypto, blocks, this.#dependencies.challenge());
+    const scope = { epoch: config.hash, challenge: this.#dependencies.challenge() };
+    const bytes = approvedBytes(services.crypto, blocks, scope);
     const { members, quorum } = restartSignerSet(services.crypto, config);
     const approvers = members.filter(({ key }) =>
       approvals.some((each) => key.verify(bytes, each)),
     );
     if (approvers.length >= quorum) return this.sign(blocks);
-    const why = `${approvers.length} administrators have approved it for this start of the orderer, and ${quorum} must`;
+    const why = `${approvers.length} administrators have approved it for this epoch and this start of the orderer, and ${quorum} must`;
     return { accepted: 0, why, signatures: [] };
   }
 

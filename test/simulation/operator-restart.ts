@@ -96,17 +96,21 @@ export class SimulatedAdministrator {
   #peerOf(orderer: SimulatedOrderer): RestartPeer {
     const { keys, client } = this.#cluster;
     const { restart } = orderer.epochs as EpochManager;
+    const epoch = orderer.channel!.config.hash;
     return {
       id: orderer.id + 1,
       report: () => restart.keeper.report(),
       check: (blocks) => restart.keeper.check(blocks),
       sign(blocks) {
         orderer.isAbstaining = true;
-        const approval = approveBlocks(keys, client, blocks, restart.challenge);
+        const approval = approveBlocks(keys, client, blocks, {
+          epoch,
+          challenge: restart.challenge,
+        });
         return restart.keeper.signIfApproved(blocks, [approval]);
       },
       async append(blocks) {
-        const why = restart.append(blocks);
+        const why = await restart.append(blocks);
         if (why !== undefined) throw new Error(why);
       },
     };

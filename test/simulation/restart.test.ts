@@ -203,10 +203,12 @@ t.test('restart: an orderer signs only what the administrator has approved for i
   const stopped = await administrator.findStoppedChannel();
   const { kept } = await administrator.during(planRestart(stopped, firstPlan));
   const { keeper, challenge } = scenario.orderers[0]!.epochs!.restart;
+  const scope = { epoch: stopped.config.hash, challenge };
   for (const approval of [
-    approveBlocks(keys, signers[0]!, kept, challenge),
-    approveBlocks(keys, client, kept, earlier.challenge),
-    approveBlocks(keys, client, [], challenge),
+    approveBlocks(keys, signers[0]!, kept, scope),
+    approveBlocks(keys, client, kept, { ...scope, challenge: earlier.challenge }),
+    approveBlocks(keys, client, kept, { ...scope, epoch: new Uint8Array(32) }),
+    approveBlocks(keys, client, [], scope),
   ]) {
     const verdict = await administrator.during(keeper.signIfApproved(kept, [approval]));
     t.match(verdict, { why: /0 administrators/, signatures: { length: 0 } });
