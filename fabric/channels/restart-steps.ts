@@ -5,7 +5,6 @@
 import type { CounterJson } from '../../api/json-types.ts';
 import type { CounterEntry } from '../../ledger/counters.ts';
 import type { FaultModel } from '../../ledger/fault-model.ts';
-import { whenDurable } from '../../ledger/store/when-durable.ts';
 import { toHex } from '../../ledger/text.ts';
 import { counterStatus, hasCounter } from '../../orderer/api-adapter/counter-status.ts';
 import type { ApiDependencies } from '../../orderer/api-adapter/dependencies.ts';
@@ -49,9 +48,7 @@ export const createRestartSteps = ({ epochs, store }: Dependencies) => ({
     epochs.restart.sign(block.length > 0 ? block : undefined, counters),
   /** Appends certified blocks: those that only peers or journals have kept, or the restart block. */
   async appendBlocks(blocks: readonly Uint8Array[]) {
-    const why = epochs.restart.append(blocks);
-    await whenDurable(store);
-    return why ?? describe({ epochs, store });
+    return (await epochs.restart.append(blocks)) ?? describe({ epochs, store });
   },
 });
 

@@ -61,6 +61,7 @@ export class Admission {
     const getChain = (): ChainLookup => this.#dependencies.chain;
     this.#chainView = {
       height: () => getChain().height(),
+      namesDecisions: () => getChain().namesDecisions(),
       get recentEnvelopeIds() {
         return getChain().recentEnvelopeIds;
       },
@@ -229,14 +230,19 @@ export class Admission {
     }
     submission.scanned?.release();
     if (result.rejectedCount > 0) this.#explainRejections(result);
-    if (options.wait === 'admitted') {
-      resolve(result);
-      return;
-    }
+    if (options.wait === 'admitted') resolve(result);
+    else this.#waitFor(options, submission, result);
+  }
+
+  #waitFor(options: SubmitOptions, submission: Submission, result: SubmissionResult): void {
+    const { resolve, reject } = submission;
     const batches = result.pendingBatches();
     this.#waits.add(batches, options, (isComplete) => {
       result.isComplete = isComplete;
-      if (batches.some(mayRejectLate)) this.#rejectLate(submission, result).then(resolve, reject);
+      if (isComplete && options.wait === 'decided' && !this.#chainView.namesDecisions())
+        this.#waitFor({ ...options, wait: 'certified' }, submission, result);
+      else if (batches.some(mayRejectLate))
+        this.#rejectLate(submission, result).then(resolve, reject);
       else resolve(result);
     });
   }

@@ -10,6 +10,11 @@ import type { Place } from '../../ledger/types.ts';
 export interface ChainView {
   /** Number of certified blocks. */
   height(): number;
+  /**
+   * False while this orderer does not vote. An operator's restart takes its journal for final then, and would give
+   * a place away that it learns of later (`restart/restart-plan.ts`). So it names only certified places.
+   */
+  namesDecisions(): boolean;
   /** Envelope IDs in the duplicate window → (block, index). */
   readonly recentEnvelopeIds: EnvelopeIdTable;
 }

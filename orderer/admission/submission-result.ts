@@ -218,8 +218,10 @@ export class SubmissionResult {
     let place = exception !== undefined && 'place' in exception ? exception.place : undefined;
     if (pending?.progress !== 'admitted' && exception?.kind !== 'unconfirmed')
       place ??= findPlace(this.#chain.recentEnvelopeIds, itemId);
-    if (place === undefined) return { kind: 'admitted', id, duplicate, status: 'admitted', place };
-    const status = place.block < this.#chain.height() ? 'certified' : 'decided';
+    const status =
+      place !== undefined && place.block < this.#chain.height() ? 'certified' : 'decided';
+    if (place === undefined || (status === 'decided' && !this.#chain.namesDecisions()))
+      return { kind: 'admitted', id, duplicate, status: 'admitted', place: undefined };
     return status === 'certified' && pending?.block?.number === place.block
       ? { kind: 'admitted', id, duplicate, status, place, block: pending.block }
       : { kind: 'admitted', id, duplicate, status, place };

@@ -45,7 +45,7 @@ export function createAdministration(
         counter: counterStatus(epochs),
       };
     },
-    restart: async (block, approval) =>
+    restart: (block, approval) =>
       approval === undefined
         ? epochs.restart.append([block])
         : epochs.restart.announce(block, approval),

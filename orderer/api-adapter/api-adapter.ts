@@ -227,7 +227,7 @@ export class ChannelApi implements MirroredPort {
     const isRecent = this.#activeChannel.duplicates.find(envelopeId) !== undefined;
     const stored = isRecent ? undefined : await store.transaction(envelopeId);
     if (stored !== undefined) return { status: 'certified', place: stored };
-    const { duplicates, pool, certifiedHeight } = this.#activeChannel;
+    const { duplicates, pool, certifiedHeight, consensus } = this.#activeChannel;
     const recent = duplicates.find(envelopeId);
     if (recent === undefined) {
       if (pool.pendingEnvelopeIds.find(envelopeId)) return { status: 'admitted', place: undefined };
@@ -239,7 +239,11 @@ export class ChannelApi implements MirroredPort {
     const place = { block: recent.high, index: recent.low };
     if (place.block < certifiedHeight) return { status: 'certified', place };
     // Before the start, this orderer may have answered that the block is certified.
-    return epochs.backlog.isStarting ? undefined : { status: 'decided', place };
+    if (epochs.backlog.isStarting) return undefined;
+    // As `namesDecisions` in `admission/chain-lookup.ts`.
+    return consensus.recovering
+      ? { status: 'admitted', place: undefined }
+      : { status: 'decided', place };
   }
 
   writersAt(number: number): 'listed' | 'anyone' {

@@ -204,6 +204,7 @@ export class Stages {
         fixedFilters: () => store.fixedFilters(),
         transaction: (envelopeId) => store.transaction(envelopeId),
         height: () => this.blocks.certification.certifiedHeight,
+        namesDecisions: () => !this.consensus.recovering,
         storedHeight: () => store.height,
         envelopes: (block, timeoutMs) => this.deliver.envelopes(block, timeoutMs),
       },

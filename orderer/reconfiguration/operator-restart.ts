@@ -161,9 +161,16 @@ export class OperatorRestart {
 
   /**
    * The second round: verifies and appends the next blocks of the chain. Those that the ledger has are
-   * compared and skipped. Returns the first error.
+   * compared and skipped. Resolves to the first error, and only when the blocks are durable: the administrator
+   * then forgets the restart block, and would sign another one if a power cut took this one back.
    */
-  append(blocks: readonly Uint8Array[]): string | undefined {
+  async append(blocks: readonly Uint8Array[]): Promise<string | undefined> {
+    const error = this.#appendAll(blocks);
+    await whenDurable(this.#dependencies.store);
+    return error;
+  }
+
+  #appendAll(blocks: readonly Uint8Array[]): string | undefined {
     const { crypto, store } = this.#dependencies;
     const channel = this.#dependencies.channel();
     for (const bytes of blocks) {

@@ -129,7 +129,7 @@ for (const model of ['crash', 'hybrid'] as const) {
       (model === 'hybrid' && { consenters: network.withPresentCounters() }) || {},
     );
     for (const self of all) t.equal(await announce(self, block), undefined);
-    t.equal(at(0).epochs.restart.append([block]), undefined);
+    t.equal(await at(0).epochs.restart.append([block]), undefined);
     await network.whenReady(...all);
     t.equal(at(0).channel.config.sequence, 1);
     for (const self of [0, 2]) t.notOk(cluster.sockets[self]!.calls.includes('renew'));

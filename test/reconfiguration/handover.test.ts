@@ -26,7 +26,7 @@ t.test('handover: an epoch does not end before it has started', async (t) => {
     }),
   });
   for (const block of chain.blocks.slice(1)) {
-    epochs.restart.append([block]);
+    void epochs.restart.append([block]);
     await tick(20);
   }
   starting[0]!();

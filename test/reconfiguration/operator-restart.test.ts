@@ -15,7 +15,7 @@ t.test('operator restart: an announcement ends when another block takes its numb
     const approval = approveRestart(crypto, administrator.signer, block, restart.challenge);
     t.equal(await restart.announce(block, approval), undefined);
     t.ok(restart.isAnnounced);
-    t.equal(restart.append([appended]), undefined);
+    t.equal(await restart.append([appended]), undefined);
     t.equal(restart.isAnnounced, appended === block);
   }
 });

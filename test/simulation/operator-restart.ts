@@ -161,7 +161,7 @@ export class SimulatedAdministrator {
           await restart.announce(block, approveRestart(keys, client, block, restart.challenge)),
         );
       },
-      append: async (block) => throwRefusal(restart.append([block])),
+      append: async (block) => throwRefusal(await restart.append([block])),
     };
   }
 }

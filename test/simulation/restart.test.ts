@@ -386,6 +386,26 @@ for (const faultModel of ['byzantine', 'hybrid'] as const) {
   }
 }
 
+t.test('restart: the block is durable when the administrator forgets it', async (t) => {
+  const { scenario, administrator, killAllAndKeep } = await start('byzantine');
+  killAllAndKeep(0);
+  await administrator.restart();
+  for (const { channel } of scenario.orderers) t.equal(channel!.services.store.durableHeight, 3);
+});
+
+t.test(
+  'restart: an orderer that has stopped to vote names no place that is only decided',
+  async (t) => {
+    const { scenario, administrator } = await start('byzantine');
+    scenario.orderers[3]!.isAbstaining = true;
+    const { admission } = scenario.channelOf(3);
+    const list = encodeList([scenario.clients.createEnvelope()]);
+    const submitted = admission.submit(list, { wait: 'decided', timeoutMs: 60_000 });
+    scenario.channelOf(3).abstain();
+    t.match((await administrator.during(submitted))?.item(0), { status: 'certified' });
+  },
+);
+
 t.test('restart: stops if an orderer says again and again that it still votes', async (t) => {
   const { administrator, killAllAndKeep } = await start('byzantine');
   killAllAndKeep(0);
