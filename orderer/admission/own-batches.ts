@@ -23,6 +23,8 @@ export type OwnBatchesOptions = {
   readonly isBatchHeld?: ((batch: PendingBatch) => boolean) | undefined;
   /** Own batches that may be sealed and not decided. */
   readonly undecidedBatchesMax: number;
+  /** The highest number of this incarnation that has taken effect. */
+  readonly highestEffective: () => number;
 };
 
 type CreateBatch = (
@@ -98,6 +100,8 @@ export class OwnBatches {
 
   /** Seals and broadcasts the open batch. False if too many own batches are undecided. */
   sealOpenBatch(): boolean {
+    // After the loss of its disk, an orderer can get an incarnation that it has had before (`recovery/incarnation.ts`).
+    this.#nextNumber = Math.max(this.#nextNumber, this.#options.highestEffective() + 1);
     const oldest = this.#pool.oldestUndecided ?? this.#nextNumber;
     if (this.#nextNumber - oldest >= this.#options.undecidedBatchesMax) return false;
     const batch = this.#createBatch(
@@ -149,15 +153,6 @@ export class OwnBatches {
       this.#pool.release(pending);
       return { pending, list };
     });
-  }
-
-  /**
-   * These batches can never take effect. For an own batch that means that its ID took effect
-   * before: a primary has referenced it again, or this orderer has used the ID twice.
-   */
-  onWithdrawn(references: readonly Reference[]): void {
-    for (const pending of this.#pendingBatches(references))
-      if (pending.progress === 'admitted') this.#pool.release(pending);
   }
 
   /** An own config was decided, and is invalid at its place in the order. */

@@ -1,6 +1,6 @@
 /**
  * Submits envelopes again that were admitted and are in no block: those of an earlier config, which the config
- * in force must validate, and those of a stale batch (`blocks/stale-batches.ts`). Clients that wait for the old
+ * in force must validate, and those of a batch that is stale (`blocks/stale-batches.ts`) or obsolete. Clients that wait for the old
  * batch get the result of the new ones.
  */
 import type { RejectionCode } from '../../api/json-types.ts';

@@ -69,8 +69,12 @@ export class ChannelState {
 
   /** True if a batch with this number would take effect if it were ordered next. */
   canTakeEffectNext(batch: BatchNumber): boolean {
-    const highestNumber = this.#incarnationOf(batch)?.highestNumber ?? 0;
-    return batch.number <= highestNumber + this.#window && this.canTakeEffect(batch);
+    return batch.number <= this.highestNumberOf(batch) + this.#window && this.canTakeEffect(batch);
+  }
+
+  /** Of the batches of this incarnation that have taken effect; 0 if there are none. */
+  highestNumberOf(incarnation: Omit<BatchNumber, 'number'>): number {
+    return this.#incarnationOf(incarnation)?.highestNumber ?? 0;
   }
 
   #hasTakenEffect({ effectiveBits }: IncarnationState, number: number): boolean {
@@ -115,7 +119,10 @@ export class ChannelState {
   }
 
   /** Undefined if the batch is of an incarnation that is new, or older than the two newest. */
-  #incarnationOf({ origin, incarnation }: BatchNumber): IncarnationState | undefined {
+  #incarnationOf({
+    origin,
+    incarnation,
+  }: Omit<BatchNumber, 'number'>): IncarnationState | undefined {
     for (const state of this.#origins[origin] as OriginState)
       if (state.incarnation === incarnation) return state;
     return undefined;

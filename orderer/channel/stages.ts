@@ -130,8 +130,14 @@ export class Stages {
       onBatchDue: () => port.scheduleTurn(),
       onProposalDue: () => this.#onProposalDue(),
     });
+    const own = { origin: options.self, incarnation: options.incarnation };
     this.ownBatches = new OwnBatches(
-      { ...options, ...settings, undecidedBatchesMax: settings.window / 2 },
+      {
+        ...options,
+        ...settings,
+        undecidedBatchesMax: settings.window / 2,
+        highestEffective: () => this.blocks.state.highestNumberOf(own),
+      },
       this.pool,
       this.gathering,
       (...unsealed) => this.sealer.encode(...unsealed),
@@ -351,20 +357,20 @@ export class Stages {
 
   #onAssembled(assembled: AssembledSequence): AwaitedStages {
     const { sequence, height, tip, state, effective, rejection, isEpochEnd } = assembled;
-    if (assembled.stale.length > 0)
-      this.admission.resubmitter.add(this.ownBatches.takeBack(assembled.stale));
+    if (rejection !== undefined) this.ownBatches.onRejected(assembled.obsolete, rejection);
+    const obsolete = this.payload.life.onOrdered(assembled);
+    // Own batches are found by their numbers. So an obsolete one must be gone before another with its number counts.
+    for (const withoutEffect of [assembled.stale, obsolete])
+      if (withoutEffect.length > 0)
+        this.admission.resubmitter.add(this.ownBatches.takeBack(withoutEffect));
     if (state !== '') this.journalCompactor.appendState(sequence);
     const awaited = this.ownBatches.onDecided(effective, assembled.hasDuplicates, assembled.block);
-    if (rejection !== undefined) this.ownBatches.onRejected(assembled.obsolete, rejection);
     if (this.carriers.isBusy)
       for (const { digest } of effective.filter((each) => !assembled.stale.includes(each)))
         this.carriers.onDecided(this.payload.get(digest)!);
     // A batch that is stored here and was proposed without effect is in both lists.
-    const dropped = assembled.obsolete.concat(this.payload.life.onOrdered(effective, sequence));
-    if (dropped.length > 0) {
-      this.ownBatches.onWithdrawn(dropped);
-      this.#batchTimer.onDropped(dropped);
-    }
+    const dropped = assembled.obsolete.concat(obsolete);
+    if (dropped.length > 0) this.#batchTimer.onDropped(dropped);
     if (isEpochEnd) this.epochHandover.schedule(height - 1);
     this.#dependencies.metrics.count('sequences');
     this.replica.input({

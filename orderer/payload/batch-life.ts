@@ -40,6 +40,13 @@ import { type BatchState, type BatchStore, isUnordered, type StoredBatch } from 
 import { BatchVerifier, type Verdict } from './batch-verifier.ts';
 import type { PayloadDependencies, PayloadOptions } from './port.ts';
 
+/** The batches that a decided sequence names: those that take effect, and the others. */
+type OrderedSequence = {
+  readonly sequence: number;
+  readonly effective: readonly Reference[];
+  readonly obsolete: readonly Reference[];
+};
+
 /** A valid batch is late after this many ticks. */
 const lateTicks = 4;
 
@@ -88,10 +95,12 @@ export class BatchLife {
     else if (stored.state === 'valid' || stored.state === 'ready') this.#allowVotes(stored);
   }
 
-  /** These batches took effect in this sequence. Returns the others that have become obsolete by it. */
-  onOrdered(effective: readonly Reference[], sequence: number): Reference[] {
+  /** Returns the stored batches that have become obsolete by this sequence. */
+  onOrdered({ sequence, effective, obsolete: named }: OrderedSequence): Reference[] {
     for (const { digest } of effective) this.#enter(this.#store.get(digest)!, 'ordered');
-    return this.#endObsolete(this.#store.unordered, sequence);
+    return this.#endObsolete(this.#store.unordered, sequence, ({ digest }) =>
+      named.some((each) => each.digest === digest),
+    );
   }
 
   /** The block with these batches is in the ledger. */
@@ -105,7 +114,7 @@ export class BatchLife {
   /** A state transfer has skipped the sequences up to this one. Returns the batches that are obsolete now. */
   onStateTransfer(sequence: number): Reference[] {
     const unsettled = [...this.#store.all].filter(({ endSequence }) => endSequence === 0);
-    return this.#endObsolete(unsettled, sequence);
+    return this.#endObsolete(unsettled, sequence, () => true);
   }
 
   /** A checkpoint is stable. The journal is about to drop the batches that it keeps for lower sequences. */
@@ -196,12 +205,25 @@ export class BatchLife {
     } else if (verdict === 'left-to-the-block' && stored.isNeeded) this.#allowVotes(stored);
   }
 
-  #endObsolete(batches: Iterable<StoredBatch>, sequence: number): Reference[] {
+  /**
+   * An obsolete batch is kept for peers that lag. But it leaves the account of the replica that has offered it,
+   * or a faulty origin could fill that. Then it is kept only if a proposal names it, which the window bounds.
+   */
+  #endObsolete(
+    batches: Iterable<StoredBatch>,
+    sequence: number,
+    mayBeInDecision: (reference: Reference) => boolean,
+  ): Reference[] {
+    const { port } = this.#dependencies;
     const obsolete: Reference[] = [];
     for (const stored of batches) {
-      if (this.#dependencies.port.canTakeEffect(stored.batch.reference)) continue;
+      const { reference } = stored.batch;
+      if (port.canTakeEffect(reference)) continue;
       this.#enter(stored, 'obsolete', sequence);
-      obsolete.push(stored.batch.reference);
+      obsolete.push(reference);
+      if (!this.#store.moveToOriginAccount(stored)) continue;
+      const isNamed = stored.isNeeded || port.isProposed(reference) || mayBeInDecision(reference);
+      if (!isNamed) this.#delete(stored);
     }
     return obsolete;
   }
@@ -225,20 +247,26 @@ export class BatchLife {
     this.#dependencies.port.onVotable(batch.reference, batch.isConfig ? 'config' : 'batches');
   }
 
-  /**
-   * Batches can share a register, for example those of two incarnations. The one that is proposed first gets it,
-   * and the next one when that has been ordered.
-   */
-  #attest({ batch: { reference }, state }: StoredBatch): void {
+  /** Batches can share a register, for example those of two incarnations. One gets it when the other has been ordered. */
+  #attest(stored: StoredBatch): void {
     const { port } = this.#dependencies;
+    const { state, batch } = stored;
+    const { reference } = batch;
     if (isUnordered(state) && !port.canTakeEffectNext(reference)) return;
     const current = this.#attestations.inRegister(this.#options.self, reference);
     if (current?.digest === reference.digest) return;
     const isTaken = current !== undefined && port.canTakeEffect(current);
-    if (isTaken && !(isUnordered(state) && comesBefore(reference, current))) return;
+    if (isTaken && !this.#goesFirst(stored, current)) return;
     const { origin, incarnation, number, digest } = reference;
     const attestation = { kind: 'attest', origin, incarnation, number, digest } as const;
     this.#attestations.add(this.#options.self, attestation);
     port.attest(attestation);
+  }
+
+  /** A ready batch goes first, because the primary is blamed for it. Otherwise the one that would be proposed first. */
+  #goesFirst({ state, batch }: StoredBatch, other: Attestation): boolean {
+    const isOtherReady = this.#store.get(other.digest)?.state === 'ready';
+    if (isOtherReady !== (state === 'ready')) return !isOtherReady;
+    return isUnordered(state) && comesBefore(batch.reference, other);
   }
 }

@@ -25,7 +25,7 @@ export type BatchState =
 
 export type StoredBatch = {
   readonly batch: Batch;
-  readonly account: Account;
+  account: Account;
   state: BatchState;
   /** Ticks since the batch entered its state. */
   stateTicks: number;
@@ -132,6 +132,16 @@ export class BatchStore {
     if (state !== 'settled') return;
     this.#settled.push(stored);
     this.#deleteOldestSettled(endSequence);
+  }
+
+  /** False if the batch counts against that account already. */
+  moveToOriginAccount(stored: StoredBatch): boolean {
+    const account = this.originAccounts[stored.batch.reference.origin]!;
+    if (stored.account === account) return false;
+    this.#count(stored, -1);
+    stored.account = account;
+    this.#count(stored, 1);
+    return true;
   }
 
   /** Adds the batch to the sums of its state, or takes it out of them. */

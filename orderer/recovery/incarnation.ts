@@ -4,7 +4,8 @@
  * - It holds the incarnation number: each start has a higher one. It is part of the batch IDs, so
  *   that no ID is used twice (protocol.md §3), and is durable before the first batch is sealed. It
  *   is the current time in seconds, or one more than the last number if that is higher. So a number
- *   is not repeated even if the file is lost, or restored from a backup.
+ *   is not repeated even if the file is lost, or restored from a backup, unless that follows within a second or two
+ *   of other starts, or the clock is set back.
  * - It holds the time of its own creation. In a copy of the folder, the file has another one. A copy
  *   may lack votes that were sent later, and must not vote (protocol.md §9).
  * - It names the start of the machine. After another one, the disk may be a restored snapshot.

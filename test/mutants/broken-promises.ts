@@ -81,7 +81,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
     fault: 'P5',
     bug: 'cannot offer a batch whose register has held one of a later incarnation',
     file: 'orderer/payload/batch-life',
-    was: 'isTaken && !(isUnordered(state) && comesBefore(reference, current))',
+    was: 'isTaken && !this.#goesFirst(stored, current)',
     becomes:
       'current !== undefined && (reference.incarnation - current.incarnation || reference.number - current.number) <= 0',
     tests: ['payload/batch-life'],
@@ -107,7 +107,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
     becomes:
       "port.ban(received.reference.origin, 'inadmissible-batch'); if (!mayHaveUnsigned(this.#options))",
     tests: ['payload/batch-receiver'],
-    search: { faultModel: 'byzantine', seeds: [771] },
+    search: { faultModel: 'byzantine', seeds: [111] },
   },
   {
     id: 'M300',

@@ -85,6 +85,38 @@ t.test('batch life: a late batch is offered, unless the primary has proposed it'
   t.strictSame(attested, [waiting.digest, inProposal.digest]);
 });
 
+t.test('batch life: a batch that is not ready takes no register from a ready one', async (t) => {
+  const { payload, push, tick, ready, attested } = createReplica({ n: 7, getVerdict: () => 1 });
+  const later = push({ origin: 0, incarnation: 9 });
+  for (const attester of [2, 3]) payload.onAttestation(attester, later.attestation);
+  await nextTurn();
+  tick(5);
+  push({ origin: 0, incarnation: 5 });
+  await nextTurn();
+  tick(5);
+  t.strictSame({ ready, attested }, { ready: [later.digest], attested: [later.digest] });
+});
+
+t.test('batch life: obsolete batches do not fill the account of their offerer', async (t) => {
+  const { payload, push, respond, order, tick, ready, proposed } = createReplica({
+    verify: 'none',
+  });
+  // These fill the account of the origin.
+  for (let number = 101; number <= 116; number++) push({ number });
+  for (let number = 1; number <= 8; number++) {
+    const offered = createBatch({ number });
+    payload.onAttestation(2, offered.attestation);
+    tick(3);
+    respond(2, offered);
+    t.equal(ready.at(-1), offered.digest);
+    const isProposed = number % 2 === 0;
+    if (isProposed) proposed.add(offered.digest);
+    const { reference } = push({ origin: 0, number });
+    t.strictSame(order(number, reference), [offered.reference]);
+    t.equal(payload.get(offered.digest) !== undefined, isProposed, 'kept only for a proposal');
+  }
+});
+
 t.test('batch life: a batch that is not valid here is never attested (M18)', async (t) => {
   const { payload, push, tick, attested, votable } = createReplica();
   const { reference } = push();

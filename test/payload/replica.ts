@@ -156,7 +156,7 @@ export function createReplica({
   /** Gives these batches effect in a sequence. Returns the batches that become obsolete. */
   function order(sequence: number, ...references: Reference[]): Reference[] {
     for (const { number } of references) effective.add(number);
-    return payload.life.onOrdered(references, sequence);
+    return payload.life.onOrdered({ sequence, effective: references, obsolete: [] });
   }
   const receiversOf = (kind: number): number[] =>
     frames.filter((frame) => frame.kind === kind).map(({ to }) => to);
