@@ -9,7 +9,15 @@ export type PrimaryCheckerOptions = {
   reportViolation(problem: string): void;
 };
 
-/** A primary proposes nothing while it checks its history after a start. The view change may end this much later. */
+/** What an orderer is doing at one of its ticks. */
+type Observation = {
+  readonly primary: number;
+  /** It checks its history after a start, and does not vote yet. */
+  readonly isStarting: boolean;
+  readonly hasLeftView: boolean;
+};
+
+/** A view that is left this soon after the start of an orderer may have lacked its votes. */
 const startGraceMs = 300;
 
 export class PrimaryChecker {
@@ -18,26 +26,26 @@ export class PrimaryChecker {
   readonly #options: PrimaryCheckerOptions;
   /** By orderer. */
   readonly #primaries: number[] = [];
-  readonly #startingUntilMs: number[] = [];
+  #startingUntilMs = -Infinity;
+  #wasViewLeftAtStart = false;
 
   constructor(options: PrimaryCheckerOptions) {
     this.#options = options;
   }
 
-  /** Call at each tick of an orderer that has not begun to vote since its start. */
-  onStarting(ordererId: number, nowMs: number): void {
-    this.#startingUntilMs[ordererId] = nowMs;
-  }
-
-  /** Call at each tick of an orderer. */
-  onPrimary(ordererId: number, primary: number, nowMs: number): void {
+  onTick(
+    ordererId: number,
+    { primary, isStarting, hasLeftView }: Observation,
+    nowMs: number,
+  ): void {
     const { areLiarsTheOnlyFault, isFaulty, reportViolation } = this.#options;
     if (isFaulty(ordererId)) return;
     const previous = this.#primaries[ordererId] ?? primary;
     this.#primaries[ordererId] = primary;
-    const isExcused =
-      this.faultyPrimaryUntilMs !== undefined ||
-      nowMs < (this.#startingUntilMs[previous] ?? -Infinity) + startGraceMs;
+    if (isStarting) this.#startingUntilMs = nowMs;
+    if (nowMs < this.#startingUntilMs + startGraceMs)
+      this.#wasViewLeftAtStart ||= hasLeftView || previous !== primary;
+    const isExcused = this.#wasViewLeftAtStart || this.faultyPrimaryUntilMs !== undefined;
     if (previous !== primary && areLiarsTheOnlyFault && !isExcused)
       reportViolation(`orderer ${ordererId}: the correct primary ${previous} was replaced`);
     if (isFaulty(primary)) this.faultyPrimaryUntilMs = nowMs;

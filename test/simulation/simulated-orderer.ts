@@ -374,8 +374,15 @@ export class SimulatedOrderer {
     const { config, consensus, conflict } = channel;
     const primary = config.consenters[consensus.primary];
     const { primaryChecker, eventQueue } = this.#cluster;
-    if (consensus.isAwaitingPeerHistory) primaryChecker.onStarting(this.id, eventQueue.now);
-    if (primary !== undefined) primaryChecker.onPrimary(this.id, primary.id - 1, eventQueue.now);
+    const { isAwaitingPeerHistory: isStarting, requestedView, view } = consensus;
+    if (primary !== undefined) {
+      const observation = {
+        primary: primary.id - 1,
+        isStarting,
+        hasLeftView: requestedView > view,
+      };
+      primaryChecker.onTick(this.id, observation, eventQueue.now);
+    }
     if (conflict !== undefined && this.isCorrect)
       this.#cluster.addFailure(
         `orderer ${this.id} reports conflicting chains at block ${conflict}`,
