@@ -154,15 +154,15 @@ t.test('operator restart: running orderers vote again after two rounds', async (
     t.equal(await restartOf(self).announce(block, approve(self, block)), undefined);
   t.notOk(cluster.orderers.some(isVoting), 'the intact orderers have left the old epoch, too');
   // The others fetch the block from this one.
-  t.equal(restartOf(0).append([newest, block]), undefined);
+  t.equal(await restartOf(0).append([newest, block]), undefined);
   await until(() => cluster.orderers.every(isVoting));
-  t.equal(restartOf(1).append([block]), undefined, 'a block that it has is no error');
+  t.equal(await restartOf(1).append([block]), undefined, 'a block that it has is no error');
   const { channel } = cluster.orderers[3]!;
   t.match((await channel.admission.submit(cluster.list('after'), certified))?.item(0), {
     status: 'certified',
     place: { block: 3 },
   });
-  t.match(restartOf(1).append([early]), /another block 1/);
+  t.match(await restartOf(1).append([early]), /another block 1/);
 });
 
 t.test('amnesia recovery: a request of an earlier process does not count (H4)', async (t) => {
