@@ -236,16 +236,18 @@ export class Adversary {
     const shared = index === 'flood' ? 'every' : 'some';
     const companions = forgeries.companionsOf(forged, this.#context, shared);
     for (const { kind, wire, note } of [forged, ...companions]) {
-      if (index !== 'flood') this.#remember(kind, wire!);
+      // A message can be converted to an answer of the API, which no transport carries.
+      if (wire === undefined) continue;
+      if (index !== 'flood') this.#remember(kind, wire);
       for (const to of receivers) {
         this.#forgedMessages++;
         this.#note(index, `forges ${kind} (${note}) for ${to}`);
-        setup.send(to, wire!);
+        setup.send(to, wire);
       }
       // Its own channel can then propose and serve the batch.
       const origin = (forged.fields['reference'] as Fields | undefined)?.['origin'];
-      if (wire === forged.wire && wire!.lane === 'payload' && origin === self && index !== 'flood')
-        this.#later(0, () => setup.receive(self, wire!));
+      if (wire === forged.wire && wire.lane === 'payload' && origin === self && index !== 'flood')
+        this.#later(0, () => setup.receive(self, wire));
     }
   }
 
