@@ -20,6 +20,7 @@ import { reachAll } from '../../orderer/restart/hand-over.ts';
 import { planRestart } from '../../orderer/restart/restart-plan.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { waitForCommonChain } from '../members/common-chain.ts';
+import { repeatUntil } from '../members/restart-block.ts';
 import { describePlan, lossFailure } from '../members/restart-losses.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress, waitOut } from '../terminal/progress.ts';
@@ -59,11 +60,13 @@ type Peer = { readonly chain: DeliverClient; readonly height: number };
 
 /** Maximum time without a new block while blocks are copied, and until the orderers are ready. */
 const timeoutMs = 60_000;
+/** After its start, and in the epoch of a kept config, an orderer refuses until it has heard that the others do not vote. */
+const refusalMs = 10_000;
 
 /** Returns a sentence about the result; undefined if the channel orders and needs no restart. */
 export async function restartChannel(options: RestartOptions): Promise<string | undefined> {
   const { channel, blockFile } = options;
-  let orderers = await waitForOrderers(options);
+  const orderers = await waitForOrderers(options);
   if (orderers === undefined) return undefined;
   const { quorum } = orderers[0]!.state;
   if (consentersAmong(orderers).length < quorum && blockFile === undefined) {
@@ -97,15 +100,20 @@ export async function restartChannel(options: RestartOptions): Promise<string | 
   } finally {
     for (const { chain } of peers) chain.close();
   }
-  for (let round = 0; ; round++) {
-    orderers = await waitForOrderers(options);
-    if (orderers === undefined) return undefined;
-    const { stopped, plan, text } = await planAt(options, orderers, round);
+  const takeStep = async (round: number) => {
+    const current = await waitForOrderers(options);
+    if (current === undefined) return { result: undefined };
+    const { stopped, plan, text } = await planAt(options, current, round);
     if (text !== '' && text !== shown) console.log(text);
+    shown = text;
     if (plan.next === 'stop') throw lossFailure(isPeerAhead || round > 0);
-    if (plan.next === 'restart') return signAndAppend(options, orderers);
+    if (plan.next === 'restart') return { result: await signAndAppend(options, current) };
     const nextStep = await keepBlocks(stopped, plan, blockFile);
-    if (nextStep !== undefined) return nextStep;
+    return nextStep === undefined ? undefined : { result: nextStep };
+  };
+  for (let round = 0; ; round++) {
+    const end = await repeatUntil(performance.now() + refusalMs, () => takeStep(round));
+    if (end !== undefined) return end.result;
   }
 }
 

@@ -197,7 +197,10 @@ export async function preferSigned(
 }
 
 /** Repeats an action that an orderer rejects. */
-export async function repeatUntil(deadlineMs: number, action: () => Promise<void>): Promise<void> {
+export async function repeatUntil<Result>(
+  deadlineMs: number,
+  action: () => Promise<Result>,
+): Promise<Result> {
   for (; ; await sleep(100)) {
     try {
       return await action();
