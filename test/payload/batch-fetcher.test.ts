@@ -133,12 +133,13 @@ t.test(
   },
 );
 
-t.test('batch fetcher: the request for a batch does not end with that of an alias', async (t) => {
+t.test('batch fetcher: a batch does not answer the request for its alias', async (t) => {
   for (const alias of [{ origin: 2 }, { incarnation: 2 }, { number: 2 }]) {
-    const { payload, respond, votable } = createReplica({ verify: 'none' });
-    const created = createBatch();
-    payload.fetch([{ ...created.reference, ...alias }], [0], false);
-    respond(0, created);
-    t.strictSame({ votable, isBusy: payload.isBusy }, { votable: [], isBusy: true });
+    const { payload, push, tick, asked, votable } = createReplica({ verify: 'none' });
+    const { reference, digest } = createBatch();
+    payload.fetch([{ ...reference, ...alias }], [0], false);
+    t.equal(push().digest, digest);
+    tick(3);
+    t.strictSame({ votable, asked: asked() }, { votable: [], asked: [0] });
   }
 });

@@ -148,6 +148,7 @@ t.test('upgrade: votes for an alias admit no unsigned copy', async (t) => {
   const { payload, respond } = createReplica(upgrade);
   const created = createBatch({ number: 5, ...unsigned });
   payload.fetch([{ ...created.reference, number: 1 }], [0], true);
+  payload.fetch([created.reference], [0], false);
   respond(0, created);
   t.equal(payload.get(created.digest), undefined);
 });
