@@ -17,8 +17,7 @@ const pureLedger = [
   'ledger',
   'ledger/config/',
   'ledger/fabric/',
-  'ledger/msp/',
-  'ledger/x509/',
+  'ledger/updates/',
   'ledger/verify/',
 ];
 
@@ -229,10 +228,12 @@ const layers: Readonly<Record<string, Rule>> = {
 
   'ledger/verify/': { imports: pureLedger, types: ['ledger/store/'] },
   'ledger/store/': { imports: ['ledger/', 'level', 'node:'] },
+  'ledger/updates/': { imports: [...pureLedger, 'ledger/crypto/'] },
+  'ledger/fabric/updates/': { imports: [...pureLedger, 'ledger/crypto/'] },
   'ledger/config/': { imports: [...pureLedger, 'ledger/crypto/'] },
   'ledger/fabric/': { imports: [...pureLedger, 'ledger/crypto/'] },
-  'ledger/msp/': { imports: [...pureLedger, 'ledger/crypto/'] },
-  'ledger/x509/': { imports: ['ledger', 'ledger/crypto/'] },
+  'ledger/fabric/msp/': { imports: [...pureLedger, 'ledger/crypto/'] },
+  'ledger/fabric/x509/': { imports: ['ledger', 'ledger/crypto/'] },
   'ledger/io/': { imports: ['ledger/bulk/', 'node:'] },
   'ledger/crypto/': {
     imports: ['ledger', 'ledger/bulk/', '@noble/', 'node:crypto', 'node:module'],

@@ -1,8 +1,8 @@
 /** `verbatim network settings`: shows and changes the settings of the channel. */
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { type ChannelSettings, defaultSettings } from '../../ledger/config/settings.ts';
-import type { ConfigChange } from '../../ledger/config/update.ts';
 import { faultModelNames } from '../../ledger/fault-model.ts';
+import type { ConfigChange } from '../../ledger/updates/update.ts';
 import {
   type Administration,
   accessTo,

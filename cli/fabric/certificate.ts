@@ -8,7 +8,7 @@ import { isIP } from 'node:net';
 import * as x509 from '@peculiar/x509';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readCertificate } from '../../ledger/fabric/certificates.ts';
-import { withLowS } from '../../ledger/x509/low-s.ts';
+import { withLowS } from '../../ledger/fabric/x509/low-s.ts';
 
 /** A certificate with its private key, both in PEM. */
 export type KeyPair = { readonly certificate: string; readonly privateKey: string };

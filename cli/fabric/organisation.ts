@@ -9,7 +9,7 @@
  */
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { type NodeRole, nodeRoles, roleKey } from '../../ledger/msp/msp-config.ts';
+import { type NodeRole, nodeRoles, roleKey } from '../../ledger/fabric/msp/msp-config.ts';
 import type { KeyPair } from './certificate.ts';
 
 export type Organisation = {

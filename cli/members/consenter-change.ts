@@ -2,10 +2,10 @@
 import type { HeaderJson } from '../../api/json-types.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
-import type { ConfigChange } from '../../ledger/config/update.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import type { ConfigChange } from '../../ledger/updates/update.ts';
 import { accessTo, type Survey } from '../channel/administration.ts';
 import { type CreateChange, changeConfig, checkChange } from '../channel/config-change.ts';
 import { hasSameKey } from '../channel/counters.ts';

@@ -3,12 +3,12 @@
  * envelope with that config which this orderer signs.
  */
 import { randomBytes } from 'node:crypto';
-import { findWrappedHazard } from '../../ledger/config/proposed-update.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { carryCounters } from '../../ledger/fabric/counters-in-force.ts';
 import { proposeUpdate, wrapConfig } from '../../ledger/fabric/update.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import { findWrappedHazard } from '../../ledger/updates/proposed-update.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import type { LocalIdentity } from '../settings/local-msp.ts';
 import { type Channel, isLeaderless, isRaft, type OrderResult } from './channel.ts';

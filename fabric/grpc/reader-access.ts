@@ -1,6 +1,6 @@
 /** Decides whether the client of a Deliver request may read a channel, while the request lasts. */
 import { accessPolicy, type FabricConfig } from '../../ledger/fabric/config.ts';
-import type { SignedData } from '../../ledger/msp/msp.ts';
+import type { SignedData } from '../../ledger/fabric/msp/msp.ts';
 import { expirationMs } from '../channels/envelope-filters.ts';
 
 /** The check returns undefined if the client may read the next block, else the reason. */

@@ -1,11 +1,11 @@
 /** What the log says about the signer of a refused request, so that an operator can find its certificate. */
 
 import { nodeCertificates } from '../../ledger/crypto/node.ts';
-import { parsePem } from '../../ledger/msp/certificate-authorities.ts';
+import { parsePem } from '../../ledger/fabric/msp/certificate-authorities.ts';
+import { parseDeferringKey } from '../../ledger/fabric/x509/certificate.ts';
+import { describeCertificate } from '../../ledger/fabric/x509/description.ts';
 import { fromUtf8, getBytes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
-import { parseDeferringKey } from '../../ledger/x509/certificate.ts';
-import { describeCertificate } from '../../ledger/x509/description.ts';
 
 export type SignerDetails = Readonly<Record<string, string>>;
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { attempt } from '../../ledger/attempt.ts';
 import { identitySignerFromKey, nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
-import { readMsp } from '../../ledger/msp/msp.ts';
+import { readMsp } from '../../ledger/fabric/msp/msp.ts';
 import { inSetting, SettingsError } from '../../orderer/settings/settings-reader.ts';
 import { readMspFolder, readPemFiles } from './msp-folder.ts';
 

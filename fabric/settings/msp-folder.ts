@@ -3,9 +3,14 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { attempt } from '../../ledger/attempt.ts';
-import { nodeRoles, type OuIdentifier, roleField, roleKey } from '../../ledger/msp/msp-config.ts';
+import {
+  nodeRoles,
+  type OuIdentifier,
+  roleField,
+  roleKey,
+} from '../../ledger/fabric/msp/msp-config.ts';
+import { readPem } from '../../ledger/fabric/x509/pem.ts';
 import { encodeMessage } from '../../ledger/protobuf-messages.ts';
-import { readPem } from '../../ledger/x509/pem.ts';
 import { isSection, type Section } from '../../orderer/settings/parsers.ts';
 import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 import { readYaml } from './yaml-file.ts';

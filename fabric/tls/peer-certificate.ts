@@ -5,11 +5,11 @@
  */
 import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
 import { nodeCertificates } from '../../ledger/crypto/node.ts';
+import { parseDeferringKey, type X509Certificate } from '../../ledger/fabric/x509/certificate.ts';
+import { findChains, keyPurposes, signedByError } from '../../ledger/fabric/x509/chain.ts';
+import { describeCertificate } from '../../ledger/fabric/x509/description.ts';
+import { readPem } from '../../ledger/fabric/x509/pem.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import { parseDeferringKey, type X509Certificate } from '../../ledger/x509/certificate.ts';
-import { findChains, keyPurposes, signedByError } from '../../ledger/x509/chain.ts';
-import { describeCertificate } from '../../ledger/x509/description.ts';
-import { readPem } from '../../ledger/x509/pem.ts';
 
 /** Certificates that are read of those that the other side presents. */
 const presentedMax = 8;

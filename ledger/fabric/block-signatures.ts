@@ -6,12 +6,12 @@
 import { type Block, headerDer } from '../block.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { serializedIdentity } from '../envelope.ts';
-import type { SignedData } from '../msp/msp.ts';
 import { concat } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { hasConsenterIds } from './capabilities.ts';
 import { type FabricConfig, fabricConfigInUse } from './config.ts';
 import { ConfigError, inContext, Message } from './message.ts';
+import type { SignedData } from './msp/msp.ts';
 import { hasConsenterIdentities } from './raft.ts';
 
 export type PeerVersion = 'v2.5' | 'v3';

@@ -5,12 +5,12 @@
 
 import { serializedIdentity } from '../envelope.ts';
 import { type FaultModelName, faultModelOf } from '../fault-model.ts';
-import { principalKinds } from '../msp/principal.ts';
 import { empty, equalBytes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { type ConfigGroup, type Policy, policyTypes } from './config-tree.ts';
 import { encodeThreshold } from './encode-policy.ts';
 import { Message } from './message.ts';
+import { principalKinds } from './msp/principal.ts';
 import type { FabricConsenter } from './values.ts';
 
 /** The policy for these consenters, in the only form that Fabric accepts if the model is `byzantine`. */

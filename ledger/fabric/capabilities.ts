@@ -3,8 +3,8 @@
  * The config of the channel group, the orderers and the applications each list their own.
  */
 
-import type { MspLevel } from '../msp/msp.ts';
 import { parseMessage } from './message.ts';
+import type { MspLevel } from './msp/msp.ts';
 
 export type Capabilities = ReadonlySet<string>;
 

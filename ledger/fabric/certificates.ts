@@ -1,11 +1,11 @@
 /** Checks the certificates of consenters. */
 import type { CertificateCrypto, Crypto } from '../crypto-interface.ts';
-import type { Msp } from '../msp/msp.ts';
 import { toUtf8 } from '../protobuf.ts';
-import { parseCertificate, type X509Certificate } from '../x509/certificate.ts';
-import { findChains } from '../x509/chain.ts';
-import { readPem } from '../x509/pem.ts';
 import { ConfigError } from './message.ts';
+import type { Msp } from './msp/msp.ts';
+import { parseCertificate, type X509Certificate } from './x509/certificate.ts';
+import { findChains } from './x509/chain.ts';
+import { readPem } from './x509/pem.ts';
 
 /** Throws unless the text is a certificate in PEM. */
 export function readCertificate(crypto: Crypto, pem: string | Uint8Array): X509Certificate {

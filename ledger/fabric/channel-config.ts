@@ -3,7 +3,6 @@
  * applications. The errors are Fabric's.
  */
 import type { Crypto } from '../crypto-interface.ts';
-import type { Msp } from '../msp/msp.ts';
 import {
   type Capabilities,
   hasAccessControlLists,
@@ -14,6 +13,7 @@ import {
 import { type ConfigGroup, emptyGroup } from './config-tree.ts';
 import { formatDuration, readDuration } from './duration.ts';
 import { ConfigError, inContext } from './message.ts';
+import type { Msp } from './msp/msp.ts';
 import { MspReader } from './msps.ts';
 import {
   applicationOrganizationValues,

@@ -7,7 +7,6 @@ import type { CounterEntry } from '../counters.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { headerTypes } from '../envelope.ts';
 import type { FaultModel } from '../fault-model.ts';
-import { type Identity, MspManager, type SignedData } from '../msp/msp.ts';
 import { type Capabilities, capabilityError } from './capabilities.ts';
 import { type ChannelGroup, type OrdererConfig, readChannelGroup } from './channel-config.ts';
 import { type ConfigMap, channelNameError, mapConfig } from './config-map.ts';
@@ -16,6 +15,7 @@ import { readCountersInForce } from './counters-in-force.ts';
 import { openEnvelope, parseConfigEnvelope } from './envelopes.ts';
 import { readMembership } from './fault-model-policy.ts';
 import { ConfigError, inContext } from './message.ts';
+import { type Identity, MspManager, type SignedData } from './msp/msp.ts';
 import { GroupPolicies, Signers, validSigners } from './policies.ts';
 import type { FabricConsenter } from './values.ts';
 

@@ -1,6 +1,5 @@
 /** Encodes policies as Fabric's tools do. */
 
-import { mspRoles, principalKinds } from '../msp/principal.ts';
 import {
   bytesField,
   concat,
@@ -13,6 +12,7 @@ import {
 import { proto } from '../protobuf-fields.ts';
 import { encodeMessage } from '../protobuf-messages.ts';
 import { type Policy, policyTypes } from './config-tree.ts';
+import { mspRoles, principalKinds } from './msp/principal.ts';
 
 /** The SignaturePolicyEnvelope "at least n of these". `principals`: MSPRole or SerializedIdentity. */
 export function encodeThreshold(

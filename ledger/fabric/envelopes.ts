@@ -6,12 +6,12 @@
 
 import { headerTypeNames } from '../creator.ts';
 import { headerTypes } from '../envelope.ts';
-import type { SignedData } from '../msp/msp.ts';
 import { concat } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { layouts } from '../protobuf-layouts.ts';
 import { parseGroup } from './config-tree.ts';
 import { ConfigError, inContext, Message, parseMessage } from './message.ts';
+import type { SignedData } from './msp/msp.ts';
 
 type HeaderType = (typeof headerTypes)[keyof typeof headerTypes];
 

@@ -15,7 +15,7 @@ import {
   readFields,
   type ValueOf,
 } from '../protobuf-messages.ts';
-import { decodeUtf8 } from '../x509/text.ts';
+import { decodeUtf8 } from './x509/text.ts';
 
 /** An invalid config or config update. The message is Fabric's own, as clients see it. */
 export class ConfigError extends Error {}

@@ -5,9 +5,9 @@
 
 import { ByteCache } from '../byte-cache.ts';
 import type { Crypto } from '../crypto-interface.ts';
-import { type Msp, type MspLevel, readMsp } from '../msp/msp.ts';
 import { equalBytes, toUtf8 } from '../protobuf.ts';
 import { ConfigError, inContext, parseMessage } from './message.ts';
+import { type Msp, type MspLevel, readMsp } from './msp/msp.ts';
 
 type Definition = { readonly bytes: Uint8Array; readonly msp: Msp };
 

@@ -4,11 +4,11 @@
  */
 
 import type { Crypto } from '../crypto-interface.ts';
-import type { Identity, MspManager, SignedData } from '../msp/msp.ts';
 import { toHex } from '../text.ts';
 import { rootGroup } from './config-map.ts';
 import { type ConfigGroup, type Policy, policyTypes } from './config-tree.ts';
 import { ConfigError, inContext, isMalformed, parseMessage } from './message.ts';
+import type { Identity, MspManager, SignedData } from './msp/msp.ts';
 import { SignaturePolicy } from './signature-policy.ts';
 
 /** Different identities whose signatures are valid, and the verdicts of policies about them. */

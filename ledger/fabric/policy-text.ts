@@ -1,6 +1,7 @@
 /** Prints a policy as Go prints a common.Policy, for errors that clients compare or parse. */
-import { decodeUtf8 } from '../x509/text.ts';
+
 import type { Policy } from './config-tree.ts';
+import { decodeUtf8 } from './x509/text.ts';
 
 export function formatPolicy({ type, value }: Policy): string {
   const fields = [

@@ -8,11 +8,11 @@
  */
 
 import { attempt } from '../attempt.ts';
-import type { Identity, MspManager } from '../msp/msp.ts';
-import { principalKinds } from '../msp/principal.ts';
 import { empty, equalBytes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { ConfigError, Message } from './message.ts';
+import type { Identity, MspManager } from './msp/msp.ts';
+import { principalKinds } from './msp/principal.ts';
 
 type Rule =
   | { readonly kind: 'signedBy'; readonly principal: Principal }

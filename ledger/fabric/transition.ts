@@ -1,8 +1,9 @@
 /** Checks the parts of a channel config that must not change from one config to the next. */
-import type { Msp } from '../msp/msp.ts';
+
 import { hasConsenterIds, hasOrganizationEndpoints } from './capabilities.ts';
 import type { FabricConfig } from './config.ts';
 import { ConfigError } from './message.ts';
+import type { Msp } from './msp/msp.ts';
 
 /** Throws in Fabric's words if `next` cannot follow `current`. */
 export function checkTransition(current: FabricConfig, next: FabricConfig): void {

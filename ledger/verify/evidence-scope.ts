@@ -5,11 +5,11 @@
 
 import { parseBlock } from '../block.ts';
 import { type ChannelConfig, orderOf } from '../config/config.ts';
-import { configOf } from '../config/update.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { epochNamedBy } from '../epoch-nonce.ts';
 import { toUtf8 } from '../protobuf.ts';
 import { toHex } from '../text.ts';
+import { configOf } from '../updates/update.ts';
 
 /** The parts of a parsed statement (`evidence.ts`) that name its epoch. */
 type Statement = {

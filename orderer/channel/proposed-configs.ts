@@ -3,7 +3,7 @@ import type { NextConfig } from '../../ledger/config/config.ts';
 import {
   checkProposedUpdate,
   type ProposalRejection,
-} from '../../ledger/config/proposed-update.ts';
+} from '../../ledger/updates/proposed-update.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import {
   earlierConsentersMax,

@@ -29,8 +29,9 @@
  *
  * With workers, steps 2, 5, 6 and 11 of a large list each wait for a job (`orderer/jobs/jobs.ts`).
  */
-import { validateUpdate } from '../../ledger/config/update.ts';
+
 import type { NewBlock } from '../../ledger/store/store.ts';
+import { validateUpdate } from '../../ledger/updates/update.ts';
 import { Admission } from '../admission/admission.ts';
 import { CarrierWatch } from '../admission/carrier-watch.ts';
 import type { AdmissionDependencies } from '../admission/dependencies.ts';

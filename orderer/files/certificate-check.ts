@@ -6,10 +6,10 @@
 import { X509Certificate } from 'node:crypto';
 import { rootCertificates } from 'node:tls';
 import { nodeCertificates } from '../../ledger/crypto/node.ts';
-import { parseDeferringKey } from '../../ledger/x509/certificate.ts';
-import { keyPurposes } from '../../ledger/x509/chain.ts';
-import { type Extensions, noExtensions } from '../../ledger/x509/extensions.ts';
-import { findForbiddenName } from '../../ledger/x509/name-constraints.ts';
+import { parseDeferringKey } from '../../ledger/fabric/x509/certificate.ts';
+import { keyPurposes } from '../../ledger/fabric/x509/chain.ts';
+import { type Extensions, noExtensions } from '../../ledger/fabric/x509/extensions.ts';
+import { findForbiddenName } from '../../ledger/fabric/x509/name-constraints.ts';
 import { tryHandshake } from './trial-handshake.ts';
 import { findWeakKey, hasWeakSignature } from './weak-algorithms.ts';
 

@@ -13,10 +13,10 @@
  */
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
-import { restartRequest } from '../../ledger/config/update.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { fromHex, toHex } from '../../ledger/text.ts';
+import { restartRequest } from '../../ledger/updates/update.ts';
 import type { Channel } from '../channel/channel.ts';
 import type { Services } from '../services/services.ts';
 import type { EpochCounter } from './epoch-counter.ts';

@@ -17,24 +17,24 @@ import {
   parseRawDataBlock,
 } from '../../ledger/block.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
-import {
-  isSameRestart,
-  restartBlockError,
-  signRestartBlock,
-  unsignedRestartBlock,
-} from '../../ledger/config/fabric-restart-block.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import {
   isOperatorRestart,
   isRestartApproved,
   restartSignerSet,
 } from '../../ledger/config/operator-restart.ts';
-import { restartRequest } from '../../ledger/config/update.ts';
 import type { CounterEntry } from '../../ledger/counters.ts';
 import { countersOf } from '../../ledger/fabric/counters-in-force.ts';
+import {
+  isSameRestart,
+  restartBlockError,
+  signRestartBlock,
+  unsignedRestartBlock,
+} from '../../ledger/fabric/updates/restart-block.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';
+import { restartRequest } from '../../ledger/updates/update.ts';
 import { verifyBlocks } from '../../ledger/verify/verify-blocks.ts';
 import type { Channel } from '../channel/channel.ts';
 import type { Epoch } from '../epoch/epoch.ts';

@@ -7,10 +7,10 @@ import { type Block, encodeBlock, hashData, headerHash, parseBlock } from '../..
 import { areAllValid } from '../../ledger/bulk/bulk.ts';
 import { certificateMetadata, consenterMetadata, metadataValue } from '../../ledger/certificate.ts';
 import { orderOf } from '../../ledger/config/config.ts';
-import { checkProposedUpdate } from '../../ledger/config/proposed-update.ts';
 import { computeEnvelopeId, encodeList, isConfigEnvelope } from '../../ledger/envelope.ts';
 import { concat, equalBytes } from '../../ledger/protobuf.ts';
 import { toHex } from '../../ledger/text.ts';
+import { checkProposedUpdate } from '../../ledger/updates/proposed-update.ts';
 import type { DuplicateWindow } from '../blocks/duplicate-window.ts';
 import type { Channel } from '../channel/channel.ts';
 import { readDuplicates } from './voted-blocks.ts';

@@ -2,10 +2,11 @@
  * Assembles proposals by the rules of the running channel, but on a copy of its state, so that the same blocks
  * come out and nothing in the channel changes. It waits for no peer: what this orderer lacks is an obstacle.
  */
-import { validateUpdate } from '../../ledger/config/update.ts';
+
 import type { Store } from '../../ledger/store/store.ts';
 import { toHex } from '../../ledger/text.ts';
 import type { Place } from '../../ledger/types.ts';
+import { validateUpdate } from '../../ledger/updates/update.ts';
 import { Assembler, type AssemblyResult } from '../blocks/assembler.ts';
 import type { ChannelState } from '../blocks/channel-state.ts';
 import type { BlockEnvelopeIds, DuplicateWindow } from '../blocks/duplicate-window.ts';

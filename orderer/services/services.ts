@@ -3,8 +3,8 @@
  * that it uses. The host and the simulation each provide their own.
  */
 import type { BulkOperations, Columns, Scanner } from '../../ledger/bulk/bulk.ts';
-import type { ConfigWriter } from '../../ledger/config/fabric-update.ts';
 import type { Crypto, Signer, verifyEach } from '../../ledger/crypto-interface.ts';
+import type { ConfigWriter } from '../../ledger/fabric/updates/ordered-update.ts';
 import type { OnProgress, Store } from '../../ledger/store/store.ts';
 import type { Trace } from '../consensus/trace.ts';
 import type { ConfigHistory } from '../epoch/config-history.ts';

@@ -8,7 +8,7 @@ import type { VerificationKey } from '../../ledger/crypto-interface.ts';
 import { creatorOf, parseSerializedIdentity } from '../../ledger/envelope.ts';
 import { type EnvelopeRule, validationCodes } from '../../ledger/envelope-rule.ts';
 import { type FabricConfig, readFabricConfig } from '../../ledger/fabric/config.ts';
-import type { Identity } from '../../ledger/msp/msp.ts';
+import type { Identity } from '../../ledger/fabric/msp/msp.ts';
 
 export type VerifierSetup = {
   readonly rule: EnvelopeRule;

@@ -2,9 +2,9 @@
 import { randomBytes } from 'node:crypto';
 import t, { type Test } from 'tap';
 import { confirmNewestBlocks } from '../../api/waits.ts';
-import { type ConfigChange, configUpdate } from '../../ledger/config/update.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeList } from '../../ledger/envelope.ts';
+import { type ConfigChange, configUpdate } from '../../ledger/updates/update.ts';
 import { ChannelApi } from '../../orderer/api-adapter/api-adapter.ts';
 import type { ApiDependencies } from '../../orderer/api-adapter/dependencies.ts';
 import {

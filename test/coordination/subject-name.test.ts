@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { misreadSubject, subjectSpellings } from '../../coordination/gateway/subject-name.ts';
 import { encodeElement, tags } from '../../ledger/der.ts';
-import { issue, objectIdentifier } from '../ledger/msp/certificate-writer.ts';
+import { issue, objectIdentifier } from '../ledger/fabric/msp/certificate-writer.ts';
 import { pemOf, root, server, serverKey } from '../runtime/certificate-chains.ts';
 import { driverFile } from './clients/program.ts';
 import { skipReason } from './installed-zookeeper.ts';

@@ -8,7 +8,6 @@ import { encodeBlock, headerDer, headerHash, parseBlock } from '../../ledger/blo
 import { channelConfig } from '../../ledger/config/config.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
 import { operatorRestartBlock, type RestartChange } from '../../ledger/config/operator-restart.ts';
-import { configUpdate } from '../../ledger/config/update.ts';
 import { nodeCrypto, signerFromKey } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import {
@@ -22,6 +21,7 @@ import {
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { bytesField, concat, getBytes } from '../../ledger/protobuf.ts';
 import { fromBase64, toBase64, toHex } from '../../ledger/text.ts';
+import { configUpdate } from '../../ledger/updates/update.ts';
 import { makeReceipt, type Receipt } from '../../ledger/verify/receipt.ts';
 import { type BlockSigner, certifiedBlock } from '../support/certified-block.ts';
 

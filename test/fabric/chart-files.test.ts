@@ -17,7 +17,7 @@ import {
   generateKey,
   type Issued,
   issue,
-} from '../ledger/msp/certificate-writer.ts';
+} from '../ledger/fabric/msp/certificate-writer.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { createHttpClient } from './support/http.ts';
 import { MemoryChannel, MemoryRegistrar } from './support/memory-channels.ts';

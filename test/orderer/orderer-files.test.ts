@@ -8,7 +8,7 @@ import { localMetrics } from '../../orderer/host/operations/host-metrics.ts';
 import { openOrdererFiles } from '../../orderer/host/rest/orderer.ts';
 import type { LogEntry } from '../../orderer/observability/log.ts';
 import { loadConfig } from '../../orderer/settings/config.ts';
-import { extension, extensions } from '../ledger/msp/certificate-writer.ts';
+import { extension, extensions } from '../ledger/fabric/msp/certificate-writer.ts';
 import { intermediate, pemOf, root, server, serverKey } from '../runtime/certificate-chains.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 

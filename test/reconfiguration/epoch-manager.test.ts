@@ -1,9 +1,9 @@
 /** Changes of the config in a cluster of orderers in one process, with all parts in memory. */
 import { randomBytes } from 'node:crypto';
 import t, { type Test } from 'tap';
-import { type ConfigChange, configUpdate } from '../../ledger/config/update.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeList } from '../../ledger/envelope.ts';
+import { type ConfigChange, configUpdate } from '../../ledger/updates/update.ts';
 import { versionGates } from '../../orderer/encoding/protocol-versions.ts';
 import { recordKinds } from '../../orderer/encoding/record-kinds.ts';
 import { unknownPeer } from '../../orderer/transport/transport.ts';

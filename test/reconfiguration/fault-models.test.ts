@@ -2,10 +2,10 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { approveRestart, operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
-import { type ConfigChange, configUpdate } from '../../ledger/config/update.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
+import { type ConfigChange, configUpdate } from '../../ledger/updates/update.ts';
 import { counterStatus } from '../../orderer/api-adapter/counter-status.ts';
 import type { ApiDependencies } from '../../orderer/api-adapter/dependencies.ts';
 import { collectMetrics } from '../../orderer/api-adapter/prometheus-metrics.ts';

@@ -13,7 +13,7 @@ import {
   generateKey,
   type Issued,
   issue,
-} from '../ledger/msp/certificate-writer.ts';
+} from '../ledger/fabric/msp/certificate-writer.ts';
 import { clientAuth, intermediate, pemOf, root, server, serverKey } from './certificate-chains.ts';
 
 async function isAccepted(cert: string): Promise<boolean> {

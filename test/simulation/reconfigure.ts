@@ -2,9 +2,9 @@
 
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
-import { type ConfigChange, configUpdate } from '../../ledger/config/update.ts';
 import { computeEnvelopeId, encodeList, serializedIdentity } from '../../ledger/envelope.ts';
 import { type FaultModelName, faultModelNames, faultModelOf } from '../../ledger/fault-model.ts';
+import { type ConfigChange, configUpdate } from '../../ledger/updates/update.ts';
 import { consenterOf } from './keys.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedOrderer } from './simulated-orderer.ts';

@@ -1,11 +1,11 @@
 /** A chain that begins in any fault model, with the keys of its consenters and their counters. */
 import { channelConfig } from '../../ledger/config/config.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
-import { type ConfigChange, configUpdate, validateUpdate } from '../../ledger/config/update.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { parsePublicKey } from '../../ledger/public-key.ts';
+import { type ConfigChange, configUpdate, validateUpdate } from '../../ledger/updates/update.ts';
 import { certifiedBlock } from './certified-block.ts';
 
 export const instanceOf = (byte: number): Uint8Array => new Uint8Array(24).fill(byte);

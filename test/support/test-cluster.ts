@@ -5,7 +5,6 @@
 import { randomBytes } from 'node:crypto';
 import { allocateColumns, type BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
-import type { ConfigWriter } from '../../ledger/config/fabric-update.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
@@ -18,6 +17,7 @@ import {
   serializedIdentity,
 } from '../../ledger/envelope.ts';
 import type { EnvelopeRule } from '../../ledger/envelope-rule.ts';
+import type { ConfigWriter } from '../../ledger/fabric/updates/ordered-update.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import type { Channel } from '../../orderer/channel/channel.ts';
 import { type Epoch, epochFromBlock } from '../../orderer/epoch/epoch.ts';

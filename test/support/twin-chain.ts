@@ -3,10 +3,10 @@ import { randomBytes } from 'node:crypto';
 import { channelConfig } from '../../ledger/config/config.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
 import { operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
-import { type ConfigChange, configUpdate } from '../../ledger/config/update.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { headerTypes, signedEnvelope } from '../../ledger/envelope.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
+import { type ConfigChange, configUpdate } from '../../ledger/updates/update.ts';
 import { certifiedBlock } from './certified-block.ts';
 import { administrator, members } from './model-chain.ts';
 

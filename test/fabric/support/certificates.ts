@@ -11,7 +11,7 @@ import {
   type KeyKind,
   revoke,
   toPem,
-} from '../../ledger/msp/certificate-writer.ts';
+} from '../../ledger/fabric/msp/certificate-writer.ts';
 
 export type TestCertificate = {
   /** PEM */

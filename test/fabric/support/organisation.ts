@@ -3,9 +3,9 @@ import { X509Certificate } from 'node:crypto';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { parseSerializedIdentity, serializedIdentity } from '../../../ledger/envelope.ts';
 import type { FabricConfig } from '../../../ledger/fabric/config.ts';
-import type { Identity, SignedData } from '../../../ledger/msp/msp.ts';
+import type { Identity, SignedData } from '../../../ledger/fabric/msp/msp.ts';
 import { fromUtf8, toUtf8 } from '../../../ledger/protobuf.ts';
-import { mspConfig, usualNodeOus } from '../../ledger/msp/msp-config.ts';
+import { mspConfig, usualNodeOus } from '../../ledger/fabric/msp/msp-config.ts';
 import { type CertificateRequest, TestAuthority, type TestCertificate } from './certificates.ts';
 
 export type TestIdentity = TestCertificate & {

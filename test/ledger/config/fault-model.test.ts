@@ -6,13 +6,13 @@ import { consensusMetadataOf } from '../../../ledger/config/config.ts';
 import { encodeConfig } from '../../../ledger/config/encode-config.ts';
 import { statedFaultModel } from '../../../ledger/config/fault-model-field.ts';
 import { operatorRestartBlock } from '../../../ledger/config/operator-restart.ts';
-import { restartRequest } from '../../../ledger/config/update.ts';
 import { encodeUpdate, parseUpdate } from '../../../ledger/config/update-envelope.ts';
 import { type CounterEntry, formatCounter, parseCounter } from '../../../ledger/counters.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { faultModelNames } from '../../../ledger/fault-model.ts';
 import { uintField } from '../../../ledger/protobuf.ts';
 import { parsePublicKey } from '../../../ledger/public-key.ts';
+import { restartRequest } from '../../../ledger/updates/update.ts';
 import { auditBlock } from '../../../ledger/verify/audit.ts';
 import {
   administrator,

@@ -9,18 +9,18 @@ import {
 import { channelConfig } from '../../../ledger/config/config.ts';
 import { encodeConfig } from '../../../ledger/config/encode-config.ts';
 import { makeGenesis } from '../../../ledger/config/genesis.ts';
-import {
-  type ConfigChange,
-  configUpdate,
-  restartRequest,
-  validateUpdate,
-} from '../../../ledger/config/update.ts';
 import { encodeUpdate, parseUpdate } from '../../../ledger/config/update-envelope.ts';
 import { generateSigner, nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { portableCrypto } from '../../../ledger/crypto/portable.ts';
 import { encodeEnvelope, serializedIdentity } from '../../../ledger/envelope.ts';
 import { concat } from '../../../ledger/protobuf.ts';
 import { toHex } from '../../../ledger/text.ts';
+import {
+  type ConfigChange,
+  configUpdate,
+  restartRequest,
+  validateUpdate,
+} from '../../../ledger/updates/update.ts';
 import { makeReceipt, verifyReceipt } from '../../../ledger/verify/receipt.ts';
 import { Auditor } from '../../support/auditor.ts';
 import { certifiedBlock } from '../../support/certified-block.ts';

@@ -13,7 +13,7 @@ import type {
   KeyAlgorithm,
 } from '../../../ledger/crypto-interface.ts';
 import { concat } from '../../../ledger/protobuf.ts';
-import { generateKey } from '../msp/certificate-writer.ts';
+import { generateKey } from '../fabric/msp/certificate-writer.ts';
 import { flipped } from '../vectors.ts';
 
 const implementations = [nodeCrypto, portableCrypto, fastestCrypto].map(

@@ -3,14 +3,8 @@ import { createHash, generateKeyPairSync } from 'node:crypto';
 import t from 'tap';
 import { encodeBlock, parseBlock } from '../../../ledger/block.ts';
 import { channelConfig } from '../../../ledger/config/config.ts';
-import {
-  restartBlockError,
-  unsignedRestartBlock,
-} from '../../../ledger/config/fabric-restart-block.ts';
 import { withFaultModel } from '../../../ledger/config/fault-model-field.ts';
 import { encodeFirstBlock } from '../../../ledger/config/genesis.ts';
-import { findWrappedHazard } from '../../../ledger/config/proposed-update.ts';
-import { restartRequest, validateUpdate } from '../../../ledger/config/update.ts';
 import { type CounterEntry, formatCounter } from '../../../ledger/counters.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { blockValidationPolicy } from '../../../ledger/fabric/block-validation.ts';
@@ -19,7 +13,13 @@ import type { ConfigGroup } from '../../../ledger/fabric/config-tree.ts';
 import { carryCounters, countersOf } from '../../../ledger/fabric/counters-in-force.ts';
 import { metaPolicy, rolePolicy } from '../../../ledger/fabric/encode-policy.ts';
 import { proposeUpdate, wrapConfig } from '../../../ledger/fabric/update.ts';
+import {
+  restartBlockError,
+  unsignedRestartBlock,
+} from '../../../ledger/fabric/updates/restart-block.ts';
 import type { FaultModelName } from '../../../ledger/fault-model.ts';
+import { findWrappedHazard } from '../../../ledger/updates/proposed-update.ts';
+import { restartRequest, validateUpdate } from '../../../ledger/updates/update.ts';
 import { changed, channelName, consenter, ordererOrg, policy, read } from './test-channel.ts';
 import { bft, propose, raft, raftMetadata, withConsenters, withType } from './test-consensus.ts';
 import { computeUpdate, updateEnvelope } from './test-update.ts';

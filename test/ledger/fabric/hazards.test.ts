@@ -1,11 +1,11 @@
 /** Updates and join blocks that Fabric's rules allow, and with which a channel could not go on. */
 import t from 'tap';
-import { checkProposedUpdate, findJoinHazard } from '../../../ledger/config/proposed-update.ts';
-import { validateUpdate } from '../../../ledger/config/update.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { fabricConfigOfBlock } from '../../../ledger/fabric/config.ts';
 import { metaPolicy, rolePolicy } from '../../../ledger/fabric/encode-policy.ts';
 import { concat, uintField } from '../../../ledger/protobuf.ts';
+import { checkProposedUpdate, findJoinHazard } from '../../../ledger/updates/proposed-update.ts';
+import { validateUpdate } from '../../../ledger/updates/update.ts';
 import { TestAuthority } from '../../fabric/support/certificates.ts';
 import { genesisOf, wrapPlan } from '../../reconfiguration/updates/fabric-cluster.ts';
 import {

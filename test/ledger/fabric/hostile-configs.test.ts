@@ -1,6 +1,5 @@
 import t from 'tap';
 import { readConfig } from '../../../ledger/config/config.ts';
-import { validateFabricUpdate } from '../../../ledger/config/fabric-update.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { encodePayload, headerTypes } from '../../../ledger/envelope.ts';
 import {
@@ -11,6 +10,7 @@ import {
   parseConfig,
 } from '../../../ledger/fabric/config-tree.ts';
 import { proposeUpdate, wrapConfig } from '../../../ledger/fabric/update.ts';
+import { validateFabricUpdate } from '../../../ledger/fabric/updates/ordered-update.ts';
 import { concat, empty, messageField, textField, uintField } from '../../../ledger/protobuf.ts';
 import type { TestIdentity } from '../../fabric/support/organisation.ts';
 import {

@@ -1,11 +1,11 @@
 import t from 'tap';
 import { serializedIdentity } from '../../../ledger/envelope.ts';
 import { metaPolicy } from '../../../ledger/fabric/encode-policy.ts';
+import type { Identity, MspManager } from '../../../ledger/fabric/msp/msp.ts';
 import { SignaturePolicy } from '../../../ledger/fabric/signature-policy.ts';
-import type { Identity, MspManager } from '../../../ledger/msp/msp.ts';
 import { concat, toUtf8 } from '../../../ledger/protobuf.ts';
 import { SeededRandom } from '../../simulation/seeded-random.ts';
-import { principals } from '../msp/msp-config.ts';
+import { principals } from './msp/msp-config.ts';
 import {
   changed,
   consenters,

@@ -18,7 +18,7 @@ import {
 } from '../../../ledger/fabric/update.ts';
 import { concat, equalBytes, messageField, textField } from '../../../ledger/protobuf.ts';
 import type { TestIdentity } from '../../fabric/support/organisation.ts';
-import { principals } from '../msp/msp-config.ts';
+import { principals } from './msp/msp-config.ts';
 import {
   applicationOrganisation,
   batchSize,

@@ -6,6 +6,7 @@ import { metaPolicy } from '../../../ledger/fabric/encode-policy.ts';
 import type { FabricConsenter } from '../../../ledger/fabric/values.ts';
 import type { TestCertificate } from '../../fabric/support/certificates.ts';
 import type { TestIdentity } from '../../fabric/support/organisation.ts';
+import { mspConfig, usualNodeOus } from '../../ledger/fabric/msp/msp-config.ts';
 import {
   bftOptions,
   changed,
@@ -14,7 +15,6 @@ import {
   value,
 } from '../../ledger/fabric/test-channel.ts';
 import { bft, raftMetadata, withConsenters, withType } from '../../ledger/fabric/test-consensus.ts';
-import { mspConfig, usualNodeOus } from '../../ledger/msp/msp-config.ts';
 
 /** An orderer with its keys, and the entry that describes it correctly. */
 export type Machine = {

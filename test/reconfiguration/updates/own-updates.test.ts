@@ -2,9 +2,9 @@
 import { randomBytes } from 'node:crypto';
 import t from 'tap';
 import type { ChannelSettings } from '../../../ledger/config/settings.ts';
-import { type ConfigChange, configUpdate } from '../../../ledger/config/update.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { encodeList, serializedIdentity } from '../../../ledger/envelope.ts';
+import { type ConfigChange, configUpdate } from '../../../ledger/updates/update.ts';
 import { SeededRandom } from '../../simulation/seeded-random.ts';
 import { Auditor } from '../../support/auditor.ts';
 import { until } from '../../support/test-api.ts';

@@ -1,0 +1,142 @@
+/** A certificate that claims to belong to an organisation, and what is known about it. */
+
+import { ByteCache } from '../../byte-cache.ts';
+import type { VerificationKey } from '../../crypto-interface.ts';
+import { equalBytes, getBytes, getUint } from '../../protobuf.ts';
+import { proto } from '../../protobuf-fields.ts';
+import type { Chain } from '../x509/chain.ts';
+import { organizationalUnit, valuesOf } from '../x509/distinguished-name.ts';
+import { decodeUtf8 } from '../x509/text.ts';
+import type { CertificateAuthorities, SanitizedCertificate } from './certificate-authorities.ts';
+import { isWellFormed, type NodeRole } from './msp-config.ts';
+import type { AssignedOus, OrganizationalUnits } from './organizational-units.ts';
+import { mspRoles, principalKinds, satisfiesAll } from './principal.ts';
+
+/** The organisation, as its members need it. */
+export interface Organization {
+  readonly id: string;
+  readonly authorities: CertificateAuthorities;
+  readonly organizationalUnits: OrganizationalUnits;
+  /** True if organizational units can make a member an administrator or an orderer. */
+  readonly hasAllRoles: boolean;
+  readonly isLimited: boolean;
+  readonly acceptsEd25519: boolean;
+  /** True if the config contains this certificate as an administrator's. */
+  isNamedAdmin(certificate: Uint8Array): boolean;
+  /** The member in a principal; undefined if it is none of this organisation. */
+  principalMember(identity: Uint8Array): Member | undefined;
+}
+
+/** Verdicts on principals that are kept. Longer principals are certificates, and quickly compared. */
+const principalsMax = 64;
+const principalBytesMax = 256;
+
+export class Member {
+  readonly mspId: string;
+  readonly certificate: Uint8Array;
+  readonly key: VerificationKey;
+  readonly notAfterMs: number;
+  readonly #organization: Organization;
+  readonly #sanitized: SanitizedCertificate;
+  readonly #principals = new ByteCache<boolean>(principalsMax);
+  #chain: Chain | string | undefined;
+  #assignedOus: AssignedOus | undefined;
+  /** `null` as long as the certificate was not validated. */
+  #error: string | undefined | null = null;
+
+  constructor(organization: Organization, sanitized: SanitizedCertificate, key: VerificationKey) {
+    const { der, notAfterMs } = sanitized.certificate;
+    this.mspId = organization.id;
+    this.certificate = der;
+    this.key = key;
+    this.notAfterMs = notAfterMs;
+    this.#organization = organization;
+    this.#sanitized = sanitized;
+  }
+
+  validate(): string | undefined {
+    if (this.#error === null) this.#error = this.#validate();
+    return this.#error;
+  }
+
+  satisfies(principal: Uint8Array): boolean {
+    const known = this.#principals.get(principal);
+    if (known !== undefined) return known;
+    const isSatisfied = satisfiesAll(principal, this.#organization.isLimited, (kind, content) =>
+      this.#satisfiesOne(kind, content),
+    );
+    if (principal.length <= principalBytesMax) this.#principals.set(principal, isSatisfied);
+    return isSatisfied;
+  }
+
+  roleError(role: NodeRole): string | undefined {
+    return this.#organization.organizationalUnits.roleError(this.#ous(), role);
+  }
+
+  #satisfiesOne(kind: number, content: Uint8Array): boolean {
+    if (kind === principalKinds.identity) {
+      const other = this.#organization.principalMember(content);
+      const isSame = other !== undefined && equalBytes(other.certificate, this.certificate);
+      return isSame && this.validate() === undefined;
+    }
+    if (!isWellFormed(content)) return false;
+    // X.509 has no anonymous identities, only nominal ones.
+    if (kind === principalKinds.anonymity)
+      return (getUint(content, proto.MSPIdentityAnonymity.anonymityType) | 0) === 0;
+    if (decodeUtf8(getBytes(content, proto.MSPRole.mspIdentifier)) !== this.mspId) return false;
+    if (kind === principalKinds.role)
+      return this.#hasRole(getUint(content, proto.MSPRole.role) | 0);
+    return kind === principalKinds.organizationalUnit && this.#isInUnit(content);
+  }
+
+  #hasRole(number: number): boolean {
+    const role = mspRoles[number];
+    if (role === undefined) return false;
+    if (role === 'admin' && this.#organization.isNamedAdmin(this.certificate)) return true;
+    if ((role === 'admin' || role === 'orderer') && !this.#organization.hasAllRoles) return false;
+    if (this.validate() !== undefined) return false;
+    return role === 'member' || this.roleError(role) === undefined;
+  }
+
+  /** `unit`: msp.OrganizationUnit */
+  #isInUnit(unit: Uint8Array): boolean {
+    const { organizationalUnitIdentifier, certifiersIdentifier } = proto.OrganizationUnit;
+    const name = decodeUtf8(getBytes(unit, organizationalUnitIdentifier));
+    if (name === undefined || this.validate() !== undefined) return false;
+    const { names, certifiersId } = this.#ous();
+    return names.includes(name) && equalBytes(certifiersId, getBytes(unit, certifiersIdentifier));
+  }
+
+  #validate(): string | undefined {
+    const { authorities, organizationalUnits, acceptsEd25519 } = this.#organization;
+    const { algorithm } = this.key;
+    if (algorithm === 'rsa' || (algorithm === 'ed25519' && !acceptsEd25519))
+      return `could not validate identity's public key algorithm: ${algorithm === 'rsa' ? 'RSA' : 'Ed25519'} is not supported`;
+    const chain = this.#findChain();
+    if (typeof chain === 'string') return `could not obtain certification chain: ${chain}`;
+    const revocation = authorities.revocationError(chain);
+    if (revocation !== undefined)
+      return `could not validate identity against certification chain: ${revocation}`;
+    const reason = organizationalUnits.error(this.#ous());
+    return reason && `could not validate identity's OUs: ${reason}`;
+  }
+
+  #findChain(): Chain | string {
+    this.#chain ??= this.#organization.authorities.chainOf(this.#sanitized);
+    return this.#chain;
+  }
+
+  /** None if the certificate has no valid chain. */
+  #ous(): AssignedOus {
+    if (this.#assignedOus === undefined) {
+      const chain = this.#findChain();
+      const [{ subjectName }, ...issuers] =
+        typeof chain === 'string' ? [{ subjectName: [] }] : chain;
+      this.#assignedOus = {
+        names: valuesOf(subjectName, organizationalUnit),
+        certifiersId: this.#organization.authorities.certifiersId(issuers),
+      };
+    }
+    return this.#assignedOus;
+  }
+}

@@ -1,0 +1,343 @@
+/**
+ * Validates and creates config updates. Administrators may change anything, if the channel can
+ * still work afterwards; a consenter may request its own restart. All orderers reach the same
+ * result.
+ */
+
+import { headerHash, parseBlock } from '../block.ts';
+import {
+  type Approver,
+  approve,
+  countApprovals,
+  encodeStatement,
+  identityPem,
+  type Purpose,
+} from '../config/approval.ts';
+import {
+  type ChannelConfig,
+  type ConfigRejection,
+  type ConfigVerdict,
+  channelConfig,
+  checkSequence,
+  consensusMetadataOf,
+  type NextConfig,
+  readNextConfig,
+  rejection,
+  timeOfBlock,
+} from '../config/config.ts';
+import { type ConfigContent, encodeConfig } from '../config/encode-config.ts';
+import { droppedFaultModelError } from '../config/fault-model-field.ts';
+import type { Consenter, ConsenterEntry } from '../config/membership.ts';
+import type { ChannelSettings } from '../config/settings.ts';
+import { droppedStrictBlocksError } from '../config/strict-blocks-field.ts';
+import {
+  type EnvelopeOptions,
+  encodeUpdate,
+  parseUpdate,
+  type UpdateEnvelope,
+} from '../config/update-envelope.ts';
+import { isSameCounter } from '../counters.ts';
+import type { Crypto } from '../crypto-interface.ts';
+import { serializedIdentity } from '../envelope.ts';
+import {
+  fabricRestartRequest,
+  type RestartOptions,
+  validateFabricUpdate,
+} from '../fabric/updates/ordered-update.ts';
+import { empty, equalBytes } from '../protobuf.ts';
+import { publicKeyId } from '../public-key.ts';
+
+/**
+ * Minimum time between two restarts of one consenter. Each restart ends an epoch, so frequent ones
+ * would stall the channel.
+ */
+const restartIntervalMs = 10_000;
+const restartNonceBytes = 24;
+
+/**
+ * Validates a config envelope against the config in force, which `configBlock` contains.
+ * `blockTimeMs` is the agreed time of the block that would contain the envelope.
+ */
+export function validateUpdate(
+  crypto: Crypto,
+  configBlock: Uint8Array,
+  envelope: Uint8Array,
+  blockTimeMs: number,
+): ConfigVerdict {
+  const currentConfig = configOf(crypto, configBlock);
+  if (currentConfig.kind === 'fabric') {
+    const currentTimeMs = timeOfBlock(parseBlock(configBlock)!);
+    return validateFabricUpdate(crypto, currentConfig, currentTimeMs, envelope, blockTimeMs);
+  }
+  const update = parseUpdate(envelope);
+  if (update?.headers.channel !== currentConfig.channel) {
+    return rejection('config-invalid', `not a config update of channel ${currentConfig.channel}`);
+  }
+  const outdated = checkSequence(currentConfig, update.config);
+  if (outdated !== undefined) return outdated;
+  const { statement } = update.approved;
+  const isStatementFor = (purpose: Purpose) =>
+    equalBytes(statement, statementFor(purpose, crypto, configBlock, currentConfig, update.config));
+  const isRestart = isStatementFor('restart');
+  // Check the approvals first: reading a config with thousands of keys takes a second.
+  const approvalError = isRestart
+    ? checkRestartApproval(crypto, currentConfig, update)
+    : isStatementFor('config')
+      ? checkApprovals(crypto, currentConfig, update)
+      : rejection('config-unauthorised', 'the approvals are for another config or another chain');
+  if (approvalError !== undefined) return approvalError;
+  const config = readNextConfig(crypto, update.payload, blockTimeMs);
+  if (config.kind === 'rejected') return config;
+  const contentError = isRestart
+    ? checkRestart(currentConfig, config, update, blockTimeMs)
+    : checkConfig(currentConfig, config, update);
+  if (contentError !== undefined) return contentError;
+  const key = crypto.publicKey(identityPem(update.headers.creator));
+  return key?.verify(update.payload, update.signature)
+    ? { kind: 'update', config }
+    : rejection('config-unauthorised', 'the signature of the envelope is invalid');
+}
+
+/**
+ * The config in force at each orderer. Reading one with Fabric's organisations takes milliseconds, and
+ * every envelope of a config is validated several times.
+ */
+const configs = new WeakMap<Uint8Array, ChannelConfig>();
+
+/** As `channelConfig`, once for each array. Its bytes must not change. */
+export function configOf(crypto: Crypto, configBlock: Uint8Array): ChannelConfig {
+  const config = configs.get(configBlock) ?? channelConfig(crypto, configBlock);
+  configs.set(configBlock, config);
+  return config;
+}
+
+/** The statement to approve: config `next`, as the successor of `configBlock`. */
+function statementFor(
+  purpose: Purpose,
+  { sha256 }: Crypto,
+  configBlock: Uint8Array,
+  { channel }: ChannelConfig,
+  next: Uint8Array,
+): Uint8Array {
+  const { header } = parseBlock(configBlock)!;
+  return encodeStatement(channel, purpose, sha256(headerHash(sha256, header), next));
+}
+
+/**
+ * True if the update in this envelope names the header of `configBlock` as its predecessor. A reader
+ * that trusts the newer config block can then trust the older one.
+ */
+export function isUpdateOf(crypto: Crypto, configBlock: Uint8Array, envelope: Uint8Array): boolean {
+  const update = parseUpdate(envelope);
+  if (update === undefined) return false;
+  const config = configOf(crypto, configBlock);
+  return (['config', 'restart'] as const).some((purpose) =>
+    equalBytes(
+      update.approved.statement,
+      statementFor(purpose, crypto, configBlock, config, update.config),
+    ),
+  );
+}
+
+function checkApprovals(
+  crypto: Crypto,
+  { administrators }: ChannelConfig,
+  { approved }: UpdateEnvelope,
+): ConfigRejection | undefined {
+  const count = countApprovals(crypto, approved, administrators);
+  const total = administrators.length;
+  return count > total / 2
+    ? undefined
+    : rejection(
+        'config-unauthorised',
+        `${count} of ${total} administrators approved, more than half are required`,
+      );
+}
+
+/**
+ * Returns an error unless the channel can work under this config, and can be reconfigured again.
+ */
+function checkConfig(
+  currentConfig: ChannelConfig,
+  config: NextConfig,
+  update: UpdateEnvelope,
+): ConfigRejection | undefined {
+  const { consenters, administrators, settings } = config;
+  const previous = currentConfig.settings;
+  const metadata = consensusMetadataOf(update.config);
+  const dropped =
+    droppedFaultModelError(metadata, previous.faultModel) ??
+    droppedStrictBlocksError(metadata, previous.strictBlocks);
+  if (dropped !== undefined) return rejection('config-invalid', dropped);
+  const canonical = { ...config, consenters: withPreviousRestarts(currentConfig, consenters) };
+  if (!equalBytes(encodeConfig(canonical, previous), update.config)) {
+    return rejection('config-invalid', 'the config is not canonically encoded');
+  }
+  const keys = new Set(administrators.map((identity) => publicKeyId(identityPem(identity))));
+  if (keys.size === 0 || keys.size < administrators.length || keys.has(undefined)) {
+    return rejection(
+      'config-invalid',
+      'it needs at least one administrator, each with a valid and unique key',
+    );
+  }
+  if (update.payload.length > settings.envelopeBytesMax / 2) {
+    return rejection('config-invalid', 'envelopeBytesMax is too small for the next config update');
+  }
+  const { pruning, duplicateWindow } = previous;
+  if (pruning === 'allowed' && settings.pruning !== 'allowed')
+    return rejection('config-invalid', 'pruning cannot be forbidden again: blocks may be gone');
+  if (pruning === 'allowed' && settings.duplicateWindow > duplicateWindow)
+    return rejection('config-invalid', 'duplicateWindow cannot grow once pruning is allowed');
+  return checkStayingConsenters(currentConfig, config);
+}
+
+/**
+ * New consenters have no blocks yet, and may never start. The entry of a replaced counter may be
+ * wrong. So the consenters that stay as they are must form the quorum of the new config.
+ */
+function checkStayingConsenters(
+  current: ChannelConfig,
+  { consenters, faultModel: { name, quorum } }: NextConfig,
+): ConfigRejection | undefined {
+  const tooFew = (count: number, what: string) =>
+    rejection(
+      'config-invalid',
+      `only ${count} of the new consenters ${what}, ${quorum} are required: change fewer at a time`,
+    );
+  const previous = ({ id, identity }: Consenter) =>
+    current.consenters.find(
+      (other) => other.id === id && publicKeyId(other.identity) === publicKeyId(identity),
+    );
+  const staying = consenters.filter((consenter) => previous(consenter) !== undefined);
+  if (staying.length < quorum) return tooFew(staying.length, 'are consenters now');
+  if (name !== 'hybrid' || current.faultModel.name !== 'hybrid') return undefined;
+  const keeping = staying.filter((next) => isSameCounter(previous(next)?.counter, next.counter));
+  return keeping.length < quorum ? tooFew(keeping.length, 'keep their counter') : undefined;
+}
+
+const requestingConsenter = ({ consenters }: ChannelConfig, { headers }: UpdateEnvelope) =>
+  consenters.find((consenter) => equalBytes(consenterIdentity(consenter), headers.creator));
+
+/** Returns an error unless a consenter signed this restart. */
+function checkRestartApproval(
+  crypto: Crypto,
+  currentConfig: ChannelConfig,
+  update: UpdateEnvelope,
+): ConfigRejection | undefined {
+  return requestingConsenter(currentConfig, update) !== undefined &&
+    countApprovals(crypto, update.approved, [update.headers.creator]) > 0
+    ? undefined
+    : rejection('config-unauthorised', 'a restart must be signed by the consenter that restarts');
+}
+
+/**
+ * Returns an error unless the config differs only by the restart of the consenter that signed it.
+ */
+function checkRestart(
+  currentConfig: ChannelConfig,
+  config: NextConfig,
+  update: UpdateEnvelope,
+  blockTimeMs: number,
+): ConfigRejection | undefined {
+  const { id, lastRestart } = requestingConsenter(currentConfig, update) as Consenter;
+  const nonce =
+    config.consenters.find((consenter) => consenter.id === id)?.lastRestart?.nonce ?? empty;
+  const isOwn = equalBytes(encodeConfig(withRestart(currentConfig, id, nonce)), update.config);
+  if (!isOwn || nonce.length !== restartNonceBytes) {
+    return rejection(
+      'config-invalid',
+      `a restart may only give its consenter a new nonce of ${restartNonceBytes} bytes`,
+    );
+  }
+  if (lastRestart === undefined || blockTimeMs >= lastRestart.timeMs + restartIntervalMs)
+    return undefined;
+  return rejection(
+    'restart-too-soon',
+    `the last restart was less than ${restartIntervalMs / 1000} s ago`,
+  );
+}
+
+function consenterIdentity({ mspId, identity }: ConsenterEntry): Uint8Array {
+  return serializedIdentity(mspId, identity);
+}
+
+/** Copies the recorded restarts from the current config: an administrator cannot change them. */
+function withPreviousRestarts(
+  currentConfig: ChannelConfig,
+  consenters: readonly ConsenterEntry[],
+): ConsenterEntry[] {
+  return consenters.map((consenter) => ({
+    ...consenter,
+    lastRestart: currentConfig.consenters.find(({ id }) => id === consenter.id)?.lastRestart,
+  }));
+}
+
+/**
+ * The next config if one consenter restarts. The time is 0, which stands for the time of the block
+ * that will contain it. The nonce is also the new instance of its counter, if it has one.
+ */
+function withRestart(currentConfig: ChannelConfig, id: number, nonce: Uint8Array): ConfigContent {
+  const consenters = currentConfig.consenters.map((consenter) => {
+    if (consenter.id !== id) return consenter;
+    const counter = consenter.counter && { key: consenter.counter.key, instance: nonce };
+    return { ...consenter, lastRestart: { nonce, timeMs: 0 }, counter };
+  });
+  return { ...currentConfig, sequence: currentConfig.sequence + 1, consenters };
+}
+
+export type ConfigChange = {
+  readonly consenters?: readonly ConsenterEntry[];
+  readonly writers?: readonly Uint8Array[];
+  readonly administrators?: readonly Uint8Array[];
+  readonly settings?: Partial<ChannelSettings>;
+};
+
+type RequestOptions = Omit<EnvelopeOptions, 'channel'>;
+
+/**
+ * Creates the envelope with which administrators change the config in `configBlock`. The first
+ * approver also signs the envelope.
+ */
+export function configUpdate(
+  crypto: Crypto,
+  configBlock: Uint8Array,
+  change: ConfigChange,
+  approvers: readonly [Approver, ...Approver[]],
+  options: RequestOptions,
+): Uint8Array {
+  const currentConfig = channelConfig(crypto, configBlock);
+  const content = {
+    ...currentConfig,
+    ...change,
+    sequence: currentConfig.sequence + 1,
+    consenters: withPreviousRestarts(currentConfig, change.consenters ?? currentConfig.consenters),
+    settings: { ...currentConfig.settings, ...change.settings },
+  };
+  const next = encodeConfig(content, currentConfig.settings);
+  const statement = statementFor('config', crypto, configBlock, currentConfig, next);
+  const headers = { ...options, channel: currentConfig.channel };
+  return encodeUpdate(headers, next, approve(statement, approvers), approvers[0]);
+}
+
+/**
+ * Creates the envelope with which a consenter that may have lost its votes requests a restart.
+ * `nonce` must be new for each restart. In the fault model `hybrid` it is the new instance of its counter.
+ */
+export function restartRequest(
+  crypto: Crypto,
+  configBlock: Uint8Array,
+  restart: RestartOptions,
+  options: RequestOptions,
+): Uint8Array {
+  const { id, nonce, signer } = restart;
+  const currentConfig = configOf(crypto, configBlock);
+  const consenter = currentConfig.consenters.find((member) => member.id === id);
+  if (consenter === undefined) throw new Error(`${id} is not a consenter of this channel`);
+  if (currentConfig.kind === 'fabric')
+    return fabricRestartRequest(crypto, currentConfig, consenter, restart, options);
+  const next = encodeConfig(withRestart(currentConfig, id, nonce));
+  const approver = { identity: consenterIdentity(consenter), signer };
+  const statement = statementFor('restart', crypto, configBlock, currentConfig, next);
+  const headers = { ...options, channel: currentConfig.channel };
+  return encodeUpdate(headers, next, approve(statement, [approver]), approver);
+}
