@@ -1,7 +1,7 @@
 /** The options of `verbatim bench`, and those that its commands for REST orderers share with it. */
 
 import { InvalidArgumentError, Option } from 'commander';
-import { machine } from '../api/limits/machine.ts';
+import { machine } from '../base/limits/machine.ts';
 import { orderersMax } from '../cli/machine/orderer-ids.ts';
 import { isFastPathDefault } from '../cli/network/fast-path.ts';
 import type { Provider } from '../cli/network/home.ts';

@@ -1,6 +1,6 @@
 /** Runs the command line `verbatim`, and ends the process. The commands are in `commands/`. */
 import { Command, CommanderError, type CommandUnknownOpts } from 'commander';
-import { version } from '../orderer/runtime/version.ts';
+import { version } from '../base/version.ts';
 import { useCredentials } from './client/credentials.ts';
 import type { CommandGroups } from './commands/command-groups.ts';
 import { errorCode, exitCodes, Failure, fileFailure } from './terminal/failure.ts';

@@ -24,9 +24,9 @@ export const addons = [
     headers: ['/usr/include/infiniband/verbs.h', '/usr/include/rdma/rdma_cma.h'],
   },
   {
-    name: 'bulk',
-    sources: 'ledger/bulk/native',
-    folder: 'ledger/bulk/build',
+    name: 'native',
+    sources: 'native',
+    folder: 'native/build',
     headers: ['binding.h', 'sha256.h'].map((name) => join(root, 'rdma-binding/native/addon', name)),
   },
 ];

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 
 export const productFolders = [
   'api',
+  'base',
   'bench',
   'cli',
   'coordination',
@@ -11,6 +12,7 @@ export const productFolders = [
   'deploy',
   'fabric',
   'ledger',
+  'native',
   'orderer',
   'package',
   'rdma-binding',

@@ -151,7 +151,10 @@ async function native() {
 
 /** Compiles an addon with the compiler that `selectCompiler` returns, unless nothing has changed. */
 async function compileIfChanged(stamp, addon, target, extraFlags, selectCompiler) {
-  const inputs = async () => [...(await listFiles(join(root, addon.sources))), ...addon.headers];
+  const inputs = async () => {
+    const files = await listFiles(join(root, addon.sources));
+    return [...files.filter((file) => /\.(cc|h)$/.test(file)), ...addon.headers];
+  };
   const flags = [...compilerFlags(), ...extraFlags];
   const settings = [process.arch, ...flags];
   const title = `Compiling ${relative(join(root, addon.folder), target)}`;
@@ -220,7 +223,8 @@ async function javascript() {
 
 async function dashboard(out) {
   const inputs = async () => {
-    const files = await Promise.all(['api', 'ledger'].map((name) => listFiles(join(root, name))));
+    const folders = ['api', 'base', 'ledger'];
+    const files = await Promise.all(folders.map((name) => listFiles(join(root, name))));
     const sources = files.flat().filter((file) => /\.(ts|mjs|css)$/.test(file));
     return [join(root, 'package-lock.json'), ...sources];
   };

@@ -1,10 +1,10 @@
 /** The trusted counters that a config of the fault model `hybrid` lists, one for each consenter. */
 
+import { fromHex, toHex } from '../base/text.ts';
 import type { Crypto } from './crypto-interface.ts';
 import type { FaultModelName } from './fault-model.ts';
 import { equalBytes } from './protobuf.ts';
 import { ed25519Pem, publicKeyId } from './public-key.ts';
-import { fromHex, toHex } from './text.ts';
 
 export type CounterEntry = {
   /** The raw Ed25519 key that verifies its reports. */

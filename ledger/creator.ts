@@ -1,9 +1,10 @@
 /** Short names of creators and envelope types, as the REST interface and the command line show them. */
+
+import { toHex } from '../base/text.ts';
 import { ByteCache } from './byte-cache.ts';
 import type { Crypto } from './crypto-interface.ts';
 import { parseSerializedIdentity } from './envelope.ts';
 import { parsePublicKey } from './public-key.ts';
-import { toHex } from './text.ts';
 
 export type Creator = {
   readonly mspId: string;

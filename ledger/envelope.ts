@@ -1,7 +1,7 @@
 /**
  * Encodes, parses and validates envelopes (common.Envelope), the messages that clients submit.
  * Every orderer must reach the same result for every envelope, so this comment specifies validation
- * to the byte. The native scanner (`bulk/native`) implements the same specification, and tests
+ * to the byte. The native scanner (`native/bulk`) implements the same specification, and tests
  * compare the two.
  *
  * **Varint**: 1–10 bytes, little-endian groups of seven bits, fitting 64 bits, minimal (the last

@@ -4,10 +4,10 @@
  * a certificate, only the key is used: the channel config decides which keys are trusted.
  */
 
-import { attempt } from './attempt.ts';
+import { attempt } from '../base/attempt.ts';
+import { toBase64, toHex } from '../base/text.ts';
 import { elementAt } from './der.ts';
 import { concat } from './protobuf.ts';
-import { toBase64, toHex } from './text.ts';
 
 export type RawPublicKey = {
   readonly algorithm: 'ed25519' | 'p256';

@@ -41,7 +41,7 @@ const services = [
 ];
 
 /** Formats and pure functions. */
-const base = [
+const formats = [
   ...pureLedger,
   'ledger/bulk/',
   'orderer/encoding/',
@@ -62,7 +62,7 @@ const protocol: Rule = {
 
 /** A stage does no I/O, and calls no other stage. Batches have the types of `payload/`. */
 const stage: Rule = {
-  imports: [...base, 'orderer/jobs/jobs.ts'],
+  imports: [...formats, 'orderer/jobs/jobs.ts'],
   types: [...services, 'orderer/payload/'],
 };
 
@@ -73,18 +73,19 @@ const belowCli = [
   'counter/',
   'api/',
   'ledger/',
+  'base/',
   'rdma-binding/',
   'node:',
 ];
 const command: Rule = { imports: ['cli/', ...belowCli, 'commander'] };
 const driver: Rule = { imports: ['bench/', ...command.imports] };
-const forFabric = ['fabric/', 'orderer/', 'counter/', 'api/', 'ledger/', 'node:'];
-const ofHost = ['orderer/', 'counter/', 'api/', 'ledger/', 'rdma-binding/', 'node:'];
+const forFabric = ['fabric/', 'orderer/', 'counter/', 'api/', 'ledger/', 'base/', 'node:'];
+const ofHost = ['orderer/', 'counter/', 'api/', 'ledger/', 'base/', 'rdma-binding/', 'node:'];
 const pureCoordination = ['coordination/state/', 'coordination/wire/', ...pureLedger];
 
 /** From top to bottom. Whatever a rule names, a folder may import only folders further down. */
 const layers: Readonly<Record<string, Rule>> = {
-  package: { imports: ['deploy', 'coordination/', 'api/', 'ledger/', 'out/'] },
+  package: { imports: ['deploy', 'coordination/', 'api/', 'ledger/', 'base/', 'out/'] },
   deploy: { imports: ['bench', 'cli', 'cli/commands/', 'api/dashboard/', 'node:'] },
 
   bench: driver,
@@ -123,7 +124,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'fabric/participation/': { imports: forFabric },
   'fabric/workers/': { imports: [...forFabric, 'lru-cache'] },
   'fabric/grpc/': { imports: [...forFabric, '@grpc/grpc-js', 'lru-cache', 'p-limit'] },
-  'fabric/grpc/http2/': { imports: ['api/limits/', 'ledger/big-endian.ts', 'node:'] },
+  'fabric/grpc/http2/': { imports: ['base/limits/', 'node:'] },
   'fabric/operations/': { imports: forFabric },
   'fabric/channels/': { imports: [...forFabric, '@grpc/grpc-js', 'lru-cache'] },
   'fabric/tls/': { imports: forFabric },
@@ -137,68 +138,68 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/host/operations/': { imports: [...ofHost, 'prom-client'] },
   'orderer/api-adapter/': {
     imports: [
-      ...base,
+      ...formats,
       'ledger/crypto/',
       'orderer/observability/',
       'orderer/runtime/',
       'api',
-      'api/metrics/',
+      'base/metrics/',
     ],
     types: ['orderer/', 'ledger/'],
   },
   'orderer/reconfiguration/': { imports: ['orderer/', ...pureCounter, 'ledger/', 'node:assert'] },
   'orderer/restart/': {
-    imports: [...base, 'orderer/blocks/'],
+    imports: [...formats, 'orderer/blocks/'],
     types: [...services, 'orderer/channel/', 'api'],
   },
-  'orderer/channel/': { imports: ['orderer/', ...base], types: services },
+  'orderer/channel/': { imports: ['orderer/', ...formats], types: services },
   'orderer/admission/': { ...stage, imports: [...stage.imports, 'api'] },
   'orderer/replica/': stage,
   'orderer/blocks/': stage,
   'orderer/deliver/': stage,
   'orderer/payload/': stage,
-  'orderer/catch-up/': { imports: [...base, 'orderer/verification/'], types: services },
-  'orderer/services/': { imports: [], types: [...base, ...services] },
+  'orderer/catch-up/': { imports: [...formats, 'orderer/verification/'], types: services },
+  'orderer/services/': { imports: [], types: [...formats, ...services] },
   'orderer/transport/': { imports: ofHost },
   'orderer/verification/': {
-    imports: [...base, 'orderer/runtime/cores.ts', 'api/limits/', 'ledger/', 'node:'],
+    imports: [...formats, 'orderer/runtime/cores.ts', 'base/limits/', 'ledger/', 'node:'],
     types: services,
   },
-  'orderer/recovery/': { imports: [...base, 'ledger/io/', 'node:'], types: services },
+  'orderer/recovery/': { imports: [...formats, 'base/io/', 'node:'], types: services },
   'orderer/jobs/': {
-    imports: ['orderer/runtime/cores.ts', 'api/limits/', 'ledger', 'ledger/bulk/'],
+    imports: ['orderer/runtime/cores.ts', 'base/limits/', 'ledger', 'ledger/bulk/'],
     types: ['ledger/store/store-jobs.ts'],
   },
-  'orderer/journal/': { imports: ['ledger/bulk/', 'ledger/io/'] },
-  'orderer/evidence/': { imports: [...base, 'ledger/io/'] },
+  'orderer/journal/': { imports: ['ledger/bulk/', 'base/io/'] },
+  'orderer/evidence/': { imports: [...formats, 'base/io/'] },
   // It chooses the protocol of an epoch.
-  'orderer/epoch/': { imports: [...base, 'orderer/consensus/'], types: services },
-  'orderer/observability/': { imports: [...base, 'api/metrics/', 'node:'], types: ['api'] },
+  'orderer/epoch/': { imports: [...formats, 'orderer/consensus/'], types: services },
+  'orderer/observability/': { imports: [...formats, 'base/metrics/', 'node:'], types: ['api'] },
   'orderer/consensus/pbft/': protocol,
   'orderer/consensus/two-phase/': protocol,
   'orderer/consensus/shared/': protocol,
   'orderer/consensus': { imports: [...pureLedger, ...pureCounter, 'orderer/encoding/'] },
   'orderer/encoding/': { imports: ['ledger'] },
   'orderer/settings/': {
-    imports: ['api/limits/', 'ledger', 'fastest-levenshtein', 'node:'],
+    imports: ['base/limits/', 'ledger', 'fastest-levenshtein', 'node:'],
   },
   'orderer/files/': { imports: ['ledger/', 'node:'] },
   'orderer/runtime/': {
-    imports: ['ledger', 'ledger/bulk/', 'ledger/io/urgent-writes.ts', 'node:'],
+    imports: ['ledger', 'ledger/bulk/', 'base/io/urgent-writes.ts', 'node:'],
   },
 
   'coordination/client/': { imports: ['coordination/sasl/', 'coordination/wire/', 'node:'] },
   'coordination/gateway/': {
-    imports: ['coordination/', 'api/limits/', 'api/metrics/', 'ledger/der.ts', 'node:'],
+    imports: ['coordination/', 'base/limits/', 'base/metrics/', 'ledger/der.ts', 'node:'],
   },
-  'coordination/import/': { imports: ['coordination/', 'ledger/io/', 'node:'] },
+  'coordination/import/': { imports: ['coordination/', 'base/io/', 'node:'] },
   'coordination/chain/': {
-    imports: [...pureCoordination, 'ledger/io/', 'node:'],
+    imports: [...pureCoordination, 'base/io/', 'node:'],
     types: ['api/client/'],
   },
   'coordination/sasl/': { imports: ['node:crypto'] },
   'coordination/state/': { imports: pureCoordination },
-  'coordination/wire/': { imports: ['ledger/big-endian.ts'] },
+  'coordination/wire/': { imports: [] },
 
   // The counter guards against a subverted orderer, so it shares no code and no package with one.
   'counter/client.ts': { imports: ['counter', 'counter/process/socket-path.ts', 'node:net'] },
@@ -220,8 +221,6 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'api/access/': { imports: ['api/', 'ledger', 'node:'] },
   'api/http/': { imports: ['api/', 'node:'] },
-  'api/metrics/': { imports: [] },
-  'api/limits/': { imports: ['ledger', 'node:'] },
   'api/dashboard/browser/': { imports: ['api/dashboard/', 'api', ...pureLedger, 'ledger/crypto/'] },
   'api/dashboard/': { imports: ['api', 'node:'] },
   api: { imports: pureLedger, types: ['ledger/store/'] },
@@ -234,14 +233,21 @@ const layers: Readonly<Record<string, Rule>> = {
   'ledger/fabric/': { imports: [...pureLedger, 'ledger/crypto/'] },
   'ledger/fabric/msp/': { imports: [...pureLedger, 'ledger/crypto/'] },
   'ledger/fabric/x509/': { imports: ['ledger', 'ledger/crypto/'] },
-  'ledger/io/': { imports: ['ledger/bulk/', 'node:'] },
   'ledger/crypto/': {
     imports: ['ledger', 'ledger/bulk/', '@noble/', 'node:crypto', 'node:module'],
   },
   'ledger/bulk/': { imports: ['ledger', 'node:module'] },
   ledger: { imports: ['@noble/'] },
+  'base/io/': { imports: ['native', 'node:'] },
+  'base/limits/': { imports: ['node:'] },
+  'base/metrics/': { imports: [] },
+  native: { imports: ['node:module'] },
+  base: { imports: ['node:'] },
   'rdma-binding/': { imports: ['node:'] },
 };
+
+/** Small functions that any folder above them may use. */
+const forAll = ['base'];
 
 const all = sources(productFolders);
 const order = Object.keys(layers);
@@ -265,7 +271,7 @@ function violationsOf({ path, imports }: Source): string[] {
     if (kind === 'start' || other === own) return [];
     if (other !== undefined && order.indexOf(other) < order.indexOf(own))
       return `${path} imports ${to} from above`;
-    const allowed = kind === 'type' ? [...values, ...types] : values;
+    const allowed = [...forAll, ...values, ...(kind === 'type' ? types : [])];
     return allowed.some((name) => isIn(to, name)) ? [] : `${path} imports ${to} (${kind})`;
   });
 }

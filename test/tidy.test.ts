@@ -14,7 +14,13 @@ import {
 type Paths = readonly string[];
 
 /** The part of the ledger that has no I/O. It also runs in a browser. */
-const pureLedger: Paths = ['ledger/', '!ledger/io/', '!ledger/store/', '!ledger/bulk/native.ts'];
+const pureLedger: Paths = [
+  'ledger/',
+  '!ledger/store/',
+  '!ledger/bulk/native.ts',
+  'base/text.ts',
+  'base/big-endian.ts',
+];
 
 /** The pure part of the coordination service. */
 const coordinationBase: Paths = ['coordination/state/', 'coordination/wire/'];

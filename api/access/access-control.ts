@@ -5,8 +5,8 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { BlockList, Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
+import { keepConnection } from '../../base/limits/connection-limit.ts';
 import { isProblem, type Problem, problem } from '../http/errors.ts';
-import { keepConnection } from '../limits/connection-limit.ts';
 import type { ClientList } from './client-list.ts';
 import { findClientAddress, rateLimitHeaders } from './rate-limits.ts';
 import { RequestCounter } from './request-counter.ts';

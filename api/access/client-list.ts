@@ -4,8 +4,8 @@
  * removing one needs no quorum. Signed tokens would need no file, but could not be revoked without one.
  */
 import { createHash } from 'node:crypto';
-import { attempt } from '../../ledger/attempt.ts';
-import { locateJsonFault } from '../../ledger/json-fault.ts';
+import { attempt } from '../../base/attempt.ts';
+import { locateJsonFault } from '../../base/json-fault.ts';
 import { type Client, type Role, roles } from './roles.ts';
 
 export type ClientEntry = {

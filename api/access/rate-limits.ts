@@ -1,7 +1,7 @@
 /** The headers of a rate limit, and the address of the client to which it applies. */
 import type { IncomingHttpHeaders } from 'node:http';
 import { BlockList, isIP } from 'node:net';
-import { networkOf, withoutMapping } from '../limits/network-of.ts';
+import { networkOf, withoutMapping } from '../../base/limits/network-of.ts';
 import { windowMs } from './request-counter.ts';
 
 export function rateLimitHeaders(limit: number, count: number): Record<string, string> {

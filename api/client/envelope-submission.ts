@@ -2,9 +2,10 @@
  * Submits signed envelopes, and checks that each response is about them. An envelope may go to several
  * orderers, so some can reject it while another one has admitted it. Its outcome is unknown then.
  */
+
+import { toHex } from '../../base/text.ts';
 import { computeEnvelopeId, encodeList } from '../../ledger/envelope.ts';
 import { portableSha256 } from '../../ledger/portable-hashes.ts';
-import { toHex } from '../../ledger/text.ts';
 import type { ItemJson, ProblemJson, TransactionJson } from '../json-types.ts';
 import { type Attempt, hedgedRequest } from './hedged-request.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';

@@ -12,7 +12,7 @@ import {
 } from 'node:http';
 import type { Http2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
-import { createConnectionLimit, isExcessConnection } from '../limits/connection-limit.ts';
+import { createConnectionLimit, isExcessConnection } from '../../base/limits/connection-limit.ts';
 import { type Problem, problem } from './errors.ts';
 import { Http2Sessions } from './http2-sessions.ts';
 import type { Limits } from './limits.ts';

@@ -14,8 +14,8 @@ import {
   type ServerHttp2Stream,
 } from 'node:http2';
 import type { TLSSocket } from 'node:tls';
-import { isAnonymousConnection } from '../limits/connection-limit.ts';
-import { EvictionOrder } from '../limits/eviction-order.ts';
+import { isAnonymousConnection } from '../../base/limits/connection-limit.ts';
+import { EvictionOrder } from '../../base/limits/eviction-order.ts';
 import { problem } from './errors.ts';
 import type { Limits } from './limits.ts';
 import { sendProblem } from './respond.ts';

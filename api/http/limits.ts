@@ -1,6 +1,6 @@
 /** Limits of the REST interface. Exceeding one has a documented response. Tests set them low. */
-import { budget } from '../limits/budget.ts';
-import { descriptorsMax } from '../limits/descriptors.ts';
+import { budget } from '../../base/limits/budget.ts';
+import { descriptorsMax } from '../../base/limits/descriptors.ts';
 
 export type Limits = Readonly<typeof defaultLimits>;
 

@@ -1,7 +1,7 @@
 /** Bounds the total size of the responses that clients have not read yet. */
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { ByteBudget } from '../limits/byte-budget.ts';
+import { ByteBudget } from '../../base/limits/byte-budget.ts';
 
 /** A response, or the connection that carries it. */
 type Output = ServerResponse | Socket;

@@ -5,7 +5,7 @@
  * parser on an open port, which tests compare with Node's.
  */
 import type { Socket } from 'node:net';
-import type { Deadline, Deadlines } from '../deadlines.ts';
+import type { Deadline, Deadlines } from '../../base/deadlines.ts';
 import { ClientSignal } from './client-signal.ts';
 import type { Limits } from './limits.ts';
 import type { ResponseBufferLimit } from './response-buffers.ts';

@@ -3,8 +3,8 @@
  * total size of unfinished bodies is bounded, so that many slow clients cannot exhaust the memory.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { ByteBudget } from '../../base/limits/byte-budget.ts';
 import { type Problem, problem } from '../http/errors.ts';
-import { ByteBudget } from '../limits/byte-budget.ts';
 
 /**
  * The first buffer of a body has room for this multiple of its first chunk, so that most bodies never

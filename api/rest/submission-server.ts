@@ -5,8 +5,8 @@
  */
 import type { Socket } from 'node:net';
 import type { FastifyInstance } from 'fastify';
-import { attempt } from '../../ledger/attempt.ts';
-import { Deadlines } from '../deadlines.ts';
+import { attempt } from '../../base/attempt.ts';
+import { Deadlines } from '../../base/deadlines.ts';
 import { isProblem, type Problem } from '../http/errors.ts';
 import { rejectOnSocket } from '../http/http-server.ts';
 import { formatHeaders, formatResponse } from '../http/respond.ts';

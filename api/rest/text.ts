@@ -1,5 +1,5 @@
 /**
- * Text formats of the JSON interface: hex, base64 and times. Like `ledger/text.ts`, but with Node's
+ * Text formats of the JSON interface: hex, base64 and times. Like `base/text.ts`, but with Node's
  * Buffer, which is faster.
  */
 

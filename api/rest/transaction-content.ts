@@ -1,6 +1,6 @@
 /** What the envelope of a transaction says, as JSON: type, creator, time, and its data. */
 import { isUtf8 } from 'node:buffer';
-import { succeeds } from '../../ledger/attempt.ts';
+import { succeeds } from '../../base/attempt.ts';
 import { describeCreator } from '../../ledger/creator.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';

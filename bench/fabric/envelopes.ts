@@ -1,11 +1,11 @@
 /** Signs the transactions of a bench: endorser envelopes with a P-256 signature, as gateways send them. */
 import { randomBytes } from 'node:crypto';
+import { toHex } from '../../base/text.ts';
 import { loadAdministrator } from '../../cli/fabric/change-consenters.ts';
 import { signEnvelope } from '../../fabric/channels/own-envelope.ts';
 import type { LocalIdentity } from '../../fabric/settings/local-msp.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { headerTypes, serializedIdentity } from '../../ledger/envelope.ts';
-import { toHex } from '../../ledger/text.ts';
 import { sum } from '../harness/usage.ts';
 import { encodeMessage } from './grpc-connection.ts';
 

@@ -1,6 +1,6 @@
 /** The output of all benchmarks: the progress line, and a report as JSON, as lines or as a table. */
 import { cpus, loadavg } from 'node:os';
-import { machine } from '../../api/limits/machine.ts';
+import { machine } from '../../base/limits/machine.ts';
 import { printJson, printTable } from '../../cli/terminal/output.ts';
 
 /** Where a benchmark runs. `load` is the load average of the last minute before its start. */

@@ -1,7 +1,7 @@
 /** CPU time and memory of processes, from proc(5). */
 import { readdirSync, readFileSync } from 'node:fs';
+import { attempt } from '../../base/attempt.ts';
 import { readProcessStat } from '../../cli/machine/processes.ts';
-import { attempt } from '../../ledger/attempt.ts';
 
 /** Linux reports CPU times in hundredths of a second on every platform of Node. */
 const microsPerTick = 10_000;

@@ -5,11 +5,11 @@
 import { closeSync, openSync } from 'node:fs';
 import { join } from 'node:path';
 import { RemoteChain } from '../../api/client/remote-chain.ts';
+import { diskFolder } from '../../base/io/disk.ts';
 import { apiUrl, type Network } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { integerParser } from '../../cli/terminal/output.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
-import { diskFolder } from '../../ledger/io/disk.ts';
 import { createStore, openStore } from '../../ledger/store/disk-store.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';
 import { formatCount, showProgress, type Text } from '../harness/report.ts';

@@ -4,6 +4,7 @@
  * what it measures.
  */
 import { randomBytes } from 'node:crypto';
+import { toHex } from '../../base/text.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import {
@@ -14,7 +15,6 @@ import {
   headerTypes,
   splitList,
 } from '../../ledger/envelope.ts';
-import { toHex } from '../../ledger/text.ts';
 
 const nonceBytes = 24;
 /** A nonce ends with the number of its envelope. The rest is random, and the same in one generator. */

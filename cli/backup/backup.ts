@@ -2,7 +2,8 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, isAbsolute, join, relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { descriptorsMax } from '../../api/limits/descriptors.ts';
+import { descriptorsMax } from '../../base/limits/descriptors.ts';
+import { toHex } from '../../base/text.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import {
@@ -10,7 +11,6 @@ import {
   openLedgerReader,
   readDurableHeight,
 } from '../../ledger/store/ledger-reader.ts';
-import { toHex } from '../../ledger/text.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { ordererHome } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';

@@ -3,10 +3,10 @@
  * block 0 on. The same check runs when the backup is written and when it is read.
  */
 
+import { toHex } from '../../base/text.ts';
 import { parseRawDataBlock } from '../../ledger/block.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import type { ChainStart, NewBlock } from '../../ledger/store/store.ts';
-import { toHex } from '../../ledger/text.ts';
 import { auditNextBlock, type Genesis, readGenesis } from '../../ledger/verify/audit.ts';
 import { verifyChainStart } from '../../orderer/epoch/chain-start.ts';
 import type { ChannelEntry } from './archive.ts';

@@ -6,9 +6,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { cp, mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { diskFolder } from '../../base/io/disk.ts';
+import { makeDurable, syncEntry } from '../../base/io/durable-folder.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
-import { diskFolder } from '../../ledger/io/disk.ts';
-import { makeDurable, syncEntry } from '../../ledger/io/durable-folder.ts';
 import { createStore, openStore } from '../../ledger/store/disk-store.ts';
 import { lockLedger } from '../../ledger/store/ledger-lock.ts';
 import { readDurableHeight } from '../../ledger/store/ledger-reader.ts';

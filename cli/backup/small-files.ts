@@ -5,7 +5,7 @@
 import { lstatSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { makeDurable } from '../../ledger/io/durable-folder.ts';
+import { makeDurable } from '../../base/io/durable-folder.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import type { Contents, FileEntry } from './archive.ts';
 import { type LocalNetwork, listNames, type OrdererLocation } from './location.ts';

@@ -1,9 +1,9 @@
 /** Decides which orderers `verbatim restore` gives the chain to, and where the other files go. */
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
+import { toHex } from '../../base/text.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { toHex } from '../../ledger/text.ts';
 import { readFolderConfig } from '../machine/orderer-folder.ts';
 import { unitHome } from '../machine/unit.ts';
 import { channelFile } from '../network/home.ts';

@@ -3,11 +3,12 @@
  * administrator, or from the config in force: a subverted orderer could report one that it holds itself.
  * An instance may come from the orderer, because a wrong one keeps only that orderer from voting.
  */
+
+import { toHex } from '../../base/text.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { type CounterEntry, parseCounter } from '../../ledger/counters.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import { toHex } from '../../ledger/text.ts';
 import { fetchReport, type Responder } from '../client/installations.ts';
 import { provideCounter } from '../network/counters.ts';
 import { fetchCluster } from '../network/health.ts';

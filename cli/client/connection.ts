@@ -12,7 +12,7 @@ import {
   ProblemError,
   ResponseError,
 } from '../../api/client/request.ts';
-import { attempt, succeeds } from '../../ledger/attempt.ts';
+import { attempt, succeeds } from '../../base/attempt.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';

@@ -3,7 +3,7 @@ import { createReadStream, existsSync, rmSync, statSync } from 'node:fs';
 import { open, realpath, rename } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { Command, Option } from 'commander';
-import { syncEntry, syncFile } from '../../ledger/io/durable-folder.ts';
+import { syncEntry, syncFile } from '../../base/io/durable-folder.ts';
 import { ArchiveReader, type Contents, magic, type Output } from '../backup/archive.ts';
 import { findSource, formatBytes, writeBackup } from '../backup/backup.ts';
 import { startAdvice } from '../backup/location.ts';

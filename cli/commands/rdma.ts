@@ -1,6 +1,6 @@
 /** `verbatim rdma …`: lists and tests the RDMA devices that the provider `verbs` can use. */
 import { Command } from 'commander';
-import { machine } from '../../api/limits/machine.ts';
+import { machine } from '../../base/limits/machine.ts';
 import { checkNicTransfers, type NicReport, probeNic } from '../../rdma-binding/nic.ts';
 import {
   findNicProblems,

@@ -4,12 +4,12 @@
  */
 import { buffer } from 'node:stream/consumers';
 import { Command } from 'commander';
+import { toHex } from '../../base/text.ts';
 import { parseRawDataBlock } from '../../ledger/block.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
-import { toHex } from '../../ledger/text.ts';
 import { auditBlock, readGenesis } from '../../ledger/verify/audit.ts';
 import { verifyEvidence } from '../../ledger/verify/evidence.ts';
 import { verifyReceipt } from '../../ledger/verify/receipt.ts';

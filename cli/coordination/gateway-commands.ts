@@ -1,12 +1,12 @@
 /** `verbatim coordination start`: runs a gateway. */
 import { once } from 'node:events';
+import { version } from '../../base/version.ts';
 import type { Address } from '../../coordination/client/link.ts';
 import type { Gateway, GatewayOptions } from '../../coordination/gateway/gateway.ts';
 import { runGateway } from '../../coordination/gateway/run-gateway.ts';
 import { jsonLog, type Log } from '../../orderer/observability/log.ts';
 import { arrangeMemory } from '../../orderer/runtime/memory-layout.ts';
 import { optimiseEarly, prepareEarlyOptimisation } from '../../orderer/runtime/optimise-early.ts';
-import { version } from '../../orderer/runtime/version.ts';
 import { errorCode, Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
 import { chainCommand, followerOptions, withVariables } from './chain-options.ts';

@@ -1,10 +1,10 @@
 /** The metrics of a gateway. */
 
-import { counter, gauge, histogram, type Metric } from '../../api/metrics/metric.ts';
+import { counter, gauge, histogram, type Metric } from '../../base/metrics/metric.ts';
+import { version } from '../../base/version.ts';
 import { type GatewayView, outstandingOf } from '../../coordination/gateway/view.ts';
 import { earliestExpiryMs } from '../../orderer/files/certificate-check.ts';
 import { fileReloadMetric } from '../../orderer/host/operations/host-metrics.ts';
-import { version } from '../../orderer/runtime/version.ts';
 import type { GatewayFiles } from './gateway-files.ts';
 
 /** `view`: undefined while the gateway reads its snapshot. */

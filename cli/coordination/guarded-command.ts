@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import { readdirSync } from 'node:fs';
 import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { attempt } from '../../base/attempt.ts';
 import type { Lock } from '../../coordination/client/types.ts';
-import { attempt } from '../../ledger/attempt.ts';
 import { readProcessStat, signalPid } from '../machine/processes.ts';
 import { errorCode, Failure } from '../terminal/failure.ts';
 

@@ -3,11 +3,12 @@
  * counter than the config lists, cannot vote afterwards. If the others are no quorum, the channel cannot
  * even order the update that would undo the change. So each orderer is asked first.
  */
+
+import { toHex } from '../../base/text.ts';
 import { type CounterEntry, isSameCounter, parseCounter } from '../../ledger/counters.ts';
 import type { StatedFaultModel } from '../../ledger/fabric/fault-model-policy.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import { toHex } from '../../ledger/text.ts';
 import { findConsenter } from '../channel/administration.ts';
 import { Failure } from '../terminal/failure.ts';
 import { waitOut } from '../terminal/progress.ts';

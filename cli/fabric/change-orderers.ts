@@ -5,13 +5,13 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
+import { makeDurable } from '../../base/io/durable-folder.ts';
+import { toHex } from '../../base/text.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
-import { makeDurable } from '../../ledger/io/durable-folder.ts';
-import { toHex } from '../../ledger/text.ts';
 import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
 import {
   admitOrderer,

@@ -1,9 +1,9 @@
 /** Changes the fault model, or replaces lost counters, in a network that `verbatim fabric network` made. */
 
+import { toHex } from '../../base/text.ts';
 import type { CounterEntry } from '../../ledger/counters.ts';
 import { countersOf } from '../../ledger/fabric/counters-in-force.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
-import { toHex } from '../../ledger/text.ts';
 import { requireMember } from '../machine/orderer-ids.ts';
 import { inEach } from '../members/procedure.ts';
 import { Failure } from '../terminal/failure.ts';

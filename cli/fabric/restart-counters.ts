@@ -3,13 +3,14 @@
  * orderers. Another key counts only if the operator names it, or a command has created it here: a
  * subverted orderer would report a key that it holds itself, and could then vote twice.
  */
+
+import { toHex } from '../../base/text.ts';
 import { hasCounter } from '../../counter/process/folder.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
 import { type CounterEntry, formatCounter } from '../../ledger/counters.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import { toHex } from '../../ledger/text.ts';
 import { Failure } from '../terminal/failure.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { connectTimeoutMs, type NamedCounters, runningCounter } from './change-fault-model.ts';

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { makeDurable, syncEntry } from '../../ledger/io/durable-folder.ts';
+import { makeDurable, syncEntry } from '../../base/io/durable-folder.ts';
 import { errorCode, Failure } from '../terminal/failure.ts';
 import { withLock } from './processes.ts';
 

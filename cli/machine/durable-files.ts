@@ -1,5 +1,5 @@
 /** Writes files that must survive a power failure once a command has reported them. */
-import { type WriteOptions, writeFileDurably } from '../../ledger/io/durable-write.ts';
+import { type WriteOptions, writeFileDurably } from '../../base/io/durable-write.ts';
 import { findOtherOwner } from './orderer-folder.ts';
 
 /** If root creates a file in the folder of an orderer, it belongs to the orderer's user. */

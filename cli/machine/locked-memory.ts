@@ -2,7 +2,7 @@
  * Warns of a low limit on locked memory. Orderers lock the keys of their connections into memory, so that
  * they are not swapped to disk.
  */
-import { machine } from '../../api/limits/machine.ts';
+import { machine } from '../../base/limits/machine.ts';
 
 /** The keys of a connection take one page. */
 const pageKibibytes = 4;

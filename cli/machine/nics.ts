@@ -3,7 +3,7 @@ import { accessSync, constants, existsSync, readdirSync, readFileSync } from 'no
 import { isIPv6, SocketAddress } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
-import { attempt, succeeds } from '../../ledger/attempt.ts';
+import { attempt, succeeds } from '../../base/attempt.ts';
 import type { NicReport } from '../../rdma-binding/nic.ts';
 import { Failure } from '../terminal/failure.ts';
 

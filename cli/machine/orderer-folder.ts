@@ -1,7 +1,7 @@
 /** The folder of one orderer on this machine, whichever program runs it: settings, owner and process. */
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { Owner } from '../../ledger/io/durable-write.ts';
+import type { Owner } from '../../base/io/durable-write.ts';
 import { lockFiles } from '../../ledger/store/file-names.ts';
 import { formatFileName } from '../../orderer/files/stored-format.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';

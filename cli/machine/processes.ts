@@ -7,7 +7,7 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { attempt, succeeds } from '../../ledger/attempt.ts';
+import { attempt, succeeds } from '../../base/attempt.ts';
 
 /**
  * Returns the fields of `/proc/<pid>/stat` after the process name, which is in parentheses and may

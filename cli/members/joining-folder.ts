@@ -1,8 +1,8 @@
 /** The folder of a new orderer of a REST network, from its creation until the orderer has joined. */
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { attempt } from '../../ledger/attempt.ts';
+import { attempt } from '../../base/attempt.ts';
+import { makeDurable, syncEntry } from '../../base/io/durable-folder.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
-import { makeDurable, syncEntry } from '../../ledger/io/durable-folder.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { findEndpoints, type Survey } from '../channel/administration.ts';
 import { withoutBrackets } from '../machine/addresses.ts';

@@ -6,8 +6,8 @@
 import { createPublicKey } from 'node:crypto';
 import { renameSync, rmSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { syncEntry } from '../../base/io/durable-folder.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import { syncEntry } from '../../ledger/io/durable-folder.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';

@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { Client } from '../../api/client/client.ts';
 import { ProblemError, request } from '../../api/client/request.ts';
+import { toHex } from '../../base/text.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import {
@@ -12,7 +13,6 @@ import {
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { empty, equalBytes } from '../../ledger/protobuf.ts';
-import { toHex } from '../../ledger/text.ts';
 import { auditBlock } from '../../ledger/verify/audit.ts';
 import { handOverBlock, type RestartReceiver, reachAll } from '../../orderer/restart/hand-over.ts';
 import type { Administration } from '../channel/administration.ts';

@@ -1,10 +1,10 @@
 /** Keeps the blocks that only the journals of stopped REST channels have (`restart-plan.ts`). */
 import { readBody, request } from '../../api/client/request.ts';
+import { toHex } from '../../base/text.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { fromUtf8 } from '../../ledger/protobuf.ts';
-import { toHex } from '../../ledger/text.ts';
 import { approveBlocks } from '../../orderer/restart/block-keeper.ts';
 import { certifyBlocks } from '../../orderer/restart/certify-blocks.ts';
 import {

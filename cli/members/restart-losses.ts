@@ -1,10 +1,10 @@
 /** Tells the operator what a restart keeps and what it would lose, for REST and for Fabric. */
 import { Option } from 'commander';
+import { toHex } from '../../base/text.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { toUtf8 } from '../../ledger/protobuf.ts';
-import { toHex } from '../../ledger/text.ts';
 import type { AcceptedLosses, Loss, RestartPlan } from '../../orderer/restart/restart-plan.ts';
 import { Failure } from '../terminal/failure.ts';
 import { parseOrdererId } from '../terminal/output.ts';

@@ -5,10 +5,10 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { toHex } from '../../base/text.ts';
 import { type Block, hashData, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import { toHex } from '../../ledger/text.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { Failure } from '../terminal/failure.ts';
 

@@ -4,7 +4,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { attempt } from '../../ledger/attempt.ts';
+import { attempt } from '../../base/attempt.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { writeDurably } from '../machine/durable-files.ts';

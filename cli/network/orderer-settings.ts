@@ -1,8 +1,8 @@
 /** Creates, reads and changes the `orderer.json` of the orderers of a network. */
 
 import { dirname, join } from 'node:path';
-import { attempt } from '../../ledger/attempt.ts';
-import { locateJsonFault } from '../../ledger/json-fault.ts';
+import { attempt } from '../../base/attempt.ts';
+import { locateJsonFault } from '../../base/json-fault.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { settingsRemedy } from '../../orderer/settings/settings-reader.ts';

@@ -4,6 +4,7 @@
  * the instance that block 0 lists. Each later one gets a new instance, because the votes of the first are lost.
  */
 import { mkdirSync } from 'node:fs';
+import { toHex } from '../../base/text.ts';
 import {
   createCounter,
   hasCounter,
@@ -12,7 +13,6 @@ import {
 } from '../../counter/process/folder.ts';
 import { platformOf } from '../../counter/process/platform.ts';
 import { parseCounter } from '../../ledger/counters.ts';
-import { toHex } from '../../ledger/text.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { Failure } from '../terminal/failure.ts';
 import type { SeedOptions, SeedResult } from './seed.ts';

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { attempt } from '../../ledger/attempt.ts';
+import { attempt } from '../../base/attempt.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { errorCode, Failure } from '../terminal/failure.ts';
 

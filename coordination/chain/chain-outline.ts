@@ -2,11 +2,12 @@
  * Which chain an orderer has, as far as its config blocks show that. They are never pruned, and a
  * restored chain continues with one: the block of `network restart`.
  */
+
+import { toHex } from '../../base/text.ts';
 import { headerHash, parseRawDataBlock } from '../../ledger/block.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { empty } from '../../ledger/protobuf.ts';
-import { toHex } from '../../ledger/text.ts';
 import { auditBlocks, readGenesis } from '../../ledger/verify/audit.ts';
 import type { OrdererConnection } from './orderer-selector.ts';
 import type { Credentials } from './snapshot-file.ts';

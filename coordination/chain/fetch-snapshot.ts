@@ -6,9 +6,9 @@
 import { randomUUID } from 'node:crypto';
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { toHex } from '../../base/text.ts';
 import { parseRawDataBlock } from '../../ledger/block.ts';
 import { empty } from '../../ledger/protobuf.ts';
-import { toHex } from '../../ledger/text.ts';
 import {
   auditBlocks,
   auditNextBlock,

@@ -9,7 +9,7 @@
  *      and the next snapshot is due, which new gateways then prefer.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { toHex } from '../../ledger/text.ts';
+import { toHex } from '../../base/text.ts';
 import type { BlockContent } from '../state/apply.ts';
 import { parseSnapshotOperation, snapshotPieceHeaderBytes } from '../state/operations.ts';
 import type { AppliedChain } from './applied-chain.ts';

@@ -13,10 +13,10 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { type FileHandle, open } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
+import { replaceFile } from '../../base/io/durable-write.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
 import { parseSerializedIdentity } from '../../ledger/envelope.ts';
-import { replaceFile } from '../../ledger/io/durable-write.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { auditBlocks, readGenesis } from '../../ledger/verify/audit.ts';
 import { isOrdererIdentity } from '../state/apply.ts';

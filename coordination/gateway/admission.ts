@@ -3,8 +3,8 @@
  * must not be able to lock out the others: at a full gateway, the address with the most connections
  * loses one to an address that has fewer.
  */
-import { keepConnection } from '../../api/limits/connection-limit.ts';
-import { EvictionOrder } from '../../api/limits/eviction-order.ts';
+import { keepConnection } from '../../base/limits/connection-limit.ts';
+import { EvictionOrder } from '../../base/limits/eviction-order.ts';
 import type { LimitName } from './limit-log.ts';
 import type { ServedClient } from './served-client.ts';
 

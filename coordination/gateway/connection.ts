@@ -1,6 +1,6 @@
 /** One connection of a client: the handshake, then the requests of its session. */
 import type { Socket } from 'node:net';
-import { networkOf } from '../../api/limits/network-of.ts';
+import { networkOf } from '../../base/limits/network-of.ts';
 import type { State } from '../state/state.ts';
 import { parseConnectRequest } from '../wire/handshake.ts';
 import type { Identity } from '../wire/protocol.ts';

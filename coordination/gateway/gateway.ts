@@ -9,7 +9,7 @@
  *   5. `RequestQueue`           request-queue.ts   replies, and serves the reads that follow it
  */
 import { getHeapStatistics } from 'node:v8';
-import { budget } from '../../api/limits/budget.ts';
+import { budget } from '../../base/limits/budget.ts';
 import { Follower, type FollowerOptions } from '../chain/follower.ts';
 import type { BundleVerdict } from '../state/apply.ts';
 import type { Result } from '../state/execute.ts';

@@ -6,7 +6,7 @@ import {
   type TLSSocket,
   type Server as TlsServer,
 } from 'node:tls';
-import { createConnectionLimit } from '../../api/limits/connection-limit.ts';
+import { createConnectionLimit } from '../../base/limits/connection-limit.ts';
 import type { Log } from '../chain/log.ts';
 import { addressOf } from './identities.ts';
 import type { LimitLog } from './limit-log.ts';

@@ -1,5 +1,5 @@
 /** Counts of frames and times of replies. */
-import { HistogramSeries } from '../../api/metrics/series.ts';
+import { HistogramSeries } from '../../base/metrics/series.ts';
 
 const latencyBoundsMs = [0.25, 1, 2.5, 5, 10, 25, 50, 100, 250, 1_000, 5_000];
 

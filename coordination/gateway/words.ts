@@ -3,7 +3,7 @@
  * those of ZooKeeper, because monitors parse them.
  */
 import { hostname } from 'node:os';
-import { countOpenDescriptors, descriptorsMax } from '../../api/limits/descriptors.ts';
+import { countOpenDescriptors, descriptorsMax } from '../../base/limits/descriptors.ts';
 import { formatId } from '../wire/protocol.ts';
 import type { Connection } from './connection.ts';
 import { Statistics } from './statistics.ts';

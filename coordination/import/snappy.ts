@@ -3,7 +3,7 @@
  *
  *     stream  0x82 "SNAPPY" 0 · version int · lowest version that reads it int · blocks after their lengths
  */
-import { uncompressBlock } from '../../ledger/io/snappy-block.ts';
+import { uncompressBlock } from '../../base/io/snappy-block.ts';
 
 const magic = Buffer.from('\x82SNAPPY\0', 'latin1');
 const headerBytes = 16;

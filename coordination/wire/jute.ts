@@ -6,7 +6,7 @@
  * A *blob* is a string with one character for each byte. It takes a third of the memory of a small
  * array, and cannot be changed.
  */
-import { readInt32, writeInt32 } from '../../ledger/big-endian.ts';
+import { readInt32, writeInt32 } from '../../base/big-endian.ts';
 
 export function toBuffer(bytes: Uint8Array): Buffer {
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);

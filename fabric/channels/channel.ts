@@ -3,8 +3,8 @@
  * `registrar.ts` implement them with the channels of the host (`orderer/host/channels/`).
  */
 
-import type { Metric } from '../../api/metrics/metric.ts';
 import type { ChannelStatus } from '../../api/port.ts';
+import type { Metric } from '../../base/metrics/metric.ts';
 import type { CounterEntry } from '../../ledger/counters.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import type { BlockNumber, ChannelId } from '../../ledger/types.ts';

@@ -1,6 +1,6 @@
 /** Measures the durations that Fabric's orderers report, in the thread of a channel. */
-import { histogram, type Metric } from '../../api/metrics/metric.ts';
-import { HistogramSeries } from '../../api/metrics/series.ts';
+import { histogram, type Metric } from '../../base/metrics/metric.ts';
+import { HistogramSeries } from '../../base/metrics/series.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';
 import type { ApiDependencies } from '../../orderer/api-adapter/dependencies.ts';
 

@@ -4,7 +4,7 @@
  */
 
 import { X509Certificate } from 'node:crypto';
-import { attempt } from '../../ledger/attempt.ts';
+import { attempt } from '../../base/attempt.ts';
 import { hasMaintenanceMode } from '../../ledger/fabric/capabilities.ts';
 import { accessPolicy, type FabricConfig } from '../../ledger/fabric/config.ts';
 import { fromUtf8, getBytes } from '../../ledger/protobuf.ts';

@@ -10,8 +10,8 @@ import { createHmac, createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { attempt } from '../../ledger/attempt.ts';
-import { writeFileDurably } from '../../ledger/io/durable-write.ts';
+import { attempt } from '../../base/attempt.ts';
+import { writeFileDurably } from '../../base/io/durable-write.ts';
 import { findMissingNames } from '../../orderer/files/certificate-check.ts';
 import type { Credentials } from './own-credentials.ts';
 

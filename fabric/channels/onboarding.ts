@@ -5,12 +5,12 @@
 import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { diskFolder } from '../../base/io/disk.ts';
+import { writeFileDurably } from '../../base/io/durable-write.ts';
 import { parseBlock, parseBlockHeader } from '../../ledger/block.ts';
 import { readAgreedTime } from '../../ledger/certificate.ts';
 import { isOwnBlock } from '../../ledger/config/config.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
-import { diskFolder } from '../../ledger/io/disk.ts';
-import { writeFileDurably } from '../../ledger/io/durable-write.ts';
 import { concat, empty, equalBytes, getBytes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import { openStore } from '../../ledger/store/disk-store.ts';

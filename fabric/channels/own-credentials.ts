@@ -3,7 +3,7 @@
  * channel decides which of them are in force there.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { attempt } from '../../ledger/attempt.ts';
+import { attempt } from '../../base/attempt.ts';
 import { identitySignerFromKey, signerFromKey } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';

@@ -4,6 +4,7 @@ import type { Server, Socket } from 'node:net';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { ParticipationError } from '../../api/port.ts';
+import { version } from '../../base/version.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { hasConsenterIdentities } from '../../ledger/fabric/raft.ts';
@@ -14,7 +15,6 @@ import { ChannelRegistry } from '../../orderer/host/channels/channel-registry.ts
 import { ChannelThreads } from '../../orderer/host/channels/channel-threads.ts';
 import type { HostPort } from '../../orderer/host/workers/host-calls.ts';
 import { describeError } from '../../orderer/observability/log-output.ts';
-import { version } from '../../orderer/runtime/version.ts';
 import type { HostSettings } from '../../orderer/settings/host-settings.ts';
 import type { SharedPorts } from '../../orderer/transport/shared-port.ts';
 import type { LocalIdentity } from '../settings/local-msp.ts';

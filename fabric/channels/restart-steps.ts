@@ -3,9 +3,9 @@
  * votes (`orderer/reconfiguration/operator-restart.ts`). They run in the thread of the channel.
  */
 import type { CounterJson } from '../../api/json-types.ts';
+import { toHex } from '../../base/text.ts';
 import type { CounterEntry } from '../../ledger/counters.ts';
 import type { FaultModel } from '../../ledger/fault-model.ts';
-import { toHex } from '../../ledger/text.ts';
 import { counterStatus, hasCounter } from '../../orderer/api-adapter/counter-status.ts';
 import type { ApiDependencies } from '../../orderer/api-adapter/dependencies.ts';
 import { hasVotingQuorum } from '../../orderer/reconfiguration/observer-mode.ts';

@@ -1,5 +1,5 @@
 /** What the gRPC server is given: settings, limits and dependencies. */
-import { budget } from '../../api/limits/budget.ts';
+import { budget } from '../../base/limits/budget.ts';
 import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import type { OnOrderResult, RegistrarView } from '../channels/channel.ts';

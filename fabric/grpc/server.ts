@@ -5,8 +5,8 @@
 import type { Socket } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import { createTlsAcceptor } from '../../api/http/tls-handshakes.ts';
-import { ByteBudget } from '../../api/limits/byte-budget.ts';
-import { createConnectionLimit } from '../../api/limits/connection-limit.ts';
+import { ByteBudget } from '../../base/limits/byte-budget.ts';
+import { createConnectionLimit } from '../../base/limits/connection-limit.ts';
 import { channelRootsOf, serverCredentials } from '../tls/server-credentials.ts';
 import { AtomicBroadcast } from './atomic-broadcast.ts';
 import { serveHealthCheck, serveHealthWatch } from './health.ts';

@@ -3,7 +3,7 @@
  * compare some of the texts.
  */
 
-import { attempt } from '../../ledger/attempt.ts';
+import { attempt } from '../../base/attempt.ts';
 import { headerTypes } from '../../ledger/envelope.ts';
 import { type ChannelView, isLeaderless, isServed } from '../channels/channel.ts';
 import {

@@ -1,5 +1,5 @@
 /** Metrics of the channels, with the names that dashboards for Fabric's orderers use. */
-import { counter, gauge, type Metric, withLabels } from '../../api/metrics/metric.ts';
+import { counter, gauge, type Metric, withLabels } from '../../base/metrics/metric.ts';
 import { type Channel, isRaft } from '../channels/channel.ts';
 
 const relations = { consenter: 1, follower: 2 } as const;

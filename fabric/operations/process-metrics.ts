@@ -1,6 +1,6 @@
 /** Metrics of the process that only Fabric's orderers have. */
 import { PerformanceObserver } from 'node:perf_hooks';
-import { gauge } from '../../api/metrics/metric.ts';
+import { gauge } from '../../base/metrics/metric.ts';
 import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import type { Version } from './version.ts';
 

@@ -1,6 +1,6 @@
 /** The metrics as lines for a statsd server, with the names and formats of Fabric's orderers. */
 
-import type { Labels } from '../../api/metrics/metric.ts';
+import type { Labels } from '../../base/metrics/metric.ts';
 import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 
 /** Fabric's namespaces. In statsd names they end with a dot, as in `grpc.server.`. */

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { packageFolder, version } from '../../orderer/runtime/version.ts';
+import { packageFolder, version } from '../../base/version.ts';
 
 export type Version = {
   readonly version: string;

@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { BrowserAccess } from '../../api/http/browser-access.ts';
-import { attempt } from '../../ledger/attempt.ts';
+import { attempt } from '../../base/attempt.ts';
 import {
   createManagementServer,
   type ManagementOptions,

@@ -1,6 +1,6 @@
 /** Checks the files that administrators upload, with Fabric's errors. */
 
-import { attempt, succeeds } from '../../ledger/attempt.ts';
+import { attempt, succeeds } from '../../base/attempt.ts';
 import { hashData, parseBlock } from '../../ledger/block.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { headerTypes } from '../../ledger/envelope.ts';

@@ -1,7 +1,7 @@
 /** Loads an identity from its MSP folder: the certificate in `signcerts`, and the key that belongs to it. */
 import { createPrivateKey, createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
-import { attempt } from '../../ledger/attempt.ts';
+import { attempt } from '../../base/attempt.ts';
 import { identitySignerFromKey, nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { readMsp } from '../../ledger/fabric/msp/msp.ts';

@@ -1,7 +1,7 @@
 /** Reads the certificates and the key of a TLS server, and those for connections to other orderers. */
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { succeeds } from '../../ledger/attempt.ts';
+import { succeeds } from '../../base/attempt.ts';
 import { readKeyPair } from '../../orderer/files/tls-files.ts';
 import { inSetting, SettingsError } from '../../orderer/settings/settings-reader.ts';
 import type { OrdererSettings } from './orderer-settings.ts';

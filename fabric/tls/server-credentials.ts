@@ -2,7 +2,7 @@
 import { constants } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
 import type { TlsCredentials } from '../../api/http/tls-handshakes.ts';
-import { keepConnection } from '../../api/limits/connection-limit.ts';
+import { keepConnection } from '../../base/limits/connection-limit.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import type { TlsFiles } from '../settings/tls-files.ts';
 import { TlsTrust } from './peer-certificate.ts';

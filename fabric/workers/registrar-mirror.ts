@@ -1,7 +1,7 @@
 /** Serves the channels and the `Ordering` of the main thread to one worker (`registrar-proxy.ts`). */
 import type { MessagePort } from 'node:worker_threads';
 import { LRUCache } from 'lru-cache';
-import type { Metric } from '../../api/metrics/metric.ts';
+import type { Metric } from '../../base/metrics/metric.ts';
 import { splitList } from '../../ledger/envelope.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { Answerer, Caller } from '../../orderer/host/channels/thread-calls.ts';

@@ -3,7 +3,7 @@
  * so the sums do not fall when it ends.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Metric, type MetricValue, sumMetrics } from '../../api/metrics/metric.ts';
+import { type Metric, type MetricValue, sumMetrics } from '../../base/metrics/metric.ts';
 import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 
 export type TakeIncrements = () => Promise<readonly Metric[]>;

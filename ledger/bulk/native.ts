@@ -3,8 +3,8 @@
  * compiled from `native/`; the addon validates all arguments itself.
  */
 import { createRequire } from 'node:module';
+import { attempt } from '../../base/attempt.ts';
 import { allocateBytes } from '../allocate-bytes.ts';
-import { attempt } from '../attempt.ts';
 import type { EnvelopeRule } from '../envelope-rule.ts';
 import {
   type BulkOperations,
@@ -233,10 +233,10 @@ export function nativeWriteThread(): WriteThread | undefined {
 export function loadAddon(): Addon {
   const load = createRequire(import.meta.url);
   try {
-    return load('#bulk');
+    return load('#native');
   } catch (error) {
     try {
-      return load(`#bulk/linux-${process.arch}`);
+      return load(`#native/linux-${process.arch}`);
     } catch {
       throw error;
     }

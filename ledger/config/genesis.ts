@@ -3,13 +3,13 @@
  * options give equal bytes.
  */
 
+import { toHex } from '../../base/text.ts';
 import { encodeBlock } from '../block.ts';
 import { certificateMetadata, metadataValue } from '../certificate.ts';
 import { portableCrypto } from '../crypto/portable.ts';
 import { encodePayload, headerTypes } from '../envelope.ts';
 import { bytesField, empty, messageField } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
-import { toHex } from '../text.ts';
 import { type ChannelConfig, channelConfig } from './config.ts';
 import { encodeConfig } from './encode-config.ts';
 import type { ConsenterEntry } from './membership.ts';

@@ -8,7 +8,7 @@ import {
   sign,
   verify,
 } from 'node:crypto';
-import { attempt } from '../attempt.ts';
+import { attempt } from '../../base/attempt.ts';
 import type {
   CertificateCrypto,
   CertificateKey,

@@ -6,7 +6,7 @@
 import { type ECDSA, ecdsa, weierstrass } from '@noble/curves/abstract/weierstrass.js';
 import { p256, p384, p521 } from '@noble/curves/nist.js';
 import { Point } from '@noble/ed25519';
-import { attempt } from '../attempt.ts';
+import { attempt } from '../../base/attempt.ts';
 import type {
   CertificateKey,
   Crypto,

@@ -3,9 +3,9 @@
  * is rare, and one implementation serves all.
  */
 
+import { fromHex, toHex } from '../../base/text.ts';
 import type { CertificateCrypto, HashAlgorithm } from '../crypto-interface.ts';
 import { concat, equalBytes } from '../protobuf.ts';
-import { fromHex, toHex } from '../text.ts';
 
 export type RsaKey = {
   readonly algorithm: 'rsa';

@@ -5,9 +5,9 @@
  * high s, because X.509 does not forbid it.
  */
 
+import { fromHex } from '../../base/text.ts';
 import type { Curve } from '../crypto-interface.ts';
 import { encodeElement, encodeUnsigned, tags } from '../der.ts';
-import { fromHex } from '../text.ts';
 
 /** n, the order of the base point, and ⌊n/2⌋; both big-endian, as long as r and s. */
 type Order = { readonly n: Uint8Array; readonly half: Uint8Array };

@@ -11,7 +11,7 @@
  * This file implements 1–3; each implementation of `Crypto` adds 4. Test cases:
  * test/vectors/ed25519-speccheck.json.
  */
-import { fromHex } from '../text.ts';
+import { fromHex } from '../../base/text.ts';
 
 /** L, the order of the base point, little-endian. */
 const order = bytes('edd3f55c1a631258d69cf7a2def9de1400000000000000000000000000000010');

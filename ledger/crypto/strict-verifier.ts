@@ -3,7 +3,7 @@
  * library is used only if it verifies them as all orderers do: a later version may have other rules,
  * and a signature that only some orderers accept would split them.
  */
-import { fromHex } from '../text.ts';
+import { fromHex } from '../../base/text.ts';
 
 type Case = readonly [accept: boolean, key: string, message: string, signature: string];
 

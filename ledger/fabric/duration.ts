@@ -3,7 +3,7 @@
  * a config with an invalid one, so the grammar and the rounding are exactly the same.
  */
 
-import { attempt } from '../attempt.ts';
+import { attempt } from '../../base/attempt.ts';
 import { toUtf8 } from '../protobuf.ts';
 import { ConfigError } from './message.ts';
 

@@ -3,8 +3,8 @@
  * how many of its group's child groups the policy of a given name is satisfied.
  */
 
+import { toHex } from '../../base/text.ts';
 import type { Crypto } from '../crypto-interface.ts';
-import { toHex } from '../text.ts';
 import { rootGroup } from './config-map.ts';
 import { type ConfigGroup, type Policy, policyTypes } from './config-tree.ts';
 import { ConfigError, inContext, isMalformed, parseMessage } from './message.ts';

@@ -3,7 +3,7 @@
  * its peers refuse the value `Orderers`.
  */
 
-import { attempt } from '../attempt.ts';
+import { attempt } from '../../base/attempt.ts';
 import type { FaultModelName } from '../fault-model.ts';
 import type { Fields } from '../protobuf-messages.ts';
 import { findBlockValidation, isQuorumPolicy, listedIdentities } from './block-validation.ts';

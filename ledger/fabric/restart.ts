@@ -10,11 +10,11 @@
  * peers do not read, names the chain and the epoch.
  */
 
+import { fromHex, toHex } from '../../base/text.ts';
 import type { PublicKey, Signer } from '../crypto-interface.ts';
 import { encodeEnvelope, encodePayload, headerTypes, parseHeaders } from '../envelope.ts';
 import { empty, equalBytes, toUtf8 } from '../protobuf.ts';
 import { encodeMessage } from '../protobuf-messages.ts';
-import { fromHex, toHex } from '../text.ts';
 import type { FabricConfig } from './config.ts';
 import { encodeOrdererUpdate } from './config-tree.ts';
 import { openConfigUpdate, openEnvelope, parseConfigUpdate } from './envelopes.ts';

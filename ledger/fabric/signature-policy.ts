@@ -7,7 +7,7 @@
  * orderers and peers must reach the same verdict, so the evaluation here follows the same order.
  */
 
-import { attempt } from '../attempt.ts';
+import { attempt } from '../../base/attempt.ts';
 import { empty, equalBytes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { ConfigError, Message } from './message.ts';

@@ -6,7 +6,7 @@
  * begins a segment of its own, and so never writes behind an interrupted write. One more file has
  * copies: the replacements of damaged blocks, and the blocks that pruning keeps.
  */
-import { type Folder, ignoreUnreadable, readFileSize, withFile } from '../io/disk.ts';
+import { type Folder, ignoreUnreadable, readFileSize, withFile } from '../../base/io/disk.ts';
 import type { BlockNumber } from '../types.ts';
 import {
   copiesName,

@@ -1,6 +1,7 @@
 /** Reads whole blocks: the newest ones from memory, all others from the disk, where each is verified. */
+
+import { fromHex } from '../../base/text.ts';
 import { readEnvelopeIds } from '../bulk/block-data-reader.ts';
-import { fromHex } from '../text.ts';
 import type { BlockNumber } from '../types.ts';
 import { entryError, intactBlocks } from './block-integrity.ts';
 import type { ChainStore, ChainStoreDependencies } from './chain-store.ts';

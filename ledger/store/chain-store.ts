@@ -2,9 +2,10 @@
  * The part of `Store` that changes the chain. Appended blocks are buffered and written in the
  * background, several in one write; the tip file is updated after each write.
  */
+
+import type { DualSlotFile } from '../../base/io/dual-slot-file.ts';
+import { fromHex, toHex } from '../../base/text.ts';
 import type { Crypto } from '../crypto-interface.ts';
-import type { DualSlotFile } from '../io/dual-slot-file.ts';
-import { fromHex, toHex } from '../text.ts';
 import type { BlockNumber } from '../types.ts';
 import { assertFollows, verifiedEntry } from './block-integrity.ts';
 import { finishEntries } from './finish-entries.ts';

@@ -2,8 +2,9 @@
  * The durable chain on disk: LevelDB has the record of each block, and the record names the place of
  * its bytes in the files. If the database turns out to be damaged, it is rebuilt, and all calls wait.
  */
+
+import type { Folder } from '../../base/io/disk.ts';
 import type { BlockRecord } from '../block-record.ts';
-import type { Folder } from '../io/disk.ts';
 import type { BlockNumber, Digest } from '../types.ts';
 import { openRecords, type RecordSources, rebuildRecords } from './build-records.ts';
 import { DamagedDatabaseError } from './key-value-database.ts';

@@ -2,9 +2,10 @@
  * Creates and opens the store on disk. Opening succeeds even if files are damaged or missing,
  * and reports what was found.
  */
+
+import type { Folder } from '../../base/io/disk.ts';
+import { DualSlotFile } from '../../base/io/dual-slot-file.ts';
 import type { Crypto } from '../crypto-interface.ts';
-import type { Folder } from '../io/disk.ts';
-import { DualSlotFile } from '../io/dual-slot-file.ts';
 import { BlockFiles, defaultFileOptions } from './block-files.ts';
 import type { SetTimer } from './chain-store.ts';
 import { DiskChain } from './disk-chain.ts';

@@ -9,7 +9,7 @@
  */
 import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import type { Folder } from '../io/disk.ts';
+import type { Folder } from '../../base/io/disk.ts';
 import type { BlockNumber } from '../types.ts';
 import { isSegment } from './file-names.ts';
 import { DamagedDatabaseError } from './key-value-database.ts';

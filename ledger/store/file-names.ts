@@ -1,5 +1,5 @@
 /** The names of the files and folders of a ledger. `README.md` shows the tree. */
-import { toHex } from '../text.ts';
+import { toHex } from '../../base/text.ts';
 import type { BlockNumber } from '../types.ts';
 
 export const fileNames = {

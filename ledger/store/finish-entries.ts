@@ -2,8 +2,9 @@
  * Adds the checksums to the entries of a write. A large block has left the processor's cache by then, so
  * its creators are searched right after its checksum. With workers, jobs do both.
  */
+
+import { crc32 } from '../../base/io/crc32.ts';
 import { parseRawDataBlock } from '../block.ts';
-import { crc32 } from '../io/crc32.ts';
 import { listedCreatorsMax } from './describe-block.ts';
 import { type Entry, finishSummary } from './segment-entry.ts';
 import { jobsOnThisThread, type StoreJobs } from './store-jobs.ts';

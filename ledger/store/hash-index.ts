@@ -4,7 +4,7 @@
  * New blocks are added to a run in memory; in
  * the background, runs are merged into fewer, larger files. After a start, the blocks that no file covers are added again.
  */
-import { type Folder, readUnlessDamaged } from '../io/disk.ts';
+import { type Folder, readUnlessDamaged } from '../../base/io/disk.ts';
 import { empty } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
 import { FileRun } from './file-run.ts';

@@ -7,7 +7,7 @@
  * Runs of stored formats before 9 also have header hashes, with a 1 in that bit; they match no key.
  * In memory, an entry is two words of a Uint32Array, the lower one first.
  */
-import { readInt32 } from '../big-endian.ts';
+import { readInt32 } from '../../base/big-endian.ts';
 
 /** Maximum number of blocks in a run, given by the 23 bits of an entry. */
 export const runBlocksMax = 2 ** 23;

@@ -8,7 +8,7 @@
  */
 import { link, mkdir, rm, symlink } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import type { Folder } from '../io/disk.ts';
+import type { Folder } from '../../base/io/disk.ts';
 import { fileNames, lockFiles } from './file-names.ts';
 import { LockedLedgerError, openLevel } from './level-database.ts';
 

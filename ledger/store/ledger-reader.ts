@@ -7,8 +7,8 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type DiskFile, diskFolder, type Folder, ignoreUnreadable } from '../io/disk.ts';
-import { DualSlotFile } from '../io/dual-slot-file.ts';
+import { type DiskFile, diskFolder, type Folder, ignoreUnreadable } from '../../base/io/disk.ts';
+import { DualSlotFile } from '../../base/io/dual-slot-file.ts';
 import type { BlockNumber } from '../types.ts';
 import { BlockFiles } from './block-files.ts';
 import { readChain, readCopy } from './build-records.ts';

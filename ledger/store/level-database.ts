@@ -3,7 +3,7 @@
  * store deletes it, and builds it again from the files of blocks.
  */
 import { Level } from 'level';
-import { checkDisk, type Folder, isDamageError, readFileSize } from '../io/disk.ts';
+import { checkDisk, type Folder, isDamageError, readFileSize } from '../../base/io/disk.ts';
 import { type Change, DamagedDatabaseError, type KeyValueDatabase } from './key-value-database.ts';
 import { findDamagedParts, isTable, readTable } from './level-tables.ts';
 

@@ -10,8 +10,8 @@
  *     footer        offset and length of the metaindex, then of the index · zeros · magic
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { type Folder, readIntactPages, withFile } from '../io/disk.ts';
-import { uncompressBlock } from '../io/snappy-block.ts';
+import { type Folder, readIntactPages, withFile } from '../../base/io/disk.ts';
+import { uncompressBlock } from '../../base/io/snappy-block.ts';
 import { readVarint } from '../protobuf.ts';
 import { maskedCrc32c } from './crc32c.ts';
 

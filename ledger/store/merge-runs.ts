@@ -3,7 +3,7 @@
  * it does not block the event loop, and reads the runs page by page, so that its memory does not
  * grow with their size.
  */
-import type { Folder } from '../io/disk.ts';
+import type { Folder } from '../../base/io/disk.ts';
 import type { BloomFilter } from './bloom-filter.ts';
 import { type FileRun, pageBytes, type RunSize } from './file-run.ts';
 import { countBefore, runBlocksMax } from './index-entry.ts';

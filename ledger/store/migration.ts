@@ -6,8 +6,8 @@
  */
 import { mkdtemp } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import type { Folder } from '../io/disk.ts';
-import { writeFileDurably } from '../io/durable-write.ts';
+import type { Folder } from '../../base/io/disk.ts';
+import { writeFileDurably } from '../../base/io/durable-write.ts';
 import { BlockFiles, type BlockFilesOptions } from './block-files.ts';
 import type { RecordSources } from './build-records.ts';
 import { type EarlierDatabase, hasBlocksInLevel, openEarlierDatabase } from './earlier-database.ts';

@@ -3,9 +3,9 @@
  * there were, and completes the index of transactions. Damage to single blocks is detected when they
  * are read.
  */
-import type { Folder } from '../io/disk.ts';
-import { DualSlotFile, type SlotValue } from '../io/dual-slot-file.ts';
-import { fromHex, toHex } from '../text.ts';
+import type { Folder } from '../../base/io/disk.ts';
+import { DualSlotFile, type SlotValue } from '../../base/io/dual-slot-file.ts';
+import { fromHex, toHex } from '../../base/text.ts';
 import { createBlockReader } from './block-reader.ts';
 import { ChainStore, type ChainStoreDependencies } from './chain-store.ts';
 import { fileNames } from './file-names.ts';

@@ -1,5 +1,5 @@
 /** Keeps the files open that were read last, and closes the others when they are not in use. */
-import type { DiskFile, Folder } from '../io/disk.ts';
+import type { DiskFile, Folder } from '../../base/io/disk.ts';
 
 type OpenFile = { readonly opening: Promise<DiskFile>; users: number; isObsolete: boolean };
 

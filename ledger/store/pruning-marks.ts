@@ -6,8 +6,8 @@
  *     oldest-<number>-<previous hash>   all blocks from this one on are stored
  *     kept-<number>                     an older block that is stored, too
  */
-import type { Folder } from '../io/disk.ts';
-import { fromHex, toHex } from '../text.ts';
+import type { Folder } from '../../base/io/disk.ts';
+import { fromHex, toHex } from '../../base/text.ts';
 import type { BlockNumber } from '../types.ts';
 
 /** Where the stored part of a chain begins. */

@@ -2,7 +2,7 @@
  * Builds a damaged run of the index again, from the short IDs of its blocks. Long runs are built in
  * parts, so that the memory does not grow with their size.
  */
-import type { Folder } from '../io/disk.ts';
+import type { Folder } from '../../base/io/disk.ts';
 import type { BlockNumber } from '../types.ts';
 import { mergeRuns } from './merge-runs.ts';
 import { MemoryRun, type Run } from './run.ts';

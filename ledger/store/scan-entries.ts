@@ -2,7 +2,12 @@
  * Reads the append-only files from front to back, without the database. The database is rebuilt in
  * this way, and a backup reads a running orderer, whose database is locked.
  */
-import { type Folder, ignoreUnreadable, readIntactPages, readUnlessDamaged } from '../io/disk.ts';
+import {
+  type Folder,
+  ignoreUnreadable,
+  readIntactPages,
+  readUnlessDamaged,
+} from '../../base/io/disk.ts';
 import type { BlockNumber } from '../types.ts';
 import { firstBlockOf, markerOf } from './file-names.ts';
 import {

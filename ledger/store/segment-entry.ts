@@ -15,9 +15,10 @@
  * The marker is random, different in each file, and part of the file's name. It shows where the next
  * entry begins after a damaged one. Clients cannot know it, so no envelope can contain a forged entry.
  */
+
+import { crc32 } from '../../base/io/crc32.ts';
 import { allocateBytes } from '../allocate-bytes.ts';
 import type { BlockCreators } from '../bulk/block-creators.ts';
-import { crc32 } from '../io/crc32.ts';
 import { equalBytes } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
 

@@ -3,8 +3,8 @@
  * that are rarely read took an eighth of an orderer's CPU. Such writes cover whole pages: each one
  * repeats the last, incomplete page with the same bytes, as the kernel would, and ends with zeros.
  */
-import { pageBytes, wholePages } from '../io/direct-io.ts';
-import type { DiskFile } from '../io/disk.ts';
+import { pageBytes, wholePages } from '../../base/io/direct-io.ts';
+import type { DiskFile } from '../../base/io/disk.ts';
 import { jobsOnThisThread, type StoreJobs } from './store-jobs.ts';
 
 /** Enough for most writes; a larger one is made in parts. */

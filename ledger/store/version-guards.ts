@@ -4,8 +4,8 @@
  * and those of formats 3 to 8 one in `repaired/`. So both folders have the beginning of a database that
  * names an unknown order of keys. LevelDB refuses to open it, with an error that contains this name.
  */
-import type { Folder } from '../io/disk.ts';
-import { writeFileDurably } from '../io/durable-write.ts';
+import type { Folder } from '../../base/io/disk.ts';
+import { writeFileDurably } from '../../base/io/durable-write.ts';
 import { maskedCrc32c } from './crc32c.ts';
 import { fileNames } from './file-names.ts';
 

@@ -3,12 +3,12 @@
  * have the same keys in all channels, so a fault in one of them must not count in another.
  */
 
+import { toHex } from '../../base/text.ts';
 import { parseBlock } from '../block.ts';
 import { type ChannelConfig, orderOf } from '../config/config.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { epochNamedBy } from '../epoch-nonce.ts';
 import { toUtf8 } from '../protobuf.ts';
-import { toHex } from '../text.ts';
 import { configOf } from '../updates/update.ts';
 
 /** The parts of a parsed statement (`evidence.ts`) that name its epoch. */

@@ -13,6 +13,7 @@
  * copied, rolled back or subverted.
  */
 
+import { fromBase64, toBase64, toHex } from '../../base/text.ts';
 import { headerDer } from '../block.ts';
 import { metadataValue, signedBytes, signerHeader } from '../certificate.ts';
 import type { Consenter } from '../config/membership.ts';
@@ -20,7 +21,6 @@ import type { Crypto, PublicKey } from '../crypto-interface.ts';
 import { empty, equalBytes, FieldReader, hasBytesAt, toUtf8, wireTypes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { ed25519Pem } from '../public-key.ts';
-import { fromBase64, toBase64, toHex } from '../text.ts';
 import type { BlockNumber } from '../types.ts';
 import { auditBlocks, readGenesis } from './audit.ts';
 import { areOfEpoch } from './evidence-scope.ts';

@@ -4,6 +4,7 @@
  * so a receipt contains the whole block as JSON. `verifyReceipt` rebuilds the block and audits it.
  */
 
+import { fromBase64, fromHex, toBase64, toHex } from '../../base/text.ts';
 import { encodeBlock, parseBlock } from '../block.ts';
 import { certificateMetadata, parseCertificate } from '../certificate.ts';
 import type { ChannelConfig } from '../config/config.ts';
@@ -12,7 +13,6 @@ import { computeEnvelopeId } from '../envelope.ts';
 import { type FaultModel, faultModelOf } from '../fault-model.ts';
 import { getBytes, getUint } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
-import { fromBase64, fromHex, toBase64, toHex } from '../text.ts';
 import type { BlockNumber, ChannelId, Digest } from '../types.ts';
 import { auditBlocks, readGenesis } from './audit.ts';
 

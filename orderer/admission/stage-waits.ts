@@ -1,6 +1,7 @@
 /** The clients that wait until the batches with their envelopes are decided or certified. */
-import { Deadlines } from '../../api/deadlines.ts';
+
 import type { SubmitOptions } from '../../api/port.ts';
+import { Deadlines } from '../../base/deadlines.ts';
 import type { ChainView } from './chain-lookup.ts';
 import type { PendingBatch } from './pending-batch.ts';
 

@@ -1,5 +1,5 @@
 /** Collects the metrics of one channel, in its thread. Their names are a public interface. */
-import { counter, gauge, histogram, type Metric } from '../../api/metrics/metric.ts';
+import { counter, gauge, histogram, type Metric } from '../../base/metrics/metric.ts';
 import type { ApiDependencies } from './dependencies.ts';
 
 /** Reasons for disconnects without a violation. */

@@ -3,8 +3,8 @@
  * small: one item is kept for each orderer, kind and config.
  */
 
-import { attempt } from '../../ledger/attempt.ts';
-import { type DiskFile, type Folder, readUnlessDamaged } from '../../ledger/io/disk.ts';
+import { attempt } from '../../base/attempt.ts';
+import { type DiskFile, type Folder, readUnlessDamaged } from '../../base/io/disk.ts';
 import { fromUtf8, toUtf8 } from '../../ledger/protobuf.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
 

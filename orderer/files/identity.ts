@@ -1,6 +1,6 @@
 /** Loads the private key of an orderer, or of a client of the command line. */
 import { existsSync, statSync } from 'node:fs';
-import { attempt } from '../../ledger/attempt.ts';
+import { attempt } from '../../base/attempt.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { fastestSigner } from '../../ledger/crypto/sodium.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';

@@ -4,7 +4,7 @@
  * miss the swap of a symbolic link, with which Kubernetes and certbot renew files.
  */
 import { statSync } from 'node:fs';
-import { attempt } from '../../ledger/attempt.ts';
+import { attempt } from '../../base/attempt.ts';
 
 export const checkIntervalMs = 100;
 /** The command line waits this long after it has changed a file. A worker asks for the value in the same interval. */

@@ -3,7 +3,7 @@
  * the remedy: Node's own errors of failed reads do not say which file it was.
  */
 import { readFileSync } from 'node:fs';
-import { isDamageError } from '../../ledger/io/disk.ts';
+import { isDamageError } from '../../base/io/disk.ts';
 
 export class FileError extends Error {
   override readonly name = 'FileError';

@@ -13,7 +13,7 @@ import { AccessControl } from '../../api/access/access-control.ts';
 import type { ClientList } from '../../api/access/client-list.ts';
 import type { WarningJson } from '../../api/json-types.ts';
 import type { Check, LocalStatus } from '../../api/port.ts';
-import { attempt } from '../../ledger/attempt.ts';
+import { attempt } from '../../base/attempt.ts';
 import { LiveFiles } from '../files/live-files.ts';
 import type { Log } from '../observability/log.ts';
 import type { HostSettings } from '../settings/host-settings.ts';

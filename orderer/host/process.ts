@@ -4,9 +4,9 @@
  */
 import { closeSync, openSync } from 'node:fs';
 import { setFlagsFromString } from 'node:v8';
-import { budget } from '../../api/limits/budget.ts';
-import { machine } from '../../api/limits/machine.ts';
-import { succeeds } from '../../ledger/attempt.ts';
+import { succeeds } from '../../base/attempt.ts';
+import { budget } from '../../base/limits/budget.ts';
+import { machine } from '../../base/limits/machine.ts';
 import { FileError } from '../files/stored-file.ts';
 import type { Log } from '../observability/log.ts';
 import { describeError, type LogOutput } from '../observability/log-output.ts';

@@ -1,5 +1,5 @@
-/** Implements `Jobs` with threads of the addon (`ledger/bulk/native/jobs_wrap.h`), for its scanners. */
-import { budget } from '../../api/limits/budget.ts';
+/** Implements `Jobs` with threads of the addon (`native/bulk/jobs_wrap.h`), for its scanners. */
+import { budget } from '../../base/limits/budget.ts';
 import { allocateBytes } from '../../ledger/allocate-bytes.ts';
 import {
   creatorWords,

@@ -2,7 +2,7 @@
  * Pool of memory chunks for groups that wait to be written. Chunks are reused, because the first
  * access to a new page costs microseconds.
  */
-import type { Folder } from '../../ledger/io/disk.ts';
+import type { Folder } from '../../base/io/disk.ts';
 
 /** Enough for most groups; a larger one uses several chunks. */
 export const chunkBytes = 256 * 1024;

@@ -2,8 +2,8 @@
  * Creates and opens a journal on disk. `README.md` describes its files, and what happens when they
  * are damaged. `openJournal` returns a `JournalWriter` (journal-writer.ts).
  */
-import { wholePages } from '../../ledger/io/direct-io.ts';
-import { type Folder, withFile } from '../../ledger/io/disk.ts';
+import { wholePages } from '../../base/io/direct-io.ts';
+import { type Folder, withFile } from '../../base/io/disk.ts';
 import { Arena, chunkBytes } from './arena.ts';
 import { groupSize, type Marker, markers } from './group.ts';
 import type { Journal, JournalRecord, JournalState } from './journal.ts';

@@ -12,9 +12,10 @@
  * never used twice at the same place, so it shows which sectors of a group were written. All
  * numbers are little-endian.
  */
+
+import { crc32 } from '../../base/io/crc32.ts';
+import { pageBytes, wholePages } from '../../base/io/direct-io.ts';
 import { type NativeStorage, nativeStorage } from '../../ledger/bulk/native.ts';
-import { crc32 } from '../../ledger/io/crc32.ts';
-import { pageBytes, wholePages } from '../../ledger/io/direct-io.ts';
 import { type Arena, type Chunk, chunkBytes } from './arena.ts';
 
 export const sectorBytes = 512;

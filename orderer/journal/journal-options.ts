@@ -1,5 +1,5 @@
 /** The options of a journal, and their defaults. */
-import type { Folder } from '../../ledger/io/disk.ts';
+import type { Folder } from '../../base/io/disk.ts';
 import type { PositionMarkOptions } from './position-mark.ts';
 
 export type JournalLocation = {

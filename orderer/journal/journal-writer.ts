@@ -5,7 +5,7 @@
  * written by `close` only.
  *
  * As a rule the event loop waits for the write, and the callbacks follow in the same call;
- * `ledger/io/urgent-writes.ts` gives the reasons and the exceptions.
+ * `base/io/urgent-writes.ts` gives the reasons and the exceptions.
  */
 import type { Arena } from './arena.ts';
 import { Group, groupSize, markers, recordHeaderBytes } from './group.ts';

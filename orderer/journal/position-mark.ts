@@ -8,7 +8,7 @@
  * It names only groups that are durable, so a name that lags is no false alarm. That is why no vote has
  * to wait for the mark, and why its name is never synced.
  */
-import type { Folder } from '../../ledger/io/disk.ts';
+import type { Folder } from '../../base/io/disk.ts';
 import type { Stamp } from './group.ts';
 
 export type PositionMarkOptions = {

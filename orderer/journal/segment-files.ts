@@ -6,7 +6,7 @@
  * into blocks that the file system must still allocate takes twice as long. The filler is not zeros. A
  * power failure leaves each sector as it was or as it was written, so a sector of zeros is always damage.
  */
-import { type DiskFile, type Folder, readFileSize, withFile } from '../../ledger/io/disk.ts';
+import { type DiskFile, type Folder, readFileSize, withFile } from '../../base/io/disk.ts';
 
 /** Padded to the length of the largest serial number (below 2³²), so that names sort by number. */
 export const segmentName = (serial: number): string =>

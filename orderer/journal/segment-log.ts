@@ -5,7 +5,7 @@
  * Each start reads the needed files to their ends. So that an orderer with many channels starts in
  * seconds, the files of a quiet channel can be small; they grow when they fill quickly.
  */
-import type { DiskFile } from '../../ledger/io/disk.ts';
+import type { DiskFile } from '../../base/io/disk.ts';
 import type { Arena } from './arena.ts';
 import { Group, groupSize, type Marker, type Stamp } from './group.ts';
 import type { JournalSettings } from './journal-options.ts';

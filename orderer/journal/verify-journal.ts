@@ -7,8 +7,8 @@
  * - at the end of a segment: each group names the size of its file, and no unused sector is zeros
  * - by an older version of a file: a mark outside of the journal names a recent group
  */
-import { pageBytes } from '../../ledger/io/direct-io.ts';
-import { type Folder, readUnlessDamaged } from '../../ledger/io/disk.ts';
+import { pageBytes } from '../../base/io/direct-io.ts';
+import { type Folder, readUnlessDamaged } from '../../base/io/disk.ts';
 import { type GroupHeader, markers, type Owner, type Stamp } from './group.ts';
 import { compareStamps } from './position-mark.ts';
 import { type SegmentScan, scanSegment } from './scan.ts';

@@ -12,7 +12,7 @@ import {
   renameSync,
   writeSync,
 } from 'node:fs';
-import { attempt } from '../../ledger/attempt.ts';
+import { attempt } from '../../base/attempt.ts';
 
 export class LogOutput {
   readonly #firstFd: number;

@@ -1,5 +1,5 @@
 /** The named counters of a channel, and its statistics. */
-import { HistogramSeries } from '../../api/metrics/series.ts';
+import { HistogramSeries } from '../../base/metrics/series.ts';
 import { Statistics } from './statistics.ts';
 
 /**

@@ -2,8 +2,9 @@
  * The last ten minutes of a channel, one sample for each second, and the histogram of its latency.
  * It has no timer: the ticks and the certificates of the channel end a second.
  */
-import { HistogramSeries } from '../../api/metrics/series.ts';
+
 import type { Sample } from '../../api/port.ts';
+import { HistogramSeries } from '../../base/metrics/series.ts';
 
 /** A certified batch. `isOwn`: true if this orderer admitted its transactions. */
 export type BatchLatency = { readonly ms: number; readonly count: number; readonly isOwn: boolean };

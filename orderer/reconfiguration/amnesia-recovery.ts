@@ -11,11 +11,12 @@
  * In the fault model `hybrid` the nonce is a new instance of the trusted counter, which replaces the
  * listed one. So the same request recovers a lost journal and a lost counter.
  */
+
+import { fromHex, toHex } from '../../base/text.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import { fromHex, toHex } from '../../ledger/text.ts';
 import { restartRequest } from '../../ledger/updates/update.ts';
 import type { Channel } from '../channel/channel.ts';
 import type { Services } from '../services/services.ts';

@@ -4,7 +4,7 @@
  * blocks of a download are examined, too: once one is in the ledger, no later start would take it for forgotten.
  * The own ledger is examined at the start: if it has such a block, the journal has lost its end.
  */
-import { attempt } from '../../ledger/attempt.ts';
+import { attempt } from '../../base/attempt.ts';
 import {
   isOwnCertificate,
   isSignerHeader,

@@ -9,7 +9,7 @@
  * change of the owner or of the mode does neither. The marks have a folder of their own so that a program
  * that copies a running orderer rarely finds one renamed after it has listed it.
  */
-import type { Folder } from '../../ledger/io/disk.ts';
+import type { Folder } from '../../base/io/disk.ts';
 
 /** The journal has its mark there, too. Earlier versions, which do not rename that one, delete it. */
 export const markFolderName = 'mark';

@@ -11,9 +11,9 @@
  * - It names the start of the machine. After another one, the disk may be a restored snapshot.
  */
 import { readFileSync } from 'node:fs';
-import { attempt } from '../../ledger/attempt.ts';
-import type { Folder } from '../../ledger/io/disk.ts';
-import { DualSlotFile } from '../../ledger/io/dual-slot-file.ts';
+import { attempt } from '../../base/attempt.ts';
+import type { Folder } from '../../base/io/disk.ts';
+import { DualSlotFile } from '../../base/io/dual-slot-file.ts';
 
 const fileName = 'boot';
 const newFileName = 'boot.new';

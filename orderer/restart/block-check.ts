@@ -3,13 +3,14 @@
  * verified. So each must be a block that a correct orderer could have voted for: it continues the chain, and its
  * envelopes are authorised and new. That leaves a liar the choice of their order, which a primary has, too.
  */
+
+import { toHex } from '../../base/text.ts';
 import { type Block, encodeBlock, hashData, headerHash, parseBlock } from '../../ledger/block.ts';
 import { areAllValid } from '../../ledger/bulk/bulk.ts';
 import { certificateMetadata, consenterMetadata, metadataValue } from '../../ledger/certificate.ts';
 import { orderOf } from '../../ledger/config/config.ts';
 import { computeEnvelopeId, encodeList, isConfigEnvelope } from '../../ledger/envelope.ts';
 import { concat, equalBytes } from '../../ledger/protobuf.ts';
-import { toHex } from '../../ledger/text.ts';
 import { checkProposedUpdate } from '../../ledger/updates/proposed-update.ts';
 import type { DuplicateWindow } from '../blocks/duplicate-window.ts';
 import type { Channel } from '../channel/channel.ts';

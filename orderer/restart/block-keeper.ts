@@ -6,6 +6,7 @@
  * only a liar has the certificate. The next one then finds the block in the reports of its signers.
  */
 import type { BlockVerdictJson, VotedBlocksJson } from '../../api/json-types.ts';
+import { toBase64 } from '../../base/text.ts';
 import { headerDer, parseBlock, parseBlockHeader } from '../../ledger/block.ts';
 import { parseCertificate, signBlock } from '../../ledger/certificate.ts';
 import { restartSignerSet } from '../../ledger/config/operator-restart.ts';
@@ -13,7 +14,6 @@ import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { epochNonce } from '../../ledger/epoch-nonce.ts';
 import { concat, equalBytes, toUtf8 } from '../../ledger/protobuf.ts';
-import { toBase64 } from '../../ledger/text.ts';
 import type { Channel } from '../channel/channel.ts';
 import { recordKinds } from '../encoding/record-kinds.ts';
 import { checkBlocks } from './block-check.ts';

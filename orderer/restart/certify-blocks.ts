@@ -5,6 +5,8 @@
  * No orderer sees a signature of another one before all have signed. A quorum would not do: it may consist of a liar
  * and of orderers that have lost their disks, while the one that refuses has another block, or still votes for one.
  */
+
+import { fromBase64 } from '../../base/text.ts';
 import { type Block, encodeBlock, headerDer, parseBlock } from '../../ledger/block.ts';
 import {
   certificateMetadata,
@@ -15,7 +17,6 @@ import {
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { epochNamedBy } from '../../ledger/epoch-nonce.ts';
 import { empty } from '../../ledger/protobuf.ts';
-import { fromBase64 } from '../../ledger/text.ts';
 import type { BlockSignature } from '../../ledger/types.ts';
 import { type RestartPeer, refusalOf, type StoppedChannel } from './restart-plan.ts';
 

@@ -15,9 +15,9 @@
  * after a loss only if the operator accepts it.
  */
 import type { BlockVerdictJson, VotedBlocksJson } from '../../api/json-types.ts';
+import { fromBase64 } from '../../base/text.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import { fromBase64 } from '../../ledger/text.ts';
 
 /** An orderer that is left, as `BlockKeeper` and `OperatorRestart` answer. It may lie in all its answers. */
 export type RestartPeer = {

@@ -3,8 +3,8 @@
  * come out and nothing in the channel changes. It waits for no peer: what this orderer lacks is an obstacle.
  */
 
+import { toHex } from '../../base/text.ts';
 import type { Store } from '../../ledger/store/store.ts';
-import { toHex } from '../../ledger/text.ts';
 import type { Place } from '../../ledger/types.ts';
 import { validateUpdate } from '../../ledger/updates/update.ts';
 import { Assembler, type AssemblyResult } from '../blocks/assembler.ts';

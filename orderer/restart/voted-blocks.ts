@@ -4,6 +4,7 @@
  * so these blocks may have been answered. Nothing in the running channel changes.
  */
 import type { VotedBlocksJson } from '../../api/json-types.ts';
+import { toBase64, toHex } from '../../base/text.ts';
 import { encodeBlockPrefix, encodeBlockSuffix } from '../../ledger/block.ts';
 import {
   certificateMetadata,
@@ -12,7 +13,6 @@ import {
 } from '../../ledger/certificate.ts';
 import { concat, empty, equalBytes } from '../../ledger/protobuf.ts';
 import type { Store } from '../../ledger/store/store.ts';
-import { toBase64, toHex } from '../../ledger/text.ts';
 import type { DecidedBlock } from '../blocks/assembler.ts';
 import { ChannelState } from '../blocks/channel-state.ts';
 import { DuplicateWindow, readNewestEnvelopeIds } from '../blocks/duplicate-window.ts';

@@ -6,9 +6,9 @@
  * The journal's thread gets the same core, because the main thread waits for it. A new thread would inherit
  * that core, so lasting ones are started through `withAllCores`.
  */
-import { attempt } from '../../ledger/attempt.ts';
+import { attempt } from '../../base/attempt.ts';
+import { sharedUrgentWrites } from '../../base/io/urgent-writes.ts';
 import { loadAddon } from '../../ledger/bulk/native.ts';
-import { sharedUrgentWrites } from '../../ledger/io/urgent-writes.ts';
 
 /** Among the cores that the process may use. Undefined in a thread that is not bound. */
 let boundIndex: number | undefined;

@@ -5,7 +5,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { attempt } from '../../ledger/attempt.ts';
+import { attempt } from '../../base/attempt.ts';
 import { loadAddon } from '../../ledger/bulk/native.ts';
 
 const addressSpace = attempt(() => loadAddon().addressSpace);

@@ -3,7 +3,7 @@
  * `orderer.yaml` (`fabric/settings/`) both end in this type. `docs/settings.md` lists both spellings.
  */
 import { isIP } from 'node:net';
-import { budget } from '../../api/limits/budget.ts';
+import { budget } from '../../base/limits/budget.ts';
 import { addressRanges, hostNames, integer, oneOf, optional, type Parser } from './parsers.ts';
 import { SettingsError } from './settings-reader.ts';
 

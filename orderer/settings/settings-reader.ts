@@ -1,8 +1,8 @@
 /** Reads each setting from the flags, the environment or `orderer.json`, and rejects unknown ones. */
 import { resolve } from 'node:path';
 import { closest } from 'fastest-levenshtein';
-import { attempt } from '../../ledger/attempt.ts';
-import { locateJsonFault } from '../../ledger/json-fault.ts';
+import { attempt } from '../../base/attempt.ts';
+import { locateJsonFault } from '../../base/json-fault.ts';
 import { isSection, nonEmptyString, type Parser } from './parsers.ts';
 
 /** What to do if `orderer.json` is lost or damaged. */

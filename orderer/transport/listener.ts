@@ -1,6 +1,6 @@
 /** Lets peers connect to a device: at an address of its own, or through a shared port. */
 
-import { succeeds } from '../../ledger/attempt.ts';
+import { succeeds } from '../../base/attempt.ts';
 import type { Device } from '../../rdma-binding/interface.ts';
 import type { RdmaSettings } from './rdma-options.ts';
 import { isTls } from './tls-tunnels.ts';

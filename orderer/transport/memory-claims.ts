@@ -7,7 +7,7 @@
  * the other providers take memory only as they are used, and have no fallback, so their claims are always granted.
  */
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
-import { type Budget, budget } from '../../api/limits/budget.ts';
+import { type Budget, budget } from '../../base/limits/budget.ts';
 import type { Halvings } from '../../rdma-binding/interface.ts';
 import {
   linkSizes,

@@ -8,15 +8,15 @@
  */
 import { basename, dirname, join } from 'node:path';
 import type { MessagePort } from 'node:worker_threads';
-import { budget } from '../../api/limits/budget.ts';
-import { machine } from '../../api/limits/machine.ts';
+import { budget } from '../../base/limits/budget.ts';
+import { machine } from '../../base/limits/machine.ts';
+import { toHex } from '../../base/text.ts';
+import { version } from '../../base/version.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
-import { toHex } from '../../ledger/text.ts';
 import { versionGateOf, versionOf } from '../encoding/protocol-versions.ts';
 import type { Epoch } from '../epoch/epoch.ts';
 import type { Log } from '../observability/log.ts';
-import { version } from '../runtime/version.ts';
 import type { HostSettings } from '../settings/host-settings.ts';
 import {
   channelNicAddresses,

@@ -8,9 +8,9 @@
 import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
-import { createConnectionLimit } from '../../api/limits/connection-limit.ts';
-import { takeSpareDescriptors } from '../../api/limits/descriptors.ts';
-import { toHex } from '../../ledger/text.ts';
+import { createConnectionLimit } from '../../base/limits/connection-limit.ts';
+import { takeSpareDescriptors } from '../../base/limits/descriptors.ts';
+import { toHex } from '../../base/text.ts';
 import { descriptorOf, duplicateSocket } from '../../rdma-binding/sockets.ts';
 import { listenAddresses, splitAddress } from './listen-addresses.ts';
 import { type ClaimRequest, MemoryClaims, type RingBudget } from './memory-claims.ts';

@@ -8,7 +8,7 @@
  */
 import { isIP, type Socket } from 'node:net';
 import { connect, createSecureContext, type SecureContext, TLSSocket } from 'node:tls';
-import { toHex } from '../../ledger/text.ts';
+import { toHex } from '../../base/text.ts';
 import { duplicateSocket, openSocketPair } from '../../rdma-binding/sockets.ts';
 import { splitAddress } from './listen-addresses.ts';
 

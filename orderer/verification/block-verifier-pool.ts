@@ -3,8 +3,8 @@
  * worker threads (`verifiers.ts`). The channels of a thread share one pool.
  */
 
-import { budget } from '../../api/limits/budget.ts';
-import { machine } from '../../api/limits/machine.ts';
+import { budget } from '../../base/limits/budget.ts';
+import { machine } from '../../base/limits/machine.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { VerifiedBlocks } from '../../ledger/verify/verify-blocks.ts';

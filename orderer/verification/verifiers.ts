@@ -3,7 +3,7 @@
  * verifies. So it does, too, while other threads of the process have all places (`verifier-places.ts`). A
  * thread is started only for a load that keeps the present verifiers busy.
  */
-import { budget } from '../../api/limits/budget.ts';
+import { budget } from '../../base/limits/budget.ts';
 import { LocalVerifier } from './local-verifier.ts';
 import type { Verifier, Work } from './verifier.ts';
 import { takeVerifierPlace } from './verifier-places.ts';

@@ -1,11 +1,11 @@
 /** What a client is told when its envelope has not simply taken effect: only what is certain. */
 import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
-import { Deadlines } from '../../api/deadlines.ts';
 import type { RejectionCode } from '../../api/json-types.ts';
+import { Deadlines } from '../../base/deadlines.ts';
+import { toHex } from '../../base/text.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import { computeEnvelopeId, encodeList } from '../../ledger/envelope.ts';
-import { toHex } from '../../ledger/text.ts';
 import { createAdmission, envelope } from '../support/admission.ts';
 
 const certified = { wait: 'certified', timeoutMs: 60_000 } as const;

@@ -1,8 +1,8 @@
 import t from 'tap';
 import type { Client } from '../../api/access/roles.ts';
 import { readSubmission } from '../../api/rest/submission.ts';
+import { toHex } from '../../base/text.ts';
 import { parseEnvelope, parseHeaders } from '../../ledger/envelope.ts';
-import { toHex } from '../../ledger/text.ts';
 import { FakeChannel, Writer } from '../support/fake-port.ts';
 import { createTestApi, type TestApi, until } from '../support/test-api.ts';
 

@@ -12,12 +12,12 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { diskFolder } from '../../base/io/disk.ts';
+import { toHex } from '../../base/text.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
-import { diskFolder } from '../../ledger/io/disk.ts';
 import { createStore, openStore } from '../../ledger/store/disk-store.ts';
-import { toHex } from '../../ledger/text.ts';
 import { verbatim } from '../support/command-line.ts';
 import {
   type ReleasedContents,

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { diskFolder } from '../../ledger/io/disk.ts';
+import { diskFolder } from '../../base/io/disk.ts';
 import { createStore } from '../../ledger/store/disk-store.ts';
 import {
   blocksPerResponseMax,

@@ -1,13 +1,13 @@
 /** Tests how commands fetch the config that an administrator's change is based on. */
 import { writeFileSync } from 'node:fs';
 import t, { type Test } from 'tap';
+import { toHex } from '../../base/text.ts';
 import { fetchConfig } from '../../cli/channel/config-change.ts';
 import { channelUrl, genesisFile } from '../../cli/network/home.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { toHex } from '../../ledger/text.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { startTestApi } from '../support/test-api.ts';
 import { TwinChain, twinCases } from '../support/twin-chain.ts';

@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { toHex } from '../../base/text.ts';
 import {
   createEnvelopeSigner,
   groupEnvelopes,
@@ -15,7 +16,6 @@ import {
   parseHeaders,
   parseSerializedIdentity,
 } from '../../ledger/envelope.ts';
-import { toHex } from '../../ledger/text.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {

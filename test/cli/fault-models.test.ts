@@ -6,6 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import t from 'tap';
+import { toHex } from '../../base/text.ts';
 import type { Administration } from '../../cli/channel/administration.ts';
 import { requireRemovable } from '../../cli/machine/orderer-ids.ts';
 import { replaceMember } from '../../cli/members/consenter-change.ts';
@@ -19,7 +20,6 @@ import { operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
 import { formatCounter } from '../../ledger/counters.ts';
 import { nodeCrypto, signerFromPem } from '../../ledger/crypto/node.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
-import { toHex } from '../../ledger/text.ts';
 import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 

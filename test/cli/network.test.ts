@@ -11,6 +11,7 @@ import {
 import { createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
+import { version } from '../../base/version.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { initNetwork } from '../../cli/network/create-network.ts';
 import { prepareNetwork } from '../../cli/network/foreground.ts';
@@ -25,7 +26,6 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { parseSerializedIdentity } from '../../ledger/envelope.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
-import { version } from '../../orderer/runtime/version.ts';
 import { loadConfig } from '../../orderer/settings/config.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 

@@ -1,12 +1,12 @@
 /** Tests the dashboard in Chromium with four real orderers. */
 
 import t from 'tap';
+import { toHex } from '../../base/text.ts';
 import { waitUntilAllVote } from '../../bench/rest/failover.ts';
 import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { apiUrl, readGenesisFile } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { toHex } from '../../ledger/text.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import {
   createTabOpener,

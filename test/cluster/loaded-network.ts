@@ -1,6 +1,7 @@
 /** A network that `verbatim network up` has created, under steady load, for tests of its commands. */
 import { join } from 'node:path';
 import type { Test } from 'tap';
+import { toHex } from '../../base/text.ts';
 import { auditNetwork } from '../../bench/rest/audit.ts';
 import { pidFileIn } from '../../cli/machine/launch.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
@@ -9,7 +10,6 @@ import { openNetwork } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
-import { toHex } from '../../ledger/text.ts';
 import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { ClientLoad } from './client-load.ts';

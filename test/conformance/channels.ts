@@ -1,7 +1,7 @@
 /** The transports of several channels in each orderer, opened from the settings of a REST orderer. */
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { budget } from '../../api/limits/budget.ts';
+import { budget } from '../../base/limits/budget.ts';
 import { linkSizes, registeredBytesOf } from '../../orderer/transport/memory-budget.ts';
 import { claimMemory } from '../../orderer/transport/memory-claims.ts';
 import type { Provider } from '../../orderer/transport/rdma-options.ts';

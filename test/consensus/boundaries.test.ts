@@ -11,7 +11,17 @@ import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import { recordKinds } from '../../orderer/encoding/record-kinds.ts';
 
 const root = join(import.meta.dirname, '../../..');
-const folders = ['api', 'bench', 'cli', 'coordination', 'deploy', 'fabric', 'ledger', 'orderer'];
+const folders = [
+  'api',
+  'base',
+  'bench',
+  'cli',
+  'coordination',
+  'deploy',
+  'fabric',
+  'ledger',
+  'orderer',
+];
 const files = folders
   .flatMap((folder) =>
     readdirSync(join(root, folder), { recursive: true }).map((name) => `${folder}/${name}`),

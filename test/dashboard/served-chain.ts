@@ -1,8 +1,8 @@
 /** A fake orderer that serves given blocks, such as those with config changes or of Fabric. */
 import type { ChannelPort } from '../../api/port.ts';
+import { toHex } from '../../base/text.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { toHex } from '../../ledger/text.ts';
 import { FakePort, transactionIdOf } from '../support/fake-port.ts';
 import { scannedRecords } from '../support/scanned-records.ts';
 

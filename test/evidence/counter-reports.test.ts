@@ -1,9 +1,9 @@
 /** Two heads for one vote of a counter are evidence. The reports of a sound counter never are. */
 import t from 'tap';
+import { toBase64 } from '../../base/text.ts';
 import type { Report } from '../../counter/interface.ts';
 import { epochDigestOf, signedBytesOf } from '../../counter/report.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { toBase64 } from '../../ledger/text.ts';
 import {
   counterKeyOf,
   makeEvidence,

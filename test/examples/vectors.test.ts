@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { toHex } from '../../base/text.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { parseEnvelope } from '../../ledger/envelope.ts';
-import { toHex } from '../../ledger/text.ts';
 import { verifyReceipt } from '../../ledger/verify/receipt.ts';
 import { root } from '../support/sources.ts';
 import { examples, python, skipReason } from './python.ts';

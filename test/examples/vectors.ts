@@ -4,6 +4,7 @@
  */
 import { createPrivateKey } from 'node:crypto';
 import { p256 } from '@noble/curves/nist.js';
+import { fromBase64, toBase64, toHex } from '../../base/text.ts';
 import { encodeBlock, headerDer, headerHash, parseBlock } from '../../ledger/block.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
@@ -20,7 +21,6 @@ import {
 } from '../../ledger/envelope.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { bytesField, concat, getBytes } from '../../ledger/protobuf.ts';
-import { fromBase64, toBase64, toHex } from '../../ledger/text.ts';
 import { configUpdate } from '../../ledger/updates/update.ts';
 import { makeReceipt, type Receipt } from '../../ledger/verify/receipt.ts';
 import { type BlockSigner, certifiedBlock } from '../support/certified-block.ts';

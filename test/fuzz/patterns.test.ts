@@ -61,7 +61,7 @@ t.test('patterns: the search finds those that are quadratic or exponential', asy
 });
 
 t.test('patterns: all that see bytes from outside take linear time', async (t) => {
-  const files = sources(['api', 'coordination', 'fabric', 'ledger', 'orderer']);
+  const files = sources(['api', 'base', 'coordination', 'fabric', 'ledger', 'orderer']);
   const patterns = files
     .filter(({ path }) => exposed.test(path) && !exceptions.includes(path))
     .flatMap(({ path, text }) =>

@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import t from 'tap';
-import { budget } from '../../api/limits/budget.ts';
+import { budget } from '../../base/limits/budget.ts';
 import { allocateColumns, blockDataBytesMax } from '../../ledger/bulk/bulk.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { MemoryRun } from '../../ledger/store/run.ts';

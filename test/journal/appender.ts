@@ -2,7 +2,7 @@
  * Child process of disk-journal.test.ts: appends records until it is killed, and sends the sequence
  * of each durable record to its parent.
  */
-import { diskFolder } from '../../ledger/io/disk.ts';
+import { diskFolder } from '../../base/io/disk.ts';
 import { openJournal } from '../../orderer/journal/disk-journal.ts';
 
 let sequence = 0;

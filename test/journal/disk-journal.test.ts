@@ -3,7 +3,7 @@ import { cp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { type DiskFile, diskFolder } from '../../ledger/io/disk.ts';
+import { type DiskFile, diskFolder } from '../../base/io/disk.ts';
 import { createJournal, openJournal } from '../../orderer/journal/disk-journal.ts';
 import type { Journal, JournalState } from '../../orderer/journal/journal.ts';
 import type { JournalOptions } from '../../orderer/journal/journal-options.ts';

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { toHex } from '../../base/text.ts';
 import {
   encodeBlock,
   encodeBlockPrefix,
@@ -19,7 +20,6 @@ import {
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { concat, messageField } from '../../ledger/protobuf.ts';
-import { toHex } from '../../ledger/text.ts';
 import {
   fabricChain,
   fabricConfigBlocks,

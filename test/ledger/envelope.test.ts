@@ -1,4 +1,5 @@
 import t from 'tap';
+import { toHex } from '../../base/text.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import {
@@ -20,7 +21,6 @@ import {
   validationCodes,
 } from '../../ledger/envelope-rule.ts';
 import { bytesField, concat, messageField, toUtf8, uintField } from '../../ledger/protobuf.ts';
-import { toHex } from '../../ledger/text.ts';
 import { fabricChain, fromHex } from './vectors.ts';
 
 const { sha256 } = nodeCrypto;

@@ -1,10 +1,10 @@
 /** The numbers of the fault models, and the certificates and receipts that follow from them. */
 import t from 'tap';
+import { toHex } from '../../base/text.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { portableCrypto } from '../../ledger/crypto/portable.ts';
 import { encodeEnvelope } from '../../ledger/envelope.ts';
 import { describeTolerance, faultModelNames, faultModelOf } from '../../ledger/fault-model.ts';
-import { toHex } from '../../ledger/text.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { makeReceipt, verifyReceipt } from '../../ledger/verify/receipt.ts';
 import { ModelChain, members } from '../support/model-chain.ts';

@@ -1,6 +1,7 @@
 /** What the same keys have signed for another chain or epoch proves nothing to an offline verifier. */
 import { randomBytes } from 'node:crypto';
 import t from 'tap';
+import { toHex } from '../../base/text.ts';
 import { encodeBlock, headerDer, parseBlock } from '../../ledger/block.ts';
 import {
   certificateMetadata,
@@ -10,7 +11,6 @@ import {
 } from '../../ledger/certificate.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { epochNonce } from '../../ledger/epoch-nonce.ts';
-import { toHex } from '../../ledger/text.ts';
 import { auditBlock, readGenesis } from '../../ledger/verify/audit.ts';
 import {
   makeEvidence,

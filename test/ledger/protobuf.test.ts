@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import t from 'tap';
+import { toHex } from '../../base/text.ts';
 import { blockEnvelopesLimit, encodeBlock, parseBlock } from '../../ledger/block.ts';
 import { parseCertificate, parseConsenterMetadata } from '../../ledger/certificate.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -20,7 +21,6 @@ import {
   uintField,
   varint,
 } from '../../ledger/protobuf.ts';
-import { toHex } from '../../ledger/text.ts';
 import { fabricChain, flipped, fromHex } from './vectors.ts';
 
 t.test('varint: has one encoding for each number, and decodes no other', async (t) => {

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import t from 'tap';
+import { fromBase64, toBase64, toHex } from '../../base/text.ts';
 import { encodeBlock, hashData, headerDer } from '../../ledger/block.ts';
 import {
   certificateMetadata,
@@ -19,7 +20,6 @@ import {
   serializedIdentity,
 } from '../../ledger/envelope.ts';
 import { toUtf8 } from '../../ledger/protobuf.ts';
-import { fromBase64, toBase64, toHex } from '../../ledger/text.ts';
 import { makeReceipt, type Receipt, verifyReceipt } from '../../ledger/verify/receipt.ts';
 import { Auditor } from '../support/auditor.ts';
 import { root } from '../support/sources.ts';

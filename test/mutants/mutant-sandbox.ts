@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { root } from '../support/sources.ts';
 
 /** Folders that are needed to compile the addon with a mutant. All others are linked. */
-const copiedFolders = ['out', 'rdma-binding', 'ledger', 'deploy'];
+const copiedFolders = ['out', 'rdma-binding', 'native', 'deploy'];
 export type RunResult = {
   readonly hasPassed: boolean;
   readonly cpuSeconds: number;

@@ -2,7 +2,7 @@
 // notice it instead of calling them.
 #include <cstdio>
 
-#include "../../ledger/bulk/native/openssl_curve.h"
+#include "../../native/crypto/openssl_curve.h"
 #include "../../rdma-binding/native/addon/sha256.h"
 
 int main() {

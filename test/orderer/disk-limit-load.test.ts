@@ -3,6 +3,7 @@ import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
+import { diskFolder } from '../../base/io/disk.ts';
 import { createBenchNetwork } from '../../bench/rest/network.ts';
 import { joinChannel } from '../../cli/network/channels.ts';
 import { fetchChain, fetchCluster, fetchHealth } from '../../cli/network/health.ts';
@@ -10,7 +11,6 @@ import { apiUrl, genesisFile, ordererHome } from '../../cli/network/home.ts';
 import { readSettingsFile, settingsFile } from '../../cli/network/orderer-settings.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
-import { diskFolder } from '../../ledger/io/disk.ts';
 import { createStore, openStore } from '../../ledger/store/disk-store.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { gauge, type Metric } from '../../api/metrics/metric.ts';
+import { gauge, type Metric } from '../../base/metrics/metric.ts';
 import { channelMetrics } from '../../orderer/host/operations/host-metrics.ts';
 import { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 

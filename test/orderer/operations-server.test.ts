@@ -1,6 +1,6 @@
 /** Tests the operations server: its table of routes, and `GET /metrics`. */
 import t from 'tap';
-import { gauge } from '../../api/metrics/metric.ts';
+import { gauge } from '../../base/metrics/metric.ts';
 import { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import {
   createOperationsServer,

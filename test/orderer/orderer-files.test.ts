@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { locateJsonFault } from '../../ledger/json-fault.ts';
+import { locateJsonFault } from '../../base/json-fault.ts';
 import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
 import { localMetrics } from '../../orderer/host/operations/host-metrics.ts';
 import { openOrdererFiles } from '../../orderer/host/rest/orderer.ts';

@@ -2,9 +2,9 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { makeDurable } from '../../base/io/durable-folder.ts';
 import { counterHome, networkFile, openNetwork, ordererHome } from '../../cli/network/home.ts';
 import type { FaultModel } from '../../ledger/fault-model.ts';
-import { makeDurable } from '../../ledger/io/durable-folder.ts';
 import { unpackReleased } from '../support/released-network.ts';
 import { type ReportedTransaction, TransactionLoad, type Wait } from './reported-transactions.ts';
 

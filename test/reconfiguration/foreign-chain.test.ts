@@ -2,8 +2,8 @@
 import { setImmediate } from 'node:timers/promises';
 import type { Test } from 'tap';
 import t from 'tap';
+import { diskFolder } from '../../base/io/disk.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
-import { diskFolder } from '../../ledger/io/disk.ts';
 import { createStore, openStore } from '../../ledger/store/disk-store.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';

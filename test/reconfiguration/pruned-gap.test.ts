@@ -1,6 +1,6 @@
 import t, { type Test } from 'tap';
+import { diskFolder } from '../../base/io/disk.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
-import { diskFolder } from '../../ledger/io/disk.ts';
 import { createStore, openStore } from '../../ledger/store/disk-store.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { ConfigHistory } from '../../orderer/epoch/config-history.ts';

@@ -2,10 +2,10 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { diskFolder } from '../../base/io/disk.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeEnvelope, encodeList, encodePayload } from '../../ledger/envelope.ts';
-import { diskFolder } from '../../ledger/io/disk.ts';
 import { createStore } from '../../ledger/store/disk-store.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';

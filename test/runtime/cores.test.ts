@@ -29,7 +29,7 @@ t.test(
   async (t) => {
     const program = `
     import { readdirSync } from 'node:fs';
-    import { sharedUrgentWrites } from ${moduleOf('ledger/io/urgent-writes')};
+    import { sharedUrgentWrites } from ${moduleOf('base/io/urgent-writes')};
     import { nativeJobs } from ${moduleOf('orderer/jobs/native-jobs')};
     import { bindToCore, withAllCores } from ${moduleOf('orderer/runtime/cores')};
     import { VerifierThread } from ${moduleOf('orderer/verification/verifier-thread')};
@@ -76,7 +76,9 @@ t.test('cores: jobs do not displace the thread that adds them', async (t) => {
 
 t.test('cores: no code of an orderer starts a worker as a bound thread', async (t) => {
   const unaware = /(?<!withAllCores\(\s*\(\) =>\s*)new Worker\(/;
-  const found = sources(['orderer', 'api', 'ledger']).filter(({ text }) => unaware.test(text));
+  const found = sources(['orderer', 'api', 'ledger', 'base']).filter(({ text }) =>
+    unaware.test(text),
+  );
   t.strictSame(
     found.map(({ path }) => path),
     [],

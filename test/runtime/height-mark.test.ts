@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { diskFolder } from '../../ledger/io/disk.ts';
+import { diskFolder } from '../../base/io/disk.ts';
 import { HeightMark, isOverwrittenFolder } from '../../orderer/recovery/height-mark.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 

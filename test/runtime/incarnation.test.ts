@@ -1,7 +1,7 @@
 import { copyFile, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { diskFolder } from '../../ledger/io/disk.ts';
+import { diskFolder } from '../../base/io/disk.ts';
 import {
   createIncarnation,
   hasForeignFiles,

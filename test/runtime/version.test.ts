@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { version } from '../../orderer/runtime/version.ts';
+import { version } from '../../base/version.ts';
 import { verbatim } from '../support/command-line.ts';
 import { root } from '../support/sources.ts';
 

@@ -2,10 +2,11 @@
  * An administrator who restarts a simulated channel as `verbatim network restart` does: with the shipped logic,
  * and with calls in place of requests.
  */
+
+import { toHex } from '../../base/text.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { approveRestart, operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
-import { toHex } from '../../ledger/text.ts';
 import type { EpochManager } from '../../orderer/reconfiguration/epoch-manager.ts';
 import { hasVotingQuorum } from '../../orderer/reconfiguration/observer-mode.ts';
 import { approveBlocks } from '../../orderer/restart/block-keeper.ts';

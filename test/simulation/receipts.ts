@@ -2,8 +2,9 @@
  * Verifies receipts of a finished run with the shipped verifier: of the first and the last block of
  * each epoch. A receipt must stay valid under the config of its block, whatever configs follow.
  */
+
+import { toHex } from '../../base/text.ts';
 import { parseBlock } from '../../ledger/block.ts';
-import { toHex } from '../../ledger/text.ts';
 import { makeReceipt, verifyReceipt } from '../../ledger/verify/receipt.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 

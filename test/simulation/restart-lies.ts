@@ -1,4 +1,6 @@
 /** What a Byzantine orderer can tell the administrator during a restart. */
+
+import { toBase64 } from '../../base/text.ts';
 import { encodeBlock, hashData, headerHash, parseBlock } from '../../ledger/block.ts';
 import {
   type ConsenterMetadata,
@@ -8,7 +10,6 @@ import {
 } from '../../ledger/certificate.ts';
 import { orderOf } from '../../ledger/config/config.ts';
 import { encodeEnvelope, parseEnvelope } from '../../ledger/envelope.ts';
-import { toBase64 } from '../../ledger/text.ts';
 import { decidedRank } from '../../orderer/restart/voted-blocks.ts';
 import type { SimulatedClients } from './clients.ts';
 import type { Lie } from './operator-restart.ts';

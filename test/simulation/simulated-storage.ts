@@ -2,8 +2,8 @@
  * The home folder of a simulated orderer: the shipped journal, ledger and incarnation counter on a
  * faulty disk. Durable records and appended blocks are reported to the invariant checker.
  */
-import type { Folder } from '../../ledger/io/disk.ts';
-import { DualSlotFile } from '../../ledger/io/dual-slot-file.ts';
+import type { Folder } from '../../base/io/disk.ts';
+import { DualSlotFile } from '../../base/io/dual-slot-file.ts';
 import type { SetTimer } from '../../ledger/store/chain-store.ts';
 import { fileNames } from '../../ledger/store/file-names.ts';
 import { emptyTip, openChain } from '../../ledger/store/open-chain.ts';

@@ -2,6 +2,8 @@
  * Replaces the files of blocks and their database. A write is atomic. The newest blocks can disappear,
  * and any block can come back changed without an error.
  */
+
+import { toHex } from '../../base/text.ts';
 import type { BlockRecord } from '../../ledger/block-record.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { describeBlock } from '../../ledger/store/describe-block.ts';
@@ -14,7 +16,6 @@ import {
 } from '../../ledger/store/segment-entry.ts';
 import type { PruningPoint } from '../../ledger/store/store.ts';
 import type { StoredChain } from '../../ledger/store/stored-chain.ts';
-import { toHex } from '../../ledger/text.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 
 /** `written`: the entry before any damage, from which its record is derived. */

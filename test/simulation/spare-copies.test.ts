@@ -1,13 +1,13 @@
 /** A client sends each envelope to several orderers: one carries it, and no faulty one can suppress it. */
 import t from 'tap';
 import type { ItemResult } from '../../api/port.ts';
+import { toHex } from '../../base/text.ts';
 import type { OrderResult } from '../../fabric/channels/channel.ts';
 import { orderResult } from '../../fabric/channels/order-result.ts';
 import { type OrderList, pendingBytesMax } from '../../fabric/channels/pending-orders.ts';
 import { orderUnlessCarried, SpareCopies } from '../../fabric/channels/spare-copies.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId, encodeList } from '../../ledger/envelope.ts';
-import { toHex } from '../../ledger/text.ts';
 import { singleAttackPlacements } from './byzantine/placement.ts';
 import { Scenario } from './scenario.ts';
 

@@ -3,7 +3,7 @@
  * loses nothing, a power loss may lose any of its 512-byte sectors. Changes of names are ordered,
  * and a power loss may undo the latest of them.
  */
-import type { Folder, OpenFlags } from '../../ledger/io/disk.ts';
+import type { Folder, OpenFlags } from '../../base/io/disk.ts';
 import { FileContent, pageBytes, sectorBytes } from './file-content.ts';
 import type { SeededRandom } from './seeded-random.ts';
 import { VirtualFolder } from './virtual-folder.ts';

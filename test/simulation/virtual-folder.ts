@@ -1,8 +1,8 @@
 /**
  * A folder of the virtual disk, as one process sees it. Implements the interfaces of
- * `ledger/io/disk.ts`.
+ * `base/io/disk.ts`.
  */
-import type { DiskFile, Folder, OpenFlags } from '../../ledger/io/disk.ts';
+import type { DiskFile, Folder, OpenFlags } from '../../base/io/disk.ts';
 import type { FileContent } from './file-content.ts';
 import type { VirtualDisk } from './virtual-disk.ts';
 

@@ -1,6 +1,6 @@
 /** Jobs that run on the calling thread when a test lets them. They read their arguments only then. */
 
-import { attempt } from '../../ledger/attempt.ts';
+import { attempt } from '../../base/attempt.ts';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { indexOperations } from '../../ledger/store/index-operations.ts';
 import { jobsOnThisThread } from '../../ledger/store/store-jobs.ts';

@@ -2,8 +2,8 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Level } from 'level';
-import { diskFolder } from '../../ledger/io/disk.ts';
-import { DualSlotFile } from '../../ledger/io/dual-slot-file.ts';
+import { diskFolder } from '../../base/io/disk.ts';
+import { DualSlotFile } from '../../base/io/dual-slot-file.ts';
 import { encodeSummary } from '../../ledger/store/segment-entry.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';
 

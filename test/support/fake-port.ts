@@ -21,6 +21,7 @@ import type {
   SubmitOptions,
   TransactionStatus,
 } from '../../api/port.ts';
+import { toHex } from '../../base/text.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -40,7 +41,6 @@ import {
 import { type ValidationCode, validationCodes } from '../../ledger/envelope-rule.ts';
 import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import type { BlockReadResult } from '../../ledger/store/store.ts';
-import { toHex } from '../../ledger/text.ts';
 import type { Place } from '../../ledger/types.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
 import { certifiedBlock } from './certified-block.ts';

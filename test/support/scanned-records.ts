@@ -1,5 +1,6 @@
 /** Answers the look-ups of a ledger's database by reading every block, for fakes and for comparison. */
 import type { ChannelPort } from '../../api/port.ts';
+import { toHex } from '../../base/text.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { type BlockRecord, readSignedValue } from '../../ledger/block-record.ts';
 import { describeCreator } from '../../ledger/creator.ts';
@@ -7,7 +8,6 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { creatorOf } from '../../ledger/envelope.ts';
 import { empty, getBytes } from '../../ledger/protobuf.ts';
 import type { Store } from '../../ledger/store/store.ts';
-import { toHex } from '../../ledger/text.ts';
 
 export type ScannedRecords = Pick<ChannelPort, 'record'> &
   Pick<Store, 'records' | 'findBlockByTime' | 'findBlocksByCreator'>;

@@ -21,6 +21,7 @@ export const root = folder;
 
 export const productFolders = [
   'api',
+  'base',
   'bench',
   'cli',
   'coordination',
@@ -28,6 +29,7 @@ export const productFolders = [
   'deploy',
   'fabric',
   'ledger',
+  'native',
   'orderer',
   'package',
   'rdma-binding',

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import t, { type Test } from 'tap';
-import { budget } from '../../api/limits/budget.ts';
+import { budget } from '../../base/limits/budget.ts';
 import {
   freeVerifierPlacesOf,
   takeVerifierPlace,

@@ -1,5 +1,5 @@
 /** Turns the bytes of a payload into text, indented JSON or a hex dump. */
-import { attempt, succeeds } from '../../../ledger/attempt.ts';
+import { attempt, succeeds } from '../../../base/attempt.ts';
 
 export type PayloadForm = 'JSON' | 'Text' | 'Hex';
 

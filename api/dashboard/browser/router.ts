@@ -1,6 +1,6 @@
 /** Maps the fragment of the URL to a page. The path stays the same, so that any proxy prefix works. */
 
-import { attempt } from '../../../ledger/attempt.ts';
+import { attempt } from '../../../base/attempt.ts';
 import { h, link } from '../markup.ts';
 import { isBlockNumber, isDigest, readTime } from './format.ts';
 import { emptyState, type Page, type PageContext } from './page.ts';

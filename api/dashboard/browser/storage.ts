@@ -1,5 +1,5 @@
 /** Values that the browser keeps. It may refuse to: a value then lasts until the page is reloaded. */
-import { attempt } from '../../../ledger/attempt.ts';
+import { attempt } from '../../../base/attempt.ts';
 
 type Area = 'localStorage' | 'sessionStorage';
 

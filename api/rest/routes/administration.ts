@@ -1,6 +1,7 @@
 /** Routes for the administrator's commands, which run on another machine than the orderer. */
+
+import { toBase64 } from '../../../base/text.ts';
 import { splitList } from '../../../ledger/envelope.ts';
-import { toBase64 } from '../../../ledger/text.ts';
 import { problem } from '../../http/errors.ts';
 import { octetStreamType } from '../../http/media-types.ts';
 import { jsonResponse, noStore } from '../../http/responses.ts';

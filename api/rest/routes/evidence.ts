@@ -2,7 +2,7 @@
  * Route that returns evidence of equivocation, with the config blocks needed to verify it offline.
  */
 
-import { toBase64 } from '../../../ledger/text.ts';
+import { toBase64 } from '../../../base/text.ts';
 import type { Evidence } from '../../../ledger/verify/evidence.ts';
 import { isProblem } from '../../http/errors.ts';
 import { jsonType } from '../../http/media-types.ts';

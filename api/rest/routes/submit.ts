@@ -1,6 +1,7 @@
 /** Route that submits one transaction or a list, and waits for the requested stage. */
 
 import type { FastifyRequest } from 'fastify';
+import { keepConnection } from '../../../base/limits/connection-limit.ts';
 import { unknownIndex } from '../../../ledger/types.ts';
 import {
   isProblem,
@@ -20,7 +21,6 @@ import {
 import { type HttpResponse, httpResponse, noStore } from '../../http/responses.ts';
 import { arrayOf, binary, text, type ValueOf } from '../../json-schema.ts';
 import type { ItemJson, PlaceJson, TransactionJson, TransactionStage } from '../../json-types.ts';
-import { keepConnection } from '../../limits/connection-limit.ts';
 import type { ItemResult, ListResult } from '../../port.ts';
 import { placeInSummary, placeJson } from '../block-head.ts';
 import type { Api, App } from '../context.ts';

@@ -3,7 +3,7 @@
  * own. Above it, the oldest call of the connection that has the most is reset, so that such clients
  * cannot keep out one whose first call would show its credentials.
  */
-import { EvictionOrder } from '../../../api/limits/eviction-order.ts';
+import { EvictionOrder } from '../../../base/limits/eviction-order.ts';
 import type { Call, CallPort } from './call.ts';
 
 export type CallCounts = {

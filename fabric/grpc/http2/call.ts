@@ -1,6 +1,6 @@
 /** One gRPC call: a stream of an HTTP/2 connection. Requests and responses are encoded messages. */
 import type { Socket } from 'node:net';
-import { writeInt32 } from '../../../ledger/big-endian.ts';
+import { writeInt32 } from '../../../base/big-endian.ts';
 import { errorCodes } from './frames.ts';
 import { encodeTrailers, type GrpcStatus, okStatus } from './grpc-status.ts';
 import { copyOf, MessageReader, messagePrefixBytes } from './message-reader.ts';

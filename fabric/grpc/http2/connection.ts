@@ -3,7 +3,7 @@
  * after a thousand cancelled streams, and Fabric's Gateway cancels one for each transaction.
  */
 import type { Socket } from 'node:net';
-import { keepConnection } from '../../../api/limits/connection-limit.ts';
+import { keepConnection } from '../../../base/limits/connection-limit.ts';
 import { type Call, receiveWindowBytes } from './call.ts';
 import { checkFrame, protocolFault } from './frame-rules.ts';
 import { FrameWriter, windowBytesMax } from './frame-writer.ts';

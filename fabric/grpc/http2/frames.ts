@@ -1,5 +1,5 @@
 /** Frames of HTTP/2 (RFC 9113, section 4). */
-import { readInt32, writeInt32 } from '../../../ledger/big-endian.ts';
+import { readInt32, writeInt32 } from '../../../base/big-endian.ts';
 
 export const frameTypes = {
   data: 0,

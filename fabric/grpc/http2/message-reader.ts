@@ -1,5 +1,5 @@
 /** Splits the data of a gRPC call into messages: each has a flag for compression and its length. */
-import { readInt32 } from '../../../ledger/big-endian.ts';
+import { readInt32 } from '../../../base/big-endian.ts';
 import type { GrpcStatus } from './grpc-status.ts';
 
 export const messagePrefixBytes = 5;

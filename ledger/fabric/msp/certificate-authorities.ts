@@ -2,9 +2,10 @@
  * The certificate authorities of an organisation: which chains lead to its roots, and which
  * certificates it has revoked. Errors have Fabric's words.
  */
+
+import { toHex } from '../../../base/text.ts';
 import type { CertificateCrypto, HashAlgorithm } from '../../crypto-interface.ts';
 import { equalBytes } from '../../protobuf.ts';
-import { toHex } from '../../text.ts';
 import { parseCertificate, type X509Certificate } from '../x509/certificate.ts';
 import { type Authorities, type Chain, findChains, signedByError } from '../x509/chain.ts';
 import { commonName, formatName, valuesOf } from '../x509/distinguished-name.ts';

@@ -2,8 +2,9 @@
  * Organizational units (OUs) in the subject of a certificate. An organisation can require one of a
  * list, and can make OUs stand for roles (NodeOUs): client, peer, admin and orderer.
  */
+
+import { toHex } from '../../../base/text.ts';
 import { equalBytes } from '../../protobuf.ts';
-import { toHex } from '../../text.ts';
 import type { CertificateAuthorities } from './certificate-authorities.ts';
 import {
   type FabricMspConfig,

@@ -1,5 +1,6 @@
 /** Decides whether an ordered config takes effect in a channel under Fabric's rules. */
 
+import { toHex } from '../../../base/text.ts';
 import {
   type ChannelConfig,
   type ConfigVerdict,
@@ -15,7 +16,6 @@ import type { Crypto, Signer } from '../../crypto-interface.ts';
 import { parseEnvelope, parseHeaders, serializedIdentity } from '../../envelope.ts';
 import { empty, getMessage } from '../../protobuf.ts';
 import { proto } from '../../protobuf-fields.ts';
-import { toHex } from '../../text.ts';
 import { type FabricConfig, fabricConfigInUse } from '../config.ts';
 import { hasSameContent } from '../config-tree.ts';
 import { carryCounters, countersOf } from '../counters-in-force.ts';

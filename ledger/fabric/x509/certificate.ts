@@ -2,10 +2,11 @@
  * X.509 certificates (RFC 5280). What is accepted is what Go's parser accepts, because all Fabric
  * peers use it. An error has the words of that parser.
  */
+
+import { toHex } from '../../../base/text.ts';
 import type { CertificateCrypto } from '../../crypto-interface.ts';
 import { constructedTag, contextTag, DerReader, tags } from '../../der.ts';
 import { equalBytes } from '../../protobuf.ts';
-import { toHex } from '../../text.ts';
 import { type NameAttribute, readName } from './distinguished-name.ts';
 import { type Extensions, noExtensions, readExtensions } from './extensions.ts';
 import { importKey, readPublicKeyInfo, type SubjectKey } from './public-key-info.ts';

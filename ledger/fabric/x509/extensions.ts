@@ -3,9 +3,9 @@
  * extension that is malformed, critical by mistake, or there twice makes the certificate invalid.
  */
 
+import { toHex } from '../../../base/text.ts';
 import { constructedTag, contextTag, DerReader, tags } from '../../der.ts';
 import { empty } from '../../protobuf.ts';
-import { toHex } from '../../text.ts';
 import { type AlternativeNames, readAlternativeNames } from './alternative-names.ts';
 import { type NameConstraints, readNameConstraints } from './name-constraints.ts';
 

@@ -2,7 +2,7 @@
  * Reads the first PEM block of a text, as Go's `pem.Decode` does: text around blocks, headers and
  * white space are allowed.
  */
-import { fromBase64 } from '../../text.ts';
+import { fromBase64 } from '../../../base/text.ts';
 
 export type PemBlock = { readonly type: string; readonly bytes: Uint8Array };
 

@@ -1,7 +1,8 @@
 /** Certificate revocation lists (RFC 5280, 5), in PEM or DER. Their times are ignored, as in Fabric. */
+
+import { toHex } from '../../../base/text.ts';
 import { constructedTag, contextTag, DerReader, encodeElement, tags } from '../../der.ts';
 import { empty } from '../../protobuf.ts';
-import { toHex } from '../../text.ts';
 import { readName } from './distinguished-name.ts';
 import { readPem } from './pem.ts';
 import { readSignatureAlgorithm, type Signed } from './signature.ts';

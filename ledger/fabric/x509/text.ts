@@ -1,5 +1,5 @@
 /** Decodes the character sets of certificates. */
-import { attempt } from '../../attempt.ts';
+import { attempt } from '../../../base/attempt.ts';
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 

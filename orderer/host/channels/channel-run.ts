@@ -4,8 +4,9 @@
  * orderer (`../rest/channel-kind.ts`) and those of Fabric (`fabric/channels/channel-kind.ts`).
  */
 import type { MessagePort } from 'node:worker_threads';
-import type { Metric } from '../../../api/metrics/metric.ts';
 import type { Check } from '../../../api/port.ts';
+import type { Metric } from '../../../base/metrics/metric.ts';
+import { version } from '../../../base/version.ts';
 import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
 import { ChannelApi, type MirroredPort } from '../../api-adapter/api-adapter.ts';
 import type { ApiDependencies } from '../../api-adapter/dependencies.ts';
@@ -13,7 +14,6 @@ import { collectMetrics } from '../../api-adapter/prometheus-metrics.ts';
 import { readinessChecks } from '../../api-adapter/readiness-checks.ts';
 import { ReadinessMonitor } from '../../api-adapter/readiness-monitor.ts';
 import type { Log } from '../../observability/log.ts';
-import { version } from '../../runtime/version.ts';
 import {
   type ChannelConnections,
   type ChannelSettings,

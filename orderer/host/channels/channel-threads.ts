@@ -8,7 +8,7 @@
  */
 
 import { Worker } from 'node:worker_threads';
-import { budget } from '../../../api/limits/budget.ts';
+import { budget } from '../../../base/limits/budget.ts';
 import { withAllCores } from '../../runtime/cores.ts';
 import { freeVerifierPlacesOf } from '../../verification/verifier-places.ts';
 import type { ChannelCalls, ChannelRun, RunEvent, RunningChannel } from './channel-run.ts';

@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { budget } from '../../../api/limits/budget.ts';
+import { budget } from '../../../base/limits/budget.ts';
 import { CounterClient } from '../../../counter/client.ts';
 import { allocateColumns, type BulkOperations } from '../../../ledger/bulk/bulk.ts';
 import { nativeBulk } from '../../../ledger/bulk/native.ts';

@@ -3,12 +3,12 @@
  * journal can be trusted, and marks the folder as used by this run.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { diskFolder } from '../../../base/io/disk.ts';
+import { toHex } from '../../../base/text.ts';
 import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
-import { diskFolder } from '../../../ledger/io/disk.ts';
 import { openStore } from '../../../ledger/store/disk-store.ts';
 import type { OnProgress, Store } from '../../../ledger/store/store.ts';
 import type { StoreJobs } from '../../../ledger/store/store-jobs.ts';
-import { toHex } from '../../../ledger/text.ts';
 import { readGenesis } from '../../../ledger/verify/audit.ts';
 import { EvidenceFile } from '../../evidence/evidence-file.ts';
 import { FileError } from '../../files/stored-file.ts';

@@ -1,7 +1,8 @@
 /** The metrics that every orderer has, besides those that a channel collects itself. */
-import { countOpenDescriptors } from '../../../api/limits/descriptors.ts';
-import { counter, gauge, type Metric, withLabels } from '../../../api/metrics/metric.ts';
+
 import { type Check, type LocalStatus, passesAll } from '../../../api/port.ts';
+import { countOpenDescriptors } from '../../../base/limits/descriptors.ts';
+import { counter, gauge, type Metric, withLabels } from '../../../base/metrics/metric.ts';
 
 /** A channel, as the main thread sees it. */
 export type MonitoredChannel = {

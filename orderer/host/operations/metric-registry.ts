@@ -9,8 +9,8 @@ import {
   type Labels,
   type Metric,
   sumMetrics,
-} from '../../../api/metrics/metric.ts';
-import { CounterSeries, HistogramSeries, SeriesTable } from '../../../api/metrics/series.ts';
+} from '../../../base/metrics/metric.ts';
+import { CounterSeries, HistogramSeries, SeriesTable } from '../../../base/metrics/series.ts';
 
 export type MetricSource = () => readonly Metric[] | Promise<readonly Metric[]>;
 

@@ -5,9 +5,9 @@
 import { join } from 'node:path';
 import type { Fetch } from '../../../api/client/request.ts';
 import { type ChannelSummary, type Check, passesAll } from '../../../api/port.ts';
+import { version } from '../../../base/version.ts';
 import type { ApiDependencies } from '../../api-adapter/dependencies.ts';
 import type { Log } from '../../observability/log.ts';
-import { version } from '../../runtime/version.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
 import { SharedPorts } from '../../transport/shared-port.ts';
 import { listChannelFolders } from '../channels/channel-folders.ts';

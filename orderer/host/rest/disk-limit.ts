@@ -6,7 +6,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { WarningJson } from '../../../api/json-types.ts';
-import { gauge, type Metric } from '../../../api/metrics/metric.ts';
+import { gauge, type Metric } from '../../../base/metrics/metric.ts';
 import type { PruningResult } from '../../blocks/pruner.ts';
 import type { Log } from '../../observability/log.ts';
 import { describeError } from '../../observability/log-output.ts';

@@ -1,6 +1,6 @@
 /** The certificate of a REST orderer's ports. It follows its files while the orderer runs. */
 import type { TlsCredentials } from '../../../api/http/tls-handshakes.ts';
-import { attempt } from '../../../ledger/attempt.ts';
+import { attempt } from '../../../base/attempt.ts';
 import {
   type CertificateUse,
   earliestExpiryMs,

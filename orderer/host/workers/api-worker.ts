@@ -1,12 +1,12 @@
 /**
  * One worker as the main thread sees it. The worker gets a copy of each connection's descriptor. The main
  * thread keeps the accepted socket, which it never reads, so that one limit counts all connections and
- * can close any of them (`api/limits/connection-limit.ts`).
+ * can close any of them (`base/limits/connection-limit.ts`).
  */
 import { closeSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { Worker } from 'node:worker_threads';
-import { keepConnection } from '../../../api/limits/connection-limit.ts';
+import { keepConnection } from '../../../base/limits/connection-limit.ts';
 import { descriptorOf, duplicateDescriptor } from '../../../rdma-binding/sockets.ts';
 import type { Log } from '../../observability/log.ts';
 import { describeError } from '../../observability/log-output.ts';

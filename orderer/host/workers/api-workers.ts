@@ -10,9 +10,9 @@
  * then, and an orderer that looks for its forgotten blocks would take this one for down (`history-check.ts`).
  */
 import type { Socket } from 'node:net';
-import { isExcessConnection } from '../../../api/limits/connection-limit.ts';
-import { takeSpareDescriptors } from '../../../api/limits/descriptors.ts';
-import { attempt } from '../../../ledger/attempt.ts';
+import { attempt } from '../../../base/attempt.ts';
+import { isExcessConnection } from '../../../base/limits/connection-limit.ts';
+import { takeSpareDescriptors } from '../../../base/limits/descriptors.ts';
 import { descriptorOf, duplicateSocket } from '../../../rdma-binding/sockets.ts';
 import { describeError } from '../../observability/log-output.ts';
 import { ApiWorker, type ApiWorkerOptions } from './api-worker.ts';

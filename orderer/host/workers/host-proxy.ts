@@ -8,8 +8,8 @@ import {
   ParticipationError,
   type Port,
 } from '../../../api/port.ts';
+import { version } from '../../../base/version.ts';
 import { checkIntervalMs } from '../../files/live-files.ts';
-import { version } from '../../runtime/version.ts';
 import { ChannelProxy, type ProxyOptions } from '../channels/channel-proxy.ts';
 import { createAccessPolicy } from '../client-access.ts';
 import type { BlockingHostCalls, Participated, WorkerSetup } from './host-calls.ts';

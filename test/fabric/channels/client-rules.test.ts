@@ -1,5 +1,6 @@
 import t from 'tap';
 import type { ItemResult, ListResult } from '../../../api/port.ts';
+import { toHex } from '../../../base/text.ts';
 import { createClientRules } from '../../../fabric/channels/client-rules.ts';
 import { channelConfig } from '../../../ledger/config/config.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
@@ -12,7 +13,6 @@ import {
   serializedIdentity,
   splitList,
 } from '../../../ledger/envelope.ts';
-import { toHex } from '../../../ledger/text.ts';
 import { type Refusal, submitChecked } from '../../../orderer/api-adapter/client-check.ts';
 import { fabricGenesis } from '../../ledger/vectors.ts';
 import { TestAuthority } from '../support/certificates.ts';

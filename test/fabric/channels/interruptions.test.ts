@@ -3,6 +3,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import t from 'tap';
+import { toHex } from '../../../base/text.ts';
 import {
   createChannelFolder,
   joinFile,
@@ -11,7 +12,6 @@ import {
 import { copyChain } from '../../../fabric/channels/onboarding.ts';
 import { parseBlock } from '../../../ledger/block.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
-import { toHex } from '../../../ledger/text.ts';
 import { epochFromBlock } from '../../../orderer/epoch/epoch.ts';
 import { raftChain } from '../../support/raft-chain.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';

@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { diskFolder } from '../../../base/io/disk.ts';
 import type { ChainSource } from '../../../fabric/channels/chain-download.ts';
 import { createChannelFolder, joinFile } from '../../../fabric/channels/channel-folder.ts';
 import { copyChain } from '../../../fabric/channels/onboarding.ts';
@@ -12,7 +13,6 @@ import {
   metadataValue,
 } from '../../../ledger/certificate.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
-import { diskFolder } from '../../../ledger/io/disk.ts';
 import { openStore } from '../../../ledger/store/disk-store.ts';
 import { genesisFile } from '../../../orderer/host/channels/channel-folders.ts';
 import { fabricChain, fabricGenesis } from '../../ledger/vectors.ts';

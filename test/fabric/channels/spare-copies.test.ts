@@ -1,9 +1,9 @@
 /** Four orderers of a BFT channel, and a client that sends each transaction to all of them. */
 import t from 'tap';
+import { toHex } from '../../../base/text.ts';
 import type { OrderResult } from '../../../fabric/channels/channel.ts';
 import { isReady } from '../../../fabric/operations/health.ts';
 import { parseBlock } from '../../../ledger/block.ts';
-import { toHex } from '../../../ledger/text.ts';
 import { until } from '../../deployment/tools.ts';
 import { FabricOrderers } from '../support/registrars.ts';
 

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { toHex } from '../../../base/text.ts';
 import type { Survey } from '../../../cli/channel/administration.ts';
 import {
   addConsenter,
@@ -36,7 +37,6 @@ import { statedStrictBlocks } from '../../../ledger/fabric/strict-blocks-policy.
 import { proposeUpdate } from '../../../ledger/fabric/update.ts';
 import type { FabricConsenter } from '../../../ledger/fabric/values.ts';
 import type { FaultModelName } from '../../../ledger/fault-model.ts';
-import { toHex } from '../../../ledger/text.ts';
 import { vector } from '../../ledger/vectors.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 

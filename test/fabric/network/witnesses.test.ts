@@ -1,6 +1,7 @@
 /** The commands for Fabric do not take the word of one orderer for the config. */
 import { join } from 'node:path';
 import t from 'tap';
+import { toHex } from '../../../base/text.ts';
 import {
   changeConsenters,
   checkChange,
@@ -27,7 +28,6 @@ import { wrapConfig } from '../../../ledger/fabric/update.ts';
 import { faultModelNames, faultModelOf } from '../../../ledger/fault-model.ts';
 import { empty, equalBytes } from '../../../ledger/protobuf.ts';
 import { encodeMessage } from '../../../ledger/protobuf-messages.ts';
-import { toHex } from '../../../ledger/text.ts';
 import { createScriptedNetwork } from '../support/scripted-network.ts';
 
 const { network, genuine, config, play, forge } = await createScriptedNetwork(t);

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { gauge } from '../../../api/metrics/metric.ts';
+import { gauge } from '../../../base/metrics/metric.ts';
 import { StatsdReporter } from '../../../fabric/operations/statsd-report.ts';
 import { MetricRegistry } from '../../../orderer/host/operations/metric-registry.ts';
 

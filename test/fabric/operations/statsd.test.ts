@@ -2,7 +2,7 @@ import { createSocket, type Socket as DatagramSocket } from 'node:dgram';
 import { EventEmitter, once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
-import { gauge } from '../../../api/metrics/metric.ts';
+import { gauge } from '../../../base/metrics/metric.ts';
 import { startStatsd } from '../../../fabric/operations/statsd.ts';
 import { listen } from '../../../orderer/host/listen.ts';
 import { MetricRegistry } from '../../../orderer/host/operations/metric-registry.ts';

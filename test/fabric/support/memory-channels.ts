@@ -1,5 +1,6 @@
 /** Channels in memory: the interfaces of `fabric/channels/channel.ts` without consensus and disk. */
 import { ParticipationError } from '../../../api/port.ts';
+import { toHex } from '../../../base/text.ts';
 import type {
   Channel,
   ConsenterStatus,
@@ -18,7 +19,6 @@ import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { computeEnvelopeId, parseEnvelope, parseHeaders } from '../../../ledger/envelope.ts';
 import type { FabricConfig } from '../../../ledger/fabric/config.ts';
 import { empty } from '../../../ledger/protobuf.ts';
-import { toHex } from '../../../ledger/text.ts';
 import type { ChannelHealth } from '../../../orderer/host/channels/channel-health.ts';
 import type { HostPort } from '../../../orderer/host/workers/host-calls.ts';
 

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js';
 import type { Test } from 'tap';
+import { toHex } from '../../../base/text.ts';
 import { createFabricNetwork } from '../../../cli/fabric/create-network.ts';
 import {
   adminAddress,
@@ -19,7 +20,6 @@ import { accepted } from '../../../fabric/channels/order-result.ts';
 import { encodeBroadcastResponse } from '../../../fabric/grpc/responses.ts';
 import { messageField } from '../../../ledger/protobuf.ts';
 import { proto } from '../../../ledger/protobuf-fields.ts';
-import { toHex } from '../../../ledger/text.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 
 type Script = {

@@ -1,12 +1,12 @@
 /** The policy that states the fault model of a Fabric channel, and its list of counters. */
 import { strict as assert } from 'node:assert';
+import { toHex } from '../../../base/text.ts';
 import { metaPolicy } from '../../../ledger/fabric/encode-policy.ts';
 import {
   faultModelPolicy,
   parseFaultModelPolicy,
 } from '../../../ledger/fabric/fault-model-policy.ts';
 import { faultModelNames } from '../../../ledger/fault-model.ts';
-import { toHex } from '../../../ledger/text.ts';
 import type { Target } from '../target.ts';
 
 export const target: Target = {

@@ -4,7 +4,6 @@ import { BlockList, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { findClientAddress } from '../../../api/access/rate-limits.ts';
-import { Deadlines } from '../../../api/deadlines.ts';
 import { BrowserAccess } from '../../../api/http/browser-access.ts';
 import { defaultLimits } from '../../../api/http/limits.ts';
 import { bodyEncodingOf, mediaTypeOf, negotiateMediaType } from '../../../api/http/media-types.ts';
@@ -15,6 +14,7 @@ import { SubmissionConnection } from '../../../api/http/submission-connection.ts
 import { locateChannel, withoutBaseUrl } from '../../../api/rest/channel-urls.ts';
 import { blockStart, integerParameter, query } from '../../../api/rest/schemas/parameters.ts';
 import { createValidator } from '../../../api/rest/validation.ts';
+import { Deadlines } from '../../../base/deadlines.ts';
 import { readForm } from '../../../fabric/participation/multipart.ts';
 import type { SeededRandom } from '../../simulation/seeded-random.ts';
 import { anyCount, inPieces, repeated } from '../inputs.ts';

@@ -2,11 +2,11 @@
 import { createHash } from 'node:crypto';
 import { Point } from '@noble/ed25519';
 import t from 'tap';
+import { fromHex } from '../../../base/text.ts';
 import { Ed25519TableKeys } from '../../../ledger/crypto/ed25519-table-keys.ts';
 import { generateSigner, nodeCrypto } from '../../../ledger/crypto/node.ts';
 import type { PublicKey } from '../../../ledger/crypto-interface.ts';
 import { parsePublicKey } from '../../../ledger/public-key.ts';
-import { fromHex } from '../../../ledger/text.ts';
 import { jsonVector } from '../vectors.ts';
 import { native, Random } from './fixtures.ts';
 

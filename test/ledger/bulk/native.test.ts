@@ -46,14 +46,17 @@ t.test('native addon: works in worker threads, which may be terminated at any ti
 
 /** Imports a copy of `native.js`, which finds its addon by the `package.json` in `directory`. */
 function importCopy(directory: string) {
-  cpSync(join(import.meta.dirname, '../../../ledger'), directory, { recursive: true });
-  return import(join(directory, 'bulk/native.js'));
+  for (const folder of ['base', 'ledger', 'native'])
+    cpSync(join(import.meta.dirname, '../../..', folder), join(directory, folder), {
+      recursive: true,
+    });
+  return import(join(directory, 'ledger/bulk/native.js'));
 }
 
 t.test('native addon: returns the reason if it cannot be loaded', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'verbatim-bulk-'));
   t.teardown(() => rmSync(directory, { recursive: true }));
-  const imports = { '#bulk': './bulk.node' };
+  const imports = { '#native': './bulk.node' };
   writeFileSync(join(directory, 'package.json'), JSON.stringify({ type: 'module', imports }));
   const { nativeBulk } = await importCopy(directory);
   t.match(nativeBulk(), /cannot be loaded: .*bulk\.node/);
@@ -64,7 +67,7 @@ t.test('native addon: returns the reason if it cannot be loaded', async (t) => {
 t.test('native addon: has no P-256 tables where OpenSSL has none', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'verbatim-bulk-'));
   t.teardown(() => rmSync(directory, { recursive: true }));
-  const imports = { '#bulk': './addon.cjs' };
+  const imports = { '#native': './addon.cjs' };
   writeFileSync(join(directory, 'package.json'), JSON.stringify({ type: 'module', imports }));
   writeFileSync(join(directory, 'addon.cjs'), 'exports.Scanner = class {};');
   const { nativeBulk } = await importCopy(directory);

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { p256 } from '@noble/curves/nist.js';
 import t from 'tap';
+import { fromHex } from '../../../base/text.ts';
 import type { P256Tables } from '../../../ledger/bulk/bulk.ts';
-import { fromHex } from '../../../ledger/text.ts';
 import { root } from '../vectors.ts';
 import { native, Random } from './fixtures.ts';
 
@@ -240,7 +240,7 @@ t.test('P-256 tables: threads make and use their own, and may end meanwhile', as
 });
 
 t.test('P-256 tables: each function of OpenSSL may be missing', async (t) => {
-  const header = readFileSync(join(root, 'ledger/bulk/native/openssl_curve.h'), 'utf8');
+  const header = readFileSync(join(root, 'native/crypto/openssl_curve.h'), 'utf8');
   const [declarations = '', , check = ''] = header.split(/namespace|inline bool available/);
   const declared = [...declarations.matchAll(/gnu::weak.*?(\w+)\(/g)].map(([, name]) => name);
   const checked = [...check.matchAll(/\b(?:EC|BN|ERR)_\w+/g)].map(([name]) => name);

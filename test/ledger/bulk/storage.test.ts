@@ -1,8 +1,8 @@
 /** Compares the addon's loops for the store and the journal with their references. */
 import { crc32 as zlibCrc32 } from 'node:zlib';
 import t from 'tap';
+import { crc32 } from '../../../base/io/crc32.ts';
 import { nativeStorage } from '../../../ledger/bulk/native.ts';
-import { crc32 } from '../../../ledger/io/crc32.ts';
 import { referenceIndexOperations } from '../../../ledger/store/index-operations.ts';
 import { referenceCopyIntoSectors } from '../../../orderer/journal/group.ts';
 import { Random } from './fixtures.ts';

@@ -1,9 +1,9 @@
 import { readdir, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import t from 'tap';
+import { diskFolder } from '../../../base/io/disk.ts';
 import { nativeBulk } from '../../../ledger/bulk/native.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
-import { diskFolder } from '../../../ledger/io/disk.ts';
 import { openStore } from '../../../ledger/store/disk-store.ts';
 import { createEarlierLedger } from '../../support/earlier-ledger.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { toBase64, toHex } from '../../../base/text.ts';
 import { parseBlock } from '../../../ledger/block.ts';
 import { channelConfig } from '../../../ledger/config/config.ts';
 import { type GenesisOptions, makeGenesis } from '../../../ledger/config/genesis.ts';
@@ -7,7 +8,6 @@ import { defaultSettings } from '../../../ledger/config/settings.ts';
 import { generateSigner, nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../../ledger/envelope.ts';
 import { ConfigError } from '../../../ledger/fabric/message.ts';
-import { toBase64, toHex } from '../../../ledger/text.ts';
 import { frameBytesMax } from '../../../orderer/transport/frames.ts';
 import { fabricConfigBlocks, fabricGenesis, flipped, fromHex, vector } from '../vectors.ts';
 

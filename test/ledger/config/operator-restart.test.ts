@@ -1,9 +1,9 @@
 import t from 'tap';
+import { toHex } from '../../../base/text.ts';
 import { makeGenesis } from '../../../ledger/config/genesis.ts';
 import { operatorRestartBlock } from '../../../ledger/config/operator-restart.ts';
 import { generateSigner, nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { encodeEnvelope, serializedIdentity } from '../../../ledger/envelope.ts';
-import { toHex } from '../../../ledger/text.ts';
 import { auditBlock, readGenesis } from '../../../ledger/verify/audit.ts';
 import { Auditor } from '../../support/auditor.ts';
 import { certifiedBlock } from '../../support/certified-block.ts';

@@ -1,4 +1,5 @@
 import t from 'tap';
+import { toHex } from '../../../base/text.ts';
 import { headerHash, parseBlock } from '../../../ledger/block.ts';
 import {
   type ApprovedStatement,
@@ -14,7 +15,6 @@ import { generateSigner, nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { portableCrypto } from '../../../ledger/crypto/portable.ts';
 import { encodeEnvelope, serializedIdentity } from '../../../ledger/envelope.ts';
 import { concat } from '../../../ledger/protobuf.ts';
-import { toHex } from '../../../ledger/text.ts';
 import {
   type ConfigChange,
   configUpdate,

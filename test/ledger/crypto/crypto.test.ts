@@ -1,12 +1,12 @@
 import { createHash, generateKeyPairSync } from 'node:crypto';
 import t from 'tap';
+import { toBase64, toHex } from '../../../base/text.ts';
 import { generateSigner, nodeCrypto, signerFromPem } from '../../../ledger/crypto/node.ts';
 import { portableCrypto } from '../../../ledger/crypto/portable.ts';
 import { fastestCrypto, fastestSigner } from '../../../ledger/crypto/sodium.ts';
 import { isStrictVerifier } from '../../../ledger/crypto/strict-verifier.ts';
 import type { Crypto, PublicKey } from '../../../ledger/crypto-interface.ts';
 import { concat } from '../../../ledger/protobuf.ts';
-import { toBase64, toHex } from '../../../ledger/text.ts';
 import { flipped, fromHex, jsonVector } from '../vectors.ts';
 
 const implementations: readonly (readonly [string, Crypto])[] = [

@@ -1,9 +1,9 @@
 import t from 'tap';
+import { toHex } from '../../../base/text.ts';
 import { encodeBlock, parseBlock } from '../../../ledger/block.ts';
 import { certificateMetadata, parseCertificate } from '../../../ledger/certificate.ts';
 import { channelConfig } from '../../../ledger/config/config.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
-import { toHex } from '../../../ledger/text.ts';
 import { makeReceipt, verifyReceipt } from '../../../ledger/verify/receipt.ts';
 import { verifyBlocks } from '../../../ledger/verify/verify-blocks.ts';
 import { Auditor } from '../../support/auditor.ts';

@@ -1,7 +1,7 @@
 /** Seeded damage to the files of blocks, which the scan for a rebuild of the database must survive. */
 import t from 'tap';
+import type { Folder } from '../../../base/io/disk.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
-import type { Folder } from '../../../ledger/io/disk.ts';
 import { BlockFiles } from '../../../ledger/store/block-files.ts';
 import { verifiedEntry } from '../../../ledger/store/block-integrity.ts';
 import { SeededRandom } from '../../simulation/seeded-random.ts';

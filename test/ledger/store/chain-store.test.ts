@@ -1,7 +1,7 @@
 /** When and in which order the store writes the ledger and its tip file. */
 import t from 'tap';
+import type { SlotValue } from '../../../base/io/dual-slot-file.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
-import type { SlotValue } from '../../../ledger/io/dual-slot-file.ts';
 import { ChainStore, type ChainStoreDependencies } from '../../../ledger/store/chain-store.ts';
 import type { Entry } from '../../../ledger/store/segment-entry.ts';
 import { makeChain } from '../../support/unsigned-chain.ts';

@@ -4,15 +4,15 @@
  * their database.
  */
 import t from 'tap';
+import type { Folder } from '../../../base/io/disk.ts';
+import { DualSlotFile } from '../../../base/io/dual-slot-file.ts';
+import { toHex } from '../../../base/text.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
-import type { Folder } from '../../../ledger/io/disk.ts';
-import { DualSlotFile } from '../../../ledger/io/dual-slot-file.ts';
 import { BlockFiles } from '../../../ledger/store/block-files.ts';
 import { DiskChain } from '../../../ledger/store/disk-chain.ts';
 import { fileNames } from '../../../ledger/store/file-names.ts';
 import { emptyTip, openChain } from '../../../ledger/store/open-chain.ts';
 import type { Store } from '../../../ledger/store/store.ts';
-import { toHex } from '../../../ledger/text.ts';
 import { SeededRandom } from '../../simulation/seeded-random.ts';
 import { VirtualDisk } from '../../simulation/virtual-disk.ts';
 import { MemoryDatabase } from '../../support/memory-database.ts';

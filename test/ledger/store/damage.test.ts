@@ -6,7 +6,7 @@ import { strict as assert } from 'node:assert';
 import { cp, readdir, rename, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { diskFolder } from '../../../ledger/io/disk.ts';
+import { diskFolder } from '../../../base/io/disk.ts';
 import { createStore } from '../../../ledger/store/disk-store.ts';
 import type { NewBlock } from '../../../ledger/store/store.ts';
 import { unknownIndex } from '../../../ledger/types.ts';

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { diskFolder } from '../../../base/io/disk.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
-import { diskFolder } from '../../../ledger/io/disk.ts';
 import { createStore, openStore } from '../../../ledger/store/disk-store.ts';
 import type { Store } from '../../../ledger/store/store.ts';
 import { type StoreUnderTest, storeSuite } from '../../conformance/store.ts';

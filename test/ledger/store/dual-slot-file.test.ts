@@ -1,5 +1,5 @@
 import t from 'tap';
-import { DualSlotFile } from '../../../ledger/io/dual-slot-file.ts';
+import { DualSlotFile } from '../../../base/io/dual-slot-file.ts';
 import { SeededRandom } from '../../simulation/seeded-random.ts';
 import { VirtualDisk } from '../../simulation/virtual-disk.ts';
 

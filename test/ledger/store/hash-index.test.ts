@@ -1,7 +1,7 @@
 import { strict as assert } from 'node:assert';
 import t, { type Test } from 'tap';
+import type { Folder } from '../../../base/io/disk.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
-import type { Folder } from '../../../ledger/io/disk.ts';
 import { toUtf8 } from '../../../ledger/protobuf.ts';
 import { HashIndex } from '../../../ledger/store/hash-index.ts';
 import { indexOperations } from '../../../ledger/store/index-operations.ts';

@@ -1,8 +1,8 @@
 /** The reader of a backup, beside a store that repairs and prunes. */
 import { constants } from 'node:os';
 import t, { type Test } from 'tap';
+import { diskFolder, type Folder } from '../../../base/io/disk.ts';
 import { nodeCrypto as crypto } from '../../../ledger/crypto/node.ts';
-import { diskFolder, type Folder } from '../../../ledger/io/disk.ts';
 import { BlockFiles } from '../../../ledger/store/block-files.ts';
 import { createStore, openStore } from '../../../ledger/store/disk-store.ts';
 import { type LedgerReader, openLedgerReader } from '../../../ledger/store/ledger-reader.ts';

@@ -11,13 +11,13 @@ import {
 import { join } from 'node:path';
 import { Level } from 'level';
 import t from 'tap';
+import { diskFolder } from '../../../base/io/disk.ts';
+import { toHex } from '../../../base/text.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { encodeEnvelope, encodePayload, serializedIdentity } from '../../../ledger/envelope.ts';
-import { diskFolder } from '../../../ledger/io/disk.ts';
 import { empty } from '../../../ledger/protobuf.ts';
 import { createStore, openStore } from '../../../ledger/store/disk-store.ts';
 import type { ChainStart, NewBlock, Store } from '../../../ledger/store/store.ts';
-import { toHex } from '../../../ledger/text.ts';
 import { readKeys } from '../../support/damaged-ledger.ts';
 import { createEarlierLedger } from '../../support/earlier-ledger.ts';
 import {
@@ -227,7 +227,7 @@ t.test('pruning: deletes runs of the index, and rebuilds one that begins earlier
 
 /** Tries to take the locks of a ledger, as `verbatim restore` does. */
 const lockProgram = `
-  import { diskFolder } from '${import.meta.resolve('../../../ledger/io/disk.js')}';
+  import { diskFolder } from '${import.meta.resolve('../../../base/io/disk.js')}';
   import { lockLedger } from '${import.meta.resolve('../../../ledger/store/ledger-lock.js')}';
   const home = process.argv[1];
   console.log(await lockLedger(diskFolder(home + '/ledger'), home + '/scratch') ? 'free' : 'locked');`;

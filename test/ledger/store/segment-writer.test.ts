@@ -1,6 +1,6 @@
 /** The pieces of a write reach the file whole, also if they take several fillings of the buffer. */
 import t from 'tap';
-import { pageBytes } from '../../../ledger/io/direct-io.ts';
+import { pageBytes } from '../../../base/io/direct-io.ts';
 import { SegmentWriter } from '../../../ledger/store/segment-writer.ts';
 import { jobsOnThisThread } from '../../../ledger/store/store-jobs.ts';
 import { nativeJobs } from '../../../orderer/jobs/native-jobs.ts';

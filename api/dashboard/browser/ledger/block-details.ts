@@ -2,6 +2,8 @@
  * What the page of a block shows besides its JSON: the orderers that could sign it, and the config that
  * it contains. Nothing is verified here; `verify.ts` derives the same from verified blocks.
  */
+
+import { fromBase64, toHex } from '../../../../base/text.ts';
 import { parseBlock } from '../../../../ledger/block.ts';
 import { isSignerHeader } from '../../../../ledger/certificate.ts';
 import { type ChannelConfig, channelConfig } from '../../../../ledger/config/config.ts';
@@ -9,7 +11,6 @@ import { isOperatorRestart, restartSignerSet } from '../../../../ledger/config/o
 import { portableCrypto } from '../../../../ledger/crypto/portable.ts';
 import { fabricConfigInUse } from '../../../../ledger/fabric/config.ts';
 import { empty } from '../../../../ledger/protobuf.ts';
-import { fromBase64, toHex } from '../../../../ledger/text.ts';
 import type { CreatorJson, HeaderJson } from '../../../json-types.ts';
 import { getBytes, getJson } from '../api.ts';
 import { describeIdentity } from './decode-transaction.ts';

@@ -1,9 +1,9 @@
 /** Reads an envelope in the browser, so that a page shows only what these bytes say. */
 
+import { toHex } from '../../../../base/text.ts';
 import { describeCreator } from '../../../../ledger/creator.ts';
 import { portableCrypto } from '../../../../ledger/crypto/portable.ts';
 import { computeEnvelopeId } from '../../../../ledger/envelope.ts';
-import { toHex } from '../../../../ledger/text.ts';
 import { readContent } from '../../../envelope-content.ts';
 import type { ContentJson, CreatorJson, ListedTransactionJson } from '../../../json-types.ts';
 import { type ChaincodeAction, readChaincodeActions } from './endorsement.ts';

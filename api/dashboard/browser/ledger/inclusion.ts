@@ -1,4 +1,6 @@
 /** The last steps of a verification: compares the transactions on a page with a verified block. */
+
+import { toHex } from '../../../../base/text.ts';
 import type { Block } from '../../../../ledger/block.ts';
 import { portableCrypto as crypto } from '../../../../ledger/crypto/portable.ts';
 import {
@@ -8,7 +10,6 @@ import {
   parseSerializedIdentity,
 } from '../../../../ledger/envelope.ts';
 import { equalBytes } from '../../../../ledger/protobuf.ts';
-import { toHex } from '../../../../ledger/text.ts';
 import type { HeaderJson, ListedTransactionJson, PlaceJson } from '../../../json-types.ts';
 import { formatCount, plural } from '../format.ts';
 import type { StepResult } from '../steps.ts';

@@ -3,6 +3,7 @@
  * genesis hash is trusted. Each value on the page is compared with one derived from verified bytes.
  */
 
+import { fromBase64, fromHex, toHex } from '../../../../base/text.ts';
 import {
   type Block,
   encodeBlock,
@@ -20,7 +21,6 @@ import { portableCrypto as crypto } from '../../../../ledger/crypto/portable.ts'
 import { isConfigEnvelope } from '../../../../ledger/envelope.ts';
 import { describeTolerance } from '../../../../ledger/fault-model.ts';
 import { empty, equalBytes } from '../../../../ledger/protobuf.ts';
-import { fromBase64, fromHex, toHex } from '../../../../ledger/text.ts';
 import { auditBlock, readGenesis } from '../../../../ledger/verify/audit.ts';
 import type { BlockJson, HeaderJson } from '../../../json-types.ts';
 import { getJson, hasCode, RequestError } from '../api.ts';

@@ -1,10 +1,10 @@
 /** Creates X.509 certificates and revocation lists with real keys, valid ones and others. */
 import { createPublicKey, generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
+import { toBase64 } from '../../../../base/text.ts';
 import { isHighS, toLowSignature } from '../../../../ledger/crypto/strict-ecdsa.ts';
 import type { Curve } from '../../../../ledger/crypto-interface.ts';
 import { constructedTag, contextTag, encodeElement, tags } from '../../../../ledger/der.ts';
 import { toUtf8 } from '../../../../ledger/protobuf.ts';
-import { toBase64 } from '../../../../ledger/text.ts';
 
 export type KeyKind = 'ed25519' | 'rsa' | 'secp256k1' | Curve;
 

@@ -1,0 +1,87 @@
+#include "block_data.h"
+
+#include "../../rdma-binding/native/addon/sha256.h"
+#include "scanner.h"
+
+namespace bulk {
+namespace {
+
+constexpr uint8_t dataTag = 0x0a;             // common.BlockData.data
+constexpr size_t envelopesLimit = 131'072;  // `blockEnvelopesLimit` in ledger/block.ts
+
+/// Calls `take` with each envelope. Returns false if `take` does, or if the data is malformed.
+template <typename Take>
+bool forEachEnvelope(Bytes data, Take take) {
+  const uint8_t* at = data.data();
+  const uint8_t* const end = at + data.size();
+  for (size_t count = 0; at != end; count++) {
+    uint64_t length;
+    if (count == envelopesLimit || *at++ != dataTag || !readVarint(at, end, length)) return false;
+    if (length > static_cast<size_t>(end - at) || !take(Bytes(at, length))) return false;
+    at += length;
+  }
+  return true;
+}
+
+}  // namespace
+
+int64_t countEnvelopes(Bytes data) {
+  int64_t count = 0;
+  const bool isData = forEachEnvelope(data, [&](Bytes) { return ++count > 0; });
+  return isData ? count : -1;
+}
+
+bool hashData(Bytes data, uint8_t* digest) {
+  addon::Sha256 sha256;
+  const bool isData = forEachEnvelope(data, [&](Bytes envelope) {
+    sha256.update(envelope);
+    return true;
+  });
+  sha256.finish(digest);
+  return isData;
+}
+
+bool readEnvelopeIds(Bytes data, uint8_t* envelopeIds) {
+  return forEachEnvelope(data, [&](Bytes bytes) {
+    Envelope envelope;
+    Headers headers;
+    if (!readEnvelope(bytes, envelope)) return false;
+    if (!readHeaders(envelope.payload, headers)) headers = {};
+    writeEnvelopeId(bytes, headers, envelopeIds);
+    envelopeIds += envelopeIdBytes;
+    return true;
+  });
+}
+
+bool findCreators(Bytes data, std::span<uint32_t> words) {
+  const size_t creatorsMax = words.size() / 2 - 1;
+  uint32_t count = 0, creators = 0, latest = 0;
+  const auto isAt = [&](Bytes creator, uint32_t index) {
+    return text(creator) == text(data.subspan(words[2 + 2 * index], words[3 + 2 * index]));
+  };
+  const bool isData = forEachEnvelope(data, [&](Bytes bytes) {
+    count++;
+    if (creators > creatorsMax) return true;
+    // The block has left the processor's cache by now, and each step of the parser depends on a load.
+    prefetchBeyond(bytes.data(), bytes.size());
+    Envelope envelope;
+    if (!readEnvelope(bytes, envelope)) return false;
+    // Most envelopes have the creator of the one before. Parsing all headers took 4 % of an orderer's CPU.
+    Bytes creator;
+    if (creators > 0 && peekCreator(envelope.payload, creator) && isAt(creator, latest)) return true;
+    Headers headers;
+    if (!readHeaders(envelope.payload, headers)) return true;
+    creator = headers.creator;
+    for (latest = 0; latest < creators; latest++)
+      if (isAt(creator, latest)) return true;
+    if (++creators > creatorsMax) return true;
+    words[2 + 2 * latest] = creator.empty() ? 0 : static_cast<uint32_t>(creator.data() - data.data());
+    words[3 + 2 * latest] = static_cast<uint32_t>(creator.size());
+    return true;
+  });
+  words[0] = count;
+  words[1] = creators;
+  return isData;
+}
+
+}  // namespace bulk
