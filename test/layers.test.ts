@@ -183,9 +183,9 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/settings/': {
     imports: ['base/limits/', 'ledger', 'fastest-levenshtein', 'node:'],
   },
-  'orderer/files/': { imports: ['ledger/', 'node:'] },
+  'orderer/files/': { imports: ['ledger/', 'base/io/', 'node:'] },
   'orderer/runtime/': {
-    imports: ['ledger', 'ledger/bulk/', 'base/io/urgent-writes.ts', 'node:'],
+    imports: ['ledger', 'native', 'base/io/urgent-writes.ts', 'node:'],
   },
 
   'coordination/client/': { imports: ['coordination/sasl/', 'coordination/wire/', 'node:'] },
@@ -210,6 +210,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'api/rest/': {
     imports: [
       'api/',
+      'base/limits/',
       ...pureLedger,
       'fastify',
       '@fastify/swagger',
@@ -219,14 +220,14 @@ const layers: Readonly<Record<string, Rule>> = {
       'node:',
     ],
   },
-  'api/access/': { imports: ['api/', 'ledger', 'node:'] },
-  'api/http/': { imports: ['api/', 'node:'] },
+  'api/access/': { imports: ['api/', 'base/limits/', 'ledger', 'node:'] },
+  'api/http/': { imports: ['api/', 'base/limits/', 'node:'] },
   'api/dashboard/browser/': { imports: ['api/dashboard/', 'api', ...pureLedger, 'ledger/crypto/'] },
   'api/dashboard/': { imports: ['api', 'node:'] },
   api: { imports: pureLedger, types: ['ledger/store/'] },
 
   'ledger/verify/': { imports: pureLedger, types: ['ledger/store/'] },
-  'ledger/store/': { imports: ['ledger/', 'level', 'node:'] },
+  'ledger/store/': { imports: ['ledger/', 'base/io/', 'level', 'node:'] },
   'ledger/updates/': { imports: [...pureLedger, 'ledger/crypto/'] },
   'ledger/fabric/updates/': { imports: [...pureLedger, 'ledger/crypto/'] },
   'ledger/config/': { imports: [...pureLedger, 'ledger/crypto/'] },
@@ -234,9 +235,9 @@ const layers: Readonly<Record<string, Rule>> = {
   'ledger/fabric/msp/': { imports: [...pureLedger, 'ledger/crypto/'] },
   'ledger/fabric/x509/': { imports: ['ledger', 'ledger/crypto/'] },
   'ledger/crypto/': {
-    imports: ['ledger', 'ledger/bulk/', '@noble/', 'node:crypto', 'node:module'],
+    imports: ['ledger', 'ledger/bulk/', 'native', '@noble/', 'node:crypto', 'node:module'],
   },
-  'ledger/bulk/': { imports: ['ledger', 'node:module'] },
+  'ledger/bulk/': { imports: ['ledger', 'native'] },
   ledger: { imports: ['@noble/'] },
   'base/io/': { imports: ['native', 'node:'] },
   'base/limits/': { imports: ['node:'] },

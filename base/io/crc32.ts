@@ -1,8 +1,8 @@
 /** The checksum of stored blocks and of the journal: zlib's CRC-32, from the addon where it is faster. */
 import { crc32 as zlibCrc32 } from 'node:zlib';
-import { nativeStorage } from '../../ledger/bulk/native.ts';
+import { nativeSystem } from '../../native/system.ts';
 
-const nativeCrc32 = nativeStorage()?.crc32 ?? zlibCrc32;
+const nativeCrc32 = nativeSystem?.storage.crc32 ?? zlibCrc32;
 /** Shorter inputs take less time here than a call into C++. The addon takes them bit by bit. */
 const nativeBytesMin = 64;
 

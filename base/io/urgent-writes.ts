@@ -12,7 +12,7 @@
  */
 import { performance } from 'node:perf_hooks';
 import { getSystemErrorMap } from 'node:util';
-import { nativeWriteThread, type WriteThread } from '../../ledger/bulk/native.ts';
+import { nativeWriteThread, type WriteThread } from '../../native/system.ts';
 
 /** Monotonic times in ms. */
 export type LoopClock = {

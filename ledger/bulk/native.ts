@@ -1,18 +1,17 @@
 /**
  * The native implementation of `BulkOperations`. This file adapts the calls of the addon, which is
- * compiled from `native/`; the addon validates all arguments itself.
+ * compiled from `native/bulk/`; the addon validates all arguments itself.
  */
-import { createRequire } from 'node:module';
+
 import { attempt } from '../../base/attempt.ts';
+import { loadAddon } from '../../native/addon.ts';
 import { allocateBytes } from '../allocate-bytes.ts';
 import type { EnvelopeRule } from '../envelope-rule.ts';
 import {
   type BulkOperations,
   blockDataBytesMax,
   type Columns,
-  type Ed25519Tables,
   type EnvelopeIdTable,
-  type P256Tables,
   type Scanner,
 } from './bulk.ts';
 
@@ -82,7 +81,7 @@ export type NativeStorage = {
     maybe: Uint8Array,
     ...filters: readonly Uint32Array[]
   ): void;
-  /** See `findCreators` in `native/block_data.h`. */
+  /** See `findCreators` in `native/bulk/block_data.h`. */
   findCreators(data: Uint8Array, words: Uint32Array): boolean;
   copyIntoSectors(
     bytes: Uint8Array,
@@ -95,39 +94,7 @@ export type NativeStorage = {
   readonly crc32?: (bytes: Uint8Array, crc: number) => number;
 };
 
-/** A thread for the writes of `urgent-writes.ts`. */
-export type WriteThread = {
-  /**
-   * Returns the number of bytes that were written, or the negative error number. A promise of that if
-   * the write takes longer than `waitMicros`. Undefined, with nothing written, if the thread is busy.
-   */
-  write(
-    descriptor: number,
-    offset: number,
-    bytes: Uint8Array,
-    waitMicros: number,
-  ): number | Promise<number> | undefined;
-  /** Gives the thread the cores that the caller may use now. */
-  shareCallersCores(): void;
-};
-
-/** For `orderer/runtime/memory-layout.ts`, in the main thread. See `native/address_space.h`. */
-type AddressSpace = {
-  reserveProposedAddresses(): boolean;
-  makeHugePages(): Promise<number>;
-};
-
-/** For `orderer/runtime/cores.ts`, in the main thread. See `native/cores.h`. */
-type Cores = {
-  count(): number;
-  bind(index: number): boolean;
-  unbind(): boolean;
-  giveWay(): void;
-};
-
 type Addon = {
-  readonly addressSpace: AddressSpace;
-  readonly cores: Cores;
   readonly storage: NativeStorage;
   readonly jobs: NativeJobs;
   readonly Scanner: new (
@@ -136,12 +103,6 @@ type Addon = {
     anyone: 0 | 1,
   ) => NativeScanner;
   readonly EnvelopeIdTable: new (capacity: number) => NativeTable;
-  /** Missing if Node does not export the functions of OpenSSL that it needs. */
-  readonly P256Tables?: new (
-    slots: number,
-  ) => P256Tables;
-  readonly ed25519Tables?: Ed25519Tables;
-  readonly WriteThread: new () => WriteThread;
   readonly gather: BulkOperations['gather'];
   sha256(digest: Uint8Array, ...parts: readonly Uint8Array[]): void;
   dataHash(data: Uint8Array, digest: Uint8Array): boolean;
@@ -160,15 +121,12 @@ const lastSizes = new Uint32Array(2);
 export function nativeBulk(): BulkOperations | string {
   let addon: Addon;
   try {
-    addon = loadAddon();
+    addon = loadBulkAddon();
   } catch (error) {
-    return `the native addon of ledger/bulk cannot be loaded: ${(error as Error).message}`;
+    return `the native addon cannot be loaded: ${(error as Error).message}`;
   }
-  const { P256Tables } = addon;
   return {
     name: 'native',
-    createP256Tables: P256Tables && ((slots) => new P256Tables(slots)),
-    ed25519Tables: addon.ed25519Tables,
     scanner: (rule) => scanner(addon, rule),
     envelopeIdTable: (capacity) => new addon.EnvelopeIdTable(capacity),
     gather: addon.gather,
@@ -218,30 +176,10 @@ export function nativeBulk(): BulkOperations | string {
 
 /** Undefined if the addon cannot be loaded. */
 export function nativeStorage(): NativeStorage | undefined {
-  return attempt(() => loadAddon().storage);
+  return attempt(() => loadBulkAddon().storage);
 }
 
-/** Starts a thread. Undefined if the addon cannot be loaded. */
-export function nativeWriteThread(): WriteThread | undefined {
-  return attempt(() => new (loadAddon().WriteThread)());
-}
-
-/**
- * Returns the addon that was compiled on this machine, or else the one that the package has for its
- * processor. Throws if there is neither.
- */
-export function loadAddon(): Addon {
-  const load = createRequire(import.meta.url);
-  try {
-    return load('#native');
-  } catch (error) {
-    try {
-      return load(`#native/linux-${process.arch}`);
-    } catch {
-      throw error;
-    }
-  }
-}
+export const loadBulkAddon = (): Addon => loadAddon() as Addon;
 
 type WrappedScanner = Scanner & { readonly nativeScanner: NativeScanner };
 

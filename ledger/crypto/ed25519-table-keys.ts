@@ -3,7 +3,7 @@
  * multiples of the key and of the base point, a signature takes less than half of libsodium's time.
  * The rules are those of `strict-ed25519.ts`.
  */
-import type { Ed25519Tables } from '../bulk/bulk.ts';
+import type { Ed25519Tables } from '../../native/crypto.ts';
 import type { CertificateKey, PublicKey, VerificationKey } from '../crypto-interface.ts';
 import { ed25519Key } from './certificate-key.ts';
 import { KeyTables, type KeyTablesOptions, type KeyUse } from './key-tables.ts';

@@ -3,7 +3,7 @@
  * after as many verifications as it takes to repay the making of the table, so the total time is at
  * most twice the minimum.
  */
-import type { P256Tables } from '../bulk/bulk.ts';
+import type { P256Tables } from '../../native/crypto.ts';
 import { equalBytes } from '../protobuf.ts';
 
 /** A key and how often it was used. */

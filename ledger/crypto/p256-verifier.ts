@@ -3,7 +3,7 @@
  * the time of `node:crypto`, which verifies all others. Verdicts are the same.
  */
 
-import type { P256Tables } from '../bulk/bulk.ts';
+import type { P256Tables } from '../../native/crypto.ts';
 import type {
   CertificateKey,
   Crypto,

@@ -7,6 +7,7 @@
  * instead.
  */
 import { createRequire } from 'node:module';
+import { createP256Tables, ed25519Tables } from '../../native/crypto.ts';
 import { nativeBulk } from '../bulk/native.ts';
 import {
   type CertificateCrypto,
@@ -52,10 +53,8 @@ const sodium = loadSodium();
 const bulk = nativeBulk();
 const { sha256, dataHash, envelopeIds } = typeof bulk === 'string' ? nodeCrypto : bulk;
 
-const createP256Tables = typeof bulk === 'string' ? undefined : bulk.createP256Tables;
 const p256Verifier = createP256Tables && new P256Verifier(sha256, createP256Tables);
 
-const ed25519Tables = typeof bulk === 'string' ? undefined : bulk.ed25519Tables;
 const ed25519TableKeys = ed25519Tables && new Ed25519TableKeys(ed25519Tables);
 
 const certificates: CertificateCrypto = {

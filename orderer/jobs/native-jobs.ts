@@ -6,7 +6,7 @@ import {
   readCreators,
   referenceFindCreators,
 } from '../../ledger/bulk/block-creators.ts';
-import { columnArguments, loadAddon, nativeScannerOf } from '../../ledger/bulk/native.ts';
+import { columnArguments, loadBulkAddon, nativeScannerOf } from '../../ledger/bulk/native.ts';
 import { withAllCores } from '../runtime/cores.ts';
 import type { Jobs } from './jobs.ts';
 
@@ -29,7 +29,7 @@ function onResult(number: number, result: number): void {
  * All callers share them. Throws without the addon.
  */
 export function nativeJobs(threadCount: number): Jobs {
-  const { jobs } = loadAddon();
+  const { jobs } = loadBulkAddon();
   const { crc32 } = jobs;
   const threadsMax = Math.max(threadCount, budget.jobThreads);
   const run = (addJob: () => number, ...used: readonly unknown[]) =>

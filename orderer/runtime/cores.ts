@@ -6,9 +6,8 @@
  * The journal's thread gets the same core, because the main thread waits for it. A new thread would inherit
  * that core, so lasting ones are started through `withAllCores`.
  */
-import { attempt } from '../../base/attempt.ts';
 import { sharedUrgentWrites } from '../../base/io/urgent-writes.ts';
-import { loadAddon } from '../../ledger/bulk/native.ts';
+import { nativeSystem } from '../../native/system.ts';
 
 /** Among the cores that the process may use. Undefined in a thread that is not bound. */
 let boundIndex: number | undefined;
@@ -29,7 +28,7 @@ export function chooseCore(
  * the index of the core if the thread is bound.
  */
 export function bindToCore(id: number, localIds: readonly number[]): number | undefined {
-  const cores = attempt(() => loadAddon().cores);
+  const cores = nativeSystem?.cores;
   if (cores === undefined) return undefined;
   // Not `machine.cores`, which a quota of CPU time lowers while it leaves all cores to choose from.
   const index = chooseCore(id, localIds, cores.count());
@@ -48,7 +47,7 @@ export function giveWay(): void {
 /** The threads that `startThreads` starts may use all cores of the process. */
 export function withAllCores<Result>(startThreads: () => Result): Result {
   if (boundIndex === undefined) return startThreads();
-  const { cores } = loadAddon();
+  const { cores } = nativeSystem!;
   cores.unbind();
   try {
     return startThreads();

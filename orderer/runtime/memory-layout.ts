@@ -6,9 +6,9 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { attempt } from '../../base/attempt.ts';
-import { loadAddon } from '../../ledger/bulk/native.ts';
+import { nativeSystem } from '../../native/system.ts';
 
-const addressSpace = attempt(() => loadAddon().addressSpace);
+const addressSpace = nativeSystem?.addressSpace;
 
 const hugePageIntervalMs = 5_000;
 /** A process that takes less than this share of a core is idle, and gets no further huge pages. */

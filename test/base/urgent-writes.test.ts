@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import t from 'tap';
 import { UrgentWrites } from '../../base/io/urgent-writes.ts';
-import { nativeWriteThread, type WriteThread } from '../../ledger/bulk/native.ts';
+import { nativeWriteThread, type WriteThread } from '../../native/system.ts';
 
 const page = new Uint8Array(4096).fill(7);
 
@@ -114,7 +114,7 @@ t.test('write thread: a write that outlasts the wait is completed later', async 
 t.test('write thread: a worker can end during a write', async (t) => {
   const descriptor = openSync(join(t.testdir(), 'file'), 'w');
   t.teardown(() => closeSync(descriptor));
-  const module = new URL('../../ledger/bulk/native.js', import.meta.url).href;
+  const module = new URL('../../native/system.js', import.meta.url).href;
   const program = `import(${JSON.stringify(module)}).then(async ({ nativeWriteThread }) => {
     const thread = nativeWriteThread();
     require('node:worker_threads').parentPort.postMessage('writing');

@@ -37,7 +37,7 @@ export const fabricRights: readonly Mutant[] = [
   {
     id: 'M133',
     bug: 'applies a config update that half of the administrators approved',
-    file: 'ledger/config/update',
+    file: 'ledger/updates/update',
     was: 'count > total / 2',
     becomes: 'count >= total / 2',
     tests: ['ledger/config/update'],

@@ -1,7 +1,7 @@
 import { existsSync, openSync, readdirSync, readFileSync } from 'node:fs';
 import { getPriority, release, setPriority } from 'node:os';
 import t from 'tap';
-import { nativeWriteThread } from '../../ledger/bulk/native.ts';
+import { nativeWriteThread } from '../../native/system.ts';
 
 function skipReason(): string | false {
   const isOld = release().localeCompare('6.12', 'en', { numeric: true }) < 0;

@@ -7,10 +7,11 @@ import { Ed25519TableKeys } from '../../../ledger/crypto/ed25519-table-keys.ts';
 import { generateSigner, nodeCrypto } from '../../../ledger/crypto/node.ts';
 import type { PublicKey } from '../../../ledger/crypto-interface.ts';
 import { parsePublicKey } from '../../../ledger/public-key.ts';
+import { ed25519Tables } from '../../../native/crypto.ts';
 import { jsonVector } from '../vectors.ts';
-import { native, Random } from './fixtures.ts';
+import { Random } from './fixtures.ts';
 
-const tables = native.ed25519Tables!;
+const tables = ed25519Tables!;
 const { p: prime, n: order } = Point.CURVE();
 const random = new Random(25519);
 

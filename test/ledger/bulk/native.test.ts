@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import t from 'tap';
 import { allocateColumns } from '../../../ledger/bulk/bulk.ts';
+import { createP256Tables } from '../../../native/crypto.ts';
 import { bytes, envelope, native, reference, rule } from './fixtures.ts';
 
 t.test('native addon: throws on arguments of the wrong type', async (t) => {
@@ -56,12 +57,12 @@ function importCopy(directory: string) {
 t.test('native addon: returns the reason if it cannot be loaded', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'verbatim-bulk-'));
   t.teardown(() => rmSync(directory, { recursive: true }));
-  const imports = { '#native': './bulk.node' };
+  const imports = { '#native': './native.node' };
   writeFileSync(join(directory, 'package.json'), JSON.stringify({ type: 'module', imports }));
   const { nativeBulk } = await importCopy(directory);
-  t.match(nativeBulk(), /cannot be loaded: .*bulk\.node/);
-  writeFileSync(join(directory, 'bulk.node'), 'no addon');
-  t.match(nativeBulk(), /cannot be loaded: .*bulk\.node/);
+  t.match(nativeBulk(), /cannot be loaded: .*native\.node/);
+  writeFileSync(join(directory, 'native.node'), 'no addon');
+  t.match(nativeBulk(), /cannot be loaded: .*native\.node/);
 });
 
 t.test('native addon: has no P-256 tables where OpenSSL has none', async (t) => {
@@ -71,6 +72,7 @@ t.test('native addon: has no P-256 tables where OpenSSL has none', async (t) => 
   writeFileSync(join(directory, 'package.json'), JSON.stringify({ type: 'module', imports }));
   writeFileSync(join(directory, 'addon.cjs'), 'exports.Scanner = class {};');
   const { nativeBulk } = await importCopy(directory);
-  t.match(nativeBulk(), { name: 'native', createP256Tables: undefined });
-  t.ok(native.createP256Tables);
+  t.equal(nativeBulk().name, 'native');
+  t.equal((await import(join(directory, 'native/crypto.js'))).createP256Tables, undefined);
+  t.ok(createP256Tables);
 });

@@ -6,9 +6,9 @@ import { Worker } from 'node:worker_threads';
 import { p256 } from '@noble/curves/nist.js';
 import t from 'tap';
 import { fromHex } from '../../../base/text.ts';
-import type { P256Tables } from '../../../ledger/bulk/bulk.ts';
+import { createP256Tables, type P256Tables } from '../../../native/crypto.ts';
 import { root } from '../vectors.ts';
-import { native, Random } from './fixtures.ts';
+import { Random } from './fixtures.ts';
 
 const { Point } = p256;
 type Point = typeof Point.BASE;
@@ -22,8 +22,8 @@ const times = (point: Point, factor: bigint) =>
 type Signature = { readonly digest: bigint; readonly r: bigint; readonly s: bigint };
 
 function createTables(slots: number): P256Tables {
-  if (native.createP256Tables === undefined) throw new Error('this Node has no tables');
-  return native.createP256Tables(slots);
+  if (createP256Tables === undefined) throw new Error('this Node has no tables');
+  return createP256Tables(slots);
 }
 
 async function withTable(key: Point): Promise<(...signatures: readonly Signature[]) => number[]> {
@@ -206,8 +206,8 @@ t.test('P-256 tables: threads make and use their own, and may end meanwhile', as
   const script = `
     const { parentPort, workerData } = require('node:worker_threads');
     const { file, key, digest, signature, waits } = workerData;
-    import(file).then(async ({ nativeBulk }) => {
-      const tables = nativeBulk().createP256Tables(1);
+    import(file).then(async ({ createP256Tables }) => {
+      const tables = createP256Tables(1);
       tables.make(0, key);
       while (waits && !tables.isReady(0)) await new Promise(setImmediate);
       const validity = new Uint8Array(1);
@@ -221,7 +221,7 @@ t.test('P-256 tables: threads make and use their own, and may end meanwhile', as
     });`;
   const workers = [true, true, false, true, false].map((waits) => {
     const workerData = {
-      file: new URL('../../../ledger/bulk/native.js', import.meta.url).href,
+      file: new URL('../../../native/crypto.js', import.meta.url).href,
       key: Point.BASE.toBytes(false),
       digest: bytesOf(digest),
       signature: new Uint8Array(Buffer.concat([bytesOf(r), bytesOf(s)])),

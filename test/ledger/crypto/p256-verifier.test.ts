@@ -1,10 +1,10 @@
 import t from 'tap';
-import type { P256Tables } from '../../../ledger/bulk/bulk.ts';
 import { KeyTables } from '../../../ledger/crypto/key-tables.ts';
 import { generateSigner, nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { P256Verifier } from '../../../ledger/crypto/p256-verifier.ts';
 import type { CertificateCrypto, CertificateKey } from '../../../ledger/crypto-interface.ts';
 import { parsePublicKey } from '../../../ledger/public-key.ts';
+import { createP256Tables, type P256Tables } from '../../../native/crypto.ts';
 import { native, Random } from '../bulk/fixtures.ts';
 import { flipped } from '../vectors.ts';
 
@@ -14,7 +14,7 @@ const { key: importKey } = nodeCrypto.certificates as CertificateCrypto;
 function createVerifier(options: { slots: number; usesMin: number }) {
   let tables: P256Tables | undefined;
   const createTables = (slots: number): P256Tables => {
-    tables = native.createP256Tables?.(slots);
+    tables = createP256Tables?.(slots);
     if (tables === undefined) throw new Error('this Node has no tables');
     return tables;
   };

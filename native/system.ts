@@ -1,0 +1,49 @@
+/** The addon's threads and system calls (`system/`), and its checksum. */
+import { attempt } from '../base/attempt.ts';
+import { loadAddon } from './addon.ts';
+
+/** A thread for the writes of `urgent-writes.ts`. */
+export type WriteThread = {
+  /**
+   * Returns the number of bytes that were written, or the negative error number. A promise of that if
+   * the write takes longer than `waitMicros`. Undefined, with nothing written, if the thread is busy.
+   */
+  write(
+    descriptor: number,
+    offset: number,
+    bytes: Uint8Array,
+    waitMicros: number,
+  ): number | Promise<number> | undefined;
+  /** Gives the thread the cores that the caller may use now. */
+  shareCallersCores(): void;
+};
+
+/** For `orderer/runtime/memory-layout.ts`, in the main thread. See `system/address_space.h`. */
+type AddressSpace = {
+  reserveProposedAddresses(): boolean;
+  makeHugePages(): Promise<number>;
+};
+
+/** For `orderer/runtime/cores.ts`, in the main thread. See `system/cores.h`. */
+type Cores = {
+  count(): number;
+  bind(index: number): boolean;
+  unbind(): boolean;
+  giveWay(): void;
+};
+
+type Addon = {
+  readonly addressSpace: AddressSpace;
+  readonly cores: Cores;
+  readonly WriteThread: new () => WriteThread;
+  /** `crc32` is missing if the processor lacks the instructions. */
+  readonly storage: { readonly crc32?: (bytes: Uint8Array, crc: number) => number };
+};
+
+/** Undefined if the addon cannot be loaded. */
+export const nativeSystem: Addon | undefined = attempt(() => loadAddon() as Addon);
+
+/** Starts a thread. Undefined if the addon cannot be loaded. */
+export function nativeWriteThread(): WriteThread | undefined {
+  return nativeSystem && attempt(() => new nativeSystem.WriteThread());
+}
