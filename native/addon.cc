@@ -1,4 +1,4 @@
-// The Node addon: classes and functions that only native.ts and native-jobs.ts call. Each worker thread
+// The Node addon: the classes and functions that JavaScript can call. Each worker thread
 // can load the addon: the only global state is that of the allocator and a signal handler.
 #include <vector>
 #ifdef __GLIBC__
@@ -11,7 +11,6 @@
 #include "bulk/assemble.h"
 #include "system/cores.h"
 #include "bulk/block_data.h"
-#include "bulk/jobs_wrap.h"
 #include "crypto/p256_tables_wrap.h"
 #include "bulk/scanner.h"
 #include "bulk/storage_wrap.h"
@@ -58,28 +57,11 @@ struct ScannerWrap : Scanner {
     return Class::DefineClass(env, "Scanner",
                               {Class::method<&Scanner::addWriter>("addWriter"),
                                Class::method<&Scanner::scanList>("scanList"),
-                               Class::method<&Scanner::scanBatch>("scanBatch"),
-                               Class::method<&ScannerWrap::addListJob>("addListJob"),
-                               Class::method<&ScannerWrap::addBatchJob>("addBatchJob")});
+                               Class::method<&Scanner::scanBatch>("scanBatch")});
   }
 
   static std::unique_ptr<ScannerWrap> create(Bytes channel, uint32_t bytesMax, uint32_t anyone) {
     return std::make_unique<ScannerWrap>(std::string(text(channel)), bytesMax, anyone != 0);
-  }
-
-  /// Further arguments: the filters in which the envelope IDs are searched after the scan.
-  uint32_t addListJob(Call& call, Bytes list, const Columns& into, std::span<uint8_t> maybe) const {
-    const Bytes envelopeIds{into.envelopeId, into.rowsMax * envelopeIdBytes};
-    const auto search = storage::prepareSearch(call, envelopeIds, maybe);
-    return Jobs::add(call, [=, this] {
-      const auto count = scanList(list, into);
-      search();
-      return count;
-    });
-  }
-
-  uint32_t addBatchJob(Call& call, Bytes lengths, Bytes envelopes, const Columns& into) const {
-    return Jobs::add(call, [=, this] { return scanBatch(lengths, envelopes, into); });
   }
 };
 
@@ -232,7 +214,6 @@ Napi::Object start(Napi::Env env, Napi::Object exports) {
     return exports;
   }
   exports.Set("Scanner", ScannerWrap::define(env));
-  exports.Set("jobs", Jobs::define(env));
   exports.Set("EnvelopeIdTable", TableWrap::define(env));
   if (openssl::available()) exports.Set("P256Tables", P256TablesWrap::define(env));
 #ifdef __SIZEOF_INT128__

@@ -15,9 +15,6 @@ import {
   rings,
 } from './interface.ts';
 
-type NativeDevice = Device &
-  OneSided & { checkRecord(connection: number, head: Uint8Array, hash2: Uint8Array): boolean };
-
 type Addon = {
   Device: new (
     provider: string,
@@ -27,8 +24,7 @@ type Addon = {
     trafficClass: number,
     ackTimeoutMs: number,
     pollUs: number,
-    defersChecks: 0 | 1,
-  ) => NativeDevice;
+  ) => Device & OneSided;
 };
 
 /** Room for the largest record (2 MiB) and others beside it. */
@@ -46,11 +42,8 @@ const eventKinds = {
   registerUpdate: 3,
   drain: 4,
   readComplete: 5,
-  uncheckedRecord: 6,
-  record: 7,
+  record: 6,
 } as const;
-/** As `UncheckedHead` in native/memory/ring.h. */
-const uncheckedHeadBytes = 96;
 
 /** Not cleared, so that only the pages in use take memory. The addon writes what is read later. */
 function allocateBuffers(): { readonly events: Int32Array; readonly inbox: Uint8Array } {
@@ -72,15 +65,14 @@ export function openDevice(
   const buffers = spareBuffers ?? allocateBuffers();
   const { events, inbox } = buffers;
   spareBuffers = undefined;
-  let device: NativeDevice;
   const onBurst = (count: number): void => {
-    for (let i = 0; i < count; i += 1) dispatch(device, callbacks, events, i * eventWords, inbox);
+    for (let i = 0; i < count; i += 1) dispatch(callbacks, events, i * eventWords, inbox);
     callbacks.turn();
   };
   try {
     const addon = loadAddon() as Addon;
     const eventBytes = new Uint8Array(events.buffer);
-    device = new addon.Device(
+    return new addon.Device(
       provider,
       eventBytes,
       inbox,
@@ -88,9 +80,7 @@ export function openDevice(
       trafficClass,
       ackTimeoutMs,
       pollUs,
-      callbacks.onUncheckedRecord ? 1 : 0,
     );
-    return device;
   } catch (error) {
     spareBuffers = buffers;
     throw new Error(`provider ${provider} is not available: ${(error as Error).message}`);
@@ -102,7 +92,6 @@ const register = new Uint8Array(registerBytes);
 const noHash = new Uint8Array(0);
 
 function dispatch(
-  device: NativeDevice,
   callbacks: DeviceCallbacks,
   events: Int32Array,
   at: number,
@@ -134,12 +123,6 @@ function dispatch(
     case eventKinds.readComplete:
       callbacks.onReadComplete(connection, bytes);
       break;
-    case eventKinds.uncheckedRecord: {
-      const head = inbox.slice(offset - uncheckedHeadBytes, offset);
-      const isAuthentic = device.checkRecord.bind(device, connection, head);
-      callbacks.onUncheckedRecord!(connection, { bytes, split: detail, isAuthentic });
-      break;
-    }
     default: {
       const ring = (kind - eventKinds.record) as RingId;
       const isPayload = ring === rings.payload;

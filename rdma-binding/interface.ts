@@ -88,13 +88,6 @@ export interface DeviceCallbacks {
   onDisconnected(connection: ConnectionId, reason: DisconnectReason): void;
   onRegister(connection: ConnectionId, registerIndex: number, bytes: Uint8Array): void;
   onRecord(connection: ConnectionId, ring: RingId, record: RingRecord): void;
-  /**
-   * If present, it gets the payload records of 32 KiB or more in place of `onRecord`, so that another thread
-   * can hash them.
-   */
-  readonly onUncheckedRecord?:
-    | ((connection: ConnectionId, record: UncheckedRecord) => void)
-    | undefined;
   /** The control ring was full, and has room for a record of any size again. */
   onDrain(connection: ConnectionId): void;
   /** The result of `read`. */
@@ -115,15 +108,6 @@ export type RingRecord = {
   /** Two unsigned integers of 32 bits that the sender attached. */
   readonly word1: number;
   readonly word2: number;
-};
-
-/** A payload record before the check of its MAC. Until then, its bytes may only be copied and hashed. */
-export type UncheckedRecord = Pick<RingRecord, 'bytes' | 'split'> & {
-  /**
-   * Checks the MAC with the SHA-256 of the bytes after `split`, at any later time. A wrong MAC ends the
-   * connection. False also if the connection has ended, because its keys are gone.
-   */
-  readonly isAuthentic: (hash2: Uint8Array) => boolean;
 };
 
 export interface Device {

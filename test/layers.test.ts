@@ -31,7 +31,6 @@ const services = [
   'ledger/store/',
   'orderer/epoch/',
   'orderer/evidence/',
-  'orderer/jobs/',
   'orderer/journal/',
   'orderer/observability/',
   'orderer/runtime/',
@@ -62,7 +61,7 @@ const protocol: Rule = {
 
 /** A stage does no I/O, and calls no other stage. Batches have the types of `payload/`. */
 const stage: Rule = {
-  imports: [...formats, 'orderer/jobs/jobs.ts'],
+  imports: formats,
   types: [...services, 'orderer/payload/'],
 };
 
@@ -166,10 +165,6 @@ const layers: Readonly<Record<string, Rule>> = {
     types: services,
   },
   'orderer/recovery/': { imports: [...formats, 'base/io/', 'node:'], types: services },
-  'orderer/jobs/': {
-    imports: ['orderer/runtime/cores.ts', 'base/limits/', 'ledger', 'ledger/bulk/'],
-    types: ['ledger/store/store-jobs.ts'],
-  },
   'orderer/journal/': { imports: ['ledger/bulk/', 'base/io/'] },
   'orderer/evidence/': { imports: [...formats, 'base/io/'] },
   // It chooses the protocol of an epoch.

@@ -22,7 +22,7 @@ const jobsMax = 4;
 /** Many tests wait for timers and disks most of the time. */
 const jobsPerCore = 1.5;
 /** Tests that need the native addons. `npm run test:portable` skips them. */
-const nativeTests = /^(rdma-binding|cluster|jobs|ledger\/bulk)\/|transport-(shm|tcp)|p256-verifier/;
+const nativeTests = /^(rdma-binding|cluster|ledger\/bulk)\/|transport-(shm|tcp)|p256-verifier/;
 
 /** Without these, `npm test` stays under ten minutes on two slow cores. */
 const longTests = [
@@ -132,7 +132,6 @@ const longTests = [
   'simulation/restart-run',
   'simulation/simulate',
   'simulation/spare-copies',
-  'simulation/workers',
 ].map((name) => `${name}.test.js`);
 
 const here = import.meta.dirname;

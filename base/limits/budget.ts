@@ -11,8 +11,6 @@ export type Budget = {
   readonly channelThreads: number;
   /** Threads that verify signatures and blocks, for all channels together. */
   readonly verifierThreads: number;
-  /** Threads that scan, hash and copy, for all channels together. They need no heap. */
-  readonly jobThreads: number;
   /** Released buffers that each thread with channels keeps for their next use. */
   readonly idleBufferBytes: number;
   /** What all clients of a server can make it hold in each kind of buffer, such as unread responses. */
@@ -46,7 +44,6 @@ export function divideMachine({
     workers: cores < 8 ? 0 : Math.floor(Math.min(4, cores / 4, threadsOfKind / 2)),
     channelThreads,
     verifierThreads: Math.min(16, cores, threadsOfKind),
-    jobThreads: Math.min(8, Math.ceil(cores / 2)),
     idleBufferBytes: Math.floor(sixteenth / (channelThreads + 1)),
     // The least has room for the largest request of REST, and for the JSON of the largest block.
     clientBufferBytes: Math.max(64 * mebibyte, Math.min(256 * mebibyte, sixteenth)),

@@ -15,7 +15,7 @@ export type BlockCreators = {
 
 const native = nativeStorage();
 /** The addon writes offset and length of each creator, after two words for the counts. */
-export const creatorWords = (creatorsMax: number): number => 2 + 2 * creatorsMax;
+const creatorWords = (creatorsMax: number): number => 2 + 2 * creatorsMax;
 /** Allocated at its first use. */
 let words = new Uint32Array(0);
 
@@ -25,11 +25,6 @@ export function findCreators(data: Uint8Array, creatorsMax: number): BlockCreato
     words = new Uint32Array(creatorWords(creatorsMax));
   // The addon reads canonical envelopes only. Block 0 and Fabric's own orderers have others.
   if (!native?.findCreators(data, words)) return referenceFindCreators(data, creatorsMax);
-  return readCreators(data, words);
-}
-
-/** `words`: what the addon has found in the data. */
-export function readCreators(data: Uint8Array, words: Uint32Array): BlockCreators {
   const [count, length] = [words[0]!, words[1]!];
   if (creatorWords(length) > words.length) return { count, creators: undefined };
   const creators: Uint8Array[] = [];

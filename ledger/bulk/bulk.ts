@@ -38,12 +38,9 @@ export type Columns = {
  * Allocates columns for at most `rowsMax` envelopes. They share one buffer, whose beginning `allocate` has
  * to return. It need not be cleared.
  */
-export function allocateColumns(
-  rowsMax: number,
-  allocate = (bytes: number): Uint8Array => new Uint8Array(bytes),
-): Columns {
+export function allocateColumns(rowsMax: number): Columns {
   const wordsBytes = 7 * 4 * rowsMax;
-  const { buffer } = allocate(wordsBytes + 32 * rowsMax + rowsMax);
+  const buffer = new ArrayBuffer(wordsBytes + 32 * rowsMax + rowsMax);
   const words = (column: number) => new Uint32Array(buffer, 4 * rowsMax * column, rowsMax);
   return {
     rowsMax,

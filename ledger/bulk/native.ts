@@ -19,30 +19,6 @@ type NativeScanner = {
   addWriter(writer: Uint8Array): void;
   scanList(list: Uint8Array, ...columns: ColumnArguments): number;
   scanBatch(lengths: Uint8Array, envelopes: Uint8Array, ...columns: ColumnArguments): number;
-  /** The same as jobs; see `NativeJobs`. That of a list also searches its IDs, as `searchFilters` does. */
-  addListJob(
-    list: Uint8Array,
-    ...more: [...ColumnArguments, maybe: Uint8Array, ...filters: Uint32Array[]]
-  ): number;
-  readonly addBatchJob: NativeScanner['scanBatch'];
-};
-
-/** For `orderer/jobs/native-jobs.ts`. A function that adds a job returns its number. */
-type NativeJobs = {
-  start(
-    threadCount: number,
-    threadsMax: number,
-    onResult: (job: number, result: number) => void,
-  ): void;
-  sha256(bytes: Uint8Array, digest: Uint8Array): number;
-  mergeEntries(...merge: Parameters<NativeStorage['mergeEntries']>): number;
-  concat(into: Uint8Array, ...parts: readonly Uint8Array[]): number;
-  /** As in `NativeStorage`. The result is 1 for true. */
-  findCreators(data: Uint8Array, words: Uint32Array): number;
-  /** Missing if the processor lacks the instructions. */
-  readonly crc32?: (bytes: Uint8Array) => number;
-  /** `parts`: lengths and envelopes of each batch. The result is the length of the data, or −1. */
-  join(data: Uint8Array, dataHash: Uint8Array, ...parts: readonly Uint8Array[]): number;
 };
 
 type NativeTable = EnvelopeIdTable & {
@@ -96,7 +72,6 @@ export type NativeStorage = {
 
 type Addon = {
   readonly storage: NativeStorage;
-  readonly jobs: NativeJobs;
   readonly Scanner: new (
     channel: Uint8Array,
     envelopeBytesMax: number,
@@ -121,7 +96,7 @@ const lastSizes = new Uint32Array(2);
 export function nativeBulk(): BulkOperations | string {
   let addon: Addon;
   try {
-    addon = loadBulkAddon();
+    addon = loadAddon() as Addon;
   } catch (error) {
     return `the native addon cannot be loaded: ${(error as Error).message}`;
   }
@@ -176,18 +151,10 @@ export function nativeBulk(): BulkOperations | string {
 
 /** Undefined if the addon cannot be loaded. */
 export function nativeStorage(): NativeStorage | undefined {
-  return attempt(() => loadBulkAddon().storage);
+  return attempt(() => (loadAddon() as Addon).storage);
 }
 
-export const loadBulkAddon = (): Addon => loadAddon() as Addon;
-
-type WrappedScanner = Scanner & { readonly nativeScanner: NativeScanner };
-
-/** Only for a scanner of this implementation. */
-export const nativeScannerOf = (scanner: Scanner): NativeScanner =>
-  (scanner as WrappedScanner).nativeScanner;
-
-function scanner(addon: Addon, rule: EnvelopeRule): WrappedScanner {
+function scanner(addon: Addon, rule: EnvelopeRule): Scanner {
   const nativeScanner = new addon.Scanner(
     new TextEncoder().encode(rule.channel),
     Math.min(rule.envelopeBytesMax, 0xffffffff),
@@ -195,7 +162,6 @@ function scanner(addon: Addon, rule: EnvelopeRule): WrappedScanner {
   );
   if (rule.writers !== 'anyone') for (const writer of rule.writers) nativeScanner.addWriter(writer);
   return {
-    nativeScanner,
     scanList: (bytes, into) => nativeScanner.scanList(bytes, ...columnArguments(into)),
     scanBatch: (lengths, envelopes, into) =>
       nativeScanner.scanBatch(lengths, envelopes, ...columnArguments(into)),
@@ -208,7 +174,7 @@ type ColumnArguments = ReturnType<typeof columnArguments>;
  * The columns as a list of arguments. Reading ten named properties from C++ would take a
  * microsecond.
  */
-export function columnArguments(columns: Columns) {
+function columnArguments(columns: Columns) {
   return [
     columns.rowsMax,
     columns.code,

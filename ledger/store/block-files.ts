@@ -33,7 +33,6 @@ import {
 } from './segment-entry.ts';
 import { SegmentWriter, writeBufferBytes } from './segment-writer.ts';
 import type { PruningPoint } from './store.ts';
-import type { StoreJobs } from './store-jobs.ts';
 
 export type BlockFilesOptions = {
   /** A segment that has reached this size takes no more blocks. */
@@ -44,7 +43,6 @@ export type BlockFilesOptions = {
    */
   readonly segmentBytesMin?: number | undefined;
   readonly randomBytes: (count: number) => Uint8Array;
-  readonly jobs?: StoreJobs | undefined;
 };
 
 export const defaultFileOptions: BlockFilesOptions = {
@@ -139,7 +137,7 @@ export class BlockFiles {
     this.#segments.push(name);
     this.#writeBuffer ??= this.#folder.allocateAligned(writeBufferBytes);
     const file = await this.#folder.openDurable(name);
-    const writer = new SegmentWriter(file, this.#writeBuffer, this.#options.jobs);
+    const writer = new SegmentWriter(file, this.#writeBuffer);
     this.#active = { name, writer, bytesMax, bytes: 0, next: first };
   }
 
@@ -253,8 +251,8 @@ function placeEntries(file: string, start: number, entries: readonly Entry[]): P
   return entries.map((entry) => {
     const place = { file, offset, length: entryLength(entry) };
     offset += place.length;
-    const { number, summary, bytes, creators } = entry;
-    return { number, summary, bytes, creators, place };
+    const { number, summary, bytes } = entry;
+    return { number, summary, bytes, place };
   });
 }
 

@@ -8,13 +8,11 @@ import { fromHex, toHex } from '../../base/text.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import type { BlockNumber } from '../types.ts';
 import { assertFollows, verifiedEntry } from './block-integrity.ts';
-import { finishEntries } from './finish-entries.ts';
 import type { HashIndex } from './hash-index.ts';
 import { isStored, type StoredRange } from './pruning-marks.ts';
 import { RecentBlocks } from './recent-blocks.ts';
-import { beginSummary, type Entry, headerHashOf } from './segment-entry.ts';
+import { type Entry, encodeSummary, headerHashOf } from './segment-entry.ts';
 import type { ChainStart, ChainWriter, NewBlock, PruningPoint } from './store.ts';
-import type { StoreJobs } from './store-jobs.ts';
 import type { StoredChain } from './stored-chain.ts';
 
 /**
@@ -43,7 +41,6 @@ export type ChainStoreDependencies = {
   readonly chain: StoredChain;
   readonly tip: DualSlotFile;
   readonly index: HashIndex;
-  readonly jobs?: StoreJobs | undefined;
   /** Memory for the newest blocks, in bytes. */
   readonly recentBytes: number;
   readonly onFatal: (error: Error) => void;
@@ -106,7 +103,7 @@ export class ChainStore implements ChainWriter {
     }
     const bytes = this.recent.add(number, parts);
     assertFollows(this.#dependencies.crypto, block, bytes, this.tip);
-    const entry = { number, bytes, summary: beginSummary(headerHash, envelopeIds) };
+    const entry = { number, bytes, summary: encodeSummary(number, headerHash, bytes, envelopeIds) };
     this.#dependencies.index.add(envelopeIds, 32);
     this.waiting.set(number, entry);
     this.waitingBytes += bytes.length;
@@ -234,7 +231,7 @@ export class ChainStore implements ChainWriter {
   }
 
   async #writeSome(): Promise<void> {
-    const { chain, tip, index, jobs } = this.#dependencies;
+    const { chain, tip, index } = this.#dependencies;
     const batch: Entry[] = [];
     let bytes = 0;
     for (const entry of this.waiting.values()) {
@@ -244,9 +241,7 @@ export class ChainStore implements ChainWriter {
     }
     const height = batch.at(-1)!.number + 1;
     const hash = headerHashOf(batch.at(-1)!);
-    const finishing = finishEntries(batch, jobs);
-    const entries = finishing instanceof Promise ? await finishing : finishing;
-    await chain.append(entries);
+    await chain.append(batch);
     // After blocks were lost, the tip file keeps the old height until the ledger has reached it
     // again, possibly with another block.
     if (height >= tip.value.height) await tip.write({ height, hash });

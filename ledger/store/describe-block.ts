@@ -58,7 +58,7 @@ export function describeBlock(crypto: Crypto, entry: Entry, timeMsMin: number): 
   if (block === undefined) throw new Error(`block ${number} is malformed`);
   const { header, metadata } = block;
   const signed = readSignedValue(metadata);
-  const { count, creators } = entry.creators ?? findCreators(block.data, listedCreatorsMax);
+  const { count, creators } = findCreators(block.data, listedCreatorsMax);
   const hash = encodeText(headerHashOf(entry), 'hex');
   const timeMs = Math.max(timeMsMin, signed.timeMs);
   return {

@@ -16,7 +16,6 @@ import { openLevelDatabase } from './level-database.ts';
 import { migrate } from './migration.ts';
 import { emptyTip, openChain } from './open-chain.ts';
 import type { OnProgress, Store } from './store.ts';
-import type { StoreJobs } from './store-jobs.ts';
 import { writeGuards } from './version-guards.ts';
 
 export type StoreOptions = {
@@ -37,8 +36,6 @@ export type StoreOptions = {
   readonly segmentBytes?: number;
   /** If set, a small ledger has smaller files, down to this size. */
   readonly segmentBytesMin?: number | undefined;
-  /** Default: the store does their work on its own thread. */
-  readonly jobs?: StoreJobs | undefined;
 };
 
 const recentBytes = 16 << 20;
@@ -60,9 +57,9 @@ export async function createStore(home: Folder): Promise<void> {
  * if the disk fails.
  */
 export async function openStore(options: StoreOptions): Promise<Store> {
-  const { home, crypto, jobs, onFatal = throwLater, onNote = () => {} } = options;
+  const { home, crypto, onFatal = throwLater, onNote = () => {} } = options;
   const { segmentBytes = defaultFileOptions.segmentBytes, segmentBytesMin } = options;
-  const fileOptions = { ...defaultFileOptions, segmentBytes, segmentBytesMin, jobs };
+  const fileOptions = { ...defaultFileOptions, segmentBytes, segmentBytesMin };
   const onProgress = options.onProgress ?? throttleProgress(onNote);
   const notes: string[] = [];
   const ledger = home.folder(fileNames.ledger);

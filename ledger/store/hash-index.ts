@@ -14,16 +14,13 @@ import { mergeRuns, selectRunsToMerge } from './merge-runs.ts';
 import { memoryRunBlocksMax, type ReadShortIds, rebuildRun } from './rebuild-run.ts';
 import { DamagedRunError, MemoryRun, type Run } from './run.ts';
 import { shortIdBytes } from './segment-entry.ts';
-import type { FilterSearch, FixedFilters, OnProgress } from './store.ts';
-import { jobsOnThisThread } from './store-jobs.ts';
+import type { OnProgress } from './store.ts';
 
 export class HashIndex {
   /** Called for each run that was damaged. It is built again from the short IDs of its blocks. */
   onDamage: (why: string) => void = () => {};
   /** Called for each block whose IDs are lost when a run is built again. */
   onMissingBlock: (number: BlockNumber) => void = () => {};
-  /** Merges the runs. */
-  jobs = jobsOnThisThread;
   readonly #folder: Folder;
   readonly #readShortIds: ReadShortIds;
   readonly #onFatal: (error: Error) => void;
@@ -185,26 +182,13 @@ export class HashIndex {
   }
 
   /** See `Store.mayHave`. */
-  mayHave(
-    envelopeIds: Uint8Array,
-    count: number,
-    maybe: Uint8Array,
-    searched?: FilterSearch,
-  ): number {
-    const runs = this.#runs.filter(({ to }) => to > (searched?.height ?? 0));
-    const filters = [...runs, ...this.#repairedRuns].map(({ filter }) => filter.words);
+  mayHave(envelopeIds: Uint8Array, count: number, maybe: Uint8Array): number {
+    const filters = [...this.#runs, ...this.#repairedRuns].map(({ filter }) => filter.words);
     const marks = maybe.subarray(0, count).fill(0);
-    if (searched !== undefined) marks.set(searched.maybe);
     indexOperations.searchFilters(envelopeIds, marks, ...filters);
     let found = 0;
     for (let at = 0; at < count; at++) found += marks[at]!;
     return found;
-  }
-
-  /** See `Store.fixedFilters`. */
-  fixedFilters(): FixedFilters {
-    const filters = this.#runs.slice(0, -1).map(({ filter }) => filter.words);
-    return { height: this.#memoryRun.from, filters };
   }
 
   /** Cancels a running merge; its source runs remain for the next start. */
@@ -241,7 +225,7 @@ export class HashIndex {
   }
 
   async #replace(due: readonly Run[]): Promise<void> {
-    const merged = await mergeRuns(this.#folder, due, this.#closing.signal, this.jobs);
+    const merged = await mergeRuns(this.#folder, due, this.#closing.signal);
     if (merged === undefined) return;
     this.#runs.splice(this.#runs.indexOf(due[0]!), due.length, merged);
     for (const run of due) await run.remove();

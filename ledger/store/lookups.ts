@@ -135,7 +135,6 @@ export function createLookups(
   }
 
   const mayHave = transactions.mayHave.bind(transactions);
-  const fixedFilters = () => transactions.fixedFilters();
   return {
     records,
     numberOf,
@@ -144,6 +143,5 @@ export function createLookups(
     transaction,
     unindexedBlocks: () => transactions.missingBlocks,
     mayHave,
-    fixedFilters,
   };
 }

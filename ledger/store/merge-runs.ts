@@ -7,9 +7,9 @@ import type { Folder } from '../../base/io/disk.ts';
 import type { BloomFilter } from './bloom-filter.ts';
 import { type FileRun, pageBytes, type RunSize } from './file-run.ts';
 import { countBefore, runBlocksMax } from './index-entry.ts';
+import { indexOperations } from './index-operations.ts';
 import { entriesPerPage, type Run } from './run.ts';
 import { writeRun } from './run-writer.ts';
-import { jobsOnThisThread, type StoreJobs } from './store-jobs.ts';
 
 /** Minimum number of runs in a merge. */
 const mergeRunsMin = 8;
@@ -41,13 +41,12 @@ export function mergeRuns(
   folder: Folder,
   runs: readonly Run[],
   signal: AbortSignal,
-  jobs = jobsOnThisThread,
 ): Promise<FileRun | undefined> {
   const entries = runs.reduce((sum, run) => sum + run.entries, 0);
   const isComplete = runs.every((run) => run.isComplete);
   const size = { from: runs[0]!.from, to: runs.at(-1)!.to, entries, isComplete };
   const windows = runs.map((run) => new Window(run, size));
-  return writeRun(folder, size, (filter) => readMerged(windows, filter, jobs, signal), signal);
+  return writeRun(folder, size, (filter) => readMerged(windows, filter, signal), signal);
 }
 
 /**
@@ -57,7 +56,6 @@ export function mergeRuns(
 async function* readMerged(
   windows: readonly Window[],
   filter: BloomFilter,
-  jobs: StoreJobs,
   signal: AbortSignal,
 ): AsyncGenerator<Uint32Array> {
   const pages = windows.reduce((sum, window) => sum + window.pages, 0);
@@ -74,7 +72,7 @@ async function* readMerged(
     const length = parts.reduce((sum, part) => sum + part.length, 0);
     if (length === 0) return;
     const words = buffer.subarray(0, length);
-    await jobs.mergeEntries(words, filter.words, shifts, ...parts);
+    indexOperations.mergeEntries(words, filter.words, shifts, ...parts);
     yield words;
     await new Promise((resolve) => setImmediate(resolve));
   }

@@ -45,7 +45,6 @@ export async function openChain(
       onFatal,
       chain.range.oldest,
     );
-    index.jobs = options.jobs ?? index.jobs;
     index.onDamage = (why) => onNote(`${why}: rebuilding this part of the index`);
     await index.addStoredBlocks(height, options.onProgress);
     const dependencies = { ...options, chain, tip, index, notes };

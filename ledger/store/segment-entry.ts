@@ -18,7 +18,6 @@
 
 import { crc32 } from '../../base/io/crc32.ts';
 import { allocateBytes } from '../allocate-bytes.ts';
-import type { BlockCreators } from '../bulk/block-creators.ts';
 import { equalBytes } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
 
@@ -39,8 +38,6 @@ export type Entry = {
   readonly number: BlockNumber;
   readonly bytes: Uint8Array;
   readonly summary: Uint8Array;
-  /** Not stored. Present if they were found before the write (`finish-entries.ts`). */
-  readonly creators?: BlockCreators | undefined;
 };
 
 export type EntryHeader = {
@@ -113,13 +110,6 @@ export function encodeSummary(
   block: Uint8Array,
   envelopeIds: Uint8Array,
 ): Uint8Array {
-  const summary = beginSummary(headerHash, envelopeIds);
-  finishSummary(number, summary, crc32(block));
-  return summary;
-}
-
-/** A summary without its two checksums, which `finishSummary` adds. */
-export function beginSummary(headerHash: Uint8Array, envelopeIds: Uint8Array): Uint8Array {
   const summary = allocateBytes(shortIdsOffset + envelopeIds.length / 4 + checksumBytes);
   summary.set(headerHash);
   const ids = new DataView(envelopeIds.buffer, envelopeIds.byteOffset, envelopeIds.length);
@@ -128,12 +118,9 @@ export function beginSummary(headerHash: Uint8Array, envelopeIds: Uint8Array): U
     shortIds.setInt32(to, ids.getInt32(from, true), true);
     shortIds.setInt32(to + 4, ids.getInt32(from + 4, true), true);
   }
-  return summary;
-}
-
-export function finishSummary(number: BlockNumber, summary: Uint8Array, blockCrc: number): void {
-  setWord(summary, blockChecksumOffset, blockCrc);
+  setWord(summary, blockChecksumOffset, crc32(block));
   setWord(summary, summary.length - checksumBytes, summaryChecksum(summary, number));
+  return summary;
 }
 
 /** True if the summary is intact and belongs to this block number. */

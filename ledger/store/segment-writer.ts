@@ -5,7 +5,6 @@
  */
 import { pageBytes, wholePages } from '../../base/io/direct-io.ts';
 import type { DiskFile } from '../../base/io/disk.ts';
-import { jobsOnThisThread, type StoreJobs } from './store-jobs.ts';
 
 /** Enough for most writes; a larger one is made in parts. */
 export const writeBufferBytes = 4 << 20;
@@ -14,37 +13,30 @@ export class SegmentWriter {
   readonly #file: DiskFile;
   /** Begins with the bytes of the file from `#pageStart` on. */
   readonly #buffer: Uint8Array;
-  readonly #jobs: StoreJobs;
   #pageStart = 0;
   #buffered = 0;
 
   /** `file` is empty, and from `Folder.openDurable`; `buffer` is from `Folder.allocateAligned`. */
-  constructor(file: DiskFile, buffer: Uint8Array, jobs = jobsOnThisThread) {
+  constructor(file: DiskFile, buffer: Uint8Array) {
     this.#file = file;
     this.#buffer = buffer;
-    this.#jobs = jobs;
   }
 
   /** The pieces are durable when the promise resolves. After a failure, nothing may be appended. */
   async append(pieces: readonly Uint8Array[]): Promise<void> {
-    let parts: Uint8Array[] = [];
-    let room = this.#buffer.length - this.#buffered;
     for (let rest of pieces) {
-      while (rest.length > room) {
-        await this.#write([...parts, rest.subarray(0, room)]);
-        rest = rest.subarray(room);
-        parts = [];
-        room = this.#buffer.length;
+      while (rest.length > 0) {
+        if (this.#buffered === this.#buffer.length) await this.#write();
+        const part = rest.subarray(0, this.#buffer.length - this.#buffered);
+        this.#buffer.set(part, this.#buffered);
+        this.#buffered += part.length;
+        rest = rest.subarray(part.length);
       }
-      parts.push(rest);
-      room -= rest.length;
     }
-    await this.#write(parts);
+    await this.#write();
   }
 
-  async #write(parts: readonly Uint8Array[]): Promise<void> {
-    await this.#jobs.concat(this.#buffer.subarray(this.#buffered), parts);
-    for (const { length } of parts) this.#buffered += length;
+  async #write(): Promise<void> {
     const pages = this.#buffer.subarray(0, wholePages(this.#buffered));
     await this.#file.write(this.#pageStart, pages.fill(0, this.#buffered));
     const complete = this.#buffered - (this.#buffered % pageBytes);

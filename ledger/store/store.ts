@@ -159,17 +159,5 @@ export interface Lookups {
    * else to 1. Reads memory only. Returns the number of ones; `transaction` gives the exact answer
    * for these.
    */
-  mayHave(
-    envelopeIds: Uint8Array,
-    count: number,
-    maybe: Uint8Array,
-    searched?: FilterSearch,
-  ): number;
-  /** The filters of `mayHave` that no longer change, so that another thread can search them. */
-  fixedFilters(): FixedFilters;
+  mayHave(envelopeIds: Uint8Array, count: number, maybe: Uint8Array): number;
 }
-
-/** Bloom filters for `indexOperations.searchFilters`. They cover the blocks below `height`. */
-export type FixedFilters = { readonly height: number; readonly filters: readonly Uint32Array[] };
-/** The marks of a search in `FixedFilters`, which `mayHave` then need not repeat. */
-export type FilterSearch = { readonly height: number; readonly maybe: Uint8Array };

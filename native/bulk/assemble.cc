@@ -1,7 +1,5 @@
 #include "assemble.h"
 
-#include <vector>
-
 #include "../../rdma-binding/native/addon/sha256.h"
 
 namespace bulk {
@@ -93,27 +91,6 @@ bool assemble(std::span<const EncodedBatch> batches, EnvelopeIdTable& seen, uint
   into.count = count;
   into.bytes = static_cast<size_t>(data - into.data);
   return true;
-}
-
-int64_t join(std::span<const EncodedBatch> batches, std::span<uint8_t> data, uint8_t* dataHash) {
-  addon::Sha256 sha256;
-  size_t used = 0;
-  for (EncodedBatch batch : batches) {
-    // A copy, so that no length changes between its check and its use.
-    const std::vector<uint8_t> lengths(batch.lengths.begin(), batch.lengths.end());
-    batch.lengths = lengths;
-    Bytes rest = batch.envelopes;
-    for (size_t row = 0; row < batch.count(); row++) {
-      const size_t length = batch.length(row);
-      if (length > rest.size() || length + framingBytesMax > data.size() - used) return -1;
-      used = static_cast<size_t>(writeFramed(&data[used], rest.first(length)) - data.data());
-      rest = rest.subspan(length);
-    }
-    if (!rest.empty()) return -1;
-    sha256.update(batch.envelopes);
-  }
-  sha256.finish(dataHash);
-  return static_cast<int64_t>(used);
 }
 
 }  // namespace bulk

@@ -36,8 +36,4 @@ struct AssembledBlock {
 [[nodiscard]] bool assemble(std::span<const EncodedBatch> batches, EnvelopeIdTable& seen,
                             uint32_t block, AssembledBlock& into);
 
-/// Writes all envelopes as the data of a block, and returns its length; −1 if a batch is inconsistent or
-/// `data` too short. It stays within its arguments even if another thread overwrites a batch.
-int64_t join(std::span<const EncodedBatch> batches, std::span<uint8_t> data, uint8_t* dataHash);
-
 }  // namespace bulk

@@ -44,8 +44,8 @@ inline void addToFilter(Call& call, std::span<uint32_t> filter, Entries entries)
   if (requireFilter(call, filter)) bulk::addToFilter(filter, entries.all);
 }
 
-/// Reads the parts from the further arguments. Returns the merge, which may run if `call` is good.
-inline auto prepareMerge(Call& call, Entries into, std::span<uint32_t> filter,
+/// Further arguments: the parts.
+inline void mergeEntries(Call& call, Entries into, std::span<uint32_t> filter,
                          std::span<uint32_t> shifts) {
   requireFilter(call, filter);
   std::vector<RunPart> parts;
@@ -55,42 +55,25 @@ inline auto prepareMerge(Call& call, Entries into, std::span<uint32_t> filter,
     count += parts.back().entries.size();
   }
   call.require(count == into.all.size(), "room for exactly the entries of all parts expected");
-  return [=, parts = std::move(parts)] { bulk::mergeEntries(parts, into.all, filter); };
+  if (call.good()) bulk::mergeEntries(parts, into.all, filter);
 }
 
-inline void mergeEntries(Call& call, Entries into, std::span<uint32_t> filter,
-                         std::span<uint32_t> shifts) {
-  const auto merge = prepareMerge(call, into, filter, shifts);
-  if (call.good()) merge();
-}
-
-/// Reads the filters from the further arguments. Returns the search, which may run if `call` is good.
-inline auto prepareSearch(Call& call, Bytes envelopeIds, std::span<uint8_t> maybe) {
+/// Further arguments: the filters.
+inline void searchFilters(Call& call, Bytes envelopeIds, std::span<uint8_t> maybe) {
   call.require(envelopeIds.size() / envelopeIdBytes >= maybe.size(), "too few envelope IDs");
   std::vector<Filter> filters;
   while (call.hasMore()) {
     const auto filter = call.next<std::span<uint32_t>>();
     if (requireFilter(call, filter)) filters.push_back(filter);
   }
-  return [=, filters = std::move(filters)] {
+  if (call.good())
     bulk::searchFilters(filters, envelopeIds.first(maybe.size() * envelopeIdBytes), maybe.data());
-  };
 }
 
-inline void searchFilters(Call& call, Bytes envelopeIds, std::span<uint8_t> maybe) {
-  const auto search = prepareSearch(call, envelopeIds, maybe);
-  if (call.good()) search();
-}
-
-/// Returns the search, which may run if `call` is good. It returns false if an envelope cannot be read.
-inline auto prepareCreatorSearch(Call& call, Bytes data, std::span<uint32_t> words) {
-  call.require(words.size() >= 2 && data.size() <= UINT32_MAX, "room for two counts expected");
-  return [=] { return bulk::findCreators(data, words); };
-}
-
+/// False if an envelope cannot be read.
 inline bool findCreators(Call& call, Bytes data, std::span<uint32_t> words) {
-  const auto search = prepareCreatorSearch(call, data, words);
-  return call.good() && search();
+  call.require(words.size() >= 2 && data.size() <= UINT32_MAX, "room for two counts expected");
+  return call.good() && bulk::findCreators(data, words);
 }
 
 /// Returns the number of bytes that were copied.

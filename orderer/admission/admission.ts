@@ -13,14 +13,7 @@ import type { RejectionCode } from '../../api/json-types.ts';
 import type { SubmitOptions } from '../../api/port.ts';
 import { countExactItems, countItems } from '../../ledger/envelope.ts';
 import { validationCodes } from '../../ledger/envelope-rule.ts';
-import {
-  admitConfig,
-  admitRows,
-  admitRun,
-  createScanJob,
-  hasValidRow,
-  scanList,
-} from './admit-rows.ts';
+import { admitConfig, admitRows, admitRun, hasValidRow, scanList } from './admit-rows.ts';
 import { type ChainLookup, type ChainView, findConflicts, findPlaces } from './chain-lookup.ts';
 import type { AdmissionDependencies } from './dependencies.ts';
 import type { PendingBatch } from './pending-batch.ts';
@@ -127,14 +120,6 @@ export class Admission {
     );
   }
 
-  createScanJob({ list, count }: Submission): ReturnType<typeof createScanJob> {
-    return createScanJob(this.#dependencies, list, count);
-  }
-
-  onFatal(error: Error): void {
-    this.#dependencies.onFatal(error);
-  }
-
   /** Admits the lists in one pass, and settles each submission when its result is known. */
   admit(submissions: readonly Submission[]): void {
     try {
@@ -160,8 +145,7 @@ export class Admission {
     }
     const dependencies = this.#dependencies;
     const { rows, signatureVerifiers } = dependencies;
-    const scanned = submissions.length === 1 ? submissions[0]!.scanned : undefined;
-    const count = scanList(dependencies, list, scanned);
+    const count = scanList(dependencies, list);
     if (count < 0) {
       for (const { resolve } of submissions) resolve(undefined);
       return;
@@ -189,7 +173,7 @@ export class Admission {
     const envelopeIds = rows.envelopeId.slice(0, 32 * count);
     const result = new SubmissionResult(envelopeIds, count, awaited, this.#chainView);
     if (rejection === undefined) {
-      admitRows(dependencies, list, count, verdicts, scanned?.searched, result);
+      admitRows(dependencies, list, count, verdicts, result);
       dependencies.onAdmitted();
     } else for (let row = 0; row < count; row++) result.reject(row, rejection);
     let from = 0;
@@ -234,7 +218,6 @@ export class Admission {
         .catch(reject);
       return;
     }
-    submission.scanned?.release();
     if (result.rejectedCount > 0) this.#explainRejections(result);
     if (options.wait === 'admitted') resolve(result);
     else this.#waitFor(options, submission, result);
@@ -252,7 +235,7 @@ export class Admission {
 
   /** Looks up the unresolved rows in the ledger, and admits those that are not in the chain. */
   async #admitPossibleDuplicates(
-    { list, options, scanned }: Submission,
+    { list, options }: Submission,
     defects: ReadonlyMap<number, RejectionCode | undefined>,
     result: SubmissionResult,
   ): Promise<void> {
@@ -269,7 +252,7 @@ export class Admission {
     }
     if (newRows.length === 0) return;
     // Other lists have overwritten `rows` meanwhile.
-    scanList(this.#dependencies, list, scanned);
+    scanList(this.#dependencies, list);
     const isOutdated = dependencies !== this.#dependencies || this.#pause !== undefined;
     for (const row of newRows) {
       const defect = defects.get(row);

@@ -3,17 +3,10 @@
  * the valid rows to the open batch. Consecutive valid rows, a *run*, are added by one copy.
  */
 import type { RejectionCode } from '../../api/json-types.ts';
-import { allocateBytes } from '../../ledger/allocate-bytes.ts';
-import {
-  allocateColumns,
-  areAllValid,
-  type Columns,
-  type Scanner,
-} from '../../ledger/bulk/bulk.ts';
+import { areAllValid, type Columns } from '../../ledger/bulk/bulk.ts';
 import { computeEnvelopeId, isConfigEnvelope } from '../../ledger/envelope.ts';
 import { type ValidationCode, validationCodes } from '../../ledger/envelope-rule.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import type { FilterSearch } from '../../ledger/store/store.ts';
 import type { AdmissionDependencies } from './dependencies.ts';
 import type { SubmissionResult } from './submission-result.ts';
 
@@ -36,46 +29,6 @@ const configsPerListMax = 4;
 let mayBeInLedger = new Uint8Array(1);
 let inWindow = new Uint8Array(1);
 
-/** What jobs have made of a list. */
-export type ScannedList = {
-  /** The rows hold only for this scanner, which has the rule of one epoch. */
-  readonly scanner: Scanner;
-  readonly rows: Columns;
-  /** Returns the memory of the rows to the `BufferPool`. Call it at most once. */
-  readonly release: () => void;
-  /** The search in the ledger's filters. A list with invalid rows has none, because these lack IDs. */
-  readonly searched?: FilterSearch;
-};
-
-/** Returns the job that scans a list of `count` envelopes. Undefined if it needs none, or will be rejected. */
-export function createScanJob(
-  { jobs, scanner, chain, bufferPool, rows: { rowsMax } }: AdmissionDependencies,
-  list: Uint8Array,
-  count: number,
-): (() => Promise<ScannedList | undefined>) | undefined {
-  if (jobs === undefined || list.length < jobs.bytesMin) return undefined;
-  if (count < 1 || count > rowsMax) return undefined;
-  return async () => {
-    const rows = allocateColumns(count, (bytes) => bufferPool.acquire(bytes));
-    const release = (): void => bufferPool.release(new Uint8Array(rows.code.buffer));
-    const { height, filters } = chain.fixedFilters();
-    const maybe = allocateBytes(count);
-    const scannedCount = await jobs.scanList(scanner, list, rows, { filters, maybe });
-    if (scannedCount !== count) return void release();
-    if (!areAllValid(rows, count)) return { scanner, rows, release };
-    return { scanner, rows, release, searched: { height, maybe } };
-  };
-}
-
-/** Copies the columns that admission reads, and returns the number of rows. */
-function copyRows(from: Columns, to: Columns): number {
-  to.code.set(from.code);
-  to.offset.set(from.offset);
-  to.length.set(from.length);
-  to.envelopeId.set(from.envelopeId);
-  return from.rowsMax;
-}
-
 /** An envelope with such a code may be in the chain: it is a config, or an earlier config allowed it. */
 const mayBeInChain = (code: number | undefined): boolean =>
   code === validationCodes.wrongType ||
@@ -86,14 +39,9 @@ const mayBeInChain = (code: number | undefined): boolean =>
  * Fills `rows` and returns their number, negative if the list cannot be split. The scanner leaves
  * out IDs of invalid envelopes. They are added here for those that may be in the chain.
  */
-export function scanList(
-  dependencies: AdmissionDependencies,
-  list: Uint8Array,
-  scanned: ScannedList | undefined,
-): number {
+export function scanList(dependencies: AdmissionDependencies, list: Uint8Array): number {
   const { scanner, rows, sha256, trace } = dependencies;
-  const count =
-    scanned?.scanner === scanner ? copyRows(scanned.rows, rows) : scanner.scanList(list, rows);
+  const count = scanner.scanList(list, rows);
   if (count < 0) trace?.('list rejected', { reason: 'malformed', bytes: list.length });
   if (areAllValid(rows, count)) return count;
   for (let row = 0; row < count; row++) {
@@ -118,7 +66,6 @@ export function admitRows(
   list: Uint8Array,
   count: number,
   verdicts: Uint8Array | undefined,
-  searched: FilterSearch | undefined,
   result: SubmissionResult,
 ): void {
   const { rows, chain } = dependencies;
@@ -127,7 +74,7 @@ export function admitRows(
     inWindow = new Uint8Array(rows.rowsMax);
   }
   const suspectCount =
-    chain.mayHave(rows.envelopeId, count, mayBeInLedger, searched) +
+    chain.mayHave(rows.envelopeId, count, mayBeInLedger) +
     chain.recentEnvelopeIds.has(rows.envelopeId, 0, count, inWindow);
   if (suspectCount === 0 && verdicts === undefined && areAllValid(rows, count)) {
     admitRun(dependencies, list, 0, count, result);

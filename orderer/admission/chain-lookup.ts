@@ -20,9 +20,7 @@ export interface ChainView {
 }
 
 /** The chain as admission needs it. */
-export interface ChainLookup
-  extends ChainView,
-    Pick<Store, 'mayHave' | 'fixedFilters' | 'transaction'> {
+export interface ChainLookup extends ChainView, Pick<Store, 'mayHave' | 'transaction'> {
   /** Number of blocks that `mayHave` and `transaction` search. */
   storedHeight(): number;
   /**

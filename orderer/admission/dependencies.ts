@@ -8,7 +8,7 @@ import type { EnvelopePool } from './envelope-pool.ts';
 
 export type AdmissionDependencies = Pick<
   Services,
-  'bufferPool' | 'jobs' | 'scanner' | 'rows' | 'signatureVerifiers' | 'onFatal' | 'trace'
+  'scanner' | 'rows' | 'signatureVerifiers' | 'onFatal' | 'trace'
 > & {
   readonly sha256: Crypto['sha256'];
   readonly pool: EnvelopePool;

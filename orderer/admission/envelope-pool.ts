@@ -9,7 +9,7 @@
  */
 import type { BulkOperations, Columns, EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import { encodeList } from '../../ledger/envelope.ts';
-import type { UnhashedBatch, UnsealedBatch } from '../payload/batch.ts';
+import type { Batch, UnsealedBatch } from '../payload/batch.ts';
 import type { BatchBuffer } from '../payload/batch-buffer.ts';
 import { PendingBatch } from './pending-batch.ts';
 
@@ -233,7 +233,7 @@ export class EnvelopePool {
   }
 
   /** Records that the open batch was sealed as `batch`, and opens a new one. */
-  markSealed(batch: UnhashedBatch): PendingBatch {
+  markSealed(batch: Batch): PendingBatch {
     const pending = this.openBatch;
     this.#memory.onSealed(pending);
     pending.batch = batch;
@@ -248,11 +248,11 @@ export class EnvelopePool {
 
   /** Records that a sealed batch took effect, and tells the clients that wait for that. */
   markDecided(pending: PendingBatch): void {
-    this.#removeUndecided(pending.batch as UnhashedBatch);
+    this.#removeUndecided(pending.batch as Batch);
     pending.advanceTo('decided');
   }
 
-  #removeUndecided({ reference }: UnhashedBatch): void {
+  #removeUndecided({ reference }: Batch): void {
     const index = this.#undecided.indexOf(reference.number);
     if (index === 0) this.#undecided.shift();
     else if (index > 0) this.#undecided.splice(index, 1);

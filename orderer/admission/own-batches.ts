@@ -7,7 +7,7 @@ import type { RejectionCode } from '../../api/json-types.ts';
 import type { BlockSummary } from '../../api/port.ts';
 import type { BatchNumber, Reference, ReplicaId } from '../consensus/types.ts';
 import { toHex } from '../encoding/bytes.ts';
-import type { UnhashedBatch, UnsealedBatch } from '../payload/batch.ts';
+import type { Batch, UnsealedBatch } from '../payload/batch.ts';
 import { type EnvelopePool, largeBatchEnvelopes } from './envelope-pool.ts';
 import type { Gathering } from './gathering.ts';
 import type { AwaitedStages, PendingBatch } from './pending-batch.ts';
@@ -27,11 +27,7 @@ export type OwnBatchesOptions = {
   readonly highestEffective: () => number;
 };
 
-type CreateBatch = (
-  number: number,
-  unsealed: UnsealedBatch,
-  searchedHeight: number,
-) => UnhashedBatch;
+type CreateBatch = (number: number, unsealed: UnsealedBatch, searchedHeight: number) => Batch;
 
 type GatheringView = Pick<Gathering, 'isOpen' | 'holds' | 'endHold'>;
 
@@ -60,19 +56,18 @@ export class OwnBatches {
   readonly #pool: EnvelopePool;
   readonly #gathering: GatheringView;
   readonly #createBatch: CreateBatch;
-  readonly #broadcast: (batch: UnhashedBatch, pending: PendingBatch) => void;
+  readonly #broadcast: (batch: Batch, pending: PendingBatch) => void;
   #nextNumber = 1;
 
   /**
-   * `createBatch` makes the envelopes a batch with this number; `broadcast` hashes it and sends it
-   * to all orderers.
+   * `createBatch` makes the envelopes a batch with this number; `broadcast` sends it to all orderers.
    */
   constructor(
     options: OwnBatchesOptions,
     pool: EnvelopePool,
     gathering: GatheringView,
     createBatch: CreateBatch,
-    broadcast: (batch: UnhashedBatch, pending: PendingBatch) => void,
+    broadcast: (batch: Batch, pending: PendingBatch) => void,
   ) {
     this.#options = options;
     this.#pool = pool;
@@ -158,7 +153,7 @@ export class OwnBatches {
   /** An own config was decided, and is invalid at its place in the order. */
   onRejected(references: readonly Reference[], code: RejectionCode): void {
     for (const pending of this.#pendingBatches(references)) {
-      pending.rejections.set(toHex((pending.batch as UnhashedBatch).envelopeIds), code);
+      pending.rejections.set(toHex((pending.batch as Batch).envelopeIds), code);
       this.#complete(pending);
     }
   }
@@ -172,7 +167,7 @@ export class OwnBatches {
    */
   onStateTransfer(canTakeEffect: (batch: BatchNumber) => boolean): void {
     for (const pending of this.#pool.sealedBatches) {
-      if (canTakeEffect((pending.batch as UnhashedBatch).reference)) continue;
+      if (canTakeEffect((pending.batch as Batch).reference)) continue;
       // It took effect in blocks that were fetched, perhaps only in part: look its envelopes up
       // there.
       pending.hasDuplicates = true;

@@ -1,7 +1,7 @@
 /** The progress of an own batch, and the clients that wait for it. `envelope-pool.ts` has its envelopes. */
 import type { RejectionCode, TransactionStage } from '../../api/json-types.ts';
 import type { BlockSummary } from '../../api/port.ts';
-import type { UnhashedBatch } from '../payload/batch.ts';
+import type { Batch } from '../payload/batch.ts';
 
 /** True for each stage for which a client waits. */
 export type AwaitedStages = { readonly decided: boolean; readonly certified: boolean };
@@ -20,7 +20,7 @@ export class PendingBatch {
   /** Wall clock, ms. */
   sealedAtMs = 0;
   /** Undefined while this is the open batch. */
-  batch: UnhashedBatch | undefined;
+  batch: Batch | undefined;
   /**
    * True if the chain had envelope IDs of this batch before it took effect. The envelopes there may
    * have other content.

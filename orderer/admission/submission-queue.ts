@@ -1,16 +1,13 @@
 /**
  * Joins the lists that clients submit in one turn of the event loop, so that many small requests
  * cost one pass of admission. Large lists are spread over turns, because they would delay consensus.
- * A lone client has nothing to be joined with: its list is admitted at once. With workers, a job scans
- * each large list first.
+ * A lone client has nothing to be joined with: its list is admitted at once.
  *
  * Queued envelopes count towards the limit of the pool: a separate limit would make clients wait for
  * two full queues.
  */
 import type { SubmitOptions } from '../../api/port.ts';
 import { countExactItems } from '../../ledger/envelope.ts';
-import { JobLine } from '../jobs/jobs.ts';
-import type { ScannedList } from './admit-rows.ts';
 import type { SubmissionResult } from './submission-result.ts';
 
 /** A client's list on its way through admission. */
@@ -18,7 +15,6 @@ export type Submission = {
   readonly list: Uint8Array;
   /** Its envelopes; −1 if it cannot be split. */
   readonly count: number;
-  scanned?: ScannedList | undefined;
   readonly options: SubmitOptions;
   readonly resolve: (result: SubmissionResult | undefined) => void;
   readonly reject: (error: unknown) => void;
@@ -28,21 +24,15 @@ export type Submission = {
 type AdmissionPort = {
   readonly isIdle: boolean;
   admit(submissions: readonly Submission[]): void;
-  createScanJob(submission: Submission): (() => Promise<ScannedList | undefined>) | undefined;
-  onFatal(error: Error): void;
 };
 
 /** Envelopes that are admitted in one turn, unless a single list has more: a full batch. */
 const envelopesPerTurn = 500;
-/** Lists that are scanned at a time. More would delay the jobs for which a decision waits. */
-const scanJobsMax = 4;
-const noJob = async (): Promise<undefined> => {};
 
 export class SubmissionQueue {
   readonly #admission: AdmissionPort;
   envelopes = 0;
   bytes = 0;
-  readonly #scanning = new JobLine(scanJobsMax, (error) => this.#admission.onFatal(error));
   readonly #waiting: Submission[] = [];
   /**
    * True if the last list found this orderer idle. Of clients that submit together, the first one
@@ -62,15 +52,6 @@ export class SubmissionQueue {
   ): Promise<SubmissionResult | undefined> {
     return new Promise((resolve, reject) => {
       const submission: Submission = { list, count, options, resolve, reject };
-      const job = this.#admission.createScanJob(submission);
-      if (job !== undefined || !this.#scanning.isEmpty) {
-        this.#count(submission);
-        this.#scanning.add(job ?? noJob, (scanned) => {
-          submission.scanned = scanned;
-          this.#enqueue(submission);
-        });
-        return;
-      }
       const isAlone = this.#waiting.length === 0 && this.#admission.isIdle;
       if (isAlone && this.#wasAlone && submission.count < envelopesPerTurn) {
         this.#admission.admit([submission]);
@@ -112,13 +93,11 @@ export class SubmissionQueue {
   #takeTurn(): readonly Submission[] {
     let taken = 0;
     let envelopes = 0;
-    for (const { count, list, scanned } of this.#waiting) {
-      if (taken > 0 && (scanned !== undefined || envelopes + count > envelopesPerTurn)) break;
+    for (const { count, list } of this.#waiting) {
+      if (taken > 0 && envelopes + count > envelopesPerTurn) break;
       taken++;
       envelopes += Math.max(0, count);
       this.bytes -= list.length;
-      // Joined with others, the list would have to be scanned again.
-      if (scanned !== undefined) break;
     }
     this.envelopes -= envelopes;
     return this.#waiting.splice(0, taken);

@@ -6,6 +6,7 @@
 
 import { allocateBytes } from '../../ledger/allocate-bytes.ts';
 import { headerDer } from '../../ledger/block.ts';
+import type { AssembledBlock } from '../../ledger/bulk/bulk.ts';
 import { consenterMetadata, metadataValue } from '../../ledger/certificate.ts';
 import type { ConfigRejection } from '../../ledger/config/config.ts';
 import type { BlockHeader } from '../../ledger/types.ts';
@@ -14,7 +15,6 @@ import { fromHex } from '../encoding/bytes.ts';
 import { readDigest } from '../encoding/hex.ts';
 import type { Batch } from '../payload/batch.ts';
 import type { Services } from '../services/services.ts';
-import { type BlockContent, BlockJobs, type BlockJobsDependencies } from './block-jobs.ts';
 import type { ChannelState } from './channel-state.ts';
 import type { DuplicateWindow } from './duplicate-window.ts';
 import type { StaleBatches } from './stale-batches.ts';
@@ -51,11 +51,14 @@ export type AssemblyResult = {
   readonly rejection?: ConfigRejection['code'] | undefined;
 };
 
-export type AssemblerDependencies = BlockJobsDependencies &
-  Pick<Services, 'bulk' | 'jobs'> & {
-    /** Undefined if a block of this agreed time may contain the config envelope. */
-    validateConfig(envelope: Uint8Array, timeMs: number): ConfigRejection['code'] | undefined;
-  };
+export type AssemblerDependencies = Pick<Services, 'bulk' | 'bufferPool'> & {
+  readonly port: { getBatch(digest: Digest): Batch | undefined };
+  /** Undefined if a block of this agreed time may contain the config envelope. */
+  validateConfig(envelope: Uint8Array, timeMs: number): ConfigRejection['code'] | undefined;
+};
+
+/** `buffer` is from the `BufferPool`, and holds the data. */
+type BlockContent = AssembledBlock & { readonly buffer: Uint8Array | undefined };
 
 const noDigests: ReadonlySet<Digest> = new Set();
 
@@ -65,7 +68,6 @@ export class Assembler {
   readonly #state: () => ChannelState;
   readonly #staleBatches: StaleBatches | undefined;
   readonly #waiting: Decision[] = [];
-  readonly #jobs: BlockJobs | undefined;
 
   constructor(
     dependencies: AssemblerDependencies,
@@ -78,7 +80,6 @@ export class Assembler {
     this.#dependencies = dependencies;
     this.#duplicates = duplicates;
     this.#state = state;
-    this.#jobs = dependencies.jobs && new BlockJobs(dependencies.jobs, dependencies);
   }
 
   /** Number of decisions that are not assembled yet. */
@@ -113,11 +114,10 @@ export class Assembler {
     );
   }
 
-  /** Assembles the next decision. Undefined if there is none, or it waits for payload, a job or the ledger. */
+  /** Assembles the next decision. Undefined if there is none, or it waits for payload or the ledger. */
   assembleNext(): AssemblyResult | undefined {
     const decision = this.#waiting[0];
     if (decision === undefined || this.missingBatches().length > 0) return undefined;
-    if (this.#jobs?.prepare(this.#waiting)) return undefined;
     const staleDigests = this.#findStale(decision);
     if (staleDigests === undefined) return undefined;
     this.#waiting.shift();
@@ -138,9 +138,7 @@ export class Assembler {
       return { decision, effective: [], stale, block: undefined, hasDuplicates: false, rejection };
     }
     const number = state.chain.height;
-    const assembled =
-      this.#jobs?.take(decision, batches, this.#duplicates.table, number) ??
-      this.#join(batches, number);
+    const assembled = this.#join(batches, number);
     const { buffer } = assembled;
     const envelopeCount = batches.reduce((sum, { reference }) => sum + reference.count, 0);
     const hasDuplicates = assembled.count < envelopeCount;

@@ -35,7 +35,7 @@ export type BlocksOptions = CertificationOptions & {
 } & Pick<ChannelSettings, 'pruning' | 'strictBlocks'>;
 
 export type BlocksDependencies = AssemblerDependencies &
-  Pick<Services, 'onProgress'> &
+  Pick<Services, 'onProgress' | 'onFatal'> &
   CertificationDependencies & { readonly port: BlocksPort };
 
 /** The result of a sequence. `state` is empty unless it can become a checkpoint. */
@@ -256,7 +256,7 @@ export class BlocksStage {
     }
     if (!this.hasDecisions) return;
     const missing = this.#assembler.missingBatches();
-    if (missing.length === 0) return; // The end of a job or a search starts the next turn.
+    if (missing.length === 0) return; // The end of a search in the ledger starts the next turn.
     const reason = 'batches are missing';
     const sequence = this.#state.sequence + 1;
     trace?.('decision not assembled', { reason, sequence, batches: missing.length });

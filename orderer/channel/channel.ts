@@ -221,12 +221,8 @@ export class Channel implements Receiver {
 
   onPayload(peer: PeerId, record: PayloadRecord): void {
     this.#isPeersTurn = true;
-    this.#stages.payload.pushes.add(peer, record);
-  }
-
-  get onUncheckedPayload(): Receiver['onUncheckedPayload'] {
-    const { pushes } = this.#stages.payload;
-    return this.#dependencies.jobs && ((peer, record) => pushes.addUnchecked(peer, record));
+    const { payload, peers } = this.#stages;
+    if (!payload.receiver.onPush(peer, record)) peers.ban(peer, 'malformed-batch');
   }
 
   onProposal(peer: PeerId, bytes: Uint8Array): void {
@@ -432,11 +428,9 @@ export class Channel implements Receiver {
   }
 
   close(): void {
-    const { gathering, sealer, payload, blocks, catchUp, replica } = this.#stages;
+    const { gathering, blocks, catchUp, replica } = this.#stages;
     this.#isClosed = true;
     gathering.close();
-    sealer.close();
-    payload.pushes.close();
     this.carriers.close();
     blocks.certification.close();
     catchUp.close();

@@ -26,8 +26,6 @@
  *  15. `OwnBatches.onCertified`           admission/own-batches.ts       answers `wait=certified`
  *  16. `ChainStore.append`                ledger/store/chain-store.ts    stores the certified block
  *  17. `DeliverService.notifySubscribers` deliver/deliver.ts             notifies readers
- *
- * With workers, steps 2, 5, 6 and 11 of a large list each wait for a job (`orderer/jobs/jobs.ts`).
  */
 
 import type { NewBlock } from '../../ledger/store/store.ts';
@@ -50,8 +48,8 @@ import { codecContext } from '../epoch/epoch.ts';
 import { EpochHandover } from '../epoch/epoch-handover.ts';
 import { BatchTimer } from '../observability/batch-timer.ts';
 import { createTrace } from '../observability/epoch-trace.ts';
+import { encodeBatch } from '../payload/batch.ts';
 import { BatchBuffer } from '../payload/batch-buffer.ts';
-import { BatchSealer } from '../payload/batch-sealer.ts';
 import { verifiersOf } from '../payload/batch-verifier.ts';
 import { PayloadStage } from '../payload/payload.ts';
 import type { RecoveredState } from '../recovery/journal-replay.ts';
@@ -69,7 +67,6 @@ export class Stages {
   readonly pool: EnvelopePool;
   readonly gathering: Gathering;
   readonly ownBatches: OwnBatches;
-  readonly sealer: BatchSealer;
   readonly payload: PayloadStage;
   readonly replica: ReplicaRunner;
   readonly blocks: BlocksStage;
@@ -141,18 +138,13 @@ export class Stages {
       },
       this.pool,
       this.gathering,
-      (...unsealed) => this.sealer.encode(...unsealed),
+      (number, unsealed, searchedHeight) => {
+        const configSequence = settings.strictBlocks ? searchedHeight : epoch.config.sequence;
+        return encodeBatch(bulk, epoch.id, { ...own, number, configSequence }, unsealed);
+      },
       (batch, pending) => {
         if (pending.isAwaited('certified')) this.blocks.certification.demand.onClient();
-        this.#batchTimer.onFilled();
-        this.sealer.seal(batch);
-      },
-    );
-    this.sealer = new BatchSealer({
-      ...options,
-      ...this.#dependencies,
-      scheduleTurn: port.scheduleTurn,
-      onSealed: (batch) => {
+        dependencies.metrics.count('batches');
         this.#batchTimer.onSealed(batch.reference);
         // On the fast path a decision waits for the slowest backup.
         const isFast = settings.fastPath && settings.faultModel === 'byzantine';
@@ -160,7 +152,7 @@ export class Stages {
         // A primary may have proposed the batch.
         this.noteSequenceInFlight();
       },
-    });
+    );
     this.payload = this.#makePayload();
     this.replica = this.#makeReplica(restored);
     this.blocks = this.#makeBlocks(restored.channelState, recovered.states);
@@ -181,12 +173,9 @@ export class Stages {
   // What each stage gets, and which calls its results lead to.
 
   admissionDependencies(): AdmissionDependencies {
-    const { bulk, bufferPool, jobs, scanner, rows, signatureVerifiers, store, trace, onFatal } =
-      this.#dependencies;
+    const { bulk, scanner, rows, signatureVerifiers, store, trace, onFatal } = this.#dependencies;
     return {
       sha256: (...parts) => bulk.sha256(...parts),
-      bufferPool,
-      jobs,
       scanner,
       rows,
       pool: this.pool,
@@ -208,7 +197,6 @@ export class Stages {
       chain: {
         recentEnvelopeIds: this.blocks.duplicates.table,
         mayHave: (...search) => store.mayHave(...search),
-        fixedFilters: () => store.fixedFilters(),
         transaction: (envelopeId) => store.transaction(envelopeId),
         height: () => this.blocks.certification.certifiedHeight,
         namesDecisions: () => !this.consensus.recovering,

@@ -15,8 +15,6 @@ export class BatchTimer {
   readonly #startsMs = new Map<Digest, number>();
   /** Undefined while the open batch is empty. */
   #openedAtMs: number | undefined;
-  /** The same of the own batches that have no digest yet, oldest first. */
-  readonly #unhashedStartsMs: number[] = [];
 
   constructor(self: ReplicaId, metrics: Metrics) {
     this.#self = self;
@@ -28,16 +26,11 @@ export class BatchTimer {
     this.#openedAtMs ??= this.#metrics.clockMs();
   }
 
-  /** The open batch takes no more envelopes. */
-  onFilled(): void {
+  onSealed({ digest }: Reference): void {
     const openedAtMs = this.#openedAtMs ?? this.#metrics.clockMs();
     this.#metrics.onDuration?.('batchFill', this.#metrics.clockMs() - openedAtMs);
-    this.#unhashedStartsMs.push(openedAtMs);
+    this.#start(digest, openedAtMs);
     this.#openedAtMs = undefined;
-  }
-
-  onSealed({ digest }: Reference): void {
-    this.#start(digest, this.#unhashedStartsMs.shift() as number);
   }
 
   onReady({ origin, digest }: Reference): void {

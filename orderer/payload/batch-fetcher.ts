@@ -14,8 +14,6 @@ import type { BatchId, Digest, Reference, ReplicaId } from '../consensus/types.t
 export type FetcherPort = {
   /** False if the holder is not connected. */
   sendRequest(holder: ReplicaId, digest: Digest): boolean;
-  /** True if the batch may be among those that wait for a job (`push-queue.ts`). */
-  mayHaveArrived(id: BatchId): boolean;
   canTakeEffect(id: BatchId): boolean;
   /** True if the batch could be stored now, if this holder sent it. */
   hasRoom(id: BatchId, holder: ReplicaId): boolean;
@@ -46,9 +44,6 @@ const responseTicksMin = 2;
 
 /** Further ticks that a response may take for each byte, if its size is known. */
 const responseTicksPerByte = 2 ** -18;
-
-/** Ticks to wait for jobs. Bounded, because a faulty origin can always keep some waiting. */
-const jobTicksMax = 4;
 
 /** A batch counts as needed for this long. The core repeats its request at least every 10 ticks. */
 const neededTicks = 50;
@@ -211,9 +206,8 @@ export class BatchFetcher {
     return false;
   }
 
-  #isDue({ id, attempts, nextTick }: Request): boolean {
-    const waitsForJob = attempts === 0 && this.#port.mayHaveArrived(id);
-    return this.#ticks >= nextTick + (waitsForJob ? jobTicksMax : 0);
+  #isDue({ nextTick }: Request): boolean {
+    return this.#ticks >= nextTick;
   }
 
   /** Each round through the holders waits longer than the last, because the network may be slow. */

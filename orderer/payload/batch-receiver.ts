@@ -4,7 +4,7 @@
  * and its life begins (`batch-life.ts`).
  */
 
-import { areAllValid, type Columns } from '../../ledger/bulk/bulk.ts';
+import { areAllValid } from '../../ledger/bulk/bulk.ts';
 import { computeEnvelopeId, isConfigEnvelope } from '../../ledger/envelope.ts';
 import type { BatchId, Reference } from '../consensus/types.ts';
 import { signedBatchProtocolMin } from '../encoding/protocol-versions.ts';
@@ -25,20 +25,6 @@ import { type Account, type BatchStore, hasRoom, type StoredBatch } from './batc
 import { mayHaveUnsigned, verifyOrigin } from './origin-signature.ts';
 import type { PayloadDependencies, PayloadOptions } from './port.ts';
 
-/** What a job has found in a copy of a batch (`push-queue.ts`). */
-type ScannedBatch = {
-  readonly buffer: Uint8Array;
-  readonly rows: Columns;
-  /** The result of `Scanner.scanBatch`. */
-  readonly count: number;
-  /** Set by the receiver if it has stored the buffer, or released it. */
-  isBufferTaken: boolean;
-};
-
-export type PushedBatch = Pick<PayloadRecord, 'bytes' | 'split' | 'hash2'> & {
-  readonly scanned?: ScannedBatch;
-};
-
 type ReceiverParts = {
   readonly store: BatchStore;
   readonly life: BatchLife;
@@ -58,11 +44,14 @@ export class BatchReceiver {
   }
 
   /** Receives a batch that its origin pushed. False if no correct origin would send it. */
-  onPush(peer: PeerId, { bytes, split, hash2, scanned }: PushedBatch): boolean {
+  onPush(
+    peer: PeerId,
+    { bytes, split, hash2 }: Pick<PayloadRecord, 'bytes' | 'split' | 'hash2'>,
+  ): boolean {
     const { bulk, transport } = this.#dependencies;
     const received = readBatch(bulk, this.#options.epoch, bytes, this.#options, hash2);
     if (received?.split !== split || received.reference.origin !== peer) return false;
-    const outcome = this.#receive(peer, received, 'push', scanned);
+    const outcome = this.#receive(peer, received, 'push');
     if (outcome === 'done') return true;
     if (outcome === 'unsigned' && transport.peerInfo(peer).protocol >= signedBatchProtocolMin)
       return false;
@@ -124,7 +113,6 @@ export class BatchReceiver {
     sender: PeerId,
     received: ReceivedBatch,
     way: 'push' | 'response',
-    scanned?: ScannedBatch,
   ): 'done' | 'no-room' | 'unsigned' {
     const { store, life, fetcher } = this.#parts;
     const { port } = this.#dependencies;
@@ -143,7 +131,7 @@ export class BatchReceiver {
     const isNeeded = fetcher.isNeeded(reference);
     if (fetcher.onArrived(reference, way === 'push')) port.scheduleTurn();
     const unsigned = store.get(reference.digest);
-    const stored = this.#store(received, account, undefined, scanned);
+    const stored = this.#store(received, account);
     if (stored === undefined) {
       this.#explain('batch rejected', 'an envelope is malformed or not admissible', reference);
       life.reject(reference);
@@ -185,33 +173,26 @@ export class BatchReceiver {
   }
 
   /** Returns the copy that is stored already, if there is one. Undefined if an envelope is not admissible. */
-  #store(
-    received: ReceivedBatch,
-    account: Account,
-    journalled?: number,
-    scanned?: ScannedBatch,
-  ): StoredBatch | undefined {
+  #store(received: ReceivedBatch, account: Account, journalled?: number): StoredBatch | undefined {
     const { store } = this.#parts;
     const existing = store.get(received.reference.digest);
     if (existing !== undefined) return existing;
-    const batch = this.#scan(received, scanned);
+    const batch = this.#scan(received);
     return batch && store.add(batch, account, journalled);
   }
 
   /**
-   * Copies a batch and scans its envelopes, unless a job has. Undefined if one is not in canonical form or
-   * not admissible. Signatures are not checked here.
+   * Copies a batch and scans its envelopes. Undefined if one is not in canonical form or not admissible.
+   * Signatures are not checked here.
    */
-  #scan(received: ReceivedBatch, scanned?: ScannedBatch): Batch | undefined {
-    const { scanner, bufferPool, bulk } = this.#dependencies;
-    const { rows } = scanned ?? this.#dependencies;
+  #scan(received: ReceivedBatch): Batch | undefined {
+    const { scanner, rows, bufferPool, bulk } = this.#dependencies;
     const { bytes } = received;
     const { count } = received.reference;
-    const buffer = scanned?.buffer ?? bufferPool.acquireAny(bytes.length);
-    if (scanned === undefined) buffer.set(bytes);
-    else scanned.isBufferTaken = true;
+    const buffer = bufferPool.acquireAny(bytes.length);
+    buffer.set(bytes);
     const batch = batchIn(buffer, received, allocateIds(buffer, bytes.length, count));
-    const rowCount = scanned?.count ?? scanner.scanBatch(batch.lengths, batch.envelopes, rows);
+    const rowCount = scanner.scanBatch(batch.lengths, batch.envelopes, rows);
     if (rowCount === count && areAllValid(rows, count)) {
       batch.envelopeIds.set(rows.envelopeId.subarray(0, 32 * count));
       return batch;

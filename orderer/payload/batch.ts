@@ -98,11 +98,6 @@ function batchDigest(bulk: BulkOperations, envelopesHash: Uint8Array, head: Uint
 
 export type BatchHeader = BatchNumber & { readonly configSequence: number };
 
-/** An own batch that has its number and its buffer, and no digest and signature yet. */
-export type UnhashedBatch = Omit<Batch, 'reference' | 'envelopesHash'> & {
-  readonly reference: BatchNumber;
-};
-
 /**
  * Memory for the IDs of the batch that ends at `end`: the rest of its buffer, if that is enough. Arrays of
  * their own live long enough to cause a full garbage collection each second under load.
@@ -112,12 +107,13 @@ export function allocateIds(buffer: Uint8Array, end: number, count: number): Uin
   return start >= end ? buffer.subarray(start) : allocateBytes(32 * count);
 }
 
-/** Writes the head before the envelopes, which makes them a batch. `hashBatch` completes it. */
+/** Writes the head before the envelopes, which makes them a batch, and computes its digest. Its signature is empty. */
 export function encodeBatch(
+  bulk: BulkOperations,
   epoch: Uint8Array,
   header: BatchHeader,
   unsealed: UnsealedBatch,
-): UnhashedBatch {
+): Batch {
   const { count, buffer, lengths, envelopes } = unsealed;
   const split = envelopesOffset(count);
   const start = envelopes.byteOffset - buffer.byteOffset - split;
@@ -133,50 +129,21 @@ export function encodeBatch(
   bytes.set(new Uint8Array(lengths.buffer, lengths.byteOffset, 4 * count), headerBytes);
   const envelopeIds = allocateIds(buffer, start + bytes.length, count);
   envelopeIds.set(unsealed.envelopeIds.subarray(0, 32 * count));
-  return {
-    reference: header,
-    bytes,
-    split,
-    lengths: bytes.subarray(headerBytes, split - trailerBytes),
-    envelopes,
-    envelopeIds,
-    searchedHeight: header.configSequence,
-    isConfig: unsealed.isConfig === true,
-    buffer,
-  };
-}
-
-/** Computes the digest of a batch. Its signature is empty. */
-export function hashBatch(
-  bulk: BulkOperations,
-  unhashed: UnhashedBatch,
-  envelopesHash = copyBytes(bulk.sha256(unhashed.envelopes)),
-): Batch {
-  const { bytes, split, lengths, envelopes, envelopeIds, searchedHeight, isConfig, buffer } =
-    unhashed;
-  const count = lengths.length / 4;
   const trailerOffset = split - trailerBytes;
-  const digest = batchDigest(bulk, envelopesHash, bytes.subarray(0, trailerOffset));
-  const { origin, incarnation, number } = unhashed.reference;
-  const reference: Reference = {
-    origin,
-    incarnation,
-    number,
-    digest,
-    count,
-    bytes: envelopes.length,
-  };
   bytes.fill(0, trailerOffset, split);
+  const envelopesHash = copyBytes(bulk.sha256(envelopes));
+  const digest = batchDigest(bulk, envelopesHash, bytes.subarray(0, trailerOffset));
+  const { origin, incarnation, number } = header;
   return {
-    reference,
+    reference: { origin, incarnation, number, digest, count, bytes: envelopes.length },
     bytes,
     split,
-    lengths,
+    lengths: bytes.subarray(headerBytes, trailerOffset),
     envelopes,
     envelopesHash,
     envelopeIds,
-    searchedHeight,
-    isConfig,
+    searchedHeight: header.configSequence,
+    isConfig: unsealed.isConfig === true,
     buffer,
   };
 }

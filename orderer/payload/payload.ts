@@ -22,14 +22,12 @@ import { BatchServer } from './batch-server.ts';
 import { BatchStore } from './batch-store.ts';
 import { signBatch } from './origin-signature.ts';
 import type { PayloadDependencies, PayloadOptions } from './port.ts';
-import { PushQueue } from './push-queue.ts';
 
 /** A larger batch is better read and checked while the primary does the same. */
 const quietBatchBytesMax = 16 << 10;
 
 export class PayloadStage {
   readonly life: BatchLife;
-  readonly pushes: PushQueue;
   readonly receiver: BatchReceiver;
   readonly server: BatchServer;
   readonly #options: PayloadOptions;
@@ -48,7 +46,6 @@ export class PayloadStage {
         const request = new ByteWriter(32).digest(digest).finish();
         return transport.send(holder, frameKinds.payloadRequest, request);
       },
-      mayHaveArrived: ({ origin }) => this.pushes.has(origin),
       canTakeEffect: (id) => port.canTakeEffect(id),
       hasRoom: (id, holder) => this.receiver.findAccount(id, holder) !== undefined,
       onObsolete: (reference) => port.onVotable(reference, 'any'),
@@ -70,7 +67,6 @@ export class PayloadStage {
       fetcher,
       attestations,
     });
-    this.pushes = new PushQueue(options, dependencies, this.receiver);
   }
 
   /** The batch with this digest, if it is stored here. */

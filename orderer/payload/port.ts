@@ -30,7 +30,6 @@ export type PayloadOptions = {
 export type PayloadDependencies = Pick<
   Services,
   | 'bulk'
-  | 'jobs'
   | 'scanner'
   | 'rows'
   | 'bufferPool'

@@ -28,7 +28,6 @@ export function createSecondAssembler(channel: Channel, { state, duplicates, blo
   let wake = (): void => {};
   const dependencies = {
     ...services,
-    jobs: undefined,
     store: extendLedger(services.store, blocks),
     validateConfig(envelope: Uint8Array, timeMs: number) {
       const verdict = validateUpdate(services.crypto, epoch.configBlock, envelope, timeMs);

@@ -8,7 +8,6 @@ import type { ConfigWriter } from '../../ledger/fabric/updates/ordered-update.ts
 import type { OnProgress, Store } from '../../ledger/store/store.ts';
 import type { Trace } from '../consensus/trace.ts';
 import type { ConfigHistory } from '../epoch/config-history.ts';
-import type { Jobs } from '../jobs/jobs.ts';
 import type { Journal } from '../journal/journal.ts';
 import type { Log } from '../observability/log.ts';
 import type { Metrics } from '../observability/metrics.ts';
@@ -35,8 +34,6 @@ export type Services = {
   readonly signatureVerifiers: SignatureVerifier | undefined;
   readonly blockVerifier: BlockVerifier;
   readonly bulk: BulkOperations;
-  /** Undefined without workers: the thread of the channel then runs all loops over envelopes. */
-  readonly jobs?: Jobs | undefined;
   readonly scanner: Scanner;
   /** Scan results of the current list or batch. Others overwrite them during every `await`. */
   readonly rows: Columns;

@@ -139,10 +139,7 @@ export function readHostSettings(
     poolBytes: source.read('poolBytes', integer(4 << 20, 2 ** 32), 64 << 20),
     /** Threads that the channels share. 0: by the cores and the memory. */
     channelThreads: source.read('channelThreads', integer(0, 64), 0),
-    /**
-     * Threads for each kind of work on envelopes: connections (`host/workers/`), the signatures of clients
-     * (`verification/`), and scanning, copying and hashing (`orderer/jobs/jobs.ts`).
-     */
+    /** Threads for the connections of REST (`host/workers/`), and as many for signatures (`verification/`). */
     workers: source.read('workers', integer(0, 16), budget.workers),
   });
   checkTimeouts(settings, source);

@@ -92,7 +92,6 @@ export class FallbackTransport implements Transport {
     const createReceiver = (onConnection: Receiver['onConnection']): Receiver => ({
       onConnection,
       onPayload: receiver.onPayload.bind(receiver),
-      onUncheckedPayload: receiver.onUncheckedPayload,
       onProposal: receiver.onProposal.bind(receiver),
       onRegister: receiver.onRegister.bind(receiver),
       onFrame: receiver.onFrame.bind(receiver),

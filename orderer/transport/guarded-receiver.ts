@@ -20,7 +20,6 @@ export function guardReceiver(receiver: Receiver, onFatal: (error: Error) => voi
   return {
     onConnection: guard(receiver.onConnection),
     onPayload: guard(receiver.onPayload),
-    onUncheckedPayload: receiver.onUncheckedPayload && guard(receiver.onUncheckedPayload),
     onProposal: guard(receiver.onProposal),
     onRegister: guard(receiver.onRegister),
     onFrame: guard(receiver.onFrame),

@@ -72,7 +72,7 @@ class RdmaTransport implements Transport {
   async start(receiver: Receiver): Promise<void> {
     assert(this.#device === undefined, 'already started');
     const { provider, nic, pollUs, log } = this.#options;
-    const device = openDevice(provider, this.#createDeviceCallbacks(receiver), { ...nic, pollUs });
+    const device = openDevice(provider, this.#createDeviceCallbacks(), { ...nic, pollUs });
     this.#receiver = receiver;
     this.#device = device;
     const sizes = new LinkSizes(this.#options, () => this.#claim?.halvings ?? 0);
@@ -282,7 +282,7 @@ class RdmaTransport implements Transport {
     if (hasDisconnects) this.#receiver?.turn();
   }
 
-  #createDeviceCallbacks({ onUncheckedPayload }: Receiver): DeviceCallbacks {
+  #createDeviceCallbacks(): DeviceCallbacks {
     /** -1 if the connection ended earlier in this burst: what it sent is dropped. */
     const peerOf = (connectionId: ConnectionId): PeerId =>
       this.#connections?.peerOf(connectionId) ?? -1;
@@ -302,12 +302,6 @@ class RdmaTransport implements Transport {
         else if (ring === rings.proposal) this.#receiver!.onProposal(peer, record.bytes);
         else this.#onFramePart(peer, record.word1, record.word2, record.bytes);
       },
-      onUncheckedRecord:
-        onUncheckedPayload &&
-        ((connectionId, record) => {
-          const peer = peerOf(connectionId);
-          if (peer >= 0) onUncheckedPayload(peer, record);
-        }),
       onDrain: (connectionId) => this.#peerStates[peerOf(connectionId)]?.frameWriter?.resume(),
       onReadComplete: (connectionId, bytes) => {
         const peer = peerOf(connectionId);

@@ -9,7 +9,7 @@
  *
  * A transport does not interpret what it carries. `rdma-transport.ts` is the main implementation.
  */
-import type { RingRecord, UncheckedRecord } from '../../rdma-binding/interface.ts';
+import type { RingRecord } from '../../rdma-binding/interface.ts';
 import { oldestProtocol } from '../encoding/protocol-versions.ts';
 
 /** Position of an orderer in the channel config's list of consenters. */
@@ -38,9 +38,6 @@ export const unknownPeer: PeerInfo = { protocol: oldestProtocol, release: '', pr
 /** A record of the payload lane. Its two hashes were computed while the MAC was checked. */
 export type PayloadRecord = Pick<RingRecord, 'bytes' | 'split' | 'hash1' | 'hash2'>;
 
-/** A large record of that lane. Its receiver must hash it and check its MAC before it reads it. */
-export type UncheckedPayload = UncheckedRecord;
-
 /**
  * Callbacks of a transport. Byte arrays are valid only during the call: copy what is needed longer.
  * Calls come in bursts; `turn` ends each burst and is the place to call `flush`.
@@ -49,8 +46,6 @@ export interface Receiver {
   /** A connection was established or ended. Data sent over an earlier connection may be lost. */
   onConnection(peer: PeerId, isUp: boolean): void;
   onPayload(peer: PeerId, record: PayloadRecord): void;
-  /** A receiver with this member hashes large records itself, and may get them here instead. */
-  readonly onUncheckedPayload?: ((peer: PeerId, record: UncheckedPayload) => void) | undefined;
   /** A pre-prepare arrived in the proposal ring. */
   onProposal(peer: PeerId, bytes: Uint8Array): void;
   /** The peer changed one of its registers in the local vote board. `bytes`: 48. */

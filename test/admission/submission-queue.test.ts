@@ -1,11 +1,8 @@
 import t from 'tap';
-import { referenceBulk } from '../../ledger/bulk/reference.ts';
-import { computeEnvelopeId, encodeList } from '../../ledger/envelope.ts';
-import { MemoryRun } from '../../ledger/store/run.ts';
+import { encodeList } from '../../ledger/envelope.ts';
 import { SubmissionQueue } from '../../orderer/admission/submission-queue.ts';
 import type { SignatureVerifier } from '../../orderer/verification/signature-verifier-pool.ts';
 import { createAdmission, envelope } from '../support/admission.ts';
-import { delayedJobs } from '../support/delayed-jobs.ts';
 
 const admitted = { wait: 'admitted', timeoutMs: 1000 } as const;
 const certified = { wait: 'certified', timeoutMs: 60_000 } as const;
@@ -16,8 +13,6 @@ async function envelopesByPass(lists: readonly Uint8Array[]): Promise<number[]> 
   const passes: number[] = [];
   const queue = new SubmissionQueue({
     isIdle: true,
-    createScanJob: () => undefined,
-    onFatal: t.threw,
     admit(submissions) {
       passes.push(submissions.reduce((sum, { count }) => sum + count, 0));
       for (const { resolve } of submissions) resolve(undefined);
@@ -154,52 +149,3 @@ t.test('submission queue: an error of admission reaches every client', async (t)
   for (const result of lists.map((list) => queue.submit(list, admitted)))
     await t.rejects(result, { message: 'defect' });
 });
-
-t.test(
-  'submission queue: lists keep their order behind jobs, and a new epoch scans them again',
-  async (t) => {
-    const waitingJobs: (() => void)[] = [];
-    const jobs = delayedJobs(referenceBulk, 200, (_kind, run) => waitingJobs.push(run));
-    const { admission, dependencies, pool } = createAdmission({ jobs, batch: 10 });
-    const { queue } = admission;
-    const large = (nonce: string) => envelope(nonce, 'data'.repeat(50));
-    const envelopes = [large('a'), envelope('b'), large('c')];
-    const scans = t.capture(dependencies.scanner, 'scanList', dependencies.scanner.scanList);
-    const results = envelopes.map((each) => queue.submit(encodeList([each]), admitted));
-    await nextTurn();
-    t.strictSame([waitingJobs.length, queue.envelopes, pool.envelopes], [2, 3, 0]);
-    for (const run of waitingJobs.splice(0).reverse()) run();
-    await Promise.all(results);
-    t.same(pool.encodeEnvelopes(pool.openBatch), encodeList(envelopes));
-    t.strictSame([scans().length, queue.envelopes, queue.bytes], [3, 0, 0]);
-    const { usedBytes } = dependencies.bufferPool;
-    t.equal(usedBytes, pool.unsealedBatch().buffer.length, 'the rows of the jobs were released');
-
-    const late = queue.submit(encodeList([large('d')]), admitted);
-    const scanner = referenceBulk.scanner({ channel: 'main', envelopeBytesMax: 1000, writers: [] });
-    admission.resume({ ...createAdmission().dependencies, scanner });
-    waitingJobs[0]!();
-    t.match((await late)?.item(0), { code: 'not-a-writer' });
-  },
-);
-
-t.test(
-  'submission queue: the ledger gets the marks of a job that searched its filters',
-  async (t) => {
-    const jobs = delayedJobs(referenceBulk, 0, (_kind, run) => run());
-    const { admission, dependencies } = createAdmission({ jobs });
-    const { chain } = dependencies;
-    const run = new MemoryRun(0);
-    run.addBlock(computeEnvelopeId(referenceBulk.sha256, envelope('old')), 32);
-    t.capture(chain, 'fixedFilters', () => ({ height: 7, filters: [run.filter.words] }));
-    const searches = t.capture(chain, 'mayHave', chain.mayHave);
-    await admission.queue.submit(encodeList([envelope('new'), envelope('old')]), admitted);
-    t.strictSame(searches()[0]!.args[3], { height: 7, maybe: Uint8Array.of(0, 1) });
-    await admission.queue.submit(encodeList([envelope('next'), Uint8Array.of(1)]), admitted);
-    t.equal(
-      searches()[0]!.args[3],
-      undefined,
-      'with an invalid row, it searches all filters itself',
-    );
-  },
-);

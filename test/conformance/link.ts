@@ -4,7 +4,7 @@
  * authentic data of this connection, each at its own place, or close this one connection.
  */
 
-import { createHash, randomBytes } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import t, { type Test } from 'tap';
@@ -25,7 +25,7 @@ import type { RacingWriterOptions } from '../support/racing-writer.ts';
 import {
   type ConnectionEnd,
   connectDevices,
-  RecordingDevice,
+  type RecordingDevice,
   streamKeys,
   waitForDelivery,
 } from '../support/recording-device.ts';
@@ -176,32 +176,6 @@ export function linkSuite(provider: string, makeAddress: () => string): void {
       t.strictSame(owner.recorder.records, []);
     },
   );
-
-  t.test(`${provider} link: the MAC of a large payload record can be checked later`, async (t) => {
-    const recorder = new RecordingDevice(provider, {}, true);
-    t.teardown(() => recorder.device.close());
-    const { owner, hostile, reconnect } = await connect(t, recorder);
-    const record = { ring: rings.payload, bytes: randomBytes(40_000), split: 100 };
-    const isLastAuthentic = (): boolean => {
-      const { bytes, split, isAuthentic } = recorder.unchecked.at(-1)!;
-      return isAuthentic(createHash('sha256').update(bytes.subarray(split)).digest());
-    };
-    putRecord(hostile, record);
-    putRecord(hostile, { ...record, ring: rings.control });
-    await recorder.until(() => recorder.unchecked.length + recorder.records.length === 2);
-    t.ok(record.bytes.equals(recorder.unchecked[0]!.bytes) && isLastAuthentic());
-    t.equal(recorder.records[0]?.ring, rings.control, 'the other rings are checked at once');
-    recorder.device.disconnect(owner.peer);
-    t.notOk(isLastAuthentic(), 'after the end of its connection');
-    const offsets = { split: 4, word: 20, tag: 60, 'part 1': 64, 'part 2': 64 + 39_999 };
-    for (const [name, offset] of Object.entries(offsets)) {
-      const [next, count] = [await reconnect(), recorder.unchecked.length];
-      putRecord(next.hostile, record, (bytes) => bytes.writeUInt8(bytes[offset]! ^ 1, offset));
-      await recorder.until(() => recorder.unchecked.length > count);
-      t.notOk(isLastAuthentic(), `with a changed ${name}`);
-      t.equal(await recorder.waitForDisconnect(next.owner.peer), 'macFailure');
-    }
-  });
 
   t.test(
     `${provider} link: data of an earlier connection is not accepted again (S30 X4)`,

@@ -242,9 +242,9 @@ export const knownBugs: readonly Mutant[] = [
     id: 'M35',
     bug: 'writes the tip file before the ledger',
     file: 'ledger/store/chain-store',
-    was: 'await chain.append(entries);',
+    was: 'await chain.append(batch);',
     becomes:
-      'if (height > tip.value.height) await tip.write({ height, hash }); await chain.append(entries);',
+      'if (height > tip.value.height) await tip.write({ height, hash }); await chain.append(batch);',
   },
   {
     id: 'M36',

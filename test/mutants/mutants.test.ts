@@ -18,12 +18,9 @@ t.test('mutants: the original code of each occurs exactly once', async (t) => {
   );
 });
 
-t.test('mutants: the IDs are consecutive and unique', async (t) => {
-  const names = [...allMutants, ...omittedMutants].map(({ id }) => Number(id.slice(1)));
-  t.strictSame(
-    names.sort((a, b) => a - b),
-    names.map((_, i) => i + 1),
-  );
+t.test('mutants: the IDs are unique', async (t) => {
+  const ids = [...allMutants, ...omittedMutants].map(({ id }) => id);
+  t.strictSame(ids, [...new Set(ids)]);
 });
 
 t.test('mutants: each has checks, and `npm test` runs the tests that a mutant names', async (t) => {

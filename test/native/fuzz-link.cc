@@ -62,7 +62,7 @@ void check(const Burst& burst, std::span<const Event> events) {
     const auto [offset, length] = std::pair(event.offset, event.length);
     require(offset >= 0 && length >= 0 && static_cast<size_t>(offset) + length <= burst.used());
     if (event.kind == Event::registerUpdate) require(event.detail < static_cast<int32_t>(layout.registerCount));
-    if (event.kind >= Event::uncheckedRecord) require(event.detail >= 0 && event.detail <= length);
+    if (event.kind >= Event::record) require(event.detail >= 0 && event.detail <= length);
   }
 }
 
@@ -98,7 +98,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     return Link(side, {side.region(), side.region(payloadKey)}, {0, payloadKey}, layout, makeLinkKeys(key, key));
   };
   Link link = linkOf(ownSide);
-  if (size % 2 == 1) link.deferChecks();
   Link peerLink = linkOf(peerSide);
   Burst burst(events, inbox);
   DisconnectReason reason = DisconnectReason::none;

@@ -69,7 +69,7 @@ sanitized_suites() (
   cd "$build/checkout"
   CXXFLAGS="${sanitizers[*]}" CXX=g++ node deploy/setup.mjs native || exit
   LD_PRELOAD=$(g++ -print-file-name=libasan.so) ASAN_OPTIONS=detect_leaks=0 \
-    node out/test/run.js rdma-binding/ transport/ ledger/bulk/ jobs/ base/urgent-writes
+    node out/test/run.js rdma-binding/ transport/ ledger/bulk/ base/urgent-writes
 )
 
 try 'double fetch: a register changes during 10^8 reads' double_fetch

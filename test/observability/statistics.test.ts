@@ -62,13 +62,10 @@ t.test('batch timer: an own batch is timed from its first envelope', async (t) =
   const timer = new BatchTimer(0, metrics);
   const batch = { origin: 0, digest: 'a', count: 4 } as Reference;
   for (nowMs of [100, 200]) timer.onAdmitted();
-  timer.onFilled();
-  // The next batch fills while a job hashes the first one.
+  timer.onSealed(batch);
   const next = { origin: 0, digest: 'b', count: 10 } as Reference;
   nowMs = 300;
   timer.onAdmitted();
-  timer.onFilled();
-  timer.onSealed(batch);
   timer.onSealed(next);
   timer.onReady(batch);
   nowMs = 600;

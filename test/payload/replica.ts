@@ -1,5 +1,4 @@
 /** The payload stage of one replica with mocks around it, and batches for it. */
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { allocateColumns, type Scanner } from '../../ledger/bulk/bulk.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import { encodeEnvelope, encodePayload, headerTypes } from '../../ledger/envelope.ts';
@@ -19,7 +18,6 @@ import type {
 } from '../../orderer/payload/port.ts';
 import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
 import type { Transport } from '../../orderer/transport/transport.ts';
-import { delayedJobs } from '../support/delayed-jobs.ts';
 import { sealBatch } from '../support/seal-batch.ts';
 
 const epoch = new Uint8Array(32).fill(9);
@@ -42,13 +40,6 @@ export function createReplica({
   /** Of all peers. */
   protocol = newestProtocol,
 } = {}) {
-  /** Only unchecked pushes have jobs. */
-  const waitingJobs: (() => void)[] = [];
-  const runJobs = async (): Promise<number> => {
-    let count = 0;
-    for (; waitingJobs.length > 0; count++) await nextTurn(waitingJobs.pop()!());
-    return count;
-  };
   const bufferPool = new BufferPool(2 ** 16);
   const sequences = { highWatermark: 8, passedByAll: 0 };
   const ready: string[] = [];
@@ -125,7 +116,6 @@ export function createReplica({
     {
       bulk: referenceBulk,
       bufferPool,
-      jobs: delayedJobs(referenceBulk, 0, (_kind, run) => waitingJobs.push(run)),
       rows: allocateColumns(10),
       signatureVerifiers,
       signer: { sign: () => validSignature },
@@ -177,7 +167,6 @@ export function createReplica({
     proposed,
     congested,
     log,
-    runJobs,
     bufferPool,
     sequences,
     steps,

@@ -1,7 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { readdirSync, readFileSync } from 'node:fs';
 import t from 'tap';
-import { nativeJobs } from '../../orderer/jobs/native-jobs.ts';
 import { chooseCore } from '../../orderer/runtime/cores.ts';
 import { allowedCores } from '../support/allowed-cores.ts';
 import { sources } from '../support/sources.ts';
@@ -30,7 +28,6 @@ t.test(
     const program = `
     import { readdirSync } from 'node:fs';
     import { sharedUrgentWrites } from ${moduleOf('base/io/urgent-writes')};
-    import { nativeJobs } from ${moduleOf('orderer/jobs/native-jobs')};
     import { bindToCore, withAllCores } from ${moduleOf('orderer/runtime/cores')};
     import { VerifierThread } from ${moduleOf('orderer/verification/verifier-thread')};
     import { allowedCores } from ${moduleOf('test/support/allowed-cores')};
@@ -45,34 +42,20 @@ t.test(
     const index = bindToCore(1, [...Array(${2 * cores.length}).keys()]);
     const idle = new URL('data:text/javascript,setInterval(() => {}, 1000)');
     const verifier = coresOfNewThreads(() => new VerifierThread(idle, 1000));
-    const jobs = coresOfNewThreads(() => nativeJobs(1).sha256(new Uint8Array(1)));
     try {
       withAllCores(() => { throw new Error('no thread to spare'); });
     } catch {}
     const journal = journalThreads.map(allowedCores);
-    console.log(JSON.stringify({ index, main: allowedCores('self'), journal, verifier, jobs }));`;
+    console.log(JSON.stringify({ index, main: allowedCores('self'), journal, verifier }));`;
     const file = `${t.testdir({ 'program.mjs': program })}/program.mjs`;
     t.strictSame(JSON.parse(execFileSync(process.execPath, [file], { encoding: 'utf8' })), {
       index: 1,
       main: [cores[1]],
       journal: [[cores[1]]],
       verifier: [cores],
-      jobs: [cores],
     });
   },
 );
-
-t.test('cores: jobs do not displace the thread that adds them', async (t) => {
-  await nativeJobs(2).sha256(new Uint8Array(1));
-  const statOf = (id: string | number) => readFileSync(`/proc/self/task/${id}/stat`, 'utf8');
-  // Field 41 in proc(5).
-  const policyOf = (stat: string) =>
-    ['other', 'fifo', 'rr', 'batch'][Number(stat.split(') ')[1]!.split(' ')[38])];
-  const stats = readdirSync('/proc/self/task').map(statOf);
-  const own = policyOf(statOf(process.pid));
-  const expected = own === 'other' ? 'batch' : own;
-  t.strictSame(stats.filter((stat) => stat.includes('(jobs)')).map(policyOf), [expected, expected]);
-});
 
 t.test('cores: no code of an orderer starts a worker as a bound thread', async (t) => {
   const unaware = /(?<!withAllCores\(\s*\(\) =>\s*)new Worker\(/;

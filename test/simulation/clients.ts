@@ -4,15 +4,13 @@
  * what they are told to the invariant checker.
  */
 import { hash } from 'node:crypto';
-import type { SubmitOptions } from '../../api/port.ts';
 import {
-  countExactItems,
   encodeEnvelope,
   encodeList,
   encodePayload,
   serializedIdentity,
 } from '../../ledger/envelope.ts';
-import { type Admission, codesOfThisOrderer } from '../../orderer/admission/admission.ts';
+import { codesOfThisOrderer } from '../../orderer/admission/admission.ts';
 import type { SubmissionResult } from '../../orderer/admission/submission-result.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedOrderer } from './simulated-orderer.ts';
@@ -120,7 +118,7 @@ export class SimulatedClients {
     const request = { orderer, startCount };
     if (isWaiting) this.#pendingReceipts.add(request);
     const options = isWaiting ? { wait, timeoutMs: 0 } : announce(wait);
-    const response = await submitAfterJob(channel.admission, list, options);
+    const response = await channel.admission.submit(list, options);
     this.#pendingReceipts.delete(request);
     if (response === undefined) throw new Error('a valid list was not parsed');
     for (let index = 0; index < response.count; index++) {
@@ -232,14 +230,4 @@ export class SimulatedClients {
     );
     return this.#accepted.length;
   }
-}
-
-/** As `SubmissionQueue.submit`, which cannot run here: it waits for turns of the real event loop. */
-function submitAfterJob(admission: Admission, list: Uint8Array, options: SubmitOptions) {
-  return new Promise<SubmissionResult | undefined>((resolve, reject) => {
-    const submission = { list, count: countExactItems(list), options, resolve, reject };
-    const job = admission.createScanJob(submission);
-    if (job === undefined) admission.admit([submission]);
-    else job().then((scanned) => admission.admit([{ ...submission, scanned }]), reject);
-  });
 }

@@ -205,24 +205,6 @@ export const faultProfiles = {
     },
     expectedEvents: ['config in force', 'receipt verified'],
   },
-  workers: {
-    description: 'jobs scan, hash and join in any order, among liars, crashes and new configs',
-    drawOverrides: (random) => ({
-      jobMs: random.pick([0.5, 5, 30]),
-      rate: 100,
-      safetyMs: random.between(500, 2000),
-      ...(random.chance(0.5) && { faultRates: { reconfigure: 0.1, crash: 0.05, cut: 0.1 } }),
-    }),
-    expectedEvents: [
-      ...viewChangeEvents,
-      ...fetchEvents,
-      'config in force',
-      'job: list',
-      'job: hash',
-      'job: batch',
-      'job: block',
-    ],
-  },
   search: {
     description: 'liars without a script, faults that last for good, pruning, and a second chain',
     drawOverrides: drawSearchProfile,

@@ -40,8 +40,6 @@ export type RunProfile = {
   readonly ledgerMs: number;
   readonly readMs: number;
   readonly checkMs: number;
-  /** If present, all orderers but the second have workers, and a job takes up to this time. */
-  readonly jobMs?: number;
   /** Probability that a payload or proposal record finds a peer's ring full. */
   readonly ringLoss: number;
   /** Probability that a write does not wake its reader. */

@@ -1,4 +1,4 @@
-/** Replaces the worker threads that verify signatures and run jobs: results arrive after a simulated delay. */
+/** Replaces the worker threads that verify signatures: results arrive after a simulated delay. */
 
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import {
@@ -7,10 +7,8 @@ import {
   parseSerializedIdentity,
   splitList,
 } from '../../ledger/envelope.ts';
-import type { Jobs } from '../../orderer/jobs/jobs.ts';
 import type { BlockVerifier } from '../../orderer/verification/block-verifier-pool.ts';
 import type { SignatureVerifier } from '../../orderer/verification/signature-verifier-pool.ts';
-import { delayedJobs } from '../support/delayed-jobs.ts';
 import { inlineBlockVerifier } from '../support/inline-block-verifier.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedOrderer } from './simulated-orderer.ts';
@@ -70,16 +68,4 @@ export function createBlockVerifier(
       return verified;
     },
   };
-}
-
-/** So small that both small and large lists, batches and blocks occur. */
-const jobBytesMin = 400;
-
-export function createJobs(cluster: SimulatedCluster, orderer: SimulatedOrderer): Jobs | undefined {
-  const { jobMs } = cluster.profile;
-  if (jobMs === undefined || orderer.id === 1) return undefined;
-  return delayedJobs(cluster.bulk, jobBytesMin, (kind, run) => {
-    cluster.countEvent(`job: ${kind}`);
-    orderer.schedule(cluster.random.disk.between(0, jobMs), run);
-  });
 }

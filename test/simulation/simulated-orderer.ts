@@ -19,11 +19,7 @@ import { Adversary } from './adversary/adversary.ts';
 import { type AttackSetup, createInterceptor, type Interceptor } from './byzantine/interceptor.ts';
 import { InterceptedTransport } from './intercepted-transport.ts';
 import { openPublicChain } from './public-chain.ts';
-import {
-  createBlockVerifier,
-  createJobs,
-  createSignatureVerifiers,
-} from './signature-verification.ts';
+import { createBlockVerifier, createSignatureVerifiers } from './signature-verification.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedCounter } from './simulated-counter.ts';
 import type { AttackPlan, SimulatedProtocol } from './simulated-protocol.ts';
@@ -276,7 +272,6 @@ export class SimulatedOrderer {
       ),
       crypto: this.adversary === undefined ? keys : keys.credulous(),
       bulk,
-      jobs: createJobs(cluster, this),
       rows: allocateColumns(1000),
       bufferPool: new OverwritingBufferPool(2 ** 24),
       store,

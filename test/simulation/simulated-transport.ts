@@ -219,11 +219,7 @@ export class SimulatedTransport {
       if (item.lane === 'register') receiver.onRegister(from, item.register, bytes);
       else if (item.lane === 'proposal') receiver.onProposal(from, bytes);
       else if (item.lane === 'frame') receiver.onFrame(from, item.kind, bytes);
-      else if (receiver.onUncheckedPayload && this.#network.options.random.chance(0.7)) {
-        const isAuthentic = (hash2: Uint8Array) =>
-          peer.region === region && Buffer.compare(hash2, item.hash2) === 0;
-        receiver.onUncheckedPayload(from, { bytes, split: item.split, isAuthentic });
-      } else receiver.onPayload(from, { ...item, bytes });
+      else receiver.onPayload(from, { ...item, bytes });
       // The bytes are valid during the call only.
       bytes.fill(0xdd);
       // The receiver may have ended the connection or closed this transport.

@@ -33,7 +33,6 @@ export function createAdmission(
     pool?: number;
     batch?: number;
     config?: string;
-    jobs?: AdmissionDependencies['jobs'];
     signatureVerifiers?: SignatureVerifier;
     closedReason?: AdmissionDependencies['closedReason'];
   } = {},
@@ -61,13 +60,11 @@ export function createAdmission(
   let number = 0;
   const sealOpenBatch = () => {
     const header = { origin: 0, incarnation: 1, number: ++number, configSequence: 0 };
-    pool.markSealed(encodeBatch(new Uint8Array(32), header, pool.unsealedBatch()));
+    pool.markSealed(encodeBatch(referenceBulk, new Uint8Array(32), header, pool.unsealedBatch()));
     return true;
   };
   const recentEnvelopeIds = referenceBulk.envelopeIdTable(100);
   const dependencies: AdmissionDependencies = {
-    bufferPool,
-    jobs: options.jobs,
     onFatal: (error) => {
       throw error;
     },
@@ -85,7 +82,6 @@ export function createAdmission(
         : { kind: 'rejected', code: 'config-invalid', why: 'malformed' },
     chain: {
       recentEnvelopeIds,
-      fixedFilters: () => ({ height: 0, filters: [] }),
       mayHave: (rows, count, maybe) => {
         for (let i = 0; i < count; i++) {
           maybe[i] = findPlace(rows.subarray(32 * i, 32 * i + 32)) ? 1 : 0;

@@ -146,7 +146,6 @@ function open(crypto: Crypto, options: MemoryStoreOptions, chain: KeptBlock[]): 
       return place && place.block >= from && place.block < to ? place : undefined;
     },
     unindexedBlocks: () => new Set(),
-    fixedFilters: () => ({ height: 0, filters: [] }),
     mayHave(envelopeIds, count, maybe) {
       let found = 0;
       for (let i = 0; i < count; i += 1) {

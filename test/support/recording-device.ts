@@ -11,7 +11,6 @@ import type {
   OneSided,
   RegionToken,
   RingId,
-  UncheckedRecord,
 } from '../../rdma-binding/interface.ts';
 
 export class RecordingDevice implements DeviceCallbacks {
@@ -22,17 +21,12 @@ export class RecordingDevice implements DeviceCallbacks {
   readonly registers: { peer: ConnectionId; register: number; bytes: Buffer }[] = [];
   readonly records: { peer: ConnectionId; ring: RingId; bytes: Buffer }[] = [];
   readonly completedReads: { peer: ConnectionId; bytes: Buffer }[] = [];
-  readonly unchecked: UncheckedRecord[] = [];
-  readonly onUncheckedRecord: DeviceCallbacks['onUncheckedRecord'];
   onTurn = (): void => {};
   /** Called while the regions granted to that peer can still be read. */
   beforeDisconnect = (_peer: ConnectionId): void => {};
   #waiters: { until: () => boolean; done: () => void }[] = [];
 
-  constructor(provider: string, settings?: Partial<DeviceSettings>, defersChecks = false) {
-    if (defersChecks)
-      this.onUncheckedRecord = (_peer, record) =>
-        this.unchecked.push({ ...record, bytes: Buffer.from(record.bytes) });
+  constructor(provider: string, settings?: Partial<DeviceSettings>) {
     this.device = openDevice(provider, this, settings);
   }
 

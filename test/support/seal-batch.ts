@@ -6,7 +6,6 @@ import {
   encodeBatch,
   encodeBatchId,
   envelopesOffset,
-  hashBatch,
   type UnsealedBatch,
   writeSignature,
 } from '../../orderer/payload/batch.ts';
@@ -23,8 +22,7 @@ export function sealBatch(
   const buffer = acquire(start + unsealed.envelopes.length);
   const envelopes = buffer.subarray(start, start + unsealed.envelopes.length);
   envelopes.set(unsealed.envelopes);
-  const unhashed = encodeBatch(epoch, header, { ...unsealed, buffer, envelopes });
-  const batch = hashBatch(bulk, unhashed);
+  const batch = encodeBatch(bulk, epoch, header, { ...unsealed, buffer, envelopes });
   writeSignature(batch, sign(encodeBatchId(epoch, batch.reference)));
   return batch;
 }

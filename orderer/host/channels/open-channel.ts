@@ -15,7 +15,6 @@ import { fastestCrypto, verifySignatures } from '../../../ledger/crypto/sodium.t
 import { makeEvidence } from '../../../ledger/verify/evidence.ts';
 import { Pruner } from '../../blocks/pruner.ts';
 import { readStoredFile } from '../../files/stored-file.ts';
-import { nativeJobs } from '../../jobs/native-jobs.ts';
 import type { Log } from '../../observability/log.ts';
 import { Metrics } from '../../observability/metrics.ts';
 import type { Environment } from '../../reconfiguration/environment.ts';
@@ -100,10 +99,8 @@ export async function openChannel(
   onOpened(() => counter.close());
   const metrics = new Metrics();
   const onJournalWrite = (ms: number) => metrics.onDuration?.('journalWrite', ms);
-  const jobs =
-    settings.workers > 0 && bulk.name === 'native' ? nativeJobs(settings.workers) : undefined;
   const { store, journal, evidence, incarnation, journalReplay, journalState, ...folder } =
-    await openStorage(settings, genesisBlock, { ...host, onFatal, onJournalWrite, jobs });
+    await openStorage(settings, genesisBlock, { ...host, onFatal, onJournalWrite });
   const toTicks = (ms: number): number => Math.max(1, Math.round(ms / settings.tickMs));
   const ticker = new Ticker(settings.tickMs, onFatal);
   let verifierPool: SignatureVerifierPool | undefined;
@@ -130,7 +127,6 @@ export async function openChannel(
       crypto: fastestCrypto,
       verifyAll: verifySignatures,
       bulk,
-      jobs,
       ...shared,
       store,
       journal,

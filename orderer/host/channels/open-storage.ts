@@ -8,7 +8,6 @@ import { toHex } from '../../../base/text.ts';
 import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
 import { openStore } from '../../../ledger/store/disk-store.ts';
 import type { OnProgress, Store } from '../../../ledger/store/store.ts';
-import type { StoreJobs } from '../../../ledger/store/store-jobs.ts';
 import { readGenesis } from '../../../ledger/verify/audit.ts';
 import { EvidenceFile } from '../../evidence/evidence-file.ts';
 import { FileError } from '../../files/stored-file.ts';
@@ -47,7 +46,6 @@ export type StorageHost = {
   readonly onFatal: (error: Error) => void;
   readonly onProgress?: OnProgress | undefined;
   readonly onJournalWrite: (ms: number) => void;
-  readonly jobs?: StoreJobs | undefined;
   /** Is given a function that closes it for each part that has been opened, also if a later one fails. */
   readonly onOpened: (close: () => unknown) => void;
 };
@@ -69,7 +67,7 @@ const copyCause =
 export async function openStorage(
   settings: StorageSettings,
   genesisBlock: Uint8Array,
-  { log, onFatal, onProgress, onJournalWrite, jobs, onOpened }: StorageHost,
+  { log, onFatal, onProgress, onJournalWrite, onOpened }: StorageHost,
 ) {
   readStoredFormat(settings.home);
   const home = diskFolder(settings.home);
@@ -83,7 +81,6 @@ export async function openStorage(
     ...sizes.ledger,
     home,
     crypto: fastestCrypto,
-    jobs,
     onFatal,
     onNote,
     onProgress,

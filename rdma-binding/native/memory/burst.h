@@ -16,7 +16,6 @@ struct Event {
     registerUpdate,
     drain,
     readComplete,
-    uncheckedRecord,
     record  // record + ring
   };
 

@@ -13,8 +13,6 @@ namespace {
 constexpr size_t eventsPerTurn = 64;
 constexpr int registersPerTurn = 1024;
 constexpr size_t bytesPerTurn = 512 << 10;
-/** A smaller record is hashed in less time than the way to another thread and back takes. */
-constexpr size_t uncheckedBytesMin = 32 << 10;
 
 /**
  * Partly written registers and wake-ups without data that are tolerated between two heartbeats. A
@@ -145,18 +143,8 @@ DisconnectReason Link::readRing(int32_t connectionId, uint32_t ringId, Burst& bu
     const RingReader::Next next = ring.next(header);
     if (next == RingReader::Next::broken) return DisconnectReason::ringRule;
     if (next == RingReader::Next::none) break;
-    const bool isDeferred =
-        defersChecks_ && ringId == payloadRing && header.length >= uncheckedBytesMin;
-    if (!burst.hasRoom((isDeferred ? sizeof(UncheckedHead) : hashes) + header.length)) break;
+    if (!burst.hasRoom(hashes + header.length)) break;
     std::byte* output = burst.writePosition();
-    if (isDeferred) {
-      const UncheckedHead head = ring.readUnchecked(header, output + sizeof head);
-      std::memcpy(output, &head, sizeof head);
-      const auto split = static_cast<int32_t>(header.split);
-      burst.add({connectionId, Event::uncheckedRecord, 0, 0, split, {}, 0}, header.length,
-                sizeof head);
-      continue;
-    }
     Digest hash1, hash2;
     if (!ring.readRecord(header, output + hashes, hash1, hash2))
       return DisconnectReason::macFailure;

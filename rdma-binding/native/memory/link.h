@@ -1,6 +1,6 @@
 // The link between two authenticated peers: each writes a vote board and three rings in the other's
-// memory. What the peer wrote is copied into a burst once its MAC is verified; see `deferChecks` for the
-// exception. Registers and records are opaque here.
+// memory. What the peer wrote is copied into a burst once its MAC is verified.
+// Registers and records are opaque here.
 #pragma once
 
 #include "board.h"
@@ -42,11 +42,6 @@ class Link {
   DisconnectReason readUrgent(int32_t connectionId, bool isWoken, Burst& burst) noexcept;
   /** The same for payload, which takes a thousand times as long. */
   DisconnectReason readPayload(int32_t connectionId, Burst& burst) noexcept;
-  /** From now on, large payload records enter the burst unchecked, and the owner calls `isAuthentic`. */
-  void deferChecks() noexcept { defersChecks_ = true; }
-  bool isAuthentic(const UncheckedHead& head, const Digest& hash2) const noexcept {
-    return ringReaders_[payloadRing].isAuthentic(head, hash2);
-  }
   /**
    * Sends a heartbeat and checks that the peer sends them, too. Both sides must call it at the same
    * interval.
@@ -72,7 +67,6 @@ class Link {
   BoardReader boardReader_;
   std::array<RingWriter, ringCount> ringWriters_;
   std::array<RingReader, ringCount> ringReaders_;
-  bool defersChecks_ = false;
   bool needsWake_ = false;          // since the last flush
   bool hasSilentRecords_ = false;   // since the last flush
   bool awaitsDrain_ = false;        // a record did not fit into the control ring

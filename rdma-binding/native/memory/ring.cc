@@ -116,14 +116,4 @@ bool RingReader::readRecord(const RecordHeader& header, std::byte* to, Digest& h
   return true;
 }
 
-UncheckedHead RingReader::readUnchecked(const RecordHeader& header, std::byte* to) noexcept {
-  copyWrapped(position_ + sizeof header, to, header.length);
-  position_ += recordBytes(header.length);
-  return {header, Sha256().update({to, header.split}).digest()};
-}
-
-bool RingReader::isAuthentic(const UncheckedHead& head, const Digest& hash2) const noexcept {
-  return mac_.verify(asBytes(macInputOf(head.header, head.hash1, hash2)), head.header.tag);
-}
-
 }  // namespace rdma

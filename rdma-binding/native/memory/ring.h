@@ -23,13 +23,6 @@ struct RecordContent {
 /** Computes `hash1`, and `hash2` unless `knownHash2` is a digest. */
 void hash(RecordContent& content, Bytes knownHash2 = {}) noexcept;
 
-/** What the check of a record's MAC needs besides the hash of part 2. */
-struct UncheckedHead {
-  RecordHeader header;
-  Digest hash1;
-};
-static_assert(sizeof(UncheckedHead) == 96);
-
 class RingWriter {
  public:
   RingWriter(RemoteRegion remote, Layout layout, uint32_t ringId, const Mac& mac) noexcept
@@ -79,9 +72,6 @@ class RingReader {
   Next next(RecordHeader& header) noexcept;
   /** Copies the payload of that record to `to`, then verifies the tag over the copy. */
   bool readRecord(const RecordHeader& header, std::byte* to, Digest& hash1, Digest& hash2) noexcept;
-  /** Only copies the payload. The copy must not be used until `isAuthentic` has accepted its hash. */
-  UncheckedHead readUnchecked(const RecordHeader& header, std::byte* to) noexcept;
-  bool isAuthentic(const UncheckedHead& head, const Digest& hash2) const noexcept;
 
   /** True once an eighth of the ring was read since the last credit. */
   bool isCreditDue() const noexcept { return position_ - credited_ >= ringBytes_ / 8; }

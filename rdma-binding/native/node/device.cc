@@ -23,7 +23,6 @@ class Device final {
                                Class::method<&Device::link>("link"),
                                Class::method<&Device::writeRegister>("writeRegister"),
                                Class::method<&Device::pushRecord>("pushRecord"),
-                               Class::method<&Device::checkRecord>("checkRecord"),
                                Class::method<&Device::flush>("flush"),
                                Class::method<&Device::heartbeat>("heartbeat"),
                                Class::method<&Device::disconnect>("disconnect"),
@@ -42,7 +41,7 @@ class Device final {
   static std::unique_ptr<Device> create(Call& call, const std::string& providerName,
                                         Napi::Value events, Napi::Value inbox, Napi::Value onBurst,
                                         uint32_t trafficClass, int64_t ackTimeoutMs,
-                                        uint32_t pollUs, uint32_t defersChecks) {
+                                        uint32_t pollUs) {
     if (!Mac::available()) {
       raise(call.env(), {Code::system, "this runtime does not export OpenSSL's SHA-256"});
       return nullptr;
@@ -58,7 +57,6 @@ class Device final {
     const Burst burst({reinterpret_cast<Event*>(slots.data()), slots.size() / sizeof(Event)},
                       bytesOf(inbox));
     auto device = std::make_unique<Device>();
-    device->defersChecks_ = defersChecks != 0;
     device->self_ = Napi::Persistent(call.info.This());
     device->events_ = Napi::Persistent(events);
     device->inbox_ = Napi::Persistent(inbox);
@@ -154,7 +152,6 @@ class Device final {
     if (!keys) return false;
     connection->link = std::make_unique<Link>(*connection->endpoint, localRegions, remoteKeys,
                                               layout, std::move(keys));
-    if (defersChecks_) connection->link->deferChecks();
     return true;
   }
 
@@ -193,19 +190,6 @@ class Device final {
       }
     }
     return pushed;
-  }
-
-  bool checkRecord(int32_t id, std::span<const std::byte, sizeof(UncheckedHead)> headBytes,
-                   std::span<const std::byte, sizeof(Digest)> hashBytes) {
-    const Link* link = linkOf(id);
-    if (link == nullptr) return false;
-    UncheckedHead head;
-    Digest hash2;
-    std::memcpy(&head, headBytes.data(), sizeof head);
-    std::memcpy(&hash2, hashBytes.data(), sizeof hash2);
-    if (link->isAuthentic(head, hash2)) return true;
-    reactor_->find(id)->disconnectReason = DisconnectReason::macFailure;
-    return false;
   }
 
   void flush() { reactor_->flush(); }
@@ -274,7 +258,6 @@ class Device final {
   Napi::Reference<Napi::Value> events_;
   Napi::Reference<Napi::Value> inbox_;
   std::unique_ptr<Reactor> reactor_;
-  bool defersChecks_ = false;
 };
 
 }  // namespace

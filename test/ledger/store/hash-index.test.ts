@@ -4,7 +4,6 @@ import type { Folder } from '../../../base/io/disk.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { toUtf8 } from '../../../ledger/protobuf.ts';
 import { HashIndex } from '../../../ledger/store/hash-index.ts';
-import { indexOperations } from '../../../ledger/store/index-operations.ts';
 import { SeededRandom } from '../../simulation/seeded-random.ts';
 import { VirtualDisk } from '../../simulation/virtual-disk.ts';
 
@@ -109,38 +108,14 @@ t.test('hash index: blocks that are damaged, too, are reported and added later',
 });
 
 t.test(
-  'hash index: an earlier search of its fixed filters is completed with the later blocks',
-  async (t) => {
-    const subject = new Subject();
-    await subject.open();
-    const { index } = subject;
-    const later = Array.from({ length: 2_000 }, (_, number) => hashOf(`later ${number}`));
-    const ids = Buffer.concat([...envelopeIds, ...later, hashOf('absent')]);
-    const count = ids.length / 32;
-    const { height, filters } = index.fixedFilters();
-    const searched = { height, maybe: new Uint8Array(count) };
-    indexOperations.searchFilters(ids, searched.maybe, ...filters);
-    t.ok(height > 0);
-    t.equal(searched.maybe.indexOf(0), height, 'the filters cover the blocks below that height');
-    for (const id of later) index.add(id, 32);
-    await subject.untilWritten();
-    const maybe = new Uint8Array(count);
-    t.equal(index.mayHave(ids, count, maybe, searched), count - 1);
-    t.equal(maybe.at(-1), 0);
-    await index.close();
-  },
-);
-
-t.test(
   'hash index: runs are merged although a block is missing, and not trusted by the next start',
   async (t) => {
     const subject = new Subject();
     subject.lost.add(5);
     await subject.open();
     const { index } = subject;
-    const runsAtFirst = index.fixedFilters().filters.length;
     for (let turn = 0; turn < 1_000; turn++) await new Promise(setImmediate);
-    t.ok(index.fixedFilters().filters.length < runsAtFirst);
+    t.not((await subject.folder.list()).length, 0, 'a merged run was written');
     t.strictSame(await subject.notFound(), [5]);
     index.addRepaired(5, envelopeIds[5]!);
     t.strictSame(await subject.notFound(), []);

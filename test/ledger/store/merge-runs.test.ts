@@ -3,8 +3,6 @@ import t from 'tap';
 import { entryKey } from '../../../ledger/store/index-entry.ts';
 import { mergeRuns } from '../../../ledger/store/merge-runs.ts';
 import { entriesPerPage, MemoryRun, type Run } from '../../../ledger/store/run.ts';
-import { jobsOnThisThread } from '../../../ledger/store/store-jobs.ts';
-import { nativeJobs } from '../../../orderer/jobs/native-jobs.ts';
 import { SeededRandom } from '../../simulation/seeded-random.ts';
 import { VirtualDisk } from '../../simulation/virtual-disk.ts';
 
@@ -45,17 +43,15 @@ for (const [name, distribute] of Object.entries(distributions)) {
       return run;
     });
     const expected = BigUint64Array.from((await Promise.all(runs.map(entriesOf))).flat()).sort();
-    for (const jobs of [jobsOnThisThread, nativeJobs(2)]) {
-      const folder = new VirtualDisk({ random, scheduleCompletion: queueMicrotask }).mount();
-      pagesRead = 0;
-      const merged = (await mergeRuns(folder, runs, new AbortController().signal, jobs))!;
-      const entries = await entriesOf(merged);
-      t.ok(entries.length === expected.length && entries.every((each, i) => each === expected[i]));
-      t.ok(pagesRead <= (3 * expected.length) / entriesPerPage, `${pagesRead} pages were read`);
-      const keys = blocks.flatMap((ids) =>
-        Array.from({ length: ids.length / idBytes }, (_, row) => entryKey(ids, idBytes * row)),
-      );
-      t.ok(keys.every(({ high, low }) => merged.filter.has(high, low)));
-    }
+    const folder = new VirtualDisk({ random, scheduleCompletion: queueMicrotask }).mount();
+    pagesRead = 0;
+    const merged = (await mergeRuns(folder, runs, new AbortController().signal))!;
+    const entries = await entriesOf(merged);
+    t.ok(entries.length === expected.length && entries.every((each, i) => each === expected[i]));
+    t.ok(pagesRead <= (3 * expected.length) / entriesPerPage, `${pagesRead} pages were read`);
+    const keys = blocks.flatMap((ids) =>
+      Array.from({ length: ids.length / idBytes }, (_, row) => entryKey(ids, idBytes * row)),
+    );
+    t.ok(keys.every(({ high, low }) => merged.filter.has(high, low)));
   });
 }
