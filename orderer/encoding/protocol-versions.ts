@@ -1,7 +1,7 @@
 /**
  * Versions of the protocol between orderers. Each orderer announces the versions that it knows,
  * and every pair speaks the newest one that both know. So orderers are upgraded one by one, while
- * the others order transactions. `docs/compatibility.md` explains how to add a message.
+ * the others order transactions.
  *
  *     1  commit abe81dc, which does not announce its version
  *     2  announces it in the handshake (`transport/handshake.ts`)
@@ -13,6 +13,16 @@
  *     8  may send a batch before it has signed it (`payload/origin-signature.ts`)
  *     9  supports the channel setting `strictBlocks`, signs every batch, answers echoes (`replica/round-timer.ts`),
  *        and tells its read index (`deliver/read-index.ts`)
+ *
+ * An orderer treats unknown bytes as an attack, so a change of the protocol follows three rules.
+ * `test/cluster/upgrade.test.ts` upgrades a running network to a made-up version that follows them.
+ *
+ * - The layout of a message never changes. A new message, or an old one with another field, gets a
+ *   new kind in `consensus/pbft/wire/codec.ts`.
+ * - A new kind is sent only to peers that support it. Raise `newestProtocol`, add a line above, and
+ *   compare with `transport.peerInfo(peer).protocol` before sending.
+ * - What all orderers must compute alike does not depend on the version of a peer. A change of it
+ *   begins with a channel setting, which is listed in `versionGates`.
  */
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
