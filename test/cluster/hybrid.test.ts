@@ -1,4 +1,4 @@
-/** Three orderers and their counters under load: each failure of `docs/fault-models.md`, and its recovery. */
+/** Three orderers and their counters under load: each failure of `docs/backup.md`, and its recovery. */
 import { copyFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';

@@ -33,7 +33,7 @@ async function installGateway(t: Test, site: Site): Promise<void> {
 }
 
 t.test('manual: the steps without systemd and TLS work as pasted', { skip }, async (t) => {
-  const pages = ['docs/operations.md', 'docs/coordination-deployment.md'];
+  const pages = ['docs/operations.md', 'docs/backup.md', 'docs/coordination-deployment.md'];
   const site = await Site.create(t, { pages, checkouts });
   await site.pasteOn(site.administrator, 2, 'Install', 1);
   await site.paste('Without systemd', 1);

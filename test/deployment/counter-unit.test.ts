@@ -1,4 +1,4 @@
-/** Installs a counter by the steps of docs/counter.md, and runs the command of its unit as another user. */
+/** Installs a counter by the steps of docs/fault-models.md, and runs the command of its unit as another user. */
 import { chmodSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -35,7 +35,7 @@ t.test(
     const members = await Promise.all(
       [1, 2, 3].map((id) => createCounter(join(home, `counter${id}`), { isMovable: true })),
     );
-    const [pack, install] = readProjectFile('docs/counter.md').match(/(?<=```sh\n)[^`]+/g)!;
+    const [pack, install] = readProjectFile('docs/fault-models.md').match(/(?<=```sh\n)[^`]+/g)!;
     mkdirSync(join(folder, 'etc/systemd/system'), { recursive: true });
     const steps = `${pack}${install}`
       .replace(/\/(etc|var\/lib)\//g, `${folder}$&`)

@@ -1,6 +1,6 @@
 /**
  * Restores orderers from snapshots of their disks, taken at different moments while they ran, as
- * `docs/operations.md` says.
+ * `docs/backup.md` says.
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';

@@ -53,7 +53,7 @@ export function assessOrdering(
   if (failed.has('history')) {
     return stopped(
       `Orderer ${self} has certified another chain than the others, because old copies of folders were started.`,
-      'Decide which chain counts, and replace the orderers that have the other one: see "Two chains" in `docs/operations.md`.',
+      'Decide which chain counts, and replace the orderers that have the other one: see "Two chains" in `docs/backup.md`.',
       voting >= quorum,
     );
   }
