@@ -9,12 +9,12 @@ import { channelMetrics, workerMetrics } from '../orderer/host/operations/host-m
 import { closeHttpServer } from '../orderer/host/operations/management-server.ts';
 import { MetricRegistry } from '../orderer/host/operations/metric-registry.ts';
 import type { RunningOrderer } from '../orderer/host/process.ts';
-import { createRestWorkers } from '../orderer/host/workers/rest-workers.ts';
 import type { Log } from '../orderer/observability/log.ts';
 import { type HostSettings, isLoopback } from '../orderer/settings/host-settings.ts';
 import type { Channel, Registrar } from './channels/channel.ts';
 import { submitConfigUpdate } from './channels/config-update.ts';
 import type { FabricRegistrar, RegistrarOptions } from './channels/registrar.ts';
+import { GrpcServer } from './grpc/server.ts';
 import { fabricMetrics } from './operations/channel-metrics.ts';
 import type { LogLevels } from './operations/log-levels.ts';
 import { addCollectionCount, addVersionMetric } from './operations/process-metrics.ts';
@@ -26,7 +26,6 @@ import type { OrdererSettings } from './settings/orderer-settings.ts';
 import type { Address } from './settings/settings-file.ts';
 import { spellKey } from './settings/verbatim-settings.ts';
 import { openCredentials } from './tls/credentials.ts';
-import { type GrpcService, openGrpcService } from './workers/grpc-service.ts';
 
 /** The channels of this orderer, and the port that they share with the clients. */
 export type OrdererChannels = Registrar &
@@ -142,14 +141,15 @@ async function open(
   closers.push(() => registrar.close());
   metrics.add(() => fabricMetrics(registrar.channels));
   metrics.add(() => channelMetrics(registrar.joined));
+  // The main thread serves all connections. Monitoring that reads these metrics still finds them.
+  metrics.add(() => workerMetrics({ connectionCounts: [], failures: 0 }));
   if (settings.statsd !== undefined) {
     closers.push(addCollectionCount(metrics));
     closers.push(startStatsd(metrics, settings.statsd, logs('orderer.operations')));
   }
 
-  const openGrpc = (name: 'general' | 'cluster', serverMetrics: MetricRegistry): GrpcService => {
-    const server = openGrpcService({
-      workers: name === 'general' ? settings.host.workers : 0,
+  const openGrpc = (name: 'general' | 'cluster', serverMetrics: MetricRegistry): GrpcServer => {
+    const server = new GrpcServer({
       registrar,
       identity,
       crypto,
@@ -162,14 +162,6 @@ async function open(
     return server;
   };
   const grpc = openGrpc('general', metrics);
-  const workerSets: Pick<GrpcService, 'workers' | 'started'>[] = [grpc];
-  // One source for all sets, because the registry does not add up gauges.
-  metrics.add(() =>
-    workerMetrics({
-      connectionCounts: workerSets.flatMap(({ workers }) => workers.connectionCounts),
-      failures: workerSets.reduce((sum, { workers }) => sum + workers.failures, 0),
-    }),
-  );
   // The metrics count the calls of clients, and not those at a port for other orderers.
   const clusterGrpc = credentials.filesOf('cluster')
     ? openGrpc('cluster', new MetricRegistry())
@@ -202,19 +194,9 @@ async function open(
     const { listen: address } = settings.rest;
     const restLog = logs('orderer.rest');
     const getTls = credentials.ofHttpServer('rest', restLog);
-    const names = [address.host];
-    const { workers, distribute } = createRestWorkers(registrar.port, names, {
-      count: settings.host.workers,
-      program: new URL('./workers/rest-worker-main.js', import.meta.url),
-      host,
-      getTls: credentials.filesOf('rest'),
-      onChannelChange: (listener) => closers.push(registrar.onChange(listener)),
-      log: restLog,
-    });
-    const rest = buildApiServer(registrar.port, names, { host, getTls, distribute, log: restLog });
+    const rest = buildApiServer(registrar.port, [address.host], { host, getTls, log: restLog });
     // fastify ends the streams and waits, but closes only a server that it has made listen.
-    closers.push(() => workers.close(() => rest.close().then(() => closeHttpServer(rest.server))));
-    workerSets.push({ workers, started: workers.start() });
+    closers.push(() => rest.close().then(() => closeHttpServer(rest.server)));
     await rest.ready();
     restAddress = await listenAt(rest.server, address, 'Verbatim.ListenAddress');
     if (getTls === undefined && host.clients !== undefined && !isLoopback(address.host)) {
@@ -222,9 +204,8 @@ async function open(
       log({ level: 'warn', message: 'the API is not encrypted', why });
     }
   }
-  host.expectWorkers(Promise.all(workerSets.map(({ started }) => started)).then(() => {}));
 
-  const openPort = (address: Address, key: string, server: GrpcService): Promise<AddressInfo> => {
+  const openPort = (address: Address, key: string, server: GrpcServer): Promise<AddressInfo> => {
     const port = registrar.createPort(
       (socket) => server.accept(socket),
       general.connectionTimeoutMs,

@@ -121,7 +121,6 @@ const layers: Readonly<Record<string, Rule>> = {
 
   fabric: { imports: forFabric },
   'fabric/participation/': { imports: forFabric },
-  'fabric/workers/': { imports: [...forFabric, 'lru-cache'] },
   'fabric/grpc/': { imports: [...forFabric, '@grpc/grpc-js', 'lru-cache', 'p-limit'] },
   'fabric/grpc/http2/': { imports: ['base/limits/', 'node:'] },
   'fabric/operations/': { imports: forFabric },

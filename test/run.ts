@@ -107,7 +107,6 @@ const longTests = [
   'fabric/network/orderer-checks',
   'fabric/renewed-key',
   'fabric/rest/rest-server',
-  'fabric/workers',
   'fuzz/fuzz',
   'ledger/audit',
   'ledger/fabric/properties',

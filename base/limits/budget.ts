@@ -39,8 +39,8 @@ export function divideMachine({
   // Half of the cores is left to the main thread, to signatures and to the disk.
   const channelThreads = Math.min(8, Math.ceil(cores / 2), threadsOfKind);
   return {
-    // Channel, signatures, disk and V8 have threads anyway, so workers need further cores. Fabric's
-    // orderer may have them twice: for gRPC, and for REST.
+    // Channel, signatures, disk and V8 have threads anyway, so workers need further cores. A worker
+    // counts as two threads, because it also holds requests and responses.
     workers: cores < 8 ? 0 : Math.floor(Math.min(4, cores / 4, threadsOfKind / 2)),
     channelThreads,
     verifierThreads: Math.min(16, cores, threadsOfKind),

@@ -4,9 +4,6 @@
  * registry (`orderer/host/operations/`) without loading the library.
  */
 
-/** Values in the sample of a histogram. */
-export const sampleSizeMax = 100;
-
 export type Labels = Readonly<Record<string, string | number>>;
 
 export type MetricValue = {
@@ -64,23 +61,12 @@ export function sumMetrics(metrics: readonly Metric[]): Metric[] {
       const key = JSON.stringify([value.metricName, value.labels]);
       const known = entry.series.get(key);
       // Two sources of one gauge report the same thing, such as the expiry of one file.
-      entry.series.set(
-        key,
-        known && metric.type !== 'gauge' ? addValues(known, value) : { ...value },
-      );
+      const before = metric.type === 'gauge' ? 0 : (known?.value ?? 0);
+      entry.series.set(key, { ...value, value: before + value.value });
     }
   }
   return [...byName.values()].map(({ metric, series }) => ({
     ...metric,
     values: [...series.values()],
   }));
-}
-
-function addValues(a: MetricValue, b: MetricValue): MetricValue {
-  const sum = { ...a, ...b, value: a.value + b.value };
-  if (a.sample === undefined || b.sample === undefined) return sum;
-  const count = a.sample.values.length / a.sample.rate + b.sample.values.length / b.sample.rate;
-  let values = [...a.sample.values, ...b.sample.values];
-  if (values.length > sampleSizeMax) values = values.filter((_, index) => index % 2 === 0);
-  return { ...sum, sample: { values, rate: values.length / count || 1 } };
 }

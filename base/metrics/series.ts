@@ -3,13 +3,15 @@
  * label, and an update changes only numbers, in 10 ns. prom-client's own classes build a key from the
  * labels in each update, which was measured at 600 ns, and gRPC makes five updates for a transaction.
  */
-import { type Labels, type MetricValue, sampleSizeMax } from './metric.ts';
+import type { Labels, MetricValue } from './metric.ts';
 
 /**
  * Series of one metric. Label values can come from clients: all beyond this number share the series
  * whose labels are `other`.
  */
 const seriesMax = 1_000;
+/** Values in the sample of a histogram. */
+const sampleSizeMax = 100;
 /** In seconds, the default of Prometheus clients. */
 const defaultBounds: readonly number[] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 

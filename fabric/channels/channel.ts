@@ -99,19 +99,6 @@ export interface Channel {
   onHeight(listener: (height: number) => void): () => void;
 }
 
-/** What Broadcast and Deliver read of a channel. A worker has a copy of it. */
-export type ChannelView = Pick<
-  Channel,
-  'name' | 'relation' | 'status' | 'height' | 'config' | 'blocks' | 'confirmedHeight' | 'onHeight'
-> & {
-  readonly consenters: Pick<ConsenterStatus, 'hasLostLeader'>;
-};
-
-export interface RegistrarView extends Pick<Registrar, 'onChange'> {
-  readonly channels: readonly ChannelView[];
-  find(name: ChannelId): ChannelView | undefined;
-}
-
 export function isRaft({ config }: Pick<Channel, 'config'>): boolean {
   return config.consensus.type === 'etcdraft';
 }
@@ -120,7 +107,7 @@ export function isRaft({ config }: Pick<Channel, 'config'>): boolean {
  * True if a Raft channel is without a leader here. Its clients and peers use one orderer at a time,
  * and turn to the next only after an error. Those of BFT channels use all at once.
  */
-export function isLeaderless(channel: ChannelView): boolean {
+export function isLeaderless(channel: Channel): boolean {
   return channel.consenters.hasLostLeader && isRaft(channel);
 }
 
@@ -137,6 +124,6 @@ export interface Registrar {
 }
 
 /** True if Broadcast and Deliver serve the channel. For clients, the others do not exist. */
-export function isServed({ relation, status }: ChannelView): boolean {
+export function isServed({ relation, status }: Channel): boolean {
   return relation === 'consenter' && status !== 'onboarding';
 }

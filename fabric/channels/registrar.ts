@@ -3,7 +3,7 @@
 import type { Server, Socket } from 'node:net';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { ParticipationError } from '../../api/port.ts';
+import { ParticipationError, type Port } from '../../api/port.ts';
 import { version } from '../../base/version.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
@@ -13,7 +13,6 @@ import { findJoinHazard } from '../../ledger/updates/proposed-update.ts';
 import { deleteChannelFolder } from '../../orderer/host/channels/channel-folders.ts';
 import { ChannelRegistry } from '../../orderer/host/channels/channel-registry.ts';
 import { ChannelThreads } from '../../orderer/host/channels/channel-threads.ts';
-import type { HostPort } from '../../orderer/host/workers/host-calls.ts';
 import { describeError } from '../../orderer/observability/log-output.ts';
 import type { HostSettings } from '../../orderer/settings/host-settings.ts';
 import type { SharedPorts } from '../../orderer/transport/shared-port.ts';
@@ -75,7 +74,7 @@ export class FabricRegistrar implements Registrar {
   /** The last write of the kept keys; undefined if their file is unreadable, and must not be replaced. */
   #keeping: Promise<void> | undefined;
   /** For the REST interface. */
-  readonly port: HostPort;
+  readonly port: Port;
 
   /** `kept`: the credentials of earlier runs. */
   constructor(options: RegistrarOptions, kept: readonly Credentials[] | undefined) {

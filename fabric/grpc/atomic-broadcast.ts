@@ -9,6 +9,8 @@ import { type DeliverDependencies, serveDeliver } from './deliver.ts';
 import { createDeliverMetrics } from './deliver-metrics.ts';
 import type { Call, CallHandler } from './http2/call.ts';
 import type { GrpcLimits, GrpcServerOptions } from './options.ts';
+import { RateLimiter } from './rate-limiter.ts';
+import { RecentEnvelopes } from './recent-envelopes.ts';
 import type { SubmissionDependencies } from './submission.ts';
 import { UnreadBlocks } from './unread-blocks.ts';
 
@@ -16,12 +18,22 @@ export class AtomicBroadcast {
   readonly #submission: SubmissionDependencies;
   readonly #delivery: DeliverDependencies;
   readonly #isTlsMutual: boolean;
+  /** Limit the envelopes per second of each TLS client certificate, and of each authority's clients. */
+  readonly #clients: RateLimiter;
+  readonly #organisations: RateLimiter;
 
   constructor(options: GrpcServerOptions & { readonly limits: GrpcLimits }) {
     const { registrar, settings, metrics, getTls, log, limits, now = Date.now } = options;
     this.#isTlsMutual = getTls?.().clientAuthRequired === true;
+    const { rate, inactivityTimeoutMs } = settings.throttling;
+    this.#clients = new RateLimiter(rate, inactivityTimeoutMs, now);
+    this.#organisations = new RateLimiter(rate, inactivityTimeoutMs, now);
     const common = { ...options, ...settings, now };
-    this.#submission = { ...common, metrics: createBroadcastMetrics(metrics) };
+    this.#submission = {
+      ...common,
+      metrics: createBroadcastMetrics(metrics),
+      recent: new RecentEnvelopes(),
+    };
     this.#delivery = {
       ...common,
       feeds: new BlockFeeds(registrar, limits.cachedBytesMax),
@@ -47,9 +59,10 @@ export class AtomicBroadcast {
     const certificate = this.#submission.throttling.rate > 0 && clientCertificate(call.port.socket);
     if (!certificate) return undefined;
     const organisation = JSON.stringify(certificate.issuer);
-    const { ordering } = this.#submission;
-    return (isCancelled) =>
-      ordering.waitForRate(certificate.fingerprint256, organisation, isCancelled);
+    return async (isCancelled) => {
+      await this.#clients.wait(certificate.fingerprint256, isCancelled);
+      await this.#organisations.wait(organisation, isCancelled);
+    };
   }
 
   serveDeliver(call: Call): CallHandler {
@@ -60,9 +73,11 @@ export class AtomicBroadcast {
     return serveDeliver(this.#delivery, call, certificate);
   }
 
-  /** Ends all Deliver calls. */
+  /** Ends all Deliver calls, and the waits for the rate limit. */
   close(): void {
     this.#delivery.feeds.close();
+    this.#clients.close();
+    this.#organisations.close();
   }
 }
 

@@ -7,7 +7,7 @@ import pLimit from 'p-limit';
 import { headerTypes } from '../../ledger/envelope.ts';
 import { FieldReader, getBytes, messageField } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
-import type { ChannelView } from '../channels/channel.ts';
+import type { Channel } from '../channels/channel.ts';
 import { readHeaders } from '../channels/envelope-headers.ts';
 import { encodeDeliverBlock } from './responses.ts';
 
@@ -56,7 +56,7 @@ function isConfigBlock(block: Uint8Array): boolean {
 export type ResponseCache = LRUCache<`${number}/${number}`, BlockResponse>;
 
 export class BlockFeed {
-  readonly channel: ChannelView;
+  readonly channel: Channel;
   /** True after the channel was removed. */
   isClosed = false;
   /** Called at the next block, or change of the channel. The callback removes itself. */
@@ -67,7 +67,7 @@ export class BlockFeed {
   readonly #reads = new Map<number, Promise<readonly BlockResponse[]>>();
   readonly #limit = pLimit(readsMax);
 
-  constructor(channel: ChannelView, cache: ResponseCache, id: number) {
+  constructor(channel: Channel, cache: ResponseCache, id: number) {
     this.channel = channel;
     this.#cache = cache;
     this.#id = id;

@@ -1,18 +1,17 @@
 /** The feeds of all channels that are served, and the cache that they share. */
 import { LRUCache } from 'lru-cache';
-import type { ChannelView, RegistrarView } from '../channels/channel.ts';
-import { isServed } from '../channels/channel.ts';
+import { type Channel, isServed, type Registrar } from '../channels/channel.ts';
 import { BlockFeed, type ResponseCache } from './block-feed.ts';
 
 export class BlockFeeds {
-  readonly #registrar: RegistrarView;
-  readonly #feeds = new Map<ChannelView, BlockFeed>();
+  readonly #registrar: Registrar;
+  readonly #feeds = new Map<Channel, BlockFeed>();
   readonly #unsubscribe: () => void;
   readonly #cache: ResponseCache;
   /** A name would not do as an ID: a channel that is joined again can have other blocks. */
   #nextId = 0;
 
-  constructor(registrar: RegistrarView, cachedBytesMax: number) {
+  constructor(registrar: Registrar, cachedBytesMax: number) {
     this.#registrar = registrar;
     this.#cache = new LRUCache({
       maxSize: cachedBytesMax,

@@ -1,9 +1,10 @@
 /** What the gRPC server is given: settings, limits and dependencies. */
 import { budget } from '../../base/limits/budget.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import type { Log } from '../../orderer/observability/log.ts';
-import type { OnOrderResult, RegistrarView } from '../channels/channel.ts';
-import type { SubmissionResult } from '../channels/envelope-filters.ts';
+import type { Registrar } from '../channels/channel.ts';
+import type { LocalIdentity } from '../settings/local-msp.ts';
 import type { OrdererSettings } from '../settings/orderer-settings.ts';
 import type { TlsFiles } from '../settings/tls-files.ts';
 import type { CallCounts } from './http2/call-limit.ts';
@@ -42,24 +43,11 @@ export const defaultLimits: GrpcLimits = {
   firstEnvelopeMs: 360_000,
 };
 
-/** Implemented by `ordering.ts`, and by a proxy of that in each worker. Envelopes are copied during the call. */
-export interface Ordering {
-  /** Resolves when the client may have its next envelope processed; perhaps never if it is cancelled. */
-  waitForRate(client: string, organisation: string, isCancelled: () => boolean): Promise<void>;
-  /** As `Channel.orderForClient`, except for duplicates that the client should see accepted. `nonce`: its `keyOf`. */
-  order(
-    channel: string,
-    envelope: Uint8Array,
-    nonce: number,
-    connection: object,
-    onResult: OnOrderResult,
-  ): void;
-  updateConfig(channel: string, envelope: Uint8Array): Promise<SubmissionResult>;
-}
-
 export type GrpcServerOptions = {
-  readonly registrar: RegistrarView;
-  readonly ordering: Ordering;
+  readonly registrar: Registrar;
+  /** Signs configs. */
+  readonly identity: LocalIdentity;
+  readonly crypto: Crypto;
   /** Returns the same object until the files change. Undefined: without TLS. */
   readonly getTls: (() => TlsFiles) | undefined;
   readonly settings: GrpcSettings;

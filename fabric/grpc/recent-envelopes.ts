@@ -72,7 +72,7 @@ export class RecentEnvelopes {
   }
 }
 
-/** A hash from 1 to 2^52, which is the same in all threads. */
+/** A hash from 1 to 2^52. */
 export function keyOf(nonce: Uint8Array): number {
   let [low, high] = [1, 1];
   for (let at = Math.min(nonce.length, nonceBytesMax) - 1; at >= 0; at--) {

@@ -17,7 +17,7 @@ import { defaultLimits, type GrpcLimits, type GrpcServerOptions } from './option
 import { countConnections, countedMethods } from './service-metrics.ts';
 
 /** Besides its largest message, a call can hold those that wait behind it. */
-export const heldBytesExtra = 16 << 20;
+const heldBytesExtra = 16 << 20;
 /** Time for responses that are under way when the server closes. */
 const closeTimeoutMs = 500;
 /** Finds lost connections long before a ping of gRPC does. */
@@ -87,11 +87,8 @@ export class GrpcServer {
     this.#unwatchRoots = registrar.onChange(updateRoots);
   }
 
-  /**
-   * Serves a connection of a port. Bytes that were read from it must be unshifted. `distribute` may give it
-   * to a worker instead; it counts towards the limit of this server nevertheless.
-   */
-  accept(socket: Socket, distribute?: (serve: (socket: Socket) => void) => void): void {
+  /** Serves a connection of a port. Bytes that were read from it must be unshifted. */
+  accept(socket: Socket): void {
     if (this.#isClosed) socket.destroy();
     if (socket.destroyed) return;
     this.#limitConnections(socket);
@@ -101,8 +98,7 @@ export class GrpcServer {
     this.#sockets.add(socket);
     socket.once('close', () => this.#sockets.delete(socket));
     socket.on('error', () => socket.destroy());
-    if (distribute === undefined) this.#serve(socket);
-    else distribute(this.#serve);
+    this.#serve(socket);
   }
 
   /** Refuses new connections, lets pending responses be sent, and closes all connections. */

@@ -5,7 +5,14 @@
 
 import { attempt } from '../../base/attempt.ts';
 import { headerTypes } from '../../ledger/envelope.ts';
-import { type ChannelView, isLeaderless, isServed } from '../channels/channel.ts';
+import {
+  type Channel,
+  isLeaderless,
+  isRaft,
+  isServed,
+  type OnOrderResult,
+} from '../channels/channel.ts';
+import { submitConfigUpdate } from '../channels/config-update.ts';
 import {
   checkEnvelope,
   checkWriter,
@@ -30,12 +37,13 @@ import {
 import type { BroadcastMetrics } from './broadcast-metrics.ts';
 import type { CallPort } from './http2/call.ts';
 import type { ServiceOptions } from './options.ts';
-import { keyOf } from './recent-envelopes.ts';
+import { keyOf, type RecentEnvelopes } from './recent-envelopes.ts';
 import { malformedMessage } from './responses.ts';
 import { type SignerDetails, signerDetails } from './signer-details.ts';
 
 export type SubmissionDependencies = ServiceOptions & {
   readonly metrics: BroadcastMetrics;
+  readonly recent: RecentEnvelopes;
 };
 
 /** `signer`: for the log, if the signer may not write. */
@@ -141,7 +149,7 @@ function reportError({ log }: SubmissionDependencies, { message, stack }: Error)
 
 function submitToChannel(
   dependencies: SubmissionDependencies,
-  channel: ChannelView,
+  channel: Channel,
   submission: Submission,
 ): Result {
   const { type } = submission.headers;
@@ -150,8 +158,9 @@ function submitToChannel(
   if (type === headerTypes.ordererTransaction)
     return badRequest('message is of type that is no longer supported');
   if (type !== headerTypes.configUpdate) return order(dependencies, channel, submission);
-  void dependencies.ordering
-    .updateConfig(channel.name, submission.bytes)
+  const { identity, crypto, hasExpirationChecks, log, now } = dependencies;
+  const filters = { crypto, hasExpirationChecks, log, nowMs: now() };
+  void submitConfigUpdate(channel, submission.bytes, identity, filters)
     .catch((error) => reportError(dependencies, error))
     .then(submission.onResult);
   return undefined;
@@ -159,10 +168,10 @@ function submitToChannel(
 
 function order(
   dependencies: SubmissionDependencies,
-  channel: ChannelView,
+  channel: Channel,
   { bytes, envelope, headers, client, onResult }: Submission,
 ): Result {
-  const { hasExpirationChecks, ordering, now } = dependencies;
+  const { hasExpirationChecks, recent, now } = dependencies;
   const { config } = channel;
   if (isInMaintenance(config))
     return { status: 503, info: 'normal transactions are rejected: maintenance mode' };
@@ -182,7 +191,7 @@ function order(
   }
   if (isLeaderless(channel)) return checkWriter(config, envelope, creator) ?? noLeader;
   const canonical = canonicalBytes(envelope, bytes);
-  ordering.order(channel.name, canonical, keyOf(headers.nonce), client, (result) => {
+  passToChannel(recent, channel, canonical, headers.nonce, client, (result) => {
     // The policy is evaluated again for the reason. A new config may have another result.
     const denial =
       result.kind === 'unauthorised'
@@ -191,4 +200,27 @@ function order(
     onResult(denial ?? toSubmissionResult(result));
   });
   return undefined;
+}
+
+/**
+ * Reports a duplicate as accepted if the client has not sent it to this orderer before: it has sent the
+ * envelope to all orderers, and another one was faster.
+ */
+function passToChannel(
+  recent: RecentEnvelopes,
+  channel: Channel,
+  envelope: Uint8Array,
+  nonce: Uint8Array,
+  client: CallPort,
+  onResult: OnOrderResult,
+): void {
+  // In Raft channels, a Gateway sends to one orderer only, and takes no other status than 200 for success.
+  const isToOne = isRaft(channel);
+  const key = keyOf(nonce);
+  const isNew = !isToOne && recent.add(key, channel.consenters.leaderChanges);
+  channel.orderForClient(envelope, isToOne ? undefined : client, (result) => {
+    const isDuplicate = result.kind === 'pending' || result.kind === 'ordered';
+    if (isNew && !isDuplicate && result.kind !== 'accepted') recent.remove(key);
+    onResult(isDuplicate && (isNew || isToOne) ? { kind: 'accepted' } : result);
+  });
 }

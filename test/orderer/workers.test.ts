@@ -16,7 +16,7 @@ import { ordererHome } from '../../cli/network/home.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
 import { openOrderer } from '../../orderer/host/rest/orderer.ts';
-import { ApiWorker } from '../../orderer/host/workers/api-worker.ts';
+import { ApiWorker, type ApiWorkerOptions } from '../../orderer/host/workers/api-worker.ts';
 import { ApiWorkers, ownConnectionsMax } from '../../orderer/host/workers/api-workers.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import { loadConfig } from '../../orderer/settings/config.ts';
@@ -92,19 +92,22 @@ async function prepareHang(t: Test, client: Client): Promise<() => Promise<void>
   return () => new Promise((resolve) => (onHanging = resolve));
 }
 
+/** The options of a worker that runs this program, and asks the main thread nothing. */
+const runningInstead = (program: string, setup = {}) =>
+  ({
+    program: new URL(`data:text/javascript,${encodeURIComponent(program)}`),
+    setup,
+    port: {},
+    log: () => {},
+  }) as unknown as ApiWorkerOptions;
+
 t.test('workers: the time limit of a silent one begins when it has started', async (t) => {
   const intervals = t.capture(globalThis, 'setInterval');
   const isLoaded = new Int32Array(new SharedArrayBuffer(4));
   const program = `import { parentPort, workerData } from 'node:worker_threads';
     Atomics.wait(workerData.setup.isLoaded, 0, 0);
     parentPort.on('message', () => {}).postMessage({ kind: 'started' });`;
-  const worker = new ApiWorker({
-    name: 'REST',
-    program: new URL(`data:text/javascript,${encodeURIComponent(program)}`),
-    setup: { isLoaded },
-    createBlockingCalls: () => ({}),
-    log: () => {},
-  });
+  const worker = new ApiWorker(runningInstead(program, { isLoaded }));
   const check = intervals()[0]!.args[0] as () => void;
   for (let second = 0; second < 100; second++) check();
   Atomics.store(isLoaded, 0, 1);
@@ -116,13 +119,7 @@ t.test('workers: the time limit of a silent one begins when it has started', asy
 });
 
 t.test('workers: no connection waits for one that is starting', async (t) => {
-  const workers = new ApiWorkers(1, {
-    name: 'REST',
-    program: new URL('data:text/javascript,setInterval(() => {}, 1000)'),
-    setup: {},
-    createBlockingCalls: () => ({}),
-    log: () => {},
-  });
+  const workers = new ApiWorkers(1, runningInstead('setInterval(() => {}, 1000)'));
   const server = createServer({ pauseOnConnect: true }).listen(0, '127.0.0.1');
   t.teardown(() => workers.close(async () => void server.close()));
   await once(server, 'listening');

@@ -1,15 +1,22 @@
 /** Opens the two ports of a REST orderer: its API, and its operations port. */
+
+import { shareOfLimits } from '../../../api/http/limits.ts';
 import { passesAll } from '../../../api/port.ts';
 import type { Log } from '../../observability/log.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
 import { isLoopback } from '../../settings/host-settings.ts';
-import { type ApiServerOptions, browserHosts, buildApiServer } from '../api-server.ts';
+import {
+  type ApiServerOptions,
+  browserHosts,
+  buildApiServer,
+  withHostStatus,
+} from '../api-server.ts';
 import { listen } from '../listen.ts';
 import { workerMetrics } from '../operations/host-metrics.ts';
 import { closeHttpServer } from '../operations/management-server.ts';
 import { metricsRoute } from '../operations/operations-server.ts';
+import { ApiWorkers } from '../workers/api-workers.ts';
 import type { HostPort } from '../workers/host-calls.ts';
-import { createRestWorkers } from '../workers/rest-workers.ts';
 
 /** `url` is the base URL of the REST API. */
 export async function openApiServers(
@@ -20,12 +27,18 @@ export async function openApiServers(
   const { host, getTls, log } = options;
   const names = ownHostNames(config);
   const browsers = browserHosts(names, host);
-  const { workers, distribute } = createRestWorkers(port, names, {
+  const workers = new ApiWorkers(config.workers, {
     ...options,
-    count: config.workers,
-    program: new URL('../workers/worker-main.js', import.meta.url),
-    clientKeyFile: config.api.signForClients ? config.key : undefined,
+    port: withHostStatus(port, host),
+    setup: {
+      defaultChannel: port.defaultChannel,
+      clientKeyFile: config.api.signForClients ? config.key : undefined,
+      browsers,
+      limits: shareOfLimits(config.workers),
+      accessCounts: host.access.counts,
+    },
   });
+  const distribute = config.workers > 0 ? workers.distribute : undefined;
   host.metrics.add(() => workerMetrics(workers));
   const server = buildApiServer(port, names, { ...options, distribute });
   const plainUrl = await server.listen({ ...config.api.listen });

@@ -11,20 +11,16 @@ import { descriptorOf, duplicateDescriptor } from '../../../rdma-binding/sockets
 import type { Log } from '../../observability/log.ts';
 import { describeError } from '../../observability/log-output.ts';
 import { withAllCores } from '../../runtime/cores.ts';
-import { Answerer, type ThreadCalls } from '../channels/thread-calls.ts';
-import { type Functions, serveBlockingCalls } from './blocking-calls.ts';
-import type { FromWorker, ToWorker, WorkerData } from './worker-messages.ts';
+import { Answerer } from '../channels/thread-calls.ts';
+import { serveBlockingCalls } from './blocking-calls.ts';
+import { createBlockingHostCalls, createParticipationCalls, type HostParts } from './host-calls.ts';
+import type { FromWorker, ToWorker, WorkerData, WorkerSetup } from './worker-messages.ts';
 
-export type ApiWorkerOptions = {
-  /** Of the interface, for the log. */
-  readonly name: 'REST' | 'gRPC';
-  /** A module that uses `worker-thread.ts`, and the plain data that it gets. */
-  readonly program: URL;
-  readonly setup: object;
-  /** What a worker can ask of the main thread. This function is called for each worker. */
-  readonly createBlockingCalls: () => Functions;
-  readonly calls?: ThreadCalls;
+export type ApiWorkerOptions = HostParts & {
+  readonly setup: WorkerSetup;
   readonly log: Log;
+  /** Tests replace `worker-main.ts`. */
+  readonly program?: URL;
 };
 
 /**
@@ -59,14 +55,14 @@ export class ApiWorker {
   #failure: string | undefined;
 
   constructor(options: ApiWorkerOptions) {
-    const { program, setup, calls = {} } = options;
-    const blockingLine = serveBlockingCalls(options.createBlockingCalls());
-    const workerData: WorkerData<object> = { setup, blockingLine, taken: this.#taken };
+    const { program = new URL('./worker-main.js', import.meta.url), setup, port } = options;
+    const blockingLine = serveBlockingCalls(createBlockingHostCalls(options));
+    const workerData: WorkerData = { setup, blockingLine, taken: this.#taken };
     this.#log = options.log;
     this.#thread = withAllCores(
       () => new Worker(program, { workerData, transferList: [blockingLine.port] }),
     );
-    this.#answerer = new Answerer(this.#thread, calls);
+    this.#answerer = new Answerer(this.#thread, createParticipationCalls(port));
     this.#thread.on('message', (message) => this.#onMessage(message));
     this.#thread.on('error', (error) => this.end(describeError(error)));
     const timer = setInterval(() => this.#check(), 1_000);
@@ -90,11 +86,11 @@ export class ApiWorker {
   }
 
   /** `serveHere` is called if the worker ends before it takes the socket. Throws without a descriptor. */
-  add(socket: Socket, serveHere: () => void, received?: Uint8Array): void {
+  add(socket: Socket, serveHere: () => void): void {
     const descriptor = duplicateDescriptor(descriptorOf(socket));
     const number = this.#nextNumber++;
     this.#connections.set(number, { socket, descriptor, serveHere });
-    this.#send({ kind: 'connection', number, descriptor, received });
+    this.#send({ kind: 'connection', number, descriptor });
     socket.once('close', () => {
       if (this.#connections.has(number)) this.#send({ kind: 'closed', number });
     });

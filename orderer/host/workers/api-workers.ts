@@ -1,7 +1,7 @@
 /**
- * Spreads the connections of an interface over *workers*: threads that each run the same server as the main
- * thread, and reach the channels through proxies. They do TLS, HTTP, access control and decoding, which is
- * most of the work for a single request. `rest-thread.ts` is the one of REST, and `fabric/workers/` has gRPC's.
+ * Spreads the connections of a REST orderer over *workers*: threads that each run the same server as the main
+ * thread (`worker-main.ts`), and reach the channels through proxies. They do TLS, HTTP, access control and
+ * decoding, which is most of the work for a single request.
  *
  * A worker only passes on what a channel has answered, so it holds no acknowledged transaction. If it
  * crashes or hangs, its connections are closed, and another one starts.
@@ -10,10 +10,8 @@
  * then, and an orderer that looks for its forgotten blocks would take this one for down (`history-check.ts`).
  */
 import type { Socket } from 'node:net';
-import { attempt } from '../../../base/attempt.ts';
 import { isExcessConnection } from '../../../base/limits/connection-limit.ts';
 import { takeSpareDescriptors } from '../../../base/limits/descriptors.ts';
-import { descriptorOf, duplicateSocket } from '../../../rdma-binding/sockets.ts';
 import { describeError } from '../../observability/log-output.ts';
 import { ApiWorker, type ApiWorkerOptions } from './api-worker.ts';
 
@@ -52,28 +50,23 @@ export class ApiWorkers {
     return [...this.#workers].map(({ connectionCount }) => connectionCount);
   }
 
-  /** Gives a socket that does not read to a worker, or to `serve`. `received`: from `stopReading`. */
-  readonly distribute = (
-    socket: Socket,
-    serve: (socket: Socket) => void,
-    received?: Uint8Array,
-  ): void => {
+  /** Gives a connection that was not read yet to a worker, or to `serve`. */
+  readonly distribute = (socket: Socket, serve: (socket: Socket) => void): void => {
     if (socket.destroyed) return;
     const serveHere = (): void => {
       this.#ownConnections++;
-      if (received !== undefined) socket.unshift(received);
       serve(socket.once('close', () => this.#ownConnections--));
     };
-    if (!this.#giveToWorker(socket, serveHere, received)) serveHere();
+    if (!this.#giveToWorker(socket, serveHere)) serveHere();
   };
 
-  #giveToWorker(socket: Socket, serveHere: () => void, received?: Uint8Array): boolean {
+  #giveToWorker(socket: Socket, serveHere: () => void): boolean {
     // Only this thread knows that a connection is above the limit, so it tells the client.
     const isOwn = this.#ownConnections < ownConnectionsMax || isExcessConnection(socket);
     if (isOwn || this.#isStopping || !takeSpareDescriptors(1)) return false;
     try {
       const worker = this.#selectWorker();
-      worker?.add(socket, serveHere, received);
+      worker?.add(socket, serveHere);
       return worker !== undefined;
     } catch (error) {
       this.#onFailure(describeError(error));
@@ -105,8 +98,7 @@ export class ApiWorkers {
   #onFailure(why: string): void {
     this.failures++;
     this.#startsFromMs = performance.now() + restartPauseMs;
-    const { name, log } = this.#options;
-    log({ level: 'error', message: `worker of the ${name} interface failed`, why });
+    this.#options.log({ level: 'error', message: 'worker of the REST interface failed', why });
   }
 
   /** Stops the workers while `closeServer` runs, which waits for their connections, too. */
@@ -117,16 +109,4 @@ export class ApiWorkers {
     for (const worker of this.#workers) worker.end();
     await Promise.all([...this.#workers].map(({ ended }) => ended));
   }
-}
-
-/**
- * Replaces a socket by one that does not read, because Node goes on filling the buffer of a paused one.
- * Undefined, with the socket unchanged, if there is no descriptor for that.
- */
-export function stopReading(reading: Socket): { socket: Socket; received: Uint8Array } | undefined {
-  const socket = attempt(() => duplicateSocket(descriptorOf(reading), new Uint8Array(0)));
-  if (socket === undefined) return undefined;
-  const received = Uint8Array.from(reading.read() ?? []);
-  reading.destroy();
-  return { socket, received };
 }

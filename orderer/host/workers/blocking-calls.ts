@@ -1,13 +1,13 @@
 /**
  * Calls for which a worker stops until the main thread has answered. With them, the members of `Port` that
  * answer at once are exact in every thread. They take up to one turn of the main thread, so submissions
- * cause one only to open a channel, after a change of the channels, and to refresh the access rules.
+ * cause one only to open a channel and to refresh the access rules.
  * The main thread never waits for a worker.
  */
 import { MessageChannel, MessagePort, receiveMessageOnPort } from 'node:worker_threads';
 import { describeError } from '../../observability/log-output.ts';
 
-export type Functions = Readonly<Record<string, (...args: never[]) => unknown>>;
+type Functions = Readonly<Record<string, (...args: never[]) => unknown>>;
 
 /** `answered` counts the answers, in shared memory. */
 export type BlockingLine = { readonly port: MessagePort; readonly answered: Int32Array };

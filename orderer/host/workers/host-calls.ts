@@ -1,34 +1,21 @@
-/** What a worker of the REST interface can ask of the main thread. `host-proxy.ts` is the other end. */
+/** What a worker can ask of the main thread. `host-proxy.ts` is the other end. */
 import type { MessagePort } from 'node:worker_threads';
-import type { AccessCounts } from '../../../api/access/access-control.ts';
-import type { BrowserAccessOptions } from '../../../api/http/browser-access.ts';
-import type { Limits } from '../../../api/http/limits.ts';
+import type { TlsCredentials } from '../../../api/http/tls-handshakes.ts';
 import { ParticipationError, type Port } from '../../../api/port.ts';
 import type { MirroredPort } from '../../api-adapter/api-adapter.ts';
 import { ChannelMirror } from '../channels/channel-mirror.ts';
 import type { Host } from '../host.ts';
 
-export type WorkerSetup = {
-  /** In shared memory: counts the changes after which the default channel may be another one. */
-  readonly channelChanges: Int32Array;
-  readonly hasParticipation: boolean;
-  /** The key of this orderer, if it signs for clients. */
-  readonly clientKeyFile: string | undefined;
-  readonly browsers: BrowserAccessOptions;
-  readonly limits: Partial<Limits>;
-  readonly accessCounts: AccessCounts;
-};
-
 export interface HostPort extends Port {
   channel(name: string): MirroredPort | undefined;
 }
 
-type HostParts = {
+export type HostParts = {
   readonly port: HostPort;
   readonly host: Pick<Host, 'clients' | 'isDraining'> & {
     readonly settings: Pick<Host['settings'], 'get'>;
   };
-  readonly getTls?: (() => object) | undefined;
+  readonly getTls?: (() => TlsCredentials) | undefined;
 };
 
 export type BlockingHostCalls = ReturnType<typeof createBlockingHostCalls>;
@@ -39,7 +26,6 @@ export function createBlockingHostCalls({ port, host, getTls }: HostParts) {
   return {
     checks: (channel?: string) => port.checks(channel),
     channels: () => port.channels(),
-    defaultChannel: () => port.defaultChannel,
     localStatus: () => port.localStatus!(),
 
     /** What a server follows while it runs. Undefined if nothing has changed since the last call. */

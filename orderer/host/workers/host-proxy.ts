@@ -2,6 +2,7 @@
 import { MessageChannel, type MessagePort, receiveMessageOnPort } from 'node:worker_threads';
 import type { AccessPolicy } from '../../../api/access/access-control.ts';
 import { ClientList } from '../../../api/access/client-list.ts';
+import type { TlsCredentials } from '../../../api/http/tls-handshakes.ts';
 import {
   ChannelStoppedError,
   type Participation,
@@ -10,16 +11,17 @@ import {
 } from '../../../api/port.ts';
 import { version } from '../../../base/version.ts';
 import { checkIntervalMs } from '../../files/live-files.ts';
+import type { Log } from '../../observability/log.ts';
 import { ChannelProxy, type ProxyOptions } from '../channels/channel-proxy.ts';
+import type { Caller } from '../channels/thread-calls.ts';
 import { createAccessPolicy } from '../client-access.ts';
-import type { BlockingHostCalls, Participated, WorkerSetup } from './host-calls.ts';
-import type { MainThread } from './worker-thread.ts';
-
-type Main = MainThread<WorkerSetup, BlockingHostCalls>;
+import { type BlockingLine, createBlockingCaller } from './blocking-calls.ts';
+import type { BlockingHostCalls, Participated } from './host-calls.ts';
+import type { WorkerSetup } from './worker-messages.ts';
 
 type Rules = {
   readonly policy: AccessPolicy;
-  readonly tls: object | undefined;
+  readonly tls: TlsCredentials | undefined;
   readonly isDraining: boolean;
 };
 
@@ -27,25 +29,18 @@ type ProxiedChannel = { readonly proxy: ChannelProxy; readonly messages: Message
 
 export class HostProxy implements Port {
   readonly version = version;
-  readonly participation: Participation | undefined;
-  readonly #ask: Main['ask'];
+  readonly defaultChannel: Port['defaultChannel'];
+  readonly participation: Participation;
+  readonly #ask: ReturnType<typeof createBlockingCaller<BlockingHostCalls>>;
   readonly #proxyOptions: ProxyOptions;
   readonly #channels = new Map<string, ProxiedChannel>();
-  readonly #channelChanges: Int32Array;
-  #default: { readonly changes: number; readonly name: Port['defaultChannel'] } | undefined;
   #rules: Rules | undefined;
   #rulesAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor({
-    setup: { channelChanges, hasParticipation, clientKeyFile },
-    ask,
-    caller,
-    log,
-  }: Main) {
-    this.#channelChanges = channelChanges;
-    this.#ask = ask;
-    this.#proxyOptions = { clientKeyFile, log };
-    if (!hasParticipation) return;
+  constructor(setup: WorkerSetup, blockingLine: BlockingLine, caller: Caller, log: Log) {
+    this.defaultChannel = setup.defaultChannel;
+    this.#ask = createBlockingCaller(blockingLine);
+    this.#proxyOptions = { clientKeyFile: setup.clientKeyFile, log };
     const participate = async <Value>(
       name: keyof Participation,
       argument: unknown,
@@ -63,13 +58,6 @@ export class HostProxy implements Port {
   readonly checks = (channel?: string) => this.#ask('checks', channel);
   readonly channels = () => this.#ask('channels');
   readonly localStatus = () => this.#ask('localStatus');
-
-  get defaultChannel(): Port['defaultChannel'] {
-    const changes = Atomics.load(this.#channelChanges, 0);
-    if (this.#default?.changes !== changes)
-      this.#default = { changes, name: this.#ask('defaultChannel') };
-    return this.#default.name;
-  }
 
   get rules(): Rules {
     const nowMs = performance.now();

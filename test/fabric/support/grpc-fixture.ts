@@ -5,8 +5,8 @@ import { ChannelCredentials, type ClientReadableStream, type ServiceError } from
 import { common, orderer } from '@hyperledger/fabric-protos';
 import type { Test } from 'tap';
 import type { GrpcServerOptions, GrpcSettings } from '../../../fabric/grpc/options.ts';
+import { GrpcServer } from '../../../fabric/grpc/server.ts';
 import type { TlsFiles } from '../../../fabric/settings/tls-files.ts';
-import { type GrpcService, openGrpcService } from '../../../fabric/workers/grpc-service.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { encodePayload, type Headers, headerTypes } from '../../../ledger/envelope.ts';
 import { toUtf8 } from '../../../ledger/protobuf.ts';
@@ -40,7 +40,7 @@ export type FixtureOptions = {
 };
 
 export type Fixture = {
-  readonly server: GrpcService;
+  readonly server: GrpcServer;
   readonly registrar: MemoryRegistrar;
   readonly channel: MemoryChannel;
   readonly metrics: MetricRegistry;
@@ -58,7 +58,7 @@ export async function startServer(t: Test, options: FixtureOptions = {}): Promis
   const identity = ordererOrganisation.identity('orderer1', { units: ['orderer'] });
   const logged: Readonly<Record<string, unknown>>[] = [];
   const { tls } = options;
-  const server = openGrpcService({
+  const server = new GrpcServer({
     registrar,
     identity,
     crypto: nodeCrypto,

@@ -1,5 +1,5 @@
 /** Channels in memory: the interfaces of `fabric/channels/channel.ts` without consensus and disk. */
-import { ParticipationError } from '../../../api/port.ts';
+import { ParticipationError, type Port } from '../../../api/port.ts';
 import { toHex } from '../../../base/text.ts';
 import type {
   Channel,
@@ -20,7 +20,6 @@ import { computeEnvelopeId, parseEnvelope, parseHeaders } from '../../../ledger/
 import type { FabricConfig } from '../../../ledger/fabric/config.ts';
 import { empty } from '../../../ledger/protobuf.ts';
 import type { ChannelHealth } from '../../../orderer/host/channels/channel-health.ts';
-import type { HostPort } from '../../../orderer/host/workers/host-calls.ts';
 
 const { sha256 } = nodeCrypto;
 const emptyMetadata = Array.from({ length: 5 }, () => empty);
@@ -183,7 +182,7 @@ export class MemoryRegistrar implements Registrar {
   }
 
   /** No channel runs for the REST interface. */
-  readonly port: HostPort = {
+  readonly port: Port = {
     version: '',
     defaultChannel: undefined,
     channel: () => undefined,

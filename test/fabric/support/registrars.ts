@@ -26,8 +26,8 @@ import {
   openRegistrar,
   type RegistrarOptions,
 } from '../../../fabric/channels/registrar.ts';
+import { GrpcServer } from '../../../fabric/grpc/server.ts';
 import { type LocalIdentity, loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
-import { type GrpcService, openGrpcService } from '../../../fabric/workers/grpc-service.ts';
 import { encodeBlock, parseBlock } from '../../../ledger/block.ts';
 import { certificateMetadata, metadataValue } from '../../../ledger/certificate.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
@@ -45,7 +45,7 @@ import { settings } from './grpc-fixture.ts';
 export type Orderer = {
   readonly registrar: FabricRegistrar;
   readonly port: Server;
-  readonly grpc: GrpcService;
+  readonly grpc: GrpcServer;
 };
 
 /**
@@ -112,7 +112,7 @@ export class FabricOrderers {
     // An orderer that misses the last block of an epoch gets it from Deliver only.
     const [certificate, privateKey] = [tls('server.crt'), tls('server.key')];
     const files = { certificate, privateKey, clientAuthRequired: false, clientRoots: [] };
-    const grpc = openGrpcService({
+    const grpc = new GrpcServer({
       registrar,
       identity: this.identity(id),
       crypto: nodeCrypto,
