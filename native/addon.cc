@@ -7,7 +7,6 @@
 
 #include "../rdma-binding/native/addon/binding.h"
 #include "../rdma-binding/native/addon/sha256.h"
-#include "system/address_space.h"
 #include "bulk/assemble.h"
 #include "system/cores.h"
 #include "bulk/block_data.h"
@@ -220,7 +219,6 @@ Napi::Object start(Napi::Env env, Napi::Object exports) {
   if (ed25519::Hash::available()) exports.Set("ed25519Tables", ed25519::define(env));
 #endif
   exports.Set("WriteThread", WriteThreadWrap::define(env));
-  exports.Set("addressSpace", addressSpace::define(env));
   exports.Set("cores", cores::define(env));
   exports.Set("storage", storage::define(env));
   addon::setFunction<gather>(exports, "gather");

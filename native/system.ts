@@ -18,12 +18,6 @@ export type WriteThread = {
   shareCallersCores(): void;
 };
 
-/** For `orderer/runtime/memory-layout.ts`, in the main thread. See `system/address_space.h`. */
-type AddressSpace = {
-  reserveProposedAddresses(): boolean;
-  makeHugePages(): Promise<number>;
-};
-
 /** For `orderer/runtime/cores.ts`, in the main thread. See `system/cores.h`. */
 type Cores = {
   count(): number;
@@ -33,7 +27,6 @@ type Cores = {
 };
 
 type Addon = {
-  readonly addressSpace: AddressSpace;
   readonly cores: Cores;
   readonly WriteThread: new () => WriteThread;
   /** `crc32` is missing if the processor lacks the instructions. */

@@ -5,7 +5,6 @@ import type { Address } from '../../coordination/client/link.ts';
 import type { Gateway, GatewayOptions } from '../../coordination/gateway/gateway.ts';
 import { runGateway } from '../../coordination/gateway/run-gateway.ts';
 import { jsonLog, type Log } from '../../orderer/observability/log.ts';
-import { arrangeMemory } from '../../orderer/runtime/memory-layout.ts';
 import { optimiseEarly, prepareEarlyOptimisation } from '../../orderer/runtime/optimise-early.ts';
 import { errorCode, Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
@@ -72,7 +71,6 @@ async function start(flags: StartFlags): Promise<void> {
   const files = openGatewayFiles(flags, log);
   prepareEarlyOptimisation();
   optimiseEarly();
-  arrangeMemory();
   const options = gatewayOptions(flags, files, log);
   const stopped = Promise.race(['SIGINT', 'SIGTERM', 'SIGHUP'].map((name) => once(process, name)));
   // First: a large snapshot takes longer than a liveness probe waits.

@@ -10,7 +10,6 @@ import { machine } from '../../base/limits/machine.ts';
 import { FileError } from '../files/stored-file.ts';
 import type { Log } from '../observability/log.ts';
 import { describeError, type LogOutput } from '../observability/log-output.ts';
-import { arrangeMemory } from '../runtime/memory-layout.ts';
 import { prepareEarlyOptimisation } from '../runtime/optimise-early.ts';
 import { SettingsError } from '../settings/settings-reader.ts';
 
@@ -50,7 +49,6 @@ export async function runProcess(program: Program): Promise<void> {
   // the CPU time of an orderer that fetches a chain.
   setFlagsFromString('--heap-growing-percent=200');
   prepareEarlyOptimisation();
-  arrangeMemory();
   // By default SIGUSR1 opens the debugger of Node on a port, and SIGUSR2 ends the process.
   for (const signal of ['SIGUSR1', 'SIGUSR2'] as const) process.on(signal, () => {});
   setInterval(() => program.output.freeDeletedFile(), logCheckMs).unref();
