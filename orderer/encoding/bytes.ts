@@ -7,9 +7,6 @@
 import { allocateBytes } from '../../ledger/allocate-bytes.ts';
 import { digestBytes, readDigest, writeHex } from './hex.ts';
 
-/** The global is a getter, which each use would call. */
-const { Buffer } = globalThis;
-
 /** A view of the same memory as a Buffer: its hex conversion is native. */
 function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);

@@ -37,18 +37,11 @@ function setCallCounts(load: Load): void {
   setFlagsFromString(`--invocation-count-for-turbofan=${callsUntilOptimised[load]}`);
 }
 
-/** Node defines these globals by getters, which even optimised code looks up and calls for each use. */
-function replaceGlobalGetters(): void {
-  for (const name of ['Buffer', 'performance', 'process'] as const)
-    Object.defineProperty(globalThis, name, { value: globalThis[name], writable: true });
-}
-
 /**
  * Call at the start of a process: a function keeps the budget that it has. Until `optimiseEarly`, Node 20
  * compiles about as much as by default, which suits a process that is idle or fetches a chain.
  */
 export function prepareEarlyOptimisation(): void {
-  replaceGlobalGetters();
   if (nodeVersion === 20) setBudgets(135, 'large-blocks');
   else if (hasCallCounts) setCallCounts('small-blocks');
 }

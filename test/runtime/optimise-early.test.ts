@@ -35,15 +35,3 @@ t.test('early optimisation: the flags can change during a compilation', async (t
   t.equal(`${stderr}`, '');
   t.equal(status, 0);
 });
-
-t.test('early optimisation: globals lose their getters, and keep their values', async (t) => {
-  const module = new URL('../../orderer/runtime/optimise-early.js', import.meta.url).href;
-  const program = `
-    import { prepareEarlyOptimisation } from ${JSON.stringify(module)};
-    const before = Object.entries({ Buffer, performance, process });
-    prepareEarlyOptimisation();
-    const valueOf = (name) => Object.getOwnPropertyDescriptor(globalThis, name).value;
-    console.log(before.map(([name, value]) => valueOf(name) === value).join());`;
-  const { stdout } = spawnSync(process.execPath, ['--input-type=module', '-e', program]);
-  t.equal(`${stdout}`, 'true,true,true\n');
-});
