@@ -5,7 +5,7 @@ import type { Address } from '../../coordination/client/link.ts';
 import type { Gateway, GatewayOptions } from '../../coordination/gateway/gateway.ts';
 import { runGateway } from '../../coordination/gateway/run-gateway.ts';
 import { jsonLog, type Log } from '../../orderer/observability/log.ts';
-import { optimiseEarly, prepareEarlyOptimisation } from '../../orderer/runtime/optimise-early.ts';
+import { setV8Flags } from '../../orderer/runtime/v8-flags.ts';
 import { errorCode, Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
 import { chainCommand, followerOptions, withVariables } from './chain-options.ts';
@@ -69,8 +69,7 @@ async function start(flags: StartFlags): Promise<void> {
   const log = jsonLog('info', (line) => process.stderr.write(line));
   let gateway: Gateway | undefined;
   const files = openGatewayFiles(flags, log);
-  prepareEarlyOptimisation();
-  optimiseEarly();
+  setV8Flags();
   const options = gatewayOptions(flags, files, log);
   const stopped = Promise.race(['SIGINT', 'SIGTERM', 'SIGHUP'].map((name) => once(process, name)));
   // First: a large snapshot takes longer than a liveness probe waits.

@@ -3,14 +3,13 @@
  * and `fabric/main.ts` say what to start. `docs/operations.md` lists the signals.
  */
 import { closeSync, openSync } from 'node:fs';
-import { setFlagsFromString } from 'node:v8';
 import { succeeds } from '../../base/attempt.ts';
 import { budget } from '../../base/limits/budget.ts';
 import { machine } from '../../base/limits/machine.ts';
 import { FileError } from '../files/stored-file.ts';
 import type { Log } from '../observability/log.ts';
 import { describeError, type LogOutput } from '../observability/log-output.ts';
-import { prepareEarlyOptimisation } from '../runtime/optimise-early.ts';
+import { setV8Flags } from '../runtime/v8-flags.ts';
 import { SettingsError } from '../settings/settings-reader.ts';
 
 export interface RunningOrderer {
@@ -44,11 +43,7 @@ const logCheckMs = 60_000;
 
 /** Resolves when the orderer has started. If it cannot start, the process exits. */
 export async function runProcess(program: Program): Promise<void> {
-  // Runs a full garbage collection only when the heap has grown to three times the live size. By
-  // default, short-lived buffers of blocks and batches trigger it so often that it takes a quarter of
-  // the CPU time of an orderer that fetches a chain.
-  setFlagsFromString('--heap-growing-percent=200');
-  prepareEarlyOptimisation();
+  setV8Flags();
   // By default SIGUSR1 opens the debugger of Node on a port, and SIGUSR2 ends the process.
   for (const signal of ['SIGUSR1', 'SIGUSR2'] as const) process.on(signal, () => {});
   setInterval(() => program.output.freeDeletedFile(), logCheckMs).unref();

@@ -22,7 +22,6 @@ import { EpochManager } from '../../reconfiguration/epoch-manager.ts';
 import { BufferPool } from '../../runtime/buffer-pool.ts';
 import { giveWay } from '../../runtime/cores.ts';
 import { randomNonce } from '../../runtime/nonces.ts';
-import { optimiseEarly } from '../../runtime/optimise-early.ts';
 import { systemTimers } from '../../runtime/system-timers.ts';
 import { Ticker } from '../../runtime/ticker.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
@@ -59,10 +58,6 @@ export type OpenChannel = Awaited<ReturnType<typeof openChannel>>;
 /** Maximum number of envelopes in a client's list or a batch. */
 const envelopesMax = 10_000;
 const mebibyte = 2 ** 20;
-/** After this number of sequences, the compiler's work on their code will probably pay. */
-const sequencesUntilOptimised = 50;
-/** Up to this mean number of envelopes, the code that runs once for each block takes most of the time. */
-const smallBlockEnvelopesMax = 64;
 /** How long a stop waits for the signatures of decided blocks. The journal keeps those without. */
 const lastBlocksWaitMs = 100;
 /** A block of the administrators that begins a new epoch at the next start. */
@@ -104,7 +99,6 @@ export async function openChannel(
   const toTicks = (ms: number): number => Math.max(1, Math.round(ms / settings.tickMs));
   const ticker = new Ticker(settings.tickMs, onFatal);
   let verifierPool: SignatureVerifierPool | undefined;
-  let isOptimised = false;
   const { keepDays = 0, keepGigabytes = 0 } = settings.ledger ?? {};
   const epochs = new EpochManager(
     {
@@ -151,7 +145,6 @@ export async function openChannel(
       timers: systemTimers,
       onTurnEnd() {
         ticker.onTurnEnd();
-        if (!isOptimised) isOptimised = optimiseUnderLoad(metrics);
         onTurnEnd?.();
       },
       onEquivocation: ({ orderer, kind, statements }) => {
@@ -181,15 +174,6 @@ export async function openChannel(
   const { pruneOldest, stop } = startPruning(new Pruner(sources), keepDays, log);
   onOpened(stop);
   return { epochs, store, journal, metrics, evidence, incarnation, pruneOldest };
-}
-
-/** False while the channel has had too little load. */
-function optimiseUnderLoad(metrics: Metrics): boolean {
-  const sequences = metrics.get('sequences');
-  if (sequences < sequencesUntilOptimised) return false;
-  const areSmall = metrics.get('envelopes') <= smallBlockEnvelopesMax * sequences;
-  optimiseEarly(areSmall ? 'small-blocks' : 'large-blocks');
-  return true;
 }
 
 function selectBulk(log: Log): BulkOperations {

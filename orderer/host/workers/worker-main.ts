@@ -4,7 +4,6 @@
  */
 import { strict as assert } from 'node:assert';
 import { Socket } from 'node:net';
-import { setFlagsFromString } from 'node:v8';
 import { parentPort, workerData } from 'node:worker_threads';
 import { AccessControl } from '../../../api/access/access-control.ts';
 import { buildServer } from '../../../api/rest/server.ts';
@@ -15,9 +14,6 @@ import { HostProxy } from './host-proxy.ts';
 import type { FromWorker, ToWorker, WorkerData } from './worker-messages.ts';
 
 assert(parentPort !== null, 'started as a worker thread');
-// `process.ts` sets this flag to 200, and the new value holds for all threads. A worker's heap is so small
-// that the bodies of requests would otherwise trigger a full garbage collection each second under load.
-setFlagsFromString('--heap-growing-percent=400');
 const port = parentPort;
 const { setup, blockingLine, taken }: WorkerData = workerData;
 const send = (message: FromWorker): void => port.postMessage(message);
