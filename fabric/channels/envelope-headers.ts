@@ -7,14 +7,11 @@ import { isUtf8 } from 'node:buffer';
 import { headerTypeNames } from '../../ledger/creator.ts';
 import { encodeEnvelope } from '../../ledger/envelope.ts';
 import { malformedText as malformed } from '../../ledger/fabric/message.ts';
-import { empty, equalBytes, FieldReader, fromUtf8, wireTypes } from '../../ledger/protobuf.ts';
+import { empty, FieldReader, fromUtf8, wireTypes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 
 /** These messages have up to eight fields. Millions of empty ones would take seconds to read. */
 const fieldsMax = 1_000;
-/** No channel of Fabric has a longer name. */
-const channelNameBytesMax = 249;
-const invalidText = 'string field contains invalid UTF-8';
 
 /** Fabric's text for an envelope without `creator`. */
 export const malformedSignatureHeader = `could not convert message to signedData: GetSignatureHeaderFromBytes failed, err ${malformed}`;
@@ -120,29 +117,14 @@ function readChannelHeader(channelHeader: Uint8Array, into: EnvelopeHeaders): st
     if (wireType === wireTypes.varint && number === type) into.type = value;
     if (wireType !== wireTypes.bytes) continue;
     const { view } = reader;
-    if (number === channelId) {
-      const name = decodeChannelName(view);
-      if (name === undefined) return invalidText;
-      into.channel = name;
-    } else if (number === timestamp) {
-      if (!isMessage(view)) return malformed;
-      into.timestamp = view;
-    } else if (number === tlsCertHash) into.tlsCertificateHash = view;
-    else if (number === txId && !isUtf8(view)) return invalidText;
+    const isText = number === channelId || number === txId;
+    if (isText && !isUtf8(view)) return 'string field contains invalid UTF-8';
+    if (number === timestamp && !isMessage(view)) return malformed;
+    if (number === timestamp) into.timestamp = view;
+    else if (number === channelId) into.channel = fromUtf8(view);
+    else if (number === tlsCertHash) into.tlsCertificateHash = view;
   }
   return reader.isFinished ? undefined : malformed;
-}
-
-/** Most envelopes are for the channel of the one before. Maps find the same string without hashing it again. */
-let lastChannel = { bytes: empty, name: '' };
-
-/** Undefined if the bytes are not UTF-8. */
-function decodeChannelName(bytes: Uint8Array): string | undefined {
-  if (equalBytes(bytes, lastChannel.bytes)) return lastChannel.name;
-  if (!isUtf8(bytes)) return undefined;
-  const name = fromUtf8(bytes);
-  if (bytes.length <= channelNameBytesMax) lastChannel = { bytes: new Uint8Array(bytes), name };
-  return name;
 }
 
 function isMessage(bytes: Uint8Array): boolean {

@@ -112,19 +112,3 @@ t.test('seek info: equals what Fabric encodes', async (t) => {
     wantsHeaders: true,
   });
 });
-
-t.test(
-  'envelope headers: the channel is read anew when the same memory has another name',
-  async (t) => {
-    const payload = Buffer.from(
-      messageField(1, messageField(1, messageField(4, Buffer.from('one')))),
-    );
-    const read = (name: string): string => {
-      payload.write(name, payload.length - name.length, 'latin1');
-      const headers = readHeaders(payload);
-      return typeof headers === 'string' ? headers : headers.channel;
-    };
-    t.strictSame(['one', 'one', 'two', 'one'].map(read), ['one', 'one', 'two', 'one']);
-    t.match(['on\xff', 'on\xff'].map(read), [/invalid UTF-8/, /invalid UTF-8/]);
-  },
-);
