@@ -2,7 +2,6 @@
 import type { Socket } from 'node:net';
 import { FrameReader } from '../wire/frame-reader.ts';
 import { JuteWriter } from '../wire/jute.ts';
-import { sharedDataEvent } from './shared-reads.ts';
 
 /** No further requests are served while the client has this much to read. */
 const unreadBytesPause = 1 << 20;
@@ -19,8 +18,6 @@ export type SocketListener = {
   /** Bytes have arrived that are served only when the client has read its replies. */
   onHeard(): void;
   onClose(): void;
-  /** True if frames of the client wait for their replies. */
-  hasRequests(): boolean;
 };
 
 export class ClientSocket {
@@ -39,19 +36,11 @@ export class ClientSocket {
       if (!error && (this.#output !== undefined || this.#isPaused)) listener.onReady();
     };
     socket.setNoDelay(true);
-    const receive = (chunk: Buffer): void => {
+    socket.on('data', (chunk: Buffer) => {
       if (socket.writableEnded) return;
       this.input.push(chunk);
       if (this.isCongested) listener.onHeard();
       listener.onReady();
-    };
-    socket.on('data', receive);
-    socket.on(sharedDataEvent, (bytes: Uint8Array) => {
-      // A buffer from Node's pool keeps a whole block of it. So only the first waiting request has one.
-      const allocate = listener.hasRequests() ? Buffer.allocUnsafeSlow : Buffer.allocUnsafe;
-      const copy = allocate(bytes.length);
-      copy.set(bytes);
-      receive(copy);
     });
     socket.on('close', () => listener.onClose());
     socket.on('error', () => {}); // `close` follows.

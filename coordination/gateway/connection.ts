@@ -71,7 +71,6 @@ export class Connection implements QueueOwner {
         this.heardAtMs = performance.now();
       },
       onClose: () => this.close(undefined),
-      hasRequests: () => this.#queue.length > 0,
     });
     this.#queue = new RequestQueue(port, this, this.#socket);
     port.buffers.add(this);

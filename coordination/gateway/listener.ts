@@ -10,7 +10,6 @@ import { createConnectionLimit } from '../../base/limits/connection-limit.ts';
 import type { Log } from '../chain/log.ts';
 import { addressOf } from './identities.ts';
 import type { LimitLog } from './limit-log.ts';
-import { withSharedReads } from './shared-reads.ts';
 
 /** In PEM. With `ca`, clients need a certificate that it has signed. */
 export type GatewayTls = { readonly cert: string; readonly key: string; readonly ca?: string };
@@ -37,23 +36,20 @@ export class Listener {
       onConnection(socket);
     };
     let tls = getTls?.();
-    const hasTls = tls !== undefined;
     const requestCert = tls?.ca !== undefined;
     const tlsOptions = { ...tls, requestCert, handshakeTimeout: tlsHandshakeTimeoutMs };
-    this.#server = hasTls
+    this.#server = tls
       ? createTlsServer(tlsOptions, onSecureConnection)
-      : createServer({ pauseOnConnect: true });
+      : createServer(onConnection);
     this.#log = log;
     const addConnection = createConnectionLimit({
       countMax: connectionsMax,
       onEvict: (socket) =>
         limitLog.report('connections', { address: addressOf(socket), session: 0 }),
     });
-    this.#server.prependListener('connection', (accepted: Socket) => {
-      const socket = hasTls ? accepted : withSharedReads(accepted);
+    this.#server.prependListener('connection', (socket: Socket) => {
       this.#sockets.add(socket.once('close', () => this.#sockets.delete(socket)));
       addConnection(socket);
-      if (!hasTls) onConnection(socket);
       const current = getTls?.();
       if (current && current !== tls) (this.#server as TlsServer).setSecureContext(current);
       tls = current;

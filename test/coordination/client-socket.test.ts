@@ -3,20 +3,18 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import t, { type Test } from 'tap';
 import { ClientSocket } from '../../coordination/gateway/client-socket.ts';
-import { withSharedReads } from '../../coordination/gateway/shared-reads.ts';
 import { until } from '../deployment/tools.ts';
 
-async function openPair(t: Test, hasRequests = false) {
-  const server = createServer({ pauseOnConnect: true }).listen(0, '127.0.0.1');
+async function openPair(t: Test) {
+  const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const client = connect((server.address() as AddressInfo).port, '127.0.0.1').setNoDelay();
   const [accepted] = await once(server, 'connection');
   server.close();
-  const served: ClientSocket = new ClientSocket(withSharedReads(accepted), {
+  const served: ClientSocket = new ClientSocket(accepted, {
     onReady: () => served.flush(),
     onHeard: () => {},
     onClose: () => {},
-    hasRequests: () => hasRequests,
   });
   t.teardown(() => {
     client.destroy();
@@ -30,24 +28,8 @@ async function openPair(t: Test, hasRequests = false) {
   return { client, served, send };
 }
 
-t.test('client socket: reads pass no stream, and do not overwrite each other', async (t) => {
-  const [first, second] = [await openPair(t), await openPair(t)];
-  first.served.socket.on('data', () => t.fail('this version of Node does not share the buffer'));
-  await first.send(0, 0, 0, 1, 7);
-  await second.send(0, 0, 0, 1, 8);
-  t.strictSame(
-    [first.served.input.next(1), second.served.input.next(1)],
-    [Buffer.of(7), Buffer.of(8)],
-  );
-  t.equal(first.served.socket.remotePort, first.client.localPort);
-  await t.resolves(
-    once(first.client.end().resume(), 'close'),
-    'the gateway closes after its client',
-  );
-});
-
 t.test('client socket: a frame that waits behind others keeps little memory', async (t) => {
-  const { served, send } = await openPair(t, true);
+  const { served, send } = await openPair(t);
   const keptBytes = (): number => (served.input.next(1) as Buffer).buffer.byteLength;
   await send(0, 0, 0, 1, 7);
   t.equal(keptBytes(), 5);
