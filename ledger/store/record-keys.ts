@@ -68,11 +68,8 @@ export type Head = {
 
 const crcMember = ',"crc":';
 
-export const put = (key: string, value: object): Change =>
-  putText(key, JSON.stringify(value).slice(0, -1));
-
-/** `text`: a JSON object without its closing brace. */
-function putText(key: string, text: string): Change {
+export function put(key: string, value: object): Change {
+  const text = JSON.stringify(value).slice(0, -1);
   return { key, value: `${text}${crcMember}${crc32(key + text)}}` };
 }
 
@@ -93,30 +90,27 @@ export const encodeText = (bytes: Uint8Array, encoding: 'hex' | 'base64'): strin
 export const decodeText = (text: string, encoding: 'hex' | 'base64'): Uint8Array =>
   new Uint8Array(Buffer.from(text, encoding));
 
-/**
- * Puts a `StoredBlockValue`. `JSON.stringify` would spend most of its time in looking for characters to
- * escape. There are none: all texts are hex, base64, or names that the store has made of these.
- */
 export function putBlockValue(
   { number, hash, header, metadata, timeMs, count, size }: BlockRecord,
   { file, offset, length }: EntryPlace,
   lists: readonly string[],
 ): Change {
   const [certificate = '', ...otherMetadata] = metadata.map((slot) => encodeText(slot, 'base64'));
-  return putText(
-    blockKey(number),
-    `{"number":${number},"hash":"${hash}"` +
-      `,"previousHash":"${encodeText(header.previousHash, 'hex')}"` +
-      `,"dataHash":"${encodeText(header.dataHash, 'hex')}"` +
-      `,"certificate":"${certificate}","otherMetadata":${quoteAll(otherMetadata)}` +
-      `,"timeMs":${timeMs},"count":${count},"size":${size}` +
-      `,"place":{"file":"${file}","offset":${offset},"length":${length}}` +
-      `,"lists":${quoteAll(lists)}`,
-  );
+  const value: StoredBlockValue = {
+    number,
+    hash,
+    previousHash: encodeText(header.previousHash, 'hex'),
+    dataHash: encodeText(header.dataHash, 'hex'),
+    certificate,
+    otherMetadata,
+    timeMs,
+    count,
+    size,
+    place: { file, offset, length },
+    lists,
+  };
+  return put(blockKey(number), value);
 }
-
-const quoteAll = (texts: readonly string[]): string =>
-  texts.length === 0 ? '[]' : `["${texts.join('","')}"]`;
 
 export function toBlockRecord(value: StoredBlockValue): BlockRecord {
   const { number, hash, timeMs, count, size } = value;
