@@ -135,7 +135,7 @@ export const networkOptions: readonly Option[] = [
   ).choices(confinements),
   new Option(
     '--bind-to-core <true|false>',
-    'the setting bindToCore of each orderer (default: true)',
+    'the setting bindToCore of each orderer (default: false)',
   ).argParser(parseBoolean),
 ];
 
@@ -213,7 +213,7 @@ export function conditionsOf(options: NetworkOptions) {
     ...(pollUs !== undefined && { pollUs }),
     ...(workers !== undefined && { workers }),
     ...(options.keys && { keys: options.keys }),
-    ...(options.bindToCore === false && { bindToCore: false }),
+    ...(options.bindToCore && { bindToCore: true }),
     ...(options.oneCore && { oneCore: options.oneCore }),
   };
 }

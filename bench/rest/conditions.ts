@@ -35,7 +35,7 @@ export function describeNetwork(conditions: Conditions & { readonly fault?: stri
   if (pollUs > 0) parts.push(`polling for ${pollUs} µs`);
   if (conditions.workers) parts.push(`${conditions.workers} workers`);
   if (conditions.keys) parts.push(`${formatCount(conditions.keys)} keys`);
-  if (conditions.bindToCore === false) parts.push('not bound to cores');
+  if (conditions.bindToCore) parts.push('bound to cores');
   if (conditions.oneCore === 'orderers') parts.push('on one core');
   if (conditions.oneCore === 'all') parts.push('on one core with the load');
   if (fault !== 'none') parts.push(`one orderer ${fault}`);

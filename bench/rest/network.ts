@@ -77,7 +77,7 @@ export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchN
     pollUs,
     workers,
     keys = 1,
-    bindToCore = true,
+    bindToCore = false,
     oneCore,
   } = options;
   const orderers = ordererCountOf(options);
@@ -115,7 +115,8 @@ export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchN
       ...instrumented?.environment,
       ...(pollUs !== undefined && { VERBATIM_TRANSPORT_POLL_US: String(pollUs) }),
       ...(workers !== undefined && { VERBATIM_WORKERS: String(workers) }),
-      ...((oneCore || !bindToCore) && { VERBATIM_BIND_TO_CORE: 'false' }),
+      // Always set, because another build may have another default.
+      VERBATIM_BIND_TO_CORE: String(bindToCore && !oneCore),
     };
     const program = build && { program: build.orderer };
     const launch = { detached: false, ...instrumented, environment, ...program };

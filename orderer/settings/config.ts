@@ -112,7 +112,7 @@ export function loadConfig(sources: ConfigSources) {
       keepGigabytes: settings.read('ledger.keepGigabytes', decimal(1e6), 0),
     }),
     /** False: the main thread may use all cores, also where `runtime/cores.ts` would choose one. */
-    bindToCore: settings.read('bindToCore', parseBoolean, true),
+    bindToCore: settings.read('bindToCore', parseBoolean, false),
     logLevel: settings.read('logLevel', oneOf('error', 'warn', 'info', 'debug'), 'info'),
   });
   settings.rejectUnknown();

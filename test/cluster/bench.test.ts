@@ -90,7 +90,7 @@ t.test(
 t.test('bench --kill-primary: restarts an orderer with its settings', async (t) => {
   const conditions = conditionsOf({
     ...{ faultModel: 'crash', writers: 'anyone', durability: 'sync', fastPath: false },
-    ...{ pollUs: 1, workers: 0, bindToCore: false },
+    ...{ pollUs: 1, workers: 0, bindToCore: true },
   });
   const own = await startBenchNetwork(conditions);
   t.teardown(() => own.close());
@@ -100,7 +100,7 @@ t.test('bench --kill-primary: restarts an orderer with its settings', async (t) 
   t.match(await measureFailovers(own, run, fault), fault);
   for (const pid of ordererPids(own)) {
     const variables = readFileSync(`/proc/${pid}/environ`, 'utf8').split('\0');
-    for (const setting of ['TRANSPORT_POLL_US=1', 'WORKERS=0', 'BIND_TO_CORE=false'])
+    for (const setting of ['TRANSPORT_POLL_US=1', 'WORKERS=0', 'BIND_TO_CORE=true'])
       t.ok(variables.includes(`VERBATIM_${setting}`), setting);
   }
 });

@@ -67,7 +67,8 @@ t.test('network: the chain continues after a crash, and after a restart', async 
   };
   t.teardown(() => verbatim(['network', 'down'], environment));
 
-  await run('network up');
+  const binding = { ...environment, VERBATIM_BIND_TO_CORE: 'true' };
+  t.match(await verbatim(['network', 'up'], binding), { code: 0 });
   t.match(await run('submit', 'one'), /block 1, index 0/);
 
   const cores = allowedCores('self');
@@ -77,7 +78,7 @@ t.test('network: the chain continues after a crash, and after a restart', async 
   t.strictSame(
     [1, 2, 3, 4].map(pidOf).map(allowedCores),
     [0, 1, 2, 3].map((index) => (areBound ? [cores[index % cores.length]] : cores)),
-    'four orderers divide two or three cores among them, and leave more to Linux',
+    'with bindToCore, four orderers divide two or three cores among them, and leave more to Linux',
   );
   const confinedThreads = readdirSync(`/proc/${pidOf(1)}/task`).filter(
     (thread) => allowedCores(Number(thread)).length < cores.length,
@@ -102,6 +103,7 @@ t.test('network: the chain continues after a crash, and after a restart', async 
   t.match(status, { code: 1, stdout: warning });
 
   t.match(await run('network up'), /^Ready: 1$/m);
+  t.strictSame(allowedCores(pidOf(1)), cores, 'by default, an orderer keeps all cores');
   await run('submit', 'three');
   await run('network down');
   const terminal = openTerminal(environment);
@@ -120,6 +122,7 @@ t.test('network: a single orderer keeps all cores', async (t) => {
   const environment = {
     VERBATIM_HOME: join(await makeTempFolder(t), 'home'),
     VERBATIM_BASE_PORT: String(await findFreeBasePort(1)),
+    VERBATIM_BIND_TO_CORE: 'true',
   };
   t.teardown(() => verbatim(['network', 'down'], environment));
   t.match(await verbatim(['network', 'up', '--orderers', '1'], environment), { code: 0 });
