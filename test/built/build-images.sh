@@ -7,7 +7,7 @@ folder=$1 system=$1/system
 cd "$(dirname "$0")/../.."
 buildah() { command buildah --root "$folder/storage" --runroot "$folder/state" "$@"; }
 
-debootstrap --variant=minbase bookworm "$system"
+debootstrap --variant=minbase bookworm "$system" >/dev/null
 rm "$system"/var/cache/apt/archives/*.deb
 echo force-unsafe-io >"$system/etc/dpkg/dpkg.cfg.d/unsafe-io"
 version=$(sed -n 's/^ARG BUILD_IMAGE=.*node:\([0-9]*\)-.*/\1/p' Dockerfile)
@@ -16,7 +16,7 @@ npm install --ignore-scripts --prefix "$system/usr/local/lib" "$node@$version" n
 ln -s "../lib/node_modules/$node/bin/node" "$system/usr/local/bin/node"
 ln -s ../lib/node_modules/npm/bin/npm-cli.js "$system/usr/local/bin/npm"
 # The build trusts the same authorities as this machine, which may reach the packages through a cache.
-cp "${NODE_EXTRA_CA_CERTS:-/dev/null}" "$system/etc/authorities.pem"
+cp /etc/ssl/certs/ca-certificates.crt "$system/etc/authorities.pem"
 
 container=$(buildah from scratch)
 buildah add --quiet "$container" "$system" /
