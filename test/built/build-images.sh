@@ -7,12 +7,15 @@ folder=$1 system=$1/system
 cd "$(dirname "$0")/../.."
 buildah() { command buildah --root "$folder/storage" --runroot "$folder/state" "$@"; }
 
-debootstrap --variant=minbase bookworm "$system" >/dev/null
-rm "$system"/var/cache/apt/archives/*.deb
-echo force-unsafe-io >"$system/etc/dpkg/dpkg.cfg.d/unsafe-io"
 version=$(sed -n 's/^ARG BUILD_IMAGE=.*node:\([0-9]*\)-.*/\1/p' Dockerfile)
 node=node-linux-$(node -p process.arch)
-npm install --ignore-scripts --prefix "$system/usr/local/lib" "$node@$version" npm@11
+# Both steps mostly wait for downloads, so they run side by side.
+npm install --ignore-scripts --no-audit --no-fund --prefix "$folder/node" "$node@$version" npm@11 &
+debootstrap --variant=minbase bookworm "$system" >/dev/null
+wait $!
+rm "$system"/var/cache/apt/archives/*.deb
+echo force-unsafe-io >"$system/etc/dpkg/dpkg.cfg.d/unsafe-io"
+mv "$folder/node/node_modules" "$system/usr/local/lib/"
 ln -s "../lib/node_modules/$node/bin/node" "$system/usr/local/bin/node"
 ln -s ../lib/node_modules/npm/bin/npm-cli.js "$system/usr/local/bin/npm"
 # The build trusts the same authorities as this machine, which may reach the packages through a cache.
