@@ -56,7 +56,11 @@ export async function prepareSegment(
     if (source !== undefined) await folder.remove(source);
     source = unfinishedName;
     await (await folder.open(source, 'w+')).close();
-    await writeFiller(folder, source, 0, bytes);
+    await writeFiller(folder, source, 0, bytes).catch(async (error) => {
+      // On a disk that is almost full, the file would keep the last space from the ledger and from pruning.
+      await folder.remove(unfinishedName).catch(() => {});
+      throw error;
+    });
   }
   await folder.rename(source, segmentName(serial));
   // A sentinel after an empty file would look as if that file had been truncated.

@@ -385,6 +385,7 @@ t.test('disk journal: a segment is prepared once more after a shortage', async (
       });
     }
     await journal.close();
+    t.notOk((await options.folder.list()).includes('unfinished'), 'no unfinished file takes space');
     return failure?.cause ?? (await readSequences(options)).found.length;
   };
   t.equal(await fill('EMFILE'), 12);
