@@ -227,8 +227,14 @@ export const member = object(
 /** A fault of this orderer's files or settings. It does not affect readiness. */
 export type WarningJson = ValueOf<typeof warning>;
 export const warning = object({
-  code: enumOf('file-rejected', 'certificate-invalid', 'setting-ignored', 'disk-limit'),
-  subject: described(text, 'The path of the file, or the name of the setting.'),
+  code: enumOf(
+    'file-rejected',
+    'certificate-invalid',
+    'setting-ignored',
+    'disk-limit',
+    'memory-limit',
+  ),
+  subject: described(text, 'The path of the file, the name of the setting, or `memory`.'),
   detail: described(text, 'Sentences with the cause and the remedy.'),
 });
 

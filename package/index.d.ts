@@ -539,8 +539,8 @@ type MemberJson = {
 
 /** A fault of this orderer's files or settings. It does not affect readiness. */
 type WarningJson = {
-    readonly code: 'file-rejected' | 'certificate-invalid' | 'setting-ignored' | 'disk-limit';
-    /** The path of the file, or the name of the setting. */
+    readonly code: 'file-rejected' | 'certificate-invalid' | 'setting-ignored' | 'disk-limit' | 'memory-limit';
+    /** The path of the file, the name of the setting, or `memory`. */
     readonly subject: string;
     /** Sentences with the cause and the remedy. */
     readonly detail: string;

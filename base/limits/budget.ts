@@ -15,6 +15,10 @@ export type Budget = {
   readonly idleBufferBytes: number;
   /** What all clients of a server can make it hold in each kind of buffer, such as unread responses. */
   readonly clientBufferBytes: number;
+  /** The transactions, caches and duplicate windows of all channels (`orderer/host/channels/channel-memory.ts`). */
+  readonly channelBytes: number;
+  /** An orderer joins no further channel, because even idle ones would not fit. */
+  readonly channelsMax: number;
   /** The rings of all connections to other orderers. */
   readonly ringBytes: number;
   /** Of these, what NICs may pin. */
@@ -24,6 +28,8 @@ export type Budget = {
 const mebibyte = 2 ** 20;
 /** The heap and the compiled code of a thread that runs JavaScript. */
 const threadBytes = 40 * mebibyte;
+/** Measured: 2 MiB in a REST network and 3 MiB with Fabric. The rest is for the process itself. */
+const idleChannelBytes = 4 * mebibyte;
 
 export const budget: Budget = divideMachine(machine);
 
@@ -45,8 +51,10 @@ export function divideMachine({
     channelThreads,
     verifierThreads: Math.min(16, cores, threadsOfKind),
     idleBufferBytes: Math.floor(sixteenth / (channelThreads + 1)),
-    // The least has room for the largest request of REST, and for the JSON of the largest block.
+    // The minimum has room for the largest request of REST, and for the JSON of the largest block.
     clientBufferBytes: Math.max(64 * mebibyte, Math.min(256 * mebibyte, sixteenth)),
+    channelBytes: quarter,
+    channelsMax: Math.floor(memoryBytes / idleChannelBytes),
     ringBytes: quarter,
     pinnedBytes: Math.min(quarter, lockableBytes),
   };

@@ -1,4 +1,5 @@
 /** Collects the envelopes of one turn for the thread of a channel, and waits for their results. */
+import { queuedBytesMax } from '../../orderer/host/channels/channel-memory.ts';
 import {
   allocateList,
   bufferToReturn,
@@ -10,9 +11,13 @@ import { unknownOutcomeText } from './order-result.ts';
 
 /** Envelopes that travel to the thread in one message. */
 const listEnvelopesMax = 10_000;
-/** Bytes of envelopes without a result. Above it, clients are turned away. */
+/** Bytes of envelopes without a result, if the channel has enough memory. Above it, clients are turned away. */
 export const pendingBytesMax = 64 << 20;
 export const tooManyPending = 'too many transactions are under way';
+
+/** True if an envelope may wait behind others of `pendingBytes`. The first one always may. */
+export const mayWait = (bytes: number, pendingBytes: number): boolean =>
+  pendingBytes === 0 || pendingBytes + bytes <= Math.min(pendingBytesMax, queuedBytesMax());
 
 type Submission = {
   readonly bytes: number;
@@ -52,7 +57,7 @@ export class PendingOrders {
 
   add(envelope: Uint8Array, onResult: OnOrderResult): void {
     const bytes = envelope.length;
-    if (this.#pendingBytes + bytes > pendingBytesMax) {
+    if (!mayWait(bytes, this.#pendingBytes)) {
       onResult(this.refuse(tooManyPending));
       return;
     }

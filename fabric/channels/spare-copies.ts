@@ -11,7 +11,7 @@
 import { encodeList, splitList } from '../../ledger/envelope.ts';
 import type { CarrierWatch } from '../../orderer/admission/carrier-watch.ts';
 import type { OnOrderResult, OrderResult } from './channel.ts';
-import { type OrderList, pendingBytesMax, tooManyPending } from './pending-orders.ts';
+import { mayWait, type OrderList, tooManyPending } from './pending-orders.ts';
 
 /** The pause before the next probe doubles, so that a faulty carrier can cause few delays. */
 const probePauseMs = { first: 50, max: 10_000 };
@@ -80,7 +80,7 @@ export class SpareCopies {
   }
 
   #orderLater(envelope: Uint8Array, sender: Sender, onResult: OnOrderResult): void {
-    if (this.#followerBytes + envelope.length > pendingBytesMax) {
+    if (!mayWait(envelope.length, this.#followerBytes)) {
       onResult({ kind: 'unavailable', why: tooManyPending });
       return;
     }

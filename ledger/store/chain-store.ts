@@ -42,7 +42,7 @@ export type ChainStoreDependencies = {
   readonly tip: DualSlotFile;
   readonly index: HashIndex;
   /** Memory for the newest blocks, in bytes. */
-  readonly recentBytes: number;
+  readonly recentBytes: () => number;
   readonly onFatal: (error: Error) => void;
   /** Called for each problem that was handled while the store is open. */
   readonly onNote: (note: string) => void;

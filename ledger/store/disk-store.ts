@@ -36,9 +36,10 @@ export type StoreOptions = {
   readonly segmentBytes?: number;
   /** If set, a small ledger has smaller files, down to this size. */
   readonly segmentBytesMin?: number | undefined;
+  /** Memory for the newest blocks, which may change while the store is open. Default: 16 MiB. */
+  readonly recentBytes?: () => number;
 };
 
-const recentBytes = 16 << 20;
 const progressIntervalMs = 1_000;
 
 /**
@@ -60,6 +61,7 @@ export async function openStore(options: StoreOptions): Promise<Store> {
   const { home, crypto, onFatal = throwLater, onNote = () => {} } = options;
   const { segmentBytes = defaultFileOptions.segmentBytes, segmentBytesMin } = options;
   const fileOptions = { ...defaultFileOptions, segmentBytes, segmentBytesMin };
+  const { recentBytes = () => 16 << 20 } = options;
   const onProgress = options.onProgress ?? throttleProgress(onNote);
   const notes: string[] = [];
   const ledger = home.folder(fileNames.ledger);

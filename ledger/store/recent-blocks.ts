@@ -16,7 +16,7 @@ type Place = {
 };
 
 export class RecentBlocks {
-  readonly #bytesMax: number;
+  readonly #bytesMax: () => number;
   #memory: Uint8Array;
   readonly #blocks = new Map<BlockNumber, Place>();
   /** The ends of a list of the places. A Map finds its first entry slowly after many deletions. */
@@ -24,9 +24,10 @@ export class RecentBlocks {
   #newest: Place | undefined;
   #durableHeight: BlockNumber = 0;
 
-  constructor(bytes: number) {
-    this.#bytesMax = bytes;
-    this.#memory = new Uint8Array(Math.min(bytes, firstBytes));
+  /** The ring follows a changed `bytesMax` when it gets further blocks. */
+  constructor(bytesMax: () => number) {
+    this.#bytesMax = bytesMax;
+    this.#memory = new Uint8Array(Math.min(bytesMax(), firstBytes));
   }
 
   /** Reports that all blocks below `height` are durable, so that new blocks may overwrite them. */
@@ -62,10 +63,12 @@ export class RecentBlocks {
    * blocks that are not durable yet.
    */
   #reserve(number: BlockNumber, length: number): Uint8Array | undefined {
+    const bytesMax = this.#bytesMax();
+    if (this.#memory.length > bytesMax) this.#beginAgain(bytesMax);
     const end = this.#newest?.to ?? 0;
-    if (end + length > this.#memory.length && this.#memory.length < this.#bytesMax) {
+    if (end + length > this.#memory.length && this.#memory.length < bytesMax) {
       const full = this.#memory;
-      this.#memory = new Uint8Array(this.#bytesMax);
+      this.#memory = new Uint8Array(bytesMax);
       this.#memory.set(full);
     }
     const { length: ringBytes } = this.#memory;
@@ -80,6 +83,13 @@ export class RecentBlocks {
     this.#oldest ??= place;
     this.#blocks.set(number, place);
     return this.#memory.subarray(from, place.to);
+  }
+
+  /** The earlier results of `add` keep the previous memory until they are written. */
+  #beginAgain(bytes: number): void {
+    this.#memory = new Uint8Array(bytes);
+    this.#blocks.clear();
+    this.#oldest = this.#newest = undefined;
   }
 
   /**

@@ -24,7 +24,7 @@ export type PoolLimits = {
   readonly batchEnvelopesMax: number;
   readonly batchBytesMax: number;
   /** Bytes of own envelopes that may wait for their certificate. */
-  readonly poolBytesMax: number;
+  readonly poolBytesMax: () => number;
   readonly poolEnvelopesMax: number;
 };
 
@@ -121,10 +121,11 @@ export class EnvelopePool {
     );
   }
 
-  /** True if the pool's fixed limits allow these envelopes. */
+  /** True if the pool's limits allow these envelopes. An empty pool takes one envelope of any size. */
   hasRoom(bytes: number, count: number): boolean {
     const { poolBytesMax, poolEnvelopesMax } = this.#limits;
-    return this.bytes + bytes <= poolBytesMax && this.envelopes + count <= poolEnvelopesMax;
+    if (this.envelopes + count === 1) return true;
+    return this.bytes + bytes <= poolBytesMax() && this.envelopes + count <= poolEnvelopesMax;
   }
 
   /** How many of the rows [from, to) fit into the open batch. 0 if it must be sealed first. */

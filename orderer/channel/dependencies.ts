@@ -1,6 +1,6 @@
 /** Options and dependencies of a channel. */
 import type { CounterPort } from '../../counter/interface.ts';
-import type { NextConfig } from '../../ledger/config/config.ts';
+import type { ChannelConfig, NextConfig } from '../../ledger/config/config.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { FetchListener } from '../catch-up/ledger-port.ts';
 import type { ReplicaId } from '../consensus/types.ts';
@@ -28,8 +28,8 @@ export type NodeOptions = {
   readonly gatheringMsMax?: number;
   /** True while the open batch is to wait for more envelopes. By default it never does. */
   readonly isBatchHeld?: ((batch: OpenBatch) => boolean) | undefined;
-  /** Maximum bytes of own envelopes that are not certified yet. */
-  readonly poolBytesMax: number;
+  /** Maximum bytes of own envelopes that are not certified yet. It changes with the number of channels. */
+  readonly poolBytesMax: (config: ChannelConfig) => number;
 };
 
 /** The trusted counter of a replica. Its calls wait while it has a problem. */

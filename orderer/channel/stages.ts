@@ -121,7 +121,11 @@ export class Stages {
     this.pool = new EnvelopePool(
       bulk,
       new BatchBuffer(dependencies.bufferPool),
-      { ...settings, ...options, poolEnvelopesMax: settings.duplicateWindow },
+      {
+        ...settings,
+        poolBytesMax: () => options.poolBytesMax(epoch.config),
+        poolEnvelopesMax: settings.duplicateWindow,
+      },
       dependencies.clock,
     );
     this.gathering = new Gathering(options, dependencies.timers, {
@@ -222,8 +226,8 @@ export class Stages {
         batchEnvelopesMax: settings.batchEnvelopesMax,
         batchBytesMax: settings.batchBytesMax,
         verify: verifiersOf(settings),
-        perOriginBytesMax: 2 * poolBytesMax,
-        settledBytesMax: poolBytesMax / 2,
+        perOriginBytesMax: () => 2 * poolBytesMax(epoch.config),
+        settledBytesMax: () => poolBytesMax(epoch.config) / 2,
       },
       {
         ...this.#dependencies,

@@ -19,6 +19,7 @@ import type { Log } from '../observability/log.ts';
 import type { HostSettings } from '../settings/host-settings.ts';
 import { findChangedSettings, type IgnoredSetting } from '../settings/ignored-settings.ts';
 import { watchExpiry } from './certificate-expiry.ts';
+import { memoryWarnings } from './channels/channel-memory.ts';
 import { accessPolicyOf, openClients } from './client-access.ts';
 import { deniedMetric, localMetrics, processMetrics } from './operations/host-metrics.ts';
 import { sendJson } from './operations/management-server.ts';
@@ -163,6 +164,7 @@ export class Host<Settings extends HostSettings = HostSettings> {
     return [
       ...this.#files().flatMap(fileWarnings),
       ...ignored.map(settingWarning),
+      ...memoryWarnings(),
       ...this.#warningSources.flatMap((source) => source()),
     ];
   }

@@ -37,13 +37,19 @@ export type StoredBatch = {
   endSequence: number;
 };
 
-/** What is left of a limit. Both numbers can fall below 0. */
-export type Account = { bytes: number; batches: number };
+/** The stored bytes and batches, and their limits. The last batch that is stored can exceed them. */
+export type Account = {
+  bytes: number;
+  batches: number;
+  readonly bytesMax: () => number;
+  readonly batchesMax: number;
+};
 
 export const isUnordered = (state: BatchState): boolean =>
   state !== 'ordered' && state !== 'settled' && state !== 'obsolete';
 
-export const hasRoom = ({ bytes, batches }: Account): boolean => bytes > 0 && batches > 0;
+export const hasRoom = ({ bytes, batches, bytesMax, batchesMax }: Account): boolean =>
+  bytes < bytesMax() && batches < batchesMax;
 
 /** Digests of invalid batches that are remembered, so that they are not fetched again. */
 const invalidDigestsMax = 1024;
@@ -67,12 +73,12 @@ export class BatchStore {
 
   constructor(options: PayloadOptions, dependencies: PayloadDependencies) {
     const { n, window, perOriginBytesMax } = options;
-    const accounts = (bytes: number, batches: number): Account[] =>
-      Array.from({ length: n }, () => ({ bytes, batches }));
+    const accounts = (bytesMax: () => number, batchesMax: number): Account[] =>
+      Array.from({ length: n }, () => ({ bytes: 0, batches: 0, bytesMax, batchesMax }));
     this.#options = options;
     this.#dependencies = dependencies;
     this.originAccounts = accounts(perOriginBytesMax, 4 * window);
-    this.offerAccounts = accounts(perOriginBytesMax / 8, window);
+    this.offerAccounts = accounts(() => perOriginBytesMax() / 8, window);
     this.#readyCounts = Array.from({ length: n }, () => 0);
   }
 
@@ -152,8 +158,8 @@ export class BatchStore {
     else if (sign === 1) this.#unordered.delete(stored);
     if (state === 'settled') this.#settledBytes += sign * memoryOf(batch);
     else {
-      account.bytes -= sign * memoryOf(batch);
-      account.batches -= sign;
+      account.bytes += sign * memoryOf(batch);
+      account.batches += sign;
     }
   }
 
@@ -165,7 +171,7 @@ export class BatchStore {
     const { window, settledBytesMax } = this.#options;
     for (let oldest = this.#settled[0]; oldest !== undefined; oldest = this.#settled[0]) {
       const isRecent = oldest.endSequence > sequence - 2 * window;
-      if (isRecent && this.#settledBytes <= settledBytesMax) return;
+      if (isRecent && this.#settledBytes <= settledBytesMax()) return;
       if (oldest.endSequence > this.#dependencies.port.lowestPeerSequence()) return;
       this.#settled.shift();
       this.delete(oldest);

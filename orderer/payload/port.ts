@@ -22,9 +22,9 @@ export type PayloadOptions = {
    */
   readonly verify: 'none' | 'weak-quorum' | 'all';
   /** Bytes of one origin's batches that may wait here for their certificate. */
-  readonly perOriginBytesMax: number;
+  readonly perOriginBytesMax: () => number;
   /** Bytes of certified batches that are kept for peers that lack them. */
-  readonly settledBytesMax: number;
+  readonly settledBytesMax: () => number;
 };
 
 export type PayloadDependencies = Pick<

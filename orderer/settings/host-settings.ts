@@ -135,7 +135,10 @@ export function readHostSettings(
      * submit again, so that they share the next sequence. With 0 it does not wait.
      */
     sealMs: source.read('sealMs', integer(0, 10_000), 5),
-    /** Memory of each channel for envelopes of own clients. When it is full, they must try later. */
+    /**
+     * The most memory that a channel uses for the waiting transactions of each orderer. When that of its own clients
+     * is full, they must try later. A small share of the memory lowers it (`host/channels/channel-memory.ts`).
+     */
     poolBytes: source.read('poolBytes', integer(4 << 20, 2 ** 32), 64 << 20),
     /** Threads that the channels share. 0: by the cores and the memory. */
     channelThreads: source.read('channelThreads', integer(0, 64), 0),

@@ -110,8 +110,8 @@ export function createReplica({
       batchEnvelopesMax: 10,
       batchBytesMax: 2 ** 21,
       verify,
-      perOriginBytesMax: 2 ** 16,
-      settledBytesMax: 2 ** 14,
+      perOriginBytesMax: () => 2 ** 16,
+      settledBytesMax: () => 2 ** 14,
     },
     {
       bulk: referenceBulk,

@@ -264,7 +264,7 @@ export class SimulatedOrderer {
         tickMs,
         sealTicks: 1,
         gatheringMsMax: 10,
-        poolBytesMax: profile.poolBytesMax,
+        poolBytesMax: () => profile.poolBytesMax,
       },
       selectProtocol: ({ faultModel }) => cluster.protocolOf(faultModel.name).protocol,
       counter: this.counter.connect(

@@ -161,7 +161,7 @@ export class SimulatedStorage {
         onFatal,
         onNote: () => {},
         setTimer: this.#setTimer,
-        recentBytes: recentBlocksBytes,
+        recentBytes: () => recentBlocksBytes,
       },
       openSimulatedChain(keys, this.blockTable, this.#repairedBlocks, ioDelay, (range) =>
         checker.onPruned(this.#orderer.id, range.oldest, range.previousHash),

@@ -46,7 +46,7 @@ export function createAdmission(
     {
       batchEnvelopesMax: options.batch ?? 4,
       batchBytesMax: 10_000,
-      poolBytesMax: options.pool ?? 100_000,
+      poolBytesMax: () => options.pool ?? 100_000,
       poolEnvelopesMax: 100,
     },
     () => clock.ms,

@@ -40,7 +40,7 @@ export async function startLoneOrderer(
     crypto,
     store,
     journal,
-    options: { incarnation: 1, poolBytesMax: 1 << 24, ...ticks },
+    options: { incarnation: 1, poolBytesMax: () => 1 << 24, ...ticks },
     isSelf: ({ id }) => id === 1,
     signer: () => members[0]!.signer,
     bulk: referenceBulk,

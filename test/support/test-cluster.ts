@@ -232,7 +232,7 @@ export class TestCluster {
           statusTicks: 10,
           tickMs: 10,
           sealTicks: 1,
-          poolBytesMax: this.#poolBytesMax,
+          poolBytesMax: () => this.#poolBytesMax,
         },
         crypto: nodeCrypto,
         bulk: this.#bulk,

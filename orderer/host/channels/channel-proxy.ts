@@ -14,6 +14,7 @@ import { signAs } from '../../api-adapter/client-signer.ts';
 import { findSigner } from '../../files/identity.ts';
 import type { Log } from '../../observability/log.ts';
 import { describeError } from '../../observability/log-output.ts';
+import { queuedBytesMax } from './channel-memory.ts';
 import {
   joinedBytesMax,
   type PlainMethods,
@@ -33,9 +34,6 @@ export type ProxyOptions = {
   readonly beforeCall?: () => void;
 };
 
-/** Of lists without a result. Without it, a thread that hangs would let them pile up. */
-const pendingBytesMax = 256 << 20;
-
 export class ChannelProxy implements MirroredPort {
   readonly channel: string;
   readonly stopped: AbortSignal;
@@ -49,6 +47,7 @@ export class ChannelProxy implements MirroredPort {
   #signer: Signer | undefined;
   /** The submissions of this turn. */
   #unsent = { heads: [] as SubmissionHead[], lists: [] as Uint8Array[], bytes: 0 };
+  /** Bytes of the lists without a result. They have a limit, because they pile up if the thread hangs. */
   #pendingBytes = 0;
 
   /** The owner of `port` calls `onMessage`. */
@@ -157,7 +156,7 @@ export class ChannelProxy implements MirroredPort {
   }
 
   get isPoolFull(): boolean {
-    return this.#state.isPoolFull || this.#pendingBytes > pendingBytesMax;
+    return this.#state.isPoolFull || this.#pendingBytes > queuedBytesMax();
   }
 
   chain(): ChannelState['chain'] {

@@ -1,5 +1,6 @@
 /** The channels that an orderer has joined: finds them, and joins and removes them one at a time. */
 import { type ChannelSummary, ParticipationError } from '../../../api/port.ts';
+import { budget } from '../../../base/limits/budget.ts';
 import type { MirroredPort } from '../../api-adapter/api-adapter.ts';
 import type { HostedChannel } from './hosted-channel.ts';
 
@@ -10,7 +11,7 @@ export type JoinedChannel = {
   };
 };
 
-/** Each channel takes megabytes, and about twenty descriptors. */
+/** Also with much memory: each channel takes about twenty descriptors. */
 const channelsMax = 1_000;
 
 export class ChannelRegistry<Channel extends JoinedChannel> {
@@ -18,7 +19,13 @@ export class ChannelRegistry<Channel extends JoinedChannel> {
   readonly #listeners = new Set<() => void>();
   /** Channels that are being joined or removed. */
   readonly #changing = new Map<string, 'joining' | 'removing'>();
+  readonly #fittingChannels: number;
   #isClosed = false;
+
+  /** `fittingChannels`: how many fit into the memory. Channels that were joined earlier always open. */
+  constructor(fittingChannels = budget.channelsMax) {
+    this.#fittingChannels = fittingChannels;
+  }
 
   /** In the order of their names. */
   get channels(): readonly Channel[] {
@@ -52,8 +59,13 @@ export class ChannelRegistry<Channel extends JoinedChannel> {
     if (this.#changing.get(name) === 'removing') throw pendingRemoval();
     if (this.#changing.has(name) || this.#channels.has(name))
       throw new ParticipationError('exists', 'channel already exists');
-    if (new Set([...this.#channels.keys(), ...this.#changing.keys()]).size >= channelsMax)
+    const count = new Set([...this.#channels.keys(), ...this.#changing.keys()]).size;
+    if (count >= channelsMax)
       throw new ParticipationError('too-many', `an orderer has at most ${channelsMax} channels`);
+    if (count >= this.#fittingChannels) {
+      const why = `the memory of this orderer suffices for ${this.#fittingChannels} channels, and it has ${count}`;
+      throw new ParticipationError('too-many', `${why}: raise its limit, or remove a channel`);
+    }
     return this.#change(name, 'joining', async () => {
       const channel = await create();
       await this.open(channel);

@@ -14,6 +14,8 @@ import { collectMetrics } from '../../api-adapter/prometheus-metrics.ts';
 import { readinessChecks } from '../../api-adapter/readiness-checks.ts';
 import { ReadinessMonitor } from '../../api-adapter/readiness-monitor.ts';
 import type { Log } from '../../observability/log.ts';
+import { smallestShareOf } from './channel-memory.ts';
+import { explainFullDisk } from './full-disk.ts';
 import {
   type ChannelConnections,
   type ChannelSettings,
@@ -77,6 +79,8 @@ export type RunEvent<Event, Running> =
   | { readonly kind: 'open'; readonly channel: Running }
   /** The readiness checks: each second, and when a result has changed. */
   | { readonly kind: 'checks'; readonly checks: readonly Check[] }
+  /** At the beginning of each epoch: the share of the memory that the channel needs under its config. */
+  | { readonly kind: 'memory'; readonly shareBytesMin: number }
   | { readonly kind: 'own'; readonly event: Event }
   /** The channel has stopped working. `closed` follows when it has released its folder. */
   | { readonly kind: 'failed'; readonly error: Error }
@@ -113,7 +117,7 @@ export function runChannel<Setup, Event, Calls extends ChannelCalls>(
   function onFatal(error: Error): void {
     if (hasFailed) return;
     hasFailed = true;
-    onEvent({ kind: 'failed', error });
+    onEvent({ kind: 'failed', error: explainFullDisk(error, folder) });
     close();
   }
 
@@ -122,9 +126,15 @@ export function runChannel<Setup, Event, Calls extends ChannelCalls>(
       connections.onClusterReport?.(report);
       readinessMonitor.reportChange();
     };
+    const onEpoch: ChannelConnections['onEpoch'] = (epoch, ...others) => {
+      connections.onEpoch?.(epoch, ...others);
+      const shareBytesMin = smallestShareOf(epoch.config, epoch.board.registerCount);
+      onEvent({ kind: 'memory', shareBytesMin });
+    };
     const onOpened = (close: () => unknown) => closers.push(close);
     const { onProgress } = progress;
-    const host = { ...connections, onClusterReport, log, onFatal, onProgress, onTurnEnd, onOpened };
+    const callbacks = { onClusterReport, onEpoch, onFatal, onProgress, onTurnEnd, onOpened };
+    const host = { ...connections, ...callbacks, log };
     const opened = await openChannel({ ...settings, name, home: folder }, genesisBlock, host);
     return {
       ...opened,

@@ -6,6 +6,7 @@ import type { ChannelStatus, ChannelSummary } from '../../../api/port.ts';
 import type { Log } from '../../observability/log.ts';
 import { describeError } from '../../observability/log-output.ts';
 import { HealthWatch } from './channel-health.ts';
+import { addChannel, removeChannel } from './channel-memory.ts';
 import type { ChannelCalls, ChannelRun, RunEvent, RunningChannel } from './channel-run.ts';
 
 export type HostedChannelOptions<Event, Calls> = {
@@ -61,6 +62,7 @@ export class HostedChannel<Event = never, Calls extends ChannelCalls = Record<ne
   /** Resolves when the channel is open or copies earlier blocks, or has failed. */
   open(): Promise<void> {
     this.#isClosed = false;
+    addChannel(this);
     return new Promise((resolve) => {
       const startMs = performance.now();
       let onEnded: () => void;
@@ -68,7 +70,7 @@ export class HostedChannel<Event = never, Calls extends ChannelCalls = Record<ne
       const run = this.#options.run((event) => {
         if (event.kind === 'failed') shouldReopen ||= this.#onFailure(event.error);
         else this.#onEvent(event);
-        if (!['checks', 'own', 'opening'].includes(event.kind)) resolve();
+        if (!['checks', 'own', 'opening', 'memory'].includes(event.kind)) resolve();
         if (event.kind !== 'closed') return;
         onEnded();
         if (shouldReopen && !this.#isClosed) this.#reopenLater(performance.now() - startMs);
@@ -83,6 +85,7 @@ export class HostedChannel<Event = never, Calls extends ChannelCalls = Record<ne
     clearTimeout(this.#reopenTimer);
     this.#run?.close();
     await this.#run?.ended;
+    if (this.#isClosed) removeChannel(this);
   }
 
   /** Closes a channel that runs, and opens it again at once. */
@@ -117,6 +120,9 @@ export class HostedChannel<Event = never, Calls extends ChannelCalls = Record<ne
       case 'opening':
         this.health.onOpening(event.check);
         this.#options.onOpening?.();
+        break;
+      case 'memory':
+        addChannel(this, event.shareBytesMin);
         break;
       case 'open':
         this.#setStatus('active', event.channel);

@@ -27,6 +27,7 @@ import { Ticker } from '../../runtime/ticker.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
 import { sharedBlockVerifier } from '../../verification/block-verifier-pool.ts';
 import { SignatureVerifierPool } from '../../verification/signature-verifier-pool.ts';
+import { fittingPoolBytes } from './channel-memory.ts';
 import { startPruning } from './channel-pruning.ts';
 import { openStorage, type StorageHost, type StorageSettings } from './open-storage.ts';
 
@@ -116,7 +117,7 @@ export async function openChannel(
         sealTicks: toTicks(settings.sealMs),
         gatheringMsMax: 2 * settings.sealMs,
         isBatchHeld: settings.isBatchHeld,
-        poolBytesMax: settings.poolBytes / 4,
+        poolBytesMax: (config) => Math.min(settings.poolBytes, fittingPoolBytes(config)) / 4,
       },
       crypto: fastestCrypto,
       verifyAll: verifySignatures,

@@ -26,6 +26,7 @@ import { JournalReplay } from '../../recovery/journal-replay.ts';
 import { repeatAligned } from '../../runtime/aligned-timers.ts';
 import { systemTimers } from '../../runtime/system-timers.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
+import { recentBytesMax } from './channel-memory.ts';
 
 /** `home` is the folder of the channel. */
 export type StorageSettings = Pick<OrdererConfig, 'id' | 'home' | 'durability' | 'copiedFolder'> & {
@@ -50,7 +51,10 @@ export type StorageHost = {
   readonly onOpened: (close: () => unknown) => void;
 };
 
-/** Files for a limit of the disk, which counts them: a journal has up to four that are not in use. */
+/**
+ * Selects smaller files under a small limit of the disk. Pruning deletes whole files of blocks, and a journal keeps
+ * up to four files that are not in use, which should take at most an eighth of the limit.
+ */
 function selectFileSizes({ ledger, segmentBytesMin }: StorageSettings) {
   if (!ledger?.keepGigabytes) return { ledger: {}, journal: { segmentBytesMin } };
   const fits = (bytes: number): boolean => 32 * bytes <= ledger.keepGigabytes * 1e9;
@@ -79,6 +83,7 @@ export async function openStorage(
   const sizes = selectFileSizes(settings);
   const store = await openStore({
     ...sizes.ledger,
+    recentBytes: recentBytesMax,
     home,
     crypto: fastestCrypto,
     onFatal,

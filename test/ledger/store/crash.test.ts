@@ -74,7 +74,7 @@ class Machine {
       return () => {};
     };
     const chain = await DiskChain.open(sources, tip?.value.height ?? unlimited);
-    return openChain({ ...callbacks, home: folder, setTimer, recentBytes: 2_000 }, chain, []);
+    return openChain({ ...callbacks, home: folder, setTimer, recentBytes: () => 2_000 }, chain, []);
   }
 
   #step(): Promise<void> {

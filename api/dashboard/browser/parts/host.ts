@@ -43,6 +43,7 @@ const warningTitles: Readonly<Record<WarningJson['code'], string>> = {
   'certificate-invalid': 'The certificate is not valid',
   'setting-ignored': 'A setting has no effect',
   'disk-limit': 'The limit of the disk does not hold',
+  'memory-limit': 'The memory may not suffice',
 };
 
 export function findWarnings({ disk, certificateExpires, warnings }: ClusterJson): Warning[] {
