@@ -52,7 +52,6 @@ export class Channel implements Receiver {
   #isPeersTurn = false;
   /** True if the view or a connection may have changed, which only ticks and frames can cause. */
   #isReportDue = true;
-  #hasGivenWay = false;
   #isClosed = false;
 
   /** `previous`: the channel in the previous epoch. Its clients and readers stay connected. */
@@ -234,7 +233,6 @@ export class Channel implements Receiver {
   onRegister(peer: PeerId, register: number, bytes: Uint8Array): void {
     const { replica, peers } = this.#stages;
     this.#isPeersTurn = true;
-    this.#giveWay();
     if (!replica.onRegister(peer, register, bytes)) peers.ban(peer, 'malformed-line');
   }
 
@@ -292,8 +290,6 @@ export class Channel implements Receiver {
         this.#isPeersTurn && !blocks.hasWork && this.#dependencies.journal.mode === 'sync';
       this.#isTurnScheduled = false;
       this.#isPeersTurn = false;
-      if (blocks.hasDecisions) this.#giveWay();
-      this.#hasGivenWay = false;
       blocks.advance();
       this.#stages.noteSequenceInFlight();
       // After the decisions: the open batch waits for that of the previous one.
@@ -309,17 +305,6 @@ export class Channel implements Receiver {
     } catch (error) {
       this.#fail(error as Error);
     }
-  }
-
-  /**
-   * The last vote wakes all orderers at once. If nobody waits for signatures, only the origin of the
-   * batch is in a hurry. So the others let it run first if they share its core, once in a turn.
-   */
-  #giveWay(): void {
-    if (this.#hasGivenWay) return;
-    this.#hasGivenWay = true;
-    if (this.#stages.blocks.certification.demand.isNone && this.admission.isIdle)
-      this.#dependencies.giveWay?.();
   }
 
   #fail(error: Error): void {

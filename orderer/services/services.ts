@@ -44,8 +44,6 @@ export type Services = {
   readonly clock: () => number;
   /** Calls back once the answers that this turn has released are written to their clients. */
   readonly afterAnswers: (callback: () => void) => void;
-  /** Lets the orderers that share this one's core run first. */
-  readonly giveWay?: (() => void) | undefined;
   /** For waits that are shorter than a tick. The clock is monotonic, and `after` returns the function that cancels. */
   readonly timers: {
     nowMs(): number;

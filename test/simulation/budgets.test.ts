@@ -33,7 +33,6 @@ const budgets: Record<WorkKind | 'signedBeforeAnswer', readonly number[]> = {
   registers:            [    12.2,    12.2,          24.0,     12.0,    0.0,   0.0],
   frames:               [    12.6,    12.6,          12.6,      6.3,    6.3,   6.3],
   wakeups:              [    20.5,    19.0,          32.9,     17.8,   11.5,  11.5],
-  yields:               [     0.0,     9.3,           0.0,      0.0,    0.0,   0.0],
   fileWrites:           [     4.7,     4.7,           9.0,      6.8,    3.5,   3.5],
   ledgerWrites:         [    0.13,    0.13,          0.13,      0.1,    0.1,   0.1],
   blockSignatures:      [     4.0,     4.0,           4.0,      3.0,    3.0,   3.0],
@@ -72,12 +71,3 @@ for (const [column, each] of cases.entries()) {
     }
   });
 }
-
-t.test('budgets: all orderers but the origin give way before they assemble a block', async (t) => {
-  const scenario = await startWarm(true, 'decided', { profile: { faultModel: 'crash', n: 3 } });
-  await scenario.advance(settleMs);
-  scenario.cluster.work.yields = 0;
-  await submitOneByOne(scenario, transactions, 'decided', [0, 1, 2]);
-  await scenario.advance(settleMs);
-  t.equal(scenario.cluster.work.yields, 2 * transactions);
-});

@@ -291,7 +291,6 @@ export class SimulatedOrderer {
       random: (bytes) => random.nonces.bytes(bytes),
       clock,
       afterAnswers: (callback) => this.schedule(0, callback),
-      giveWay: () => cluster.work.yields++,
       timers: {
         nowMs: () => cluster.eventQueue.now,
         after: (ms, callback) => {

@@ -10,8 +10,6 @@ export const workKinds = [
   'frames',
   /** Flushes that reach a peer with new data for which it is woken. */
   'wakeups',
-  /** Turns in which an orderer lets others on its core run first. */
-  'yields',
   /** Durable writes and syncs of files: nearly all are the journal's. */
   'fileWrites',
   /** Writes of blocks to the ledger's database. */

@@ -20,7 +20,6 @@ import { Metrics } from '../../observability/metrics.ts';
 import type { Environment } from '../../reconfiguration/environment.ts';
 import { EpochManager } from '../../reconfiguration/epoch-manager.ts';
 import { BufferPool } from '../../runtime/buffer-pool.ts';
-import { giveWay } from '../../runtime/cores.ts';
 import { randomNonce } from '../../runtime/nonces.ts';
 import { systemTimers } from '../../runtime/system-timers.ts';
 import { Ticker } from '../../runtime/ticker.ts';
@@ -142,7 +141,6 @@ export async function openChannel(
       onFatal,
       clock: Date.now,
       afterAnswers: setImmediate,
-      giveWay,
       timers: systemTimers,
       onTurnEnd() {
         ticker.onTurnEnd();
