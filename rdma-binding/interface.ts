@@ -179,8 +179,7 @@ export interface Device {
   /**
    * Appends one record to a ring at each recipient. Bit i of the
    * result is set if the ring of the i-th one had room. `hash2`: SHA-256 of the bytes after `split`,
-   * if the caller has it. With a wrong one, the peers end their connections. If bit i of
-   * `silentMask` is set, the i-th recipient is not woken for the record (`tcp` wakes it anyway).
+   * if the caller has it. With a wrong one, the peers end their connections.
    */
   pushRecord(
     to: Recipients,
@@ -190,7 +189,6 @@ export interface Device {
     word1: number,
     word2: number,
     hash2?: Uint8Array,
-    silentMask?: number,
   ): number;
   /** Wakes every sleeping peer that was written to since the last flush. */
   flush(): void;

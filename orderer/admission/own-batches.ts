@@ -109,12 +109,6 @@ export class OwnBatches {
     return true;
   }
 
-  /** True if a single client waits for the decision of this batch, and no others are expected. */
-  isLoneAndAwaited({ number, count }: Reference): boolean {
-    const isAwaited = this.#pool.getByNumber(number)?.isAwaited('decided') === true;
-    return isAwaited && count === 1 && !this.#gathering.isOpen;
-  }
-
   /**
    * These batches took effect. `hasDuplicates`: the chain had some of their envelopes already. Returns
    * the stages for which their clients wait.

@@ -150,9 +150,7 @@ export class Stages {
         if (pending.isAwaited('certified')) this.blocks.certification.demand.onClient();
         dependencies.metrics.count('batches');
         this.#batchTimer.onSealed(batch.reference);
-        // On the fast path a decision waits for the slowest backup.
-        const isFast = settings.fastPath && settings.faultModel === 'byzantine';
-        this.payload.publish(batch, isFast && this.ownBatches.isLoneAndAwaited(batch.reference));
+        this.payload.publish(batch);
         // A primary may have proposed the batch.
         this.noteSequenceInFlight();
       },

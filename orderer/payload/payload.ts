@@ -23,9 +23,6 @@ import { BatchStore } from './batch-store.ts';
 import { signBatch } from './origin-signature.ts';
 import type { PayloadDependencies, PayloadOptions } from './port.ts';
 
-/** A larger batch is better read and checked while the primary does the same. */
-const quietBatchBytesMax = 16 << 10;
-
 export class PayloadStage {
   readonly life: BatchLife;
   readonly receiver: BatchReceiver;
@@ -83,31 +80,19 @@ export class PayloadStage {
     return this.#store.unordered.size > 0;
   }
 
-  /**
-   * Signs an own batch, sends it to all orderers, and journals it. `wakesAll`: the backups check it while the
-   * primary does, which shortens the decision and costs each of them a further wake-up.
-   */
-  publish(batch: Batch, wakesAll = false): void {
+  /** Signs an own batch, sends it to all orderers, and journals it. */
+  publish(batch: Batch): void {
     const { transport, port, signer } = this.#dependencies;
     const { self } = this.#options;
     signBatch(this.#options, signer, batch);
-    this.#broadcast(batch, wakesAll);
+    this.#broadcast(batch);
     // The primary need not wait for the rest of this turn. Its own batch leaves with its proposal.
     if (port.primary() !== self) transport.flush();
     this.life.begin(this.#store.add(batch, this.#store.originAccounts[self]!));
   }
 
-  #broadcast({ bytes, split, envelopesHash }: Batch, wakesAll = false): void {
-    const { transport, port } = this.#dependencies;
-    // The other orderers have nothing to do with such a batch before the proposal wakes them.
-    const isQuiet =
-      !wakesAll && this.#options.verify === 'none' && bytes.length <= quietBatchBytesMax;
-    const primary = port.primary();
-    const wake =
-      isQuiet && (primary === this.#options.self || transport.isConnected(primary))
-        ? [primary]
-        : undefined;
-    transport.broadcastPayload([bytes], split, envelopesHash, wake);
+  #broadcast({ bytes, split, envelopesHash }: Batch): void {
+    this.#dependencies.transport.broadcastPayload([bytes], split, envelopesHash);
   }
 
   /** Receives a request for a batch, or a response. False if no correct replica would send it. */

@@ -141,14 +141,9 @@ export class FallbackTransport implements Transport {
   }
 
   /** A peer that is connected by both transports receives the record twice, which is harmless. */
-  broadcastPayload(
-    parts: readonly Uint8Array[],
-    split: number,
-    hash2?: Uint8Array,
-    wake?: readonly PeerId[],
-  ): void {
-    this.#preferred.broadcastPayload(parts, split, hash2, wake);
-    this.#fallback.broadcastPayload(parts, split, hash2, wake);
+  broadcastPayload(parts: readonly Uint8Array[], split: number, hash2?: Uint8Array): void {
+    this.#preferred.broadcastPayload(parts, split, hash2);
+    this.#fallback.broadcastPayload(parts, split, hash2);
   }
 
   sendProposal(to: Recipient, bytes: Uint8Array): boolean {

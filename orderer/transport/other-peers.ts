@@ -13,7 +13,7 @@ import type { PeerId } from './transport.ts';
 /** `connectionIds` has the order of `ids`, and 0 for a peer that is not connected. */
 type Group = { readonly ids: readonly PeerId[]; readonly connectionIds: Int32Array };
 
-/** The arguments of `Device.pushRecord`. `wake`: the peers that are woken; by default all. */
+/** The arguments of `Device.pushRecord`. */
 export type OutgoingRecord = {
   readonly ring: RingId;
   readonly bytes: Uint8Array;
@@ -21,7 +21,6 @@ export type OutgoingRecord = {
   readonly word1?: number;
   readonly word2?: number;
   readonly hash2?: Uint8Array | undefined;
-  readonly wake?: readonly PeerId[] | undefined;
 };
 
 const noPeers: readonly PeerId[] = [];
@@ -52,21 +51,13 @@ export class OtherPeers {
   /** Returns the peers that did not get the record: they are not connected, or have no room. */
   pushRecord(device: Device | undefined, record: OutgoingRecord): readonly PeerId[] {
     if (device === undefined) return this.ids;
-    const { ring, bytes, split = 0, word1 = 0, word2 = 0, hash2, wake } = record;
+    const { ring, bytes, split = 0, word1 = 0, word2 = 0, hash2 } = record;
     let skipped = noPeers;
     for (const { ids, connectionIds: to } of this.#groups) {
-      const silentMask = wake === undefined ? 0 : maskWithout(ids, wake);
-      const sentMask = device.pushRecord(to, ring, bytes, split, word1, word2, hash2, silentMask);
+      const sentMask = device.pushRecord(to, ring, bytes, split, word1, word2, hash2);
       if (sentMask === -1 >>> (recipientsMax - ids.length)) continue;
       skipped = skipped.concat(ids.filter((_, i) => (sentMask & (1 << i)) === 0));
     }
     return skipped;
   }
-}
-
-/** The mask of all peers of a group, except these. */
-function maskWithout(ids: readonly PeerId[], peers: readonly PeerId[]): number {
-  let mask = 0;
-  for (let i = 0; i < ids.length; i++) if (!peers.includes(ids[i]!)) mask |= 1 << i;
-  return mask >>> 0;
 }

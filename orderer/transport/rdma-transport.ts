@@ -112,14 +112,9 @@ class RdmaTransport implements Transport {
     return this.#connections?.infoOf(peer) ?? unknownPeer;
   }
 
-  broadcastPayload(
-    parts: readonly Uint8Array[],
-    split: number,
-    hash2?: Uint8Array,
-    wake?: readonly PeerId[],
-  ): void {
+  broadcastPayload(parts: readonly Uint8Array[], split: number, hash2?: Uint8Array): void {
     const bytes = parts.length === 1 ? parts[0]! : Buffer.concat(parts);
-    for (const peer of this.#pushToAll({ ring: rings.payload, bytes, split, hash2, wake })) {
+    for (const peer of this.#pushToAll({ ring: rings.payload, bytes, split, hash2 })) {
       if (!this.isConnected(peer)) continue;
       this.#count('payloadPassedOver');
       this.#options.trace?.('batch not sent', peer, { reason: noRoom });

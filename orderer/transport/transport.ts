@@ -69,17 +69,8 @@ export interface Transport {
    * first `split` bytes are part 1. A peer without free space is skipped; it requests the batch
    * later. `hash2`: SHA-256 of part 2, which saves computing it again. Payload that is too large for
    * a record travels in frames, on request.
-   *
-   * `wake`: the peers that must be woken for the record; by default all. The others read it in their
-   * next turn, a small one before the proposals of that turn, and at the latest with their next
-   * heartbeat. A transport may wake them anyway.
    */
-  broadcastPayload(
-    parts: readonly Uint8Array[],
-    split: number,
-    hash2?: Uint8Array,
-    wake?: readonly PeerId[],
-  ): void;
+  broadcastPayload(parts: readonly Uint8Array[], split: number, hash2?: Uint8Array): void;
   /** Order lane: skips a peer that is not connected or has no free space. False if it skips all. */
   sendProposal(to: Recipient, bytes: Uint8Array): boolean;
   /**

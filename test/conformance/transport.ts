@@ -97,7 +97,7 @@ export function transportSuite(name: string, makeGroup: (n: number) => Transport
     const { transport, recorder } = members[1]!;
     await members[2]!.transport.close();
     await recorder.next('down');
-    transport.broadcastPayload([Buffer.from('batch')], 0, undefined, [3]);
+    transport.broadcastPayload([Buffer.from('batch')], 0);
     transport.writeRegister('all', 7, Buffer.alloc(48, 1));
     t.ok(transport.sendProposal('all', Buffer.from('pre-prepare')));
     // More than the ring holds: the frames after them must wait in the queue, too.

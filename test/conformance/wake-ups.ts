@@ -68,14 +68,14 @@ export function wakeUpSuite(provider: string, makeAddress: () => string): void {
   }
 
   t.test(
-    `${provider} wake-ups: a silent batch is read before the proposal of another peer`,
+    `${provider} wake-ups: a small batch is read before the proposal of another peer`,
     async (t) => {
       const [reader, primary, origin] = [open(t), open(t), open(t)];
       const address = listen(reader);
       const fromPrimary = await link(reader, primary, address);
       const fromOrigin = await link(reader, origin, address);
       for (let round = 1; round <= 4; round += 1) {
-        origin.device.pushRecord(fromOrigin, rings.payload, Buffer.of(1), 0, 0, 0, undefined, 1);
+        origin.device.pushRecord(fromOrigin, rings.payload, Buffer.of(1), 0, 0, 0);
         origin.device.flush();
         // Blocks the loop, so that both records have arrived when it looks.
         Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);

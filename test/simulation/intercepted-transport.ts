@@ -92,16 +92,11 @@ export class InterceptedTransport implements Transport {
     return this.#transport.peerInfo();
   }
 
-  broadcastPayload(
-    parts: readonly Uint8Array[],
-    split: number,
-    _hash2?: Uint8Array,
-    wake?: readonly PeerId[],
-  ): void {
+  broadcastPayload(parts: readonly Uint8Array[], split: number): void {
     if (this.#isClosed) return;
     const bytes = new Uint8Array(Buffer.concat(parts));
     this.#observer.onPayload(bytes);
-    if (this.#interceptor === undefined) this.#transport.broadcastPayload(parts, split, wake);
+    if (this.#interceptor === undefined) this.#transport.broadcastPayload(parts, split);
     else
       for (const peer of this.#transport.peers)
         this.#interceptAndSend(peer, { lane: 'payload', bytes, split });

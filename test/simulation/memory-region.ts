@@ -35,8 +35,6 @@ export class MemoryRegion {
   readonly #lastRead = new Map<number, Uint8Array>();
   /** Bytes of unread frames. */
   unreadFrameBytes = 0;
-  /** True while there may be payload for which the reader was not woken. */
-  hasQuietPayload = false;
 
   /**
    * `completeAtMs`: when the write becomes visible. Writes to the same register become visible in
@@ -91,13 +89,6 @@ export class MemoryRegion {
         yield record;
       }
     }
-  }
-
-  /** Yields the complete records of the payload ring only. */
-  *readPayload(nowMs: number): Generator<ReceivedItem> {
-    const ring = this.#rings[ringOf.payload]!;
-    while (ring[0] !== undefined && ring[0].completeAtMs <= nowMs) yield ring.shift()!.record;
-    this.hasQuietPayload = ring.length > 0;
   }
 
   #readRegister(

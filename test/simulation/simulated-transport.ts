@@ -33,8 +33,6 @@ class PeerState {
   readonly registers = new Map<number, Uint8Array>();
   readonly changedRegisters = new Set<number>();
   pendingRecords: RingRecord[] = [];
-  /** How many of them are payload for which the peer need not be woken. */
-  quietRecords = 0;
 }
 
 export class SimulatedTransport {
@@ -78,10 +76,9 @@ export class SimulatedTransport {
 
   // Sending.
 
-  broadcastPayload(parts: readonly Uint8Array[], split: number, wake = this.peers): void {
+  broadcastPayload(parts: readonly Uint8Array[], split: number): void {
     const record = this.createPayloadRecord(Buffer.concat(parts), split);
-    for (const peer of this.peers)
-      if (this.#enqueue(peer, record) && !wake.includes(peer)) this.#peerState(peer).quietRecords++;
+    for (const peer of this.peers) this.#enqueue(peer, record);
   }
 
   /** Sends a payload to one peer only. Only Byzantine orderers do that. */
@@ -136,14 +133,11 @@ export class SimulatedTransport {
 
   #postWrites(peer: PeerId): void {
     const peerState = this.#peerState(peer);
-    const { registers, changedRegisters, pendingRecords, quietRecords } = peerState;
+    const { registers, changedRegisters, pendingRecords } = peerState;
     if (changedRegisters.size + pendingRecords.length === 0) return;
     const region = this.#network.transportOf(peer)?.regionOf(this.#self);
     if (region === undefined) return;
     const { random, now, drawLatencyMs, wakeupLoss, countEvent, work } = this.#network.options;
-    const needsWakeup = changedRegisters.size + pendingRecords.length > quietRecords;
-    region.hasQuietPayload ||= quietRecords > 0;
-    peerState.quietRecords = 0;
     work.registers += changedRegisters.size;
     this.sentBytes += changedRegisters.size * registerBytes;
     for (const { lane, bytes } of pendingRecords) {
@@ -164,7 +158,6 @@ export class SimulatedTransport {
       region.writeRegister(register, registers.get(register)!, drawCompletionTime());
     changedRegisters.clear();
     for (const record of pendingRecords.splice(0)) region.push(record, drawCompletionTime());
-    if (!needsWakeup) return;
     work.wakeups++;
     for (const delayMs of delays) {
       if (random.chance(wakeupLoss)) countEvent('wake-up lost');
@@ -189,21 +182,16 @@ export class SimulatedTransport {
     for (const peer of this.peers) if (this.isConnected(peer)) this.poll(peer);
   }
 
-  /** Passes a peer's complete writes to the receiver, after all silent payload records. */
+  /** Passes a peer's complete writes to the receiver. */
   poll(from: PeerId): void {
     if (!this.isConnected(from) || this.receiver === undefined) return;
     const { now, random, isByzantine, countEvent } = this.#network.options;
-    let hasReceived = false;
-    for (const peer of this.peers) {
-      if (this.regionOf(peer)?.hasQuietPayload !== true) continue;
-      if (this.#receive(peer, (region) => region.readPayload(now()))) hasReceived = true;
-    }
     const byzantineRandom = isByzantine(from) ? random : undefined;
     const readAll = (region: MemoryRegion): Iterable<ReceivedItem> =>
       byzantineRandom || region.hasUnread(now())
         ? region.read(now(), byzantineRandom, countEvent)
         : [];
-    if (this.#receive(from, readAll) || hasReceived) this.receiver?.turn();
+    if (this.#receive(from, readAll)) this.receiver?.turn();
   }
 
   /** Passes on what `read` finds in the region of a peer. True if the receiver was told anything. */
@@ -235,7 +223,6 @@ export class SimulatedTransport {
     const peer = this.#peerState(from);
     peer.region = new MemoryRegion();
     peer.pendingRecords = [];
-    peer.quietRecords = 0;
     for (const register of peer.registers.keys()) peer.changedRegisters.add(register);
     this.#reportConnectionLater(from);
   }

@@ -50,22 +50,14 @@ void Link::writeRegister(uint32_t registerIndex, const std::byte* body) noexcept
   needsWake_ = true;
 }
 
-bool Link::pushRecord(uint32_t ringId, const RecordContent& content, bool isSilent) noexcept {
+bool Link::pushRecord(uint32_t ringId, const RecordContent& content) noexcept {
   if (!ringWriters_[ringId].hasRoom(content.length)) {
     if (ringId == controlRing) awaitsDrain_ = true;
     return false;
   }
   ringWriters_[ringId].write(content);
-  if (isSilent) {
-    hasSilentRecords_ = true;
-  } else {
-    needsWake_ = true;
-  }
+  needsWake_ = true;
   return true;
-}
-
-void Link::flushSilently() noexcept {
-  if (std::exchange(hasSilentRecords_, false) && !needsWake_) endpoint_.flush();
 }
 
 void Link::flush() noexcept {

@@ -23,14 +23,10 @@ class Link {
   void writeRegister(uint32_t registerIndex, const std::byte* body) noexcept;
   /**
    * Returns false if the ring is full. For the control ring, a `drain` event follows when it has
-   * room again. The peer is not woken for a silent record, and reads it in its next turn.
+   * room again.
    */
-  bool pushRecord(uint32_t ringId, const RecordContent& content, bool isSilent = false) noexcept;
-  /** Sends silent records, unless `flush` will. */
-  void flushSilently() noexcept;
-  /** True if anything but silent records was written since the last flush. */
-  bool needsWake() const noexcept { return needsWake_; }
-  /** Wakes the peer if it `needsWake`. */
+  bool pushRecord(uint32_t ringId, const RecordContent& content) noexcept;
+  /** Wakes the peer if anything was written since the last flush. */
   void flush() noexcept;
 
   bool hasUnread() const noexcept;
@@ -68,7 +64,6 @@ class Link {
   std::array<RingWriter, ringCount> ringWriters_;
   std::array<RingReader, ringCount> ringReaders_;
   bool needsWake_ = false;          // since the last flush
-  bool hasSilentRecords_ = false;   // since the last flush
   bool awaitsDrain_ = false;        // a record did not fit into the control ring
   bool expectsLateWakeUp_ = false;  // data was read before its wake-up arrived
   int errorBudget_;                 // invalid registers and wake-ups without data still tolerated

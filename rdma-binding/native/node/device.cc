@@ -171,23 +171,17 @@ class Device final {
   }
 
   /** Bit i of the result is set if the ring of the i-th peer had room. */
-  uint32_t pushRecord(Call& call, const Recipients& to, uint32_t ringId, Bytes bytes,
+  uint32_t pushRecord(const Recipients& to, uint32_t ringId, Bytes bytes,
                       uint32_t split, uint32_t word1, uint32_t word2, Napi::Value hash2) {
-    const uint32_t silentMask = call.hasMore() ? call.next<uint32_t>() : 0;
-    if (!call.good()) return 0;
     const size_t length = bytes.size();
     if (ringId >= ringCount || length > recordBytesMax(ringId) || split > length) return 0;
     RecordContent content{
         {&bytes, 1}, static_cast<uint32_t>(length), split, {word1, word2}, {}, {}};
     hash(content, bytesOf(hash2));
     uint32_t pushed = 0;
-    // Silent records first: a peer that is awake may at once refer the others to them.
-    for (const bool isSilent : {true, false}) {
-      for (size_t i = 0; i < to.count; ++i) {
-        if (((silentMask >> i & 1) != 0) != isSilent) continue;
-        Link* link = linkOf(to.ids[i]);
-        if (link != nullptr && link->pushRecord(ringId, content, isSilent)) pushed |= 1u << i;
-      }
+    for (size_t i = 0; i < to.count; ++i) {
+      Link* link = linkOf(to.ids[i]);
+      if (link != nullptr && link->pushRecord(ringId, content)) pushed |= 1u << i;
     }
     return pushed;
   }

@@ -128,16 +128,6 @@ void Reactor::flush() noexcept {
     loop_->keepAwake(true);
   }
   if (pollTime_.count() > 0) pollsUntil_ = std::chrono::steady_clock::now() + pollTime_;
-  // Silent records leave first: a peer that is woken may refer the others to them.
-  for (auto& [id, connection] : connections_) {
-    if (connection->link) connection->link->flushSilently();
-  }
-  // A peer on this core may displace this thread as soon as it is woken. So those on other cores come
-  // first: their cores would otherwise be idle until this thread runs again.
-  for (auto& [id, connection] : connections_) {
-    Link* link = connection->link.get();
-    if (link && link->needsWake() && !connection->endpoint->sharesCore()) link->flush();
-  }
   for (auto& [id, connection] : connections_) {
     if (connection->link) connection->link->flush();
   }

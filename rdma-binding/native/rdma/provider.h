@@ -152,11 +152,6 @@ class Endpoint {
    */
   virtual bool wake() noexcept = 0;
   /**
-   * True if the peer says that it fell asleep on the core on which this thread runs. A false claim
-   * only moves that peer to the end of the wake-ups.
-   */
-  virtual bool sharesCore() const noexcept { return false; }
-  /**
    * To be called at the end of each turn: sends waiting data like `wake`, without waking the peer.
    */
   virtual void flush() noexcept = 0;

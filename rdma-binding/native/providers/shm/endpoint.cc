@@ -33,12 +33,6 @@ uint64_t* sleepMarkIn(const auto& regions) noexcept {
   return nullptr;
 }
 
-/** The word after the sleep mark names the sleeper's core. */
-uint64_t* coreWordAfter(uint64_t* sleepMark) noexcept { return sleepMark + 1; }
-
-/** Counted from 1, because a peer of an earlier version leaves its word at 0. */
-uint64_t currentCore() noexcept { return static_cast<uint64_t>(::sched_getcpu() + 1); }
-
 }  // namespace
 
 Arrival ShmEndpoint::receive(std::span<std::byte> into) noexcept {
@@ -171,7 +165,6 @@ uint64_t ShmEndpoint::readMark(const Region& region, unsigned mark) const noexce
 void ShmEndpoint::setSleeping(bool asleep) noexcept {
   if (uint64_t* mark = sleepMarkIn(remoteRegions_)) {
     if (asleep != (sleeps_ % 2 == 1)) ++sleeps_;
-    if (asleep) __atomic_store_n(coreWordAfter(mark), currentCore(), __ATOMIC_RELAXED);
     __atomic_store_n(mark, sleeps_, __ATOMIC_RELEASE);
   }
   if (asleep) __atomic_thread_fence(__ATOMIC_SEQ_CST);
@@ -188,11 +181,6 @@ bool ShmEndpoint::wake() noexcept {
   if (sent < 0 && (errno == ENOBUFS || errno == ENOMEM)) return false;
   lastWokenSleep_ = sleep;
   return true;
-}
-
-bool ShmEndpoint::sharesCore() const noexcept {
-  uint64_t* mark = sleepMarkIn(localRegions_);
-  return mark != nullptr && __atomic_load_n(coreWordAfter(mark), __ATOMIC_RELAXED) == currentCore();
 }
 
 }  // namespace rdma::shm

@@ -25,7 +25,6 @@ class ShmEndpoint final : public Endpoint {
   uint64_t readMark(const Region& region, unsigned mark) const noexcept override;
   void setSleeping(bool asleep) noexcept override;
   bool wake() noexcept override;
-  bool sharesCore() const noexcept override;
   void flush() noexcept override {}
 
  private:
