@@ -189,7 +189,7 @@ export class Assembler {
       this.#duplicates.table,
       number,
       (bytes) => {
-        buffer = bufferPool.acquireAny(bytes);
+        buffer = bufferPool.acquire(bytes);
         return buffer;
       },
     );

@@ -18,8 +18,6 @@ import type { SegmentLog } from './segment-log.ts';
 const groupBytesMax = 4 << 20;
 /** A group of this size is written even if no callback waits for it. */
 const writeBehindBytes = 256 * 1024;
-/** Postponed records are appended when this many wait, which bounds the memory that they hold. */
-const postponedMax = 1024;
 /** Number of writes over which the median duration is computed. */
 const durationSamples = 63;
 /** Its `then` queues a microtask without the `AsyncResource` that `queueMicrotask` makes. */
@@ -35,7 +33,6 @@ export class JournalWriter implements Journal {
   #openGroup: Group;
   /** Full groups, in order. */
   readonly #queue: Group[] = [];
-  readonly #postponed: (() => void)[] = [];
   #writing: Group | undefined;
   #isScheduled = false;
   #onIdle: () => void = () => {};
@@ -58,7 +55,6 @@ export class JournalWriter implements Journal {
 
   append(kind: number, sequence: number, view: number, parts: readonly Uint8Array[]): void {
     if (this.#state !== 'open') throw new Error(`the journal is ${this.#state}`);
-    this.#appendPostponed();
     let bytes = recordHeaderBytes;
     for (const part of parts) bytes += part.length;
     if (groupSize(bytes) > this.#options.segmentBytes) {
@@ -71,15 +67,6 @@ export class JournalWriter implements Journal {
         : undefined;
     this.#openGroup.append(kind, sequence, view, parts, stamp);
     if (this.#openGroup.bytes >= writeBehindBytes) this.#scheduleIfDue();
-  }
-
-  postpone(append: () => void): void {
-    if (this.mode !== 'memory' || this.#state !== 'open') append();
-    else if (this.#postponed.push(append) >= postponedMax) this.#appendPostponed();
-  }
-
-  #appendPostponed(): void {
-    if (this.#postponed.length > 0) for (const append of this.#postponed.splice(0)) append();
   }
 
   whenDurable(callback: () => void, writesAtOnce = false): void {
@@ -129,7 +116,6 @@ export class JournalWriter implements Journal {
 
   async #finish(): Promise<void> {
     if (this.#state === 'open') {
-      this.#appendPostponed();
       this.#state = 'closing';
       await new Promise<void>((resolve) => {
         this.#onIdle = resolve;

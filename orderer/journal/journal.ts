@@ -33,11 +33,6 @@ export interface Journal {
    */
   append(kind: number, sequence: number, view: number, parts: readonly Uint8Array[]): void;
   /**
-   * Only in `memory` mode, where no vote needs the bytes of its record. Makes this call of `append` later,
-   * together with others, and before any further one: the records keep their order.
-   */
-  postpone(append: () => void): void;
-  /**
    * Calls back when everything appended so far is durable, in the order of the calls: synchronously
    * if it already is, and always in `memory` mode. A write begins after the promises of this turn,
    * or with `writesAtOnce` during the call, in which it may end, too.

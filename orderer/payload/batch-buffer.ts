@@ -29,7 +29,7 @@ export class BatchBuffer {
     // Both limits double, so that moving takes linear time. The sizes of large buffers are powers of two.
     this.#countMax = 2 * Math.max(count, this.#previous.count);
     const start = envelopesOffset(this.#countMax);
-    const buffer = this.#bufferPool.acquireAny(start + Math.max(bytes, this.#previous.bytes));
+    const buffer = this.#bufferPool.acquire(start + Math.max(bytes, this.#previous.bytes));
     if (this.buffer !== empty) {
       buffer.set(this.envelopes.subarray(0, usedBytes), start);
       this.#bufferPool.release(this.buffer);

@@ -189,7 +189,7 @@ export class BatchReceiver {
     const { scanner, rows, bufferPool, bulk } = this.#dependencies;
     const { bytes } = received;
     const { count } = received.reference;
-    const buffer = bufferPool.acquireAny(bytes.length);
+    const buffer = bufferPool.acquire(bytes.length);
     buffer.set(bytes);
     const batch = batchIn(buffer, received, allocateIds(buffer, bytes.length, count));
     const rowCount = scanner.scanBatch(batch.lengths, batch.envelopes, rows);

@@ -191,13 +191,9 @@ export class BatchStore {
   }
 
   journal(stored: StoredBatch): void {
-    const { journal, port, bufferPool } = this.#dependencies;
-    const { bytes, buffer } = stored.batch;
-    const sequence = port.highWatermark();
-    stored.journalled = sequence;
-    const append = () => journal.append(recordKinds.batch, sequence, 0, [bytes]);
-    if (journal.mode === 'memory' && !bufferPool.reuses(buffer)) journal.postpone(append);
-    else append();
+    const { journal, port } = this.#dependencies;
+    stored.journalled = port.highWatermark();
+    journal.append(recordKinds.batch, stored.journalled, 0, [stored.batch.bytes]);
   }
 
   /** Releases all buffers. The store must not be used afterwards. */

@@ -43,8 +43,7 @@ export class JournalCompactor {
       this.appendState(sequence);
       this.#checkpointSequence = sequence;
     }
-    if (this.#journal.mode === 'memory') this.#journal.postpone(() => this.#write(record));
-    else this.#write(record);
+    this.#write(record);
   }
 
   /**

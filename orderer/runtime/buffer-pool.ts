@@ -4,10 +4,8 @@
  * exactly once, when it is no longer in use.
  */
 import { strict as assert } from 'node:assert';
-import { allocateBytes } from '../../ledger/allocate-bytes.ts';
 
 const minSizeLog2 = 12; // 4 KiB
-const smallBytesMax = 1024;
 
 export class BufferPool {
   readonly #free: Uint8Array[][] = [];
@@ -32,27 +30,8 @@ export class BufferPool {
     return buffer;
   }
 
-  /**
-   * As `acquire`, but a small buffer comes from `allocateBytes`. A pooled page was last used hundreds
-   * of blocks ago, so it is in no processor cache, and writing to it would delay a lone decision.
-   */
-  acquireAny(bytes: number): Uint8Array {
-    if (bytes > smallBytesMax) return this.acquire(bytes);
-    this.usedBytes += bytes;
-    return allocateBytes(bytes);
-  }
-
-  /** False for a small buffer of `acquireAny`, whose bytes stay as they are after its release. */
-  reuses(buffer: Uint8Array): boolean {
-    return buffer.length > smallBytesMax;
-  }
-
   /** Releases an array that was acquired here. */
   release(buffer: Uint8Array): void {
-    if (!this.reuses(buffer)) {
-      this.usedBytes -= buffer.length;
-      return;
-    }
     const sizeLog2 = 31 - Math.clz32(buffer.length);
     assert(
       buffer.length === (1 << sizeLog2) >>> 0 && buffer.byteOffset === 0,

@@ -173,21 +173,6 @@ export function journalSuite(t: Test, createSubject: (t: Test) => Promise<Journa
     await third.journal.close();
   });
 
-  t.test('journal: postponed records keep their order, and outlast a clean shutdown', async (t) => {
-    const subject = await createSubject(t);
-    const { journal } = await openAndRead(subject, 'memory');
-    const sequences = Array.from({ length: 3000 }, (_, index) => index + 1);
-    for (const sequence of sequences) {
-      const append = () => journal.append(1, sequence, 0, []);
-      if (sequence === 3) append();
-      else journal.postpone(append);
-    }
-    await journal.close();
-    const after = await openAndRead(subject);
-    t.equal(after.records.join(), sequences.map((sequence) => `1/${sequence}/0 `).join());
-    await after.journal.close();
-  });
-
   t.test(
     'journal: a crash in memory mode loses all records, and the next start reports amnesia',
     async (t) => {

@@ -199,8 +199,6 @@ export class SimulatedStorage {
         journal.append(kind, sequence, view, parts);
         pendingRecords.push([kind, sequence, view, [Buffer.concat(parts)]]);
       },
-      // At once, so that the checker has seen each record before its vote.
-      postpone: (append) => append(),
       whenDurable: (done, writesAtOnce) => {
         const durableRecords = pendingRecords;
         pendingRecords = [];

@@ -76,7 +76,6 @@ function open(disk: Disk, options: MemoryJournalOptions): MemoryJournal {
       if (state !== 'open') throw new Error(`the journal is ${state}`);
       appended.push({ kind, sequence, view, bytes: new Uint8Array(Buffer.concat(parts)) });
     },
-    postpone: (append) => append(),
     whenDurable(done) {
       if (mode === 'memory') done();
       else if (appended.length > 0 || waiting.length > 0) waiting.push(done);
