@@ -156,7 +156,7 @@ export class Certifier {
     }
     const signer = this.#findSigner(identifierHeader);
     if (signer < 0) return 'malformed';
-    this.#dependencies.equivocationDetector.observeLater(signer, () => signedIn(frame), signature);
+    this.#dependencies.equivocationDetector.observe(signer, signedIn(frame), signature);
     if (number < this.#nextNumber) {
       if (isRequest) return 'request';
       this.#explain('the block is certified', signer, number);

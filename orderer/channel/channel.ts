@@ -351,7 +351,7 @@ export class Channel implements Receiver {
     catchUp.tick();
     if (this.deliver.hasReaders) blocks.certification.demand.onReader();
     blocks.certification.tick(clockMs);
-    peers.equivocationDetector.tick(blocks.certification.signer.isBusy);
+    peers.equivocationDetector.tick();
     pool.openBatch.ageTicks++;
     this.admission.tick();
     this.carriers.tick();

@@ -31,14 +31,6 @@ const framesPerTickMax = 4;
 const signatureChecksPerTickMax = 32;
 const statementBytesMax = 2 ** 20;
 const signatureBytesMax = 128;
-/** Statements that may wait for a tick. */
-const postponedMax = 256;
-
-type PostponedStatement = {
-  readonly signer: ReplicaId;
-  readonly encode: () => Uint8Array;
-  readonly signature: Uint8Array;
-};
 
 export type Equivocation = {
   readonly orderer: ReplicaId;
@@ -68,7 +60,6 @@ export class EquivocationDetector {
   /** Statement frames by sender, since the last tick. */
   readonly #framesReceived: number[];
   #signatureChecks = 0;
-  readonly #postponed: PostponedStatement[] = [];
 
   /** `statementsMax`: the kinds of statements that the protocol signs. `counterKeys` verify reports. */
   constructor(
@@ -87,26 +78,10 @@ export class EquivocationDetector {
     this.#framesReceived = keys.map(() => 0);
   }
 
-  /** `isPauseAhead`: blocks will be signed at one of the next ticks, and statements wait for that one. */
-  tick(isPauseAhead = false): void {
+  tick(): void {
     this.#framesReceived.fill(0);
     this.#contested.clear();
     this.#signatureChecks = 0;
-    if (!isPauseAhead) this.#observePostponed();
-  }
-
-  /**
-   * Observes a statement at a later tick, together with others, so that no transaction waits for it.
-   * `encode` returns the signed bytes then. The caller must not reuse the memory of `signature`.
-   */
-  observeLater(signer: ReplicaId, encode: () => Uint8Array, signature: Uint8Array): void {
-    this.#postponed.push({ signer, encode, signature });
-    if (this.#postponed.length >= postponedMax) this.#observePostponed();
-  }
-
-  #observePostponed(): void {
-    for (const { signer, encode, signature } of this.#postponed.splice(0))
-      this.observe(signer, encode(), signature);
   }
 
   /**

@@ -35,7 +35,7 @@ export function verifyOrigin(
   const batchId = encodeBatchId(epoch, batch.reference);
   const signature = signatureOf(batch);
   if (signature.length === 0 || !keys[origin]!.verify(batchId, signature)) return false;
-  equivocationDetector.observeLater(origin, () => batchId, Uint8Array.from(signature));
+  equivocationDetector.observe(origin, batchId, signature);
   return true;
 }
 

@@ -135,22 +135,3 @@ t.test('equivocation: two signed blocks with the same parent are detected (B19)'
     kind: 'block',
   });
 });
-
-t.test(
-  'equivocation: a postponed statement is compared at the tick, or when 256 wait',
-  async (t) => {
-    for (const isTick of [true, false]) {
-      const { detector, equivocations } = createDetector();
-      const observeLater = ({ signed, signature }: ReturnType<typeof statement>): void =>
-        detector.observeLater(3, () => signed, signature);
-      const first = statement('new-view', 'this');
-      observeLater(statement('new-view', 'that'));
-      for (let count = 1; count < 255; count++) observeLater(first);
-      detector.tick(true);
-      t.equal(equivocations.length, 0);
-      if (isTick) detector.tick();
-      else observeLater(first);
-      t.equal(equivocations.length, 1);
-    }
-  },
-);

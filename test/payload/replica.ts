@@ -83,7 +83,7 @@ export function createReplica({
   };
   const scanner: Partial<Scanner> = { scanBatch: ({ length }) => (areAdmissible ? length / 4 : 0) };
   const journal: Partial<Journal> = { append: () => steps.push('journal') };
-  const equivocationDetector: Partial<EquivocationDetector> = { observeLater: () => undefined };
+  const equivocationDetector: Partial<EquivocationDetector> = { observe: () => undefined };
   const signatureVerifiers: PayloadDependencies['signatureVerifiers'] = {
     verify(source, _bytes, lengths) {
       const verdict = getVerdict();
