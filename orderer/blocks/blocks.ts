@@ -166,11 +166,6 @@ export class BlocksStage {
     return this.certification.isBusy || this.hasDecisions;
   }
 
-  /** True if `advance` may assemble or certify a block. */
-  get hasWork(): boolean {
-    return this.hasDecisions || this.certification.hasNews;
-  }
-
   /** True if a decision waits for its assembly. */
   get hasDecisions(): boolean {
     return this.#assembler.waitingCount > 0;

@@ -44,8 +44,6 @@ export interface CertificationPort {
   /** Tells the other orderers which signatures this one needs at once. */
   sendDemand(frame: Uint8Array): void;
   onInvalidSignature(replica: ReplicaId): void;
-  /** Sends the frames of this turn now. */
-  flush(): void;
   /** Calls `advance` soon. */
   scheduleTurn(): void;
   /** True if this replica may have forgotten what it signed. It then signs no blocks. */
@@ -163,8 +161,6 @@ export class Certification {
     if (!this.#hasNews || this.#isAnswering) return;
     this.#hasNews = false;
     this.signer.signUrgent();
-    // Peers wait for these signatures, and need not wait while this replica verifies theirs.
-    this.#dependencies.port.flush();
     this.#certifyAwaited();
     if (!this.#isAnswering) this.#appendCertified();
   }

@@ -28,8 +28,6 @@ import type { PayloadRecord, PeerId, Receiver, Transport } from '../transport/tr
 import type { ChannelDependencies, NodeOptions } from './dependencies.ts';
 import { Stages } from './stages.ts';
 
-const resolved = Promise.resolve();
-
 export class Channel implements Receiver {
   readonly epoch: Epoch;
   readonly config: ChannelConfig;
@@ -48,10 +46,6 @@ export class Channel implements Receiver {
   /** By peer: its last status before its connection ended. */
   readonly #outdatedStatuses: (PeerStatus | undefined)[] = [];
   #isTurnScheduled = false;
-  /** True from a batch, proposal or vote of a peer until the end of its turn, which the transport calls. */
-  #isPeersTurn = false;
-  /** True if the view or a connection may have changed, which only ticks and frames can cause. */
-  #isReportDue = true;
   #isClosed = false;
 
   /** `previous`: the channel in the previous epoch. Its clients and readers stay connected. */
@@ -219,20 +213,17 @@ export class Channel implements Receiver {
   }
 
   onPayload(peer: PeerId, record: PayloadRecord): void {
-    this.#isPeersTurn = true;
     const { payload, peers } = this.#stages;
     if (!payload.receiver.onPush(peer, record)) peers.ban(peer, 'malformed-batch');
   }
 
   onProposal(peer: PeerId, bytes: Uint8Array): void {
     const { replica, peers } = this.#stages;
-    this.#isPeersTurn = true;
     if (!replica.onProposal(peer, bytes)) peers.ban(peer, 'malformed-pre-prepare');
   }
 
   onRegister(peer: PeerId, register: number, bytes: Uint8Array): void {
     const { replica, peers } = this.#stages;
-    this.#isPeersTurn = true;
     if (!replica.onRegister(peer, register, bytes)) peers.ban(peer, 'malformed-line');
   }
 
@@ -256,7 +247,6 @@ export class Channel implements Receiver {
       case frameKinds.statement:
         return peers.equivocationDetector.onStatementFrame(peer, bytes);
       default:
-        this.#isReportDue = true;
         return (
           this.readIndex.onFrame(peer, kind, bytes) ??
           catchUp.onFrame(peer, kind, bytes) ??
@@ -276,31 +266,28 @@ export class Channel implements Receiver {
     return outcome !== 'malformed';
   }
 
-  /**
-   * Ends a turn: assembles and certifies blocks, seals the open batch if it is due, requests journal
-   * writes, and flushes the transport. A stage without work returns at once.
-   */
+  /** Does all the work that the events since the last turn have made possible. */
   turn(): void {
     const { ownBatches, payload, blocks, journalCompactor, replica, peers } = this.#stages;
+    this.#isTurnScheduled = false;
     if (this.#isClosed) return;
     try {
-      // The journal's write usually begins after the turn's promises, because they send the responses to
-      // clients. A peer's turn without work on blocks causes no response, so its write begins at once.
-      const writesAtOnce =
-        this.#isPeersTurn && !blocks.hasWork && this.#dependencies.journal.mode === 'sync';
-      this.#isTurnScheduled = false;
-      this.#isPeersTurn = false;
+      // Advance: decisions become blocks, blocks get their certificates, and peers get the batches that they asked for.
       blocks.advance();
-      this.#stages.noteSequenceInFlight();
-      // After the decisions: the open batch waits for that of the previous one.
-      ownBatches.sealIfDue();
       payload.server.sendWaiting();
+
+      // Seal. This follows the decisions, because the open batch may wait for that of the previous batch.
+      this.#stages.noteSequenceInFlight();
+      ownBatches.sealIfDue();
+
+      // Write: all records of this turn share one durable write. Its completion causes the next turn.
       journalCompactor.trim();
-      if (writesAtOnce) this.transport.flush();
-      replica.turn(writesAtOnce);
+      replica.requestWrite();
+
+      // Flush: each peer that was sent anything in this turn is woken once.
       this.transport.flush();
-      if (this.#isReportDue) peers.reporter.reportViewChanges();
-      this.#isReportDue = false;
+
+      peers.reporter.reportViewChanges();
       this.#dependencies.onTurnEnd();
     } catch (error) {
       this.#fail(error as Error);
@@ -313,17 +300,14 @@ export class Channel implements Receiver {
     this.#dependencies.onFatal(error);
   }
 
-  /** Ends a turn soon, after an event outside of one. */
+  /** For an event whose source calls no `turn`. Several such events share the turn. */
   #scheduleTurn(): void {
-    if (this.#isTurnScheduled || this.#isPeersTurn) return;
+    if (this.#isTurnScheduled) return;
     this.#isTurnScheduled = true;
-    // Not `queueMicrotask`, for which Node makes an `AsyncResource`.
-    void resolved.then(this.#runScheduledTurn);
+    queueMicrotask(() => {
+      if (this.#isTurnScheduled) this.turn();
+    });
   }
-
-  readonly #runScheduledTurn = (): void => {
-    if (this.#isTurnScheduled) this.turn();
-  };
 
   /**
    * Called every tick while `isBusy`, and at longer intervals otherwise. `missedTicks`: number of
@@ -356,7 +340,6 @@ export class Channel implements Receiver {
     this.admission.tick();
     this.carriers.tick();
     this.#stages.advanceStatistics();
-    this.#isReportDue = true;
     this.turn();
     // The next config came with blocks from other orderers. End this epoch even if its remaining
     // sequences cannot be fetched: their holders may be gone.

@@ -262,7 +262,7 @@ export class Stages {
   }
 
   #makeReplica({ state, initialCheckpoint }: RestoredReplica): ReplicaRunner {
-    const { epoch, bulk, transport, signer } = this.#dependencies;
+    const { epoch, bulk, signer } = this.#dependencies;
     const { protocol, board, config } = epoch;
     const context = codecContext(epoch, bulk);
     return new ReplicaRunner(state, this.#options.self, {
@@ -281,8 +281,6 @@ export class Stages {
       }),
       port: {
         decide: (decision) => {
-          // Peers may wait for the votes of this turn, which must not wait for the assembly.
-          transport.flush();
           this.blocks.addDecision(decision);
           this.#port.scheduleTurn();
         },
@@ -298,7 +296,7 @@ export class Stages {
   }
 
   #makeBlocks(state: ChannelState, states: RecoveredState['states']): BlocksStage {
-    const { crypto, epoch, journal, transport } = this.#dependencies;
+    const { crypto, epoch, journal } = this.#dependencies;
     const { settings, consenters, faultModel } = epoch.config;
     return new BlocksStage(
       { ...this.#options, ...faultModel, ...settings },
@@ -326,7 +324,6 @@ export class Stages {
           sendDemand: (frame) => this.peers.sendDemand(this.peers.others, frame),
           onInvalidSignature: (peer) =>
             this.peers.ban(peer, `malformed-frame-${frameKinds.blockSignature}`),
-          flush: () => transport.flush(),
           scheduleTurn: () => this.#port.scheduleTurn(),
           isRecovering: () => this.consensus.recovering,
           onConflict: (number) => this.conflict.report(number),

@@ -20,8 +20,6 @@ const groupBytesMax = 4 << 20;
 const writeBehindBytes = 256 * 1024;
 /** Number of writes over which the median duration is computed. */
 const durationSamples = 63;
-/** Its `then` queues a microtask without the `AsyncResource` that `queueMicrotask` makes. */
-const resolved = Promise.resolve();
 
 export class JournalWriter implements Journal {
   readonly mode: 'sync' | 'memory';
@@ -69,7 +67,7 @@ export class JournalWriter implements Journal {
     if (this.#openGroup.bytes >= writeBehindBytes) this.#scheduleIfDue();
   }
 
-  whenDurable(callback: () => void, writesAtOnce = false): void {
+  whenDurable(callback: () => void): void {
     const last =
       this.#openGroup.bytes > 0 ? this.#openGroup : (this.#queue.at(-1) ?? this.#writing);
     if (last === undefined || this.mode === 'memory') {
@@ -77,8 +75,7 @@ export class JournalWriter implements Journal {
       return;
     }
     last.durableCallbacks.push(callback);
-    if (writesAtOnce && this.#mayBeginWrite) this.#writeNext();
-    else this.#scheduleIfDue();
+    this.#scheduleIfDue();
   }
 
   trim(sequence: number): void {
@@ -151,10 +148,8 @@ export class JournalWriter implements Journal {
   #scheduleIfDue(): void {
     if (!this.#mayBeginWrite) return;
     this.#isScheduled = true;
-    void resolved.then(this.#requestTick);
+    queueMicrotask(() => process.nextTick(this.#writeNext));
   }
-
-  readonly #requestTick = (): void => process.nextTick(this.#writeNext);
 
   readonly #writeNext = (): void => {
     this.#isScheduled = false;

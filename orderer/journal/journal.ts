@@ -34,10 +34,9 @@ export interface Journal {
   append(kind: number, sequence: number, view: number, parts: readonly Uint8Array[]): void;
   /**
    * Calls back when everything appended so far is durable, in the order of the calls: synchronously
-   * if it already is, and always in `memory` mode. A write begins after the promises of this turn,
-   * or with `writesAtOnce` during the call, in which it may end, too.
+   * if it already is, and always in `memory` mode. A write begins after the promises of this turn.
    */
-  whenDurable(callback: () => void, writesAtOnce?: boolean): void;
+  whenDurable(callback: () => void): void;
   /**
    * Allows the journal to delete records up to and including this sequence. It deletes whole
    * segments.

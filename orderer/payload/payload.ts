@@ -82,13 +82,9 @@ export class PayloadStage {
 
   /** Signs an own batch, sends it to all orderers, and journals it. */
   publish(batch: Batch): void {
-    const { transport, port, signer } = this.#dependencies;
-    const { self } = this.#options;
-    signBatch(this.#options, signer, batch);
+    signBatch(this.#options, this.#dependencies.signer, batch);
     this.#broadcast(batch);
-    // The primary need not wait for the rest of this turn. Its own batch leaves with its proposal.
-    if (port.primary() !== self) transport.flush();
-    this.life.begin(this.#store.add(batch, this.#store.originAccounts[self]!));
+    this.life.begin(this.#store.add(batch, this.#store.originAccounts[this.#options.self]!));
   }
 
   #broadcast({ bytes, split, envelopesHash }: Batch): void {

@@ -48,8 +48,8 @@ export class DurableActions {
     else action();
   }
 
-  /** Requests a sync of the records of this turn; see `Journal.whenDurable`. */
-  endTurn(writesAtOnce = false): void {
+  /** Requests a durable write of the records of this turn. */
+  requestWrite(): void {
     const group = this.#currentGroup;
     if (group === undefined) return;
     this.#currentGroup = undefined;
@@ -59,6 +59,6 @@ export class DurableActions {
       for (const action of group.actions) action();
       this.#pendingGroups.shift();
       this.#onExecuted();
-    }, writesAtOnce);
+    });
   }
 }

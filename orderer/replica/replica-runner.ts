@@ -37,7 +37,7 @@ export interface RunnerPort {
   /** Appends a record to the journal. */
   persist(record: Tagged): void;
   report(fault: FaultReport): void;
-  /** Called when effects were executed after a journal write or a counter's answer: flush the transport. */
+  /** Called when effects were executed after a journal write or a counter's answer, which begins a turn. */
   turn(): void;
 }
 
@@ -195,9 +195,9 @@ export class ReplicaRunner {
     transport.writeRegister('all', index, board.encodeAttestation(attestation));
   }
 
-  /** Ends a turn: requests a sync of its records. The caller then flushes the transport. */
-  turn(writesAtOnce = false): void {
-    this.#durable.endTurn(writesAtOnce);
+  /** Starts one durable write for all records of this turn. The effects that wait for them follow in a later turn. */
+  requestWrite(): void {
+    this.#durable.requestWrite();
   }
 
   #execute(effect: Effect<Tagged, Tagged>): void {
@@ -214,7 +214,7 @@ export class ReplicaRunner {
       }
       case 'multicast': {
         const { message } = effect;
-        if (effect.early === true) this.#durable.whenViewDurable(() => this.#sendAtOnce(message));
+        if (effect.early === true) this.#durable.whenViewDurable(() => this.#send('all', message));
         else this.#durable.whenDurable(() => this.#send('all', message));
         return;
       }
@@ -255,16 +255,6 @@ export class ReplicaRunner {
       this.input({ kind: 'counter-answered', answer });
       port.turn();
     });
-  }
-
-  /**
-   * The other replicas begin their work while this one ends its turn. Without a disk to wait for, its
-   * vote follows in this turn, and one wake-up serves both.
-   */
-  #sendAtOnce(message: Tagged): void {
-    const { journal, transport } = this.#dependencies;
-    this.#send('all', message);
-    if (journal.mode !== 'memory') transport.flush();
   }
 
   #send(to: ReplicaId | 'all', message: Tagged): void {

@@ -95,30 +95,6 @@ export function journalSuite(t: Test, createSubject: (t: Test) => Promise<Journa
     await journal.close();
   });
 
-  t.test('journal: a write that begins at once overtakes no other', async (t) => {
-    const subject = await createSubject(t);
-    const { journal } = await openAndRead(subject);
-    const order: number[] = [];
-    const write = (sequence: number, writesAtOnce: boolean, next = () => {}): void => {
-      journal.append(1, sequence, 0, []);
-      journal.whenDurable(() => {
-        order.push(sequence);
-        next();
-      }, writesAtOnce);
-    };
-    await new Promise<void>((resolve) => write(1, true, () => write(2, true, resolve)));
-    write(3, false);
-    await new Promise<void>((resolve) => write(4, true, resolve));
-    await subject.crash();
-    const after = await openAndRead(subject);
-    t.strictSame(order, [1, 2, 3, 4]);
-    t.strictSame(
-      after.records,
-      order.map((sequence) => `1/${sequence}/0 `),
-    );
-    await after.journal.close();
-  });
-
   t.test('journal: a record of several MiB is replayed completely', async (t) => {
     const subject = await createSubject(t);
     const { journal } = await openAndRead(subject);

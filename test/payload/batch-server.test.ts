@@ -54,10 +54,3 @@ t.test(
     t.strictSame(served(), [0, 3]);
   },
 );
-
-t.test('batch server: an own batch leaves at once, unless it waits for its proposal', async (t) => {
-  const [backup, primary] = [createReplica(), createReplica({ primary: 1 })];
-  for (const { payload } of [backup, primary]) payload.publish(createBatch({ origin: 1 }).batch);
-  t.strictSame(backup.steps, ['broadcast', 'flush', 'journal']);
-  t.strictSame(primary.steps, ['broadcast', 'journal']);
-});

@@ -77,7 +77,6 @@ export function createReplica({
     isConnected: (peer) => peer !== disconnected,
     peerInfo: () => ({ protocol, release: '', problem: undefined }),
     broadcastPayload: () => steps.push('broadcast'),
-    flush: () => steps.push('flush'),
     isCongested: (peer) => congested.has(peer),
     send: (to: number, kind) => frames.push({ to, kind }) > 0,
   };

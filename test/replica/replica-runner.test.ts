@@ -90,16 +90,11 @@ t.test('runner: an early proposal leaves before the next effect is executed', as
     protocol: { ...pbft, messages, step: () => effects },
     context: { n: 4 },
     board: new VoteBoard(pbft.votes, 4, config.window),
-    transport: { sendProposal: () => events.push('send'), flush: () => events.push('flush') },
+    transport: { sendProposal: () => events.push('send') },
     port: { persist: () => events.push('persist') },
   } as unknown as ConstructorParameters<typeof ReplicaRunner>[2];
-  const propose = (mode: Journal['mode']): string[] => {
-    const journal = { mode } as Journal;
-    new ReplicaRunner(undefined, 0, { ...dependencies, journal }).input({ kind: 'proposal-due' });
-    return events.splice(0);
-  };
-  t.strictSame(propose('sync'), ['send', 'flush', 'persist']);
-  t.strictSame(propose('memory'), ['send', 'persist'], 'without a disk, it leaves with the vote');
+  new ReplicaRunner(undefined, 0, dependencies).input({ kind: 'proposal-due' });
+  t.strictSame(events, ['send', 'persist']);
 });
 
 t.test('runner: the counter is called behind the records, and not after the epoch', async (t) => {

@@ -199,7 +199,7 @@ export class SimulatedStorage {
         journal.append(kind, sequence, view, parts);
         pendingRecords.push([kind, sequence, view, [Buffer.concat(parts)]]);
       },
-      whenDurable: (done, writesAtOnce) => {
+      whenDurable: (done) => {
         const durableRecords = pendingRecords;
         pendingRecords = [];
         journal.whenDurable(() => {
@@ -208,7 +208,7 @@ export class SimulatedStorage {
           for (const [kind, sequence, view, [bytes]] of durableRecords)
             this.#cluster.checker.onRecordDurable(id, kind, sequence, view, bytes!);
           done();
-        }, writesAtOnce);
+        });
       },
       trim: (sequence) => journal.trim(sequence),
       discountPause: (ms) => journal.discountPause(ms),

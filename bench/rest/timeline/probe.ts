@@ -84,16 +84,12 @@ function observeStages(): void {
 
 function observeJournal(): void {
   const { whenDurable } = JournalWriter.prototype;
-  JournalWriter.prototype.whenDurable = function (callback, writesAtOnce) {
+  JournalWriter.prototype.whenDurable = function (callback) {
     record('write begun');
-    whenDurable.call(
-      this,
-      () => {
-        record('write done');
-        callback();
-      },
-      writesAtOnce,
-    );
+    whenDurable.call(this, () => {
+      record('write done');
+      callback();
+    });
   };
 }
 
