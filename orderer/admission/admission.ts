@@ -150,13 +150,8 @@ export class Admission {
       for (const { resolve } of submissions) resolve(undefined);
       return;
     }
-    const awaited = { decided: false, certified: false };
-    let waiters = 0;
-    for (const { options } of submissions) {
-      if (options.wait === 'admitted') continue;
-      awaited[options.wait] = true;
-      waiters++;
-    }
+    const waits = submissions.map(({ options }) => options.wait);
+    const waiters = waits.filter((wait) => wait !== 'admitted').length;
     let rejection = dependencies.closedReason() ?? this.#checkWaiters(waiters);
     let verdicts = verified?.epoch === dependencies ? verified.verdicts : undefined;
     if (signatureVerifiers !== undefined && rejection === undefined && verdicts === undefined) {
@@ -171,7 +166,12 @@ export class Admission {
       verdicts = answer;
     }
     const envelopeIds = rows.envelopeId.slice(0, 32 * count);
-    const result = new SubmissionResult(envelopeIds, count, awaited, this.#chainView);
+    const result = new SubmissionResult(
+      envelopeIds,
+      count,
+      waits.includes('certified'),
+      this.#chainView,
+    );
     if (rejection === undefined) {
       admitRows(dependencies, list, count, verdicts, result);
       dependencies.onAdmitted();

@@ -154,7 +154,7 @@ export function admitRun(
       (rows.length[at + count - 1] as number);
     const pending = pool.openBatch;
     if (pool.hasRoom(bytes, count) && pool.add(list, rows, at, count)) {
-      pending.markAwaited(result.awaited);
+      pending.isCertificateAwaited ||= result.isCertificateAwaited;
       pending.searchedHeight = Math.min(pending.searchedHeight, searchedHeight);
       result.addRun(at, at + count, pending);
       at += count;
@@ -186,7 +186,7 @@ function joinOrReject(
   }
   const envelope = envelopeAt(list, rows, row);
   if (equalBytes(envelope, pool.envelope(pending, entry.low))) {
-    pending.markAwaited(result.awaited);
+    pending.isCertificateAwaited ||= result.isCertificateAwaited;
     result.markPending(row, pending);
   } else result.reject(row, 'identity-conflict');
 }

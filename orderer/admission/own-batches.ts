@@ -10,7 +10,7 @@ import { toHex } from '../encoding/bytes.ts';
 import type { Batch, UnsealedBatch } from '../payload/batch.ts';
 import { type EnvelopePool, largeBatchEnvelopes } from './envelope-pool.ts';
 import type { Gathering } from './gathering.ts';
-import type { AwaitedStages, PendingBatch } from './pending-batch.ts';
+import type { PendingBatch } from './pending-batch.ts';
 import type { Resubmission } from './resubmission.ts';
 
 export type OwnBatchesOptions = {
@@ -111,22 +111,21 @@ export class OwnBatches {
 
   /**
    * These batches took effect. `hasDuplicates`: the chain had some of their envelopes already. Returns
-   * the stages for which their clients wait.
+   * true if a client waits for the certificate of one of them.
    */
   onDecided(
     effective: readonly Reference[],
     hasDuplicates: boolean,
     block: BlockSummary | undefined,
-  ): AwaitedStages {
-    const awaited = { decided: false, certified: false };
+  ): boolean {
+    let isAwaited = false;
     for (const pending of this.#pendingBatches(effective)) {
-      awaited.decided ||= pending.isAwaited('decided');
-      awaited.certified ||= pending.isAwaited('certified');
+      isAwaited ||= pending.isCertificateAwaited;
       pending.hasDuplicates = hasDuplicates;
       pending.block = block;
       this.#pool.markDecided(pending);
     }
-    return awaited;
+    return isAwaited;
   }
 
   /**

@@ -3,9 +3,6 @@ import type { RejectionCode, TransactionStage } from '../../api/json-types.ts';
 import type { BlockSummary } from '../../api/port.ts';
 import type { Batch } from '../payload/batch.ts';
 
-/** True for each stage for which a client waits. */
-export type AwaitedStages = { readonly decided: boolean; readonly certified: boolean };
-
 /** An own batch, from its first envelope to the certificate of its block. */
 export class PendingBatch {
   /**
@@ -30,9 +27,10 @@ export class PendingBatch {
   block: BlockSummary | undefined;
   /** True if the batch holds a config envelope, which must be its only one. */
   hasConfig = false;
+  /** True if a client waits for the certificate of its block. It stays true if the client gives up. */
+  isCertificateAwaited = false;
   #rejections: Map<string, RejectionCode> | undefined;
   #progress: TransactionStage = 'admitted';
-  readonly #awaited = { decided: false, certified: false };
   /** Callbacks, by the stage for which they wait. */
   #onDecided: (() => void)[] = [];
   #onCertified: (() => void)[] = [];
@@ -55,19 +53,6 @@ export class PendingBatch {
     return this.#rejections !== undefined && this.#rejections.size > 0;
   }
 
-  /**
-   * True if a client waits for exactly this stage of the batch, from the moment at which one of its
-   * envelopes is added or found here. It stays true if the client gives up.
-   */
-  isAwaited(stage: keyof AwaitedStages): boolean {
-    return this.#awaited[stage];
-  }
-
-  markAwaited({ decided, certified }: AwaitedStages): void {
-    this.#awaited.decided ||= decided;
-    this.#awaited.certified ||= certified;
-  }
-
   /** Calls back once, as soon as the batch has reached `target`; at once if it has. */
   whenReached(target: TransactionStage, callback: () => void): void {
     if (target === 'certified' && this.#progress !== 'certified') this.#onCertified.push(callback);
@@ -84,7 +69,7 @@ export class PendingBatch {
   }
 
   /** `hasDuplicates` and `rejections` must be set before: the callbacks read them. */
-  advanceTo(progress: keyof AwaitedStages): void {
+  advanceTo(progress: 'decided' | 'certified'): void {
     this.#progress = progress;
     const onDecided = this.#onDecided;
     this.#onDecided = [];

@@ -68,11 +68,7 @@ function trackProgress(
   rejections: ReadonlyMap<string, RejectionCode>,
 ): void {
   const pendingBatches = [...result.pendingBatches()];
-  const awaited = {
-    decided: pending.isAwaited('decided'),
-    certified: pending.isAwaited('certified'),
-  };
-  for (const next of pendingBatches) next.markAwaited(awaited);
+  for (const next of pendingBatches) next.isCertificateAwaited ||= pending.isCertificateAwaited;
   // The chain may have had some of its envelopes before.
   pending.hasDuplicates = true;
   for (const [id, code] of rejections) pending.rejections.set(id, code);

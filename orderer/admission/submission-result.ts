@@ -8,7 +8,7 @@ import type { ItemResult } from '../../api/port.ts';
 import type { Place } from '../../ledger/types.ts';
 import { toHex } from '../encoding/bytes.ts';
 import { type ChainView, findPlace } from './chain-lookup.ts';
-import type { AwaitedStages, PendingBatch } from './pending-batch.ts';
+import type { PendingBatch } from './pending-batch.ts';
 
 export type EnvelopeResult =
   | Extract<ItemResult, { kind: 'admitted' }>
@@ -47,13 +47,10 @@ type Exception =
 /** Another config may allow an envelope that is rejected with one of these codes. */
 const codesOfConfig: readonly RejectionCode[] = ['not-a-writer', 'too-large', 'config-outdated'];
 
-/** An array that is passed to the addon for the first time is moved out of V8's heap. */
-const itemId = new Uint8Array(32);
-
 export class SubmissionResult {
   readonly count: number;
-  /** What the clients of this list wait for. The batches that get its envelopes must know. */
-  readonly awaited: AwaitedStages;
+  /** True if a client of this list waits for the certificate. The batches that get its envelopes must know. */
+  readonly isCertificateAwaited: boolean;
   readonly runs: Run[] = [];
   rejectedCount = 0;
   /** True if every admitted envelope has reached the stage that the client waits for. */
@@ -65,16 +62,26 @@ export class SubmissionResult {
   /** By row. Most lists have none. */
   #exceptions: Map<number, Exception> | undefined;
 
-  constructor(envelopeIds: Uint8Array, count: number, awaited: AwaitedStages, chain: ChainView) {
+  constructor(
+    envelopeIds: Uint8Array,
+    count: number,
+    isCertificateAwaited: boolean,
+    chain: ChainView,
+  ) {
     this.#envelopeIds = envelopeIds;
     this.count = count;
-    this.awaited = awaited;
+    this.isCertificateAwaited = isCertificateAwaited;
     this.#chain = chain;
   }
 
   /** A copy of the result for rows [from, to), the list of one client among several. */
   slice(from: number, to: number): SubmissionResult {
-    const part = new SubmissionResult(this.#envelopeIds, to - from, this.awaited, this.#chain);
+    const part = new SubmissionResult(
+      this.#envelopeIds,
+      to - from,
+      this.isCertificateAwaited,
+      this.#chain,
+    );
     part.#firstId = this.#firstId + from;
     for (const run of this.runs) {
       if (run.from < to && run.to > from)
@@ -202,9 +209,7 @@ export class SubmissionResult {
   }
 
   item(row: number): EnvelopeResult {
-    const at = 32 * (this.#firstId + row);
-    for (let i = 0; i < 32; i++) itemId[i] = this.#envelopeIds[at + i] as number;
-    const id = toHex(itemId);
+    const id = toHex(this.envelopeId(row));
     const exception = this.#exceptions?.get(row);
     if (exception?.kind === 'rejected') {
       const { code, why, place } = exception;
@@ -217,7 +222,7 @@ export class SubmissionResult {
         : this.runs.find(({ from, to }) => from <= row && row < to)?.pending;
     let place = exception !== undefined && 'place' in exception ? exception.place : undefined;
     if (pending?.progress !== 'admitted' && exception?.kind !== 'unconfirmed')
-      place ??= findPlace(this.#chain.recentEnvelopeIds, itemId);
+      place ??= findPlace(this.#chain.recentEnvelopeIds, this.envelopeId(row));
     const status =
       place !== undefined && place.block < this.#chain.height() ? 'certified' : 'decided';
     if (place === undefined || (status === 'decided' && !this.#chain.namesDecisions()))

@@ -18,7 +18,6 @@ import type { Batch } from '../payload/batch.ts';
 import type { Services } from '../services/services.ts';
 import { Assembler, type AssemblerDependencies, type AssemblyResult } from './assembler.ts';
 import {
-  type AwaitedStages,
   Certification,
   type CertificationDependencies,
   type CertificationOptions,
@@ -55,8 +54,8 @@ export interface BlocksPort extends CertificationPort {
   getBatch(digest: Digest): Batch | undefined;
   /** The next decided sequence needs the payload of these batches. */
   onMissing(references: readonly Reference[]): void;
-  /** Returns the stages of this sequence for which clients of this orderer wait. */
-  onAssembled(sequence: AssembledSequence): AwaitedStages;
+  /** Returns true if a client of this orderer waits for the certificate of this sequence. */
+  onAssembled(sequence: AssembledSequence): boolean;
   /**
    * The ledger has another certified block with this number. Nothing more is assembled, because the
    * order no longer continues this chain.

@@ -25,15 +25,12 @@ export type CertificationDependencies = Pick<
   CertifierDependencies,
   'signatories' | 'epoch' | 'equivocationDetector' | 'trace' | 'verifyAll'
 > &
-  Pick<Services, 'store' | 'signer' | 'afterAnswers' | 'bufferPool'> & {
+  Pick<Services, 'store' | 'signer' | 'bufferPool'> & {
     readonly port: CertificationPort;
   };
 
-/** The stages of a sequence for which clients of this orderer wait. */
-export type AwaitedStages = { readonly decided: boolean; readonly certified: boolean };
-
 export interface CertificationPort {
-  /** The block of a sequence for which a client waits is certified. Called before `onAppended`. */
+  /** The block of a sequence for which a client waits is certified. Earlier blocks may still lack theirs. */
   onCertified(sequence: Assembly): void;
   /** The block of this sequence, and all before it, are certified and in the ledger. */
   onAppended(sequence: Assembly): void;
@@ -62,10 +59,6 @@ export class Certification {
   readonly #awaited: Assembly[] = [];
   /** Sequences that are certified and not durable, oldest first. */
   readonly #undurable: Assembly[] = [];
-  /** True if blocks may be signed or certified that could not at the last attempt. */
-  #hasNews = false;
-  /** True from the decision or certificate for which a client waits until its answer is written. */
-  #isAnswering = false;
   /** Number of blocks up to the newest one that a response has reported as certified. */
   #answeredHeight = 0;
   /** Unsubscribes from the ledger, which outlives this stage. */
@@ -77,7 +70,6 @@ export class Certification {
     const demand = new SignatureDemand(options.n, options.self, (replica) => {
       if (replica === options.self) port.sendDemand(demand.encode());
       this.signer.onDemandChange();
-      this.#hasNews = true;
       port.scheduleTurn();
     });
     this.demand = demand;
@@ -94,10 +86,6 @@ export class Certification {
   /** True while there is work that depends on ticks. */
   get isBusy(): boolean {
     return this.signer.isBusy || this.#certifier.uncertifiedCount > 0;
-  }
-
-  get hasNews(): boolean {
-    return this.#hasNews;
   }
 
   /** Number of certified blocks. The ledger has them within a few ticks, or when a reader waits. */
@@ -120,12 +108,10 @@ export class Certification {
     if (block.lastConfigBlock === block.number) this.#pace.endInterval();
   }
 
-  /** Adds the next sequence, after its block if it has one. */
-  addSequence(sequence: Assembly, awaited: AwaitedStages): void {
+  /** Adds the next sequence, after its block if it has one. `isAwaited`: a client waits for its certificate. */
+  addSequence(sequence: Assembly, isAwaited: boolean): void {
     this.#uncertified.push(sequence);
-    this.#hasNews = true;
-    if (awaited.certified) this.#awaited.push(sequence);
-    if (awaited.decided && !this.demand.isNone) this.#answerFirst();
+    if (isAwaited) this.#awaited.push(sequence);
   }
 
   /** A state transfer has passed all sequences that were added. */
@@ -137,14 +123,12 @@ export class Certification {
 
   /** See `Certifier.onSignature`. */
   onSignature(from: ReplicaId, frame: Uint8Array): ReturnType<Certifier['onSignature']> {
-    this.#hasNews = true;
     return this.#certifier.onSignature(from, frame);
   }
 
   /** Signs the blocks without demand, and sends their signatures. */
   signAll(): void {
     this.signer.signAll();
-    this.#hasNews = true;
   }
 
   /** Signs the blocks without demand if that is due, and sends signatures again that may be lost. */
@@ -153,27 +137,13 @@ export class Certification {
     for (const { to, frame } of this.#certifier.tick())
       this.#dependencies.port.sendSignature(to, frame);
     this.demand.tick();
-    this.#hasNews ||= this.#uncertified.length > 0;
   }
 
   /** Signs, certifies and appends blocks as far as demand and signatures allow. */
   advance(): void {
-    if (!this.#hasNews || this.#isAnswering) return;
-    this.#hasNews = false;
     this.signer.signUrgent();
     this.#certifyAwaited();
-    if (!this.#isAnswering) this.#appendCertified();
-  }
-
-  /** Signs and appends nothing until the responses that are ready have been written. */
-  #answerFirst(): void {
-    if (this.#isAnswering) return;
-    this.#isAnswering = true;
-    this.#dependencies.afterAnswers(() => {
-      this.#isAnswering = false;
-      this.#hasNews = true;
-      this.#dependencies.port.scheduleTurn();
-    });
+    this.#appendCertified();
   }
 
   /** Certifies the blocks for which clients wait, whether or not earlier ones are certified. */
@@ -183,7 +153,6 @@ export class Certification {
       this.#awaited.shift();
       this.#answeredHeight = next.height;
       this.#dependencies.port.onCertified(next);
-      this.#answerFirst();
     }
   }
 
@@ -223,7 +192,6 @@ export class Certification {
   append(block: NewBlock): void {
     const { store, bufferPool } = this.#dependencies;
     store.append(block);
-    this.#hasNews = true;
     for (const skipped of this.#certifier.skipTo(store.height)) {
       // A restart has displaced it. Its clients must not be told that it is certified.
       if (store.conflictsWith(skipped)) this.forgetSequences();

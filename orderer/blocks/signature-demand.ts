@@ -46,12 +46,6 @@ export class SignatureDemand {
     return this.#demands[this.#self] === 'all-blocks';
   }
 
-  /** True if no replica needs any signature at once. */
-  get isNone(): boolean {
-    for (const demand of this.#demands) if (demand !== 'none') return false;
-    return true;
-  }
-
   /** A client waits for the certificate of an own batch. */
   onClient(): void {
     this.#ownBlocksTicks = demandTicks.client;

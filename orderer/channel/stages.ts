@@ -36,7 +36,6 @@ import type { AdmissionDependencies } from '../admission/dependencies.ts';
 import { EnvelopePool } from '../admission/envelope-pool.ts';
 import { Gathering } from '../admission/gathering.ts';
 import { OwnBatches } from '../admission/own-batches.ts';
-import type { AwaitedStages } from '../admission/pending-batch.ts';
 import { type AssembledSequence, BlocksStage } from '../blocks/blocks.ts';
 import type { ChannelState } from '../blocks/channel-state.ts';
 import type { CatchUp } from '../catch-up/catch-up.ts';
@@ -147,7 +146,7 @@ export class Stages {
         return encodeBatch(bulk, epoch.id, { ...own, number, configSequence }, unsealed);
       },
       (batch, pending) => {
-        if (pending.isAwaited('certified')) this.blocks.certification.demand.onClient();
+        if (pending.isCertificateAwaited) this.blocks.certification.demand.onClient();
         dependencies.metrics.count('batches');
         this.#batchTimer.onSealed(batch.reference);
         this.payload.publish(batch);
@@ -343,7 +342,7 @@ export class Stages {
 
   // Results of a decided sequence
 
-  #onAssembled(assembled: AssembledSequence): AwaitedStages {
+  #onAssembled(assembled: AssembledSequence): boolean {
     const { sequence, height, tip, state, effective, rejection, isEpochEnd } = assembled;
     if (rejection !== undefined) this.ownBatches.onRejected(assembled.obsolete, rejection);
     const obsolete = this.payload.life.onOrdered(assembled);
@@ -352,7 +351,11 @@ export class Stages {
       if (withoutEffect.length > 0)
         this.admission.resubmitter.add(this.ownBatches.takeBack(withoutEffect));
     if (state !== '') this.journalCompactor.appendState(sequence);
-    const awaited = this.ownBatches.onDecided(effective, assembled.hasDuplicates, assembled.block);
+    const isAwaited = this.ownBatches.onDecided(
+      effective,
+      assembled.hasDuplicates,
+      assembled.block,
+    );
     if (this.carriers.isBusy)
       for (const { digest } of effective.filter((each) => !assembled.stale.includes(each)))
         this.carriers.onDecided(this.payload.get(digest)!);
@@ -381,7 +384,7 @@ export class Stages {
       });
     }
     // With readers, blocks are certified in order, and a client's block is in the ledger at its answer.
-    return this.deliver.hasReaders ? { decided: awaited.decided, certified: false } : awaited;
+    return isAwaited && !this.deliver.hasReaders;
   }
 
   /** The duration of a sequence bounds how long returning clients are awaited. */

@@ -42,8 +42,6 @@ export type Services = {
   readonly random: (bytes: number) => Uint8Array;
   /** Wall clock, ms. */
   readonly clock: () => number;
-  /** Calls back once the answers that this turn has released are written to their clients. */
-  readonly afterAnswers: (callback: () => void) => void;
   /** For waits that are shorter than a tick. The clock is monotonic, and `after` returns the function that cancels. */
   readonly timers: {
     nowMs(): number;

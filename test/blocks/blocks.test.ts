@@ -85,7 +85,6 @@ function createBlocks(store: Store, port: Partial<BlocksPort> = {}): BlocksStage
       signatories: [],
       epoch: { id: new Uint8Array(32) },
       equivocationDetector: noopEquivocationDetector(),
-      afterAnswers: setImmediate,
       validateConfig: () => undefined,
       port: port as BlocksPort,
     },

@@ -290,7 +290,6 @@ export class SimulatedOrderer {
       signatureVerifiers: () => createSignatureVerifiers(cluster, this),
       random: (bytes) => random.nonces.bytes(bytes),
       clock,
-      afterAnswers: (callback) => this.schedule(0, callback),
       timers: {
         nowMs: () => cluster.eventQueue.now,
         after: (ms, callback) => {

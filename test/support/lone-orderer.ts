@@ -55,7 +55,6 @@ export async function startLoneOrderer(
     transport: () => nullTransport,
     random: randomBytes,
     clock: Date.now,
-    afterAnswers: setImmediate,
     timers: systemTimers,
     log() {},
     onFatal: (error) => t.error(error),

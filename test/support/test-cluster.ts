@@ -254,7 +254,6 @@ export class TestCluster {
         signatureVerifiers: (rule) => this.#signatureVerifiers ?? inlineVerifier(rule),
         random: randomBytes,
         clock: () => Date.now() + this.clockOffsetMs,
-        afterAnswers: setImmediate,
         timers: systemTimers,
         onTurnEnd: () => undefined,
         onFatal: (error) => {

@@ -140,7 +140,6 @@ export async function openChannel(
       random: randomNonce,
       onFatal,
       clock: Date.now,
-      afterAnswers: setImmediate,
       timers: systemTimers,
       onTurnEnd() {
         ticker.onTurnEnd();
