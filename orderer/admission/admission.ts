@@ -38,7 +38,7 @@ type Verified = { readonly verdicts: Uint8Array; readonly epoch: AdmissionDepend
 export class Admission {
   #dependencies: AdmissionDependencies;
   /** The way of all lists that clients submit. */
-  readonly queue = new SubmissionQueue(this);
+  readonly queue = new SubmissionQueue((submissions) => this.admit(submissions));
   readonly #waits: StageWaits;
   readonly #incoming = { envelopes: 0, bytes: 0 };
   /** Set between two epochs. */
@@ -104,14 +104,8 @@ export class Admission {
     return this.#waits.count;
   }
 
-  /** True if no envelope of this orderer is on its way to a decision. */
-  get isIdle(): boolean {
-    const { pool } = this.#dependencies;
-    return this.#incoming.bytes === 0 && pool.openBatch.count === 0 && pool.undecidedCount === 0;
-  }
-
   /**
-   * Submits a client's list. The bytes must not change until the promise is settled. Undefined if
+   * Admits a list at once, without the queue. The bytes must not change until the promise is settled. Undefined if
    * they cannot be split into envelopes.
    */
   submit(list: Uint8Array, options: SubmitOptions): Promise<SubmissionResult | undefined> {

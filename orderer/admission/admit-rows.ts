@@ -3,7 +3,7 @@
  * the valid rows to the open batch. Consecutive valid rows, a *run*, are added by one copy.
  */
 import type { RejectionCode } from '../../api/json-types.ts';
-import { areAllValid, type Columns } from '../../ledger/bulk/bulk.ts';
+import { type Columns } from '../../ledger/bulk/bulk.ts';
 import { computeEnvelopeId, isConfigEnvelope } from '../../ledger/envelope.ts';
 import { type ValidationCode, validationCodes } from '../../ledger/envelope-rule.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
@@ -25,10 +25,6 @@ const rejectionCodes: Record<Exclude<ValidationCode, 0>, RejectionCode> = {
  */
 const configsPerListMax = 4;
 
-/** Marks of `admitRows`, one for each row. Passing new arrays to the addon takes longer than its work. */
-let mayBeInLedger = new Uint8Array(1);
-let inWindow = new Uint8Array(1);
-
 /** An envelope with such a code may be in the chain: it is a config, or an earlier config allowed it. */
 const mayBeInChain = (code: number | undefined): boolean =>
   code === validationCodes.wrongType ||
@@ -43,7 +39,6 @@ export function scanList(dependencies: AdmissionDependencies, list: Uint8Array):
   const { scanner, rows, sha256, trace } = dependencies;
   const count = scanner.scanList(list, rows);
   if (count < 0) trace?.('list rejected', { reason: 'malformed', bytes: list.length });
-  if (areAllValid(rows, count)) return count;
   for (let row = 0; row < count; row++) {
     if (!mayBeInChain(rows.code[row])) continue;
     rows.envelopeId.set(computeEnvelopeId(sha256, envelopeAt(list, rows, row)), 32 * row);
@@ -69,27 +64,21 @@ export function admitRows(
   result: SubmissionResult,
 ): void {
   const { rows, chain } = dependencies;
-  if (mayBeInLedger.length < count) {
-    mayBeInLedger = new Uint8Array(rows.rowsMax);
-    inWindow = new Uint8Array(rows.rowsMax);
-  }
-  const suspectCount =
-    chain.mayHave(rows.envelopeId, count, mayBeInLedger) +
-    chain.recentEnvelopeIds.has(rows.envelopeId, 0, count, inWindow);
-  if (suspectCount === 0 && verdicts === undefined && areAllValid(rows, count)) {
-    admitRun(dependencies, list, 0, count, result);
-    return;
-  }
+  const mayBeInLedger = new Uint8Array(count);
+  const isRecent = new Uint8Array(count);
+  chain.mayHave(rows.envelopeId, count, mayBeInLedger);
+  chain.recentEnvelopeIds.has(rows.envelopeId, 0, count, isRecent);
+  // Rows from `from` on are valid and new, and wait for the end of their run.
   let [from, configCount] = [0, 0];
   for (let row = 0; row < count; row++) {
     const code = rows.code[row] as ValidationCode;
-    const isSuspect = suspectCount > 0 && (mayBeInLedger[row] === 1 || inWindow[row] === 1);
+    const mayBeDuplicate = mayBeInLedger[row] === 1 || isRecent[row] === 1;
     const isConfigCandidate = code === validationCodes.wrongType;
     const hasBadSignature = verdicts !== undefined && verdicts[row] !== 1 && !isConfigCandidate;
-    if (code === validationCodes.valid && !isSuspect && !hasBadSignature) continue;
+    if (code === validationCodes.valid && !mayBeDuplicate && !hasBadSignature) continue;
     admitRun(dependencies, list, from, row, result);
     from = row + 1;
-    if (isConfigCandidate && !isSuspect) {
+    if (isConfigCandidate && !mayBeDuplicate) {
       if (admitConfig(dependencies, list, row, result, configCount < configsPerListMax))
         configCount++;
       continue;
@@ -98,7 +87,7 @@ export function admitRows(
     const signatureDefect = hasBadSignature ? 'bad-signature' : undefined;
     const defect = isInvalid ? rejectionCodes[code] : signatureDefect;
     const hasId = code === validationCodes.valid || mayBeInChain(code);
-    if (defect === undefined || (isSuspect && hasId)) result.markUnresolved(row, defect);
+    if (defect === undefined || (mayBeDuplicate && hasId)) result.markUnresolved(row, defect);
     else result.reject(row, defect);
   }
   admitRun(dependencies, list, from, count, result);
@@ -112,19 +101,30 @@ export function admitConfig(
   result: SubmissionResult,
   canValidate: boolean,
 ): boolean {
-  const { rows, pool, sealOpenBatch, validateConfig } = dependencies;
+  const { rows, pool, validateConfig } = dependencies;
   const envelope = envelopeAt(list, rows, row);
   const isConfig = isConfigEnvelope(envelope);
   const rejection = isConfig && canValidate ? validateConfig(envelope) : undefined;
   if (!isConfig) result.reject(row, 'wrong-type');
   else if (!canValidate) result.reject(row, 'pool-full');
   else if (rejection !== undefined) result.explainRejection(row, rejection.code, rejection.why);
-  else if (pool.openBatch.count > 0 && !sealOpenBatch()) result.reject(row, 'pool-full');
+  else if (pool.openBatch.count > 0 && !openNextBatch(dependencies)) result.reject(row, 'pool-full');
   else {
     admitRun(dependencies, list, row, row + 1, result);
-    pool.openBatch.hasConfig = pool.openBatch.count > 0;
+    // The pool may have had no room for it.
+    const isAdmitted = pool.openBatch.count > 0;
+    pool.openBatch.hasConfig = isAdmitted;
+    pool.openBatch.isFull = isAdmitted;
   }
   return isConfig;
+}
+
+/** Declares the open batch full, so that it is sealed. False if that must wait, because too many are undecided. */
+function openNextBatch({ pool, sealIfDue }: AdmissionDependencies): boolean {
+  const fullBatch = pool.openBatch;
+  fullBatch.isFull = fullBatch.count > 0;
+  sealIfDue();
+  return pool.openBatch !== fullBatch;
 }
 
 /**
@@ -139,12 +139,12 @@ export function admitRun(
   result: SubmissionResult,
   searchedHeight = dependencies.chain.storedHeight(),
 ): void {
-  const { rows, pool, sealOpenBatch } = dependencies;
+  const { rows, pool } = dependencies;
   let at = from;
   while (at < to) {
     const count = pool.countFitting(rows, at, to);
     if (count === 0) {
-      if (sealOpenBatch()) continue;
+      if (openNextBatch(dependencies)) continue;
       for (; at < to; at++) result.reject(at, 'pool-full');
       return;
     }

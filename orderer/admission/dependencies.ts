@@ -13,8 +13,8 @@ export type AdmissionDependencies = Pick<
   readonly sha256: Crypto['sha256'];
   readonly pool: EnvelopePool;
   readonly chain: ChainLookup;
-  /** Seals the open batch. False if too many own batches are undecided. */
-  readonly sealOpenBatch: () => boolean;
+  /** See `OwnBatches.sealIfDue`. */
+  readonly sealIfDue: () => void;
   /** Why all envelopes are rejected now, if they are. */
   readonly closedReason: () => RejectionCode | undefined;
   /** Called after envelopes were added to the open batch, which may be due. */

@@ -131,14 +131,11 @@ export class EnvelopePool {
   /** How many of the rows [from, to) fit into the open batch. 0 if it must be sealed first. */
   countFitting(rows: Columns, from: number, to: number): number {
     const { batchEnvelopesMax, batchBytesMax } = this.#limits;
-    if (this.openBatch.hasConfig) return 0;
+    if (this.openBatch.isFull) return 0;
     // The other orderers scan a batch into columns like these, and reject one with more envelopes.
     const countMax = Math.min(batchEnvelopesMax, rows.rowsMax);
     const end = Math.min(to, from + countMax - this.openBatch.count);
     let room = batchBytesMax - this.openBatch.bytes;
-    // The rows of a list follow each other, so that they take no more than this span.
-    const span = (rows.offset[end - 1] ?? 0) + (rows.length[end - 1] ?? 0) - rows.offset[from]!;
-    if (end > from && span <= room) return end - from;
     let row = from;
     while (row < end && (rows.length[row] as number) <= room) room -= rows.length[row++] as number;
     return row - from;
@@ -234,7 +231,7 @@ export class EnvelopePool {
   }
 
   /** Records that the open batch was sealed as `batch`, and opens a new one. */
-  markSealed(batch: Batch): PendingBatch {
+  markSealed(batch: Batch): void {
     const pending = this.openBatch;
     this.#memory.onSealed(pending);
     pending.batch = batch;
@@ -244,7 +241,6 @@ export class EnvelopePool {
     this.#sealedByNumber.set(batch.reference.number, pending);
     this.#undecided.push(batch.reference.number);
     this.openBatch = this.#createPending();
-    return pending;
   }
 
   /** Records that a sealed batch took effect, and tells the clients that wait for that. */

@@ -1,176 +1,132 @@
 /**
- * Lets clients that were answered together be ordered together again. A sequence costs as much as
- * dozens of requests. If each batch were sealed and proposed at the first opportunity, a few busy
- * clients would split into three groups, and each request would wait for the sequences of the others.
+ * Lets clients that were answered together be ordered together again. Most clients submit their next transaction as
+ * soon as they have the answer to the last one. If the first of them got a sequence of its own, the others would have
+ * to wait for that sequence, and the clients would split into ever smaller groups.
  *
- * So after a decision an orderer waits until as many of its clients have returned as usually do, and
- * the primary until as many envelopes are ready as were just ordered or waiting. Neither waits longer
- * than three times the duration of the last sequence, except that the open batch may always wait 3 ms.
- * Clients return together, so an orderer also stops waiting when most are back and no more follow: the
- * others have gone elsewhere. A single client waits only if its list is shorter than its last one.
+ * So two short waits follow each decision:
+ *
+ * - Each orderer keeps its batch open until its own clients have returned (`seal-rule.ts`).
+ * - The primary proposes only when the clients of all orderers have returned. The core counts those
+ *   (`consensus/turnout.ts`). It has no fine clock, so this file tells it when the time is up.
+ *
+ * A single client never causes a wait. With 16 clients in the default network, the rate is 30 % lower without both
+ * waits, and 7 % lower without the first.
  */
-import { isLimited, recordShortfall, type TurnoutLimit } from '../consensus/turnout.ts';
-import type { Reference, ReplicaId } from '../consensus/types.ts';
+import type { Reference, ReplicaId, Sequence } from '../consensus/types.ts';
 import type { Services } from '../services/services.ts';
+import { largeBatchEnvelopes } from './envelope-pool.ts';
 
 export type GatheringPort = {
-  /** The time of the open batch is up: call `holds` again. */
+  /** The open batch waits no longer. */
   onBatchDue(): void;
-  /** The primary is to wait for no further batches. */
+  /** The primary is to wait no longer. */
   onProposalDue(): void;
-};
-
-/** The state at the moment at which a sequence is assembled, and no other one is in flight. */
-type AfterAssembly = {
-  readonly sequence: number;
-  /** The batches of that sequence. */
-  readonly effective: readonly Reference[];
-  /** Envelopes in the open batch. */
-  readonly open: number;
-  /** True if sealed batches of any orderer wait. */
-  readonly hasWaitingBatches: boolean;
-  readonly primary: ReplicaId;
 };
 
 export type GatheringOptions = { readonly self: ReplicaId; readonly gatheringMsMax?: number };
 
-/** The longest wait, in durations of the last sequence. A client's next request takes one or two. */
+type AssembledSequence = {
+  /** The batches that took effect in it. */
+  readonly effective: readonly Reference[];
+  /** True if further batches of any orderer wait for a proposal. */
+  readonly hasWaitingBatches: boolean;
+  readonly primary: ReplicaId;
+};
+
+/** A wait lasts at most this many times as long as the last sequence. A client needs one or two to return. */
 const waitSequencesMax = 3;
-/** The longest wait for a further client once most have returned, in the same unit. */
-const gapSequencesMax = 0.5;
-/**
- * For the open batch, a sequence counts as at least this long. A fast disk does not make clients return
- * sooner, and a backup sees only the end of a sequence. If the wait ends before they are back, each gets
- * a batch of its own, which every orderer has to check and journal.
- */
+/** A sequence counts as at least this long, because a fast disk does not make clients return sooner. */
 const sequenceMsMin = 1;
-const mostClientsShare = 0.75;
-/** Timers are no finer than this. The primary waits that much longer, for the batches sealed last. */
-const timerStepMs = 1;
+/** The primary waits this much longer than the others, for the batches that they seal at the end of their wait. */
+const proposalExtraMs = 1;
 
 export class Gathering {
   readonly #self: ReplicaId;
   readonly #waitMsMax: number;
   readonly #timers: Services['timers'];
   readonly #port: GatheringPort;
-  /** The newest sequence, and when it was first seen. The time is undefined once it is assembled. */
+  /** The newest sequence that was seen in flight, and since when. */
   #sequence = 0;
   #sequenceStartMs: number | undefined;
-  #lastOwnOrdered = 0;
+  /** Own envelopes in the sequence that was assembled last. */
+  #lastOwnCount = 0;
   /** The open batch waits until it has this many envelopes. */
   #awaitedCount = 0;
-  readonly #turnout: TurnoutLimit = { limitedTo: 0 };
-  /** Envelopes in the open batch when it was last seen. */
-  #seenCount = 0;
-  /** When the wait of the open batch ends at the latest. Undefined while no clients are awaited. */
-  #endMs: number | undefined;
-  #gapMsMax = 0;
+  /** After this time no primary can be waiting any more. */
+  #primaryDeadlineMs = Number.NEGATIVE_INFINITY;
   #cancelBatchTimer: (() => void) | undefined;
   #cancelProposalTimer: (() => void) | undefined;
 
-  constructor(
-    { self, gatheringMsMax = 0 }: GatheringOptions,
-    timers: Services['timers'],
-    port: GatheringPort,
-  ) {
-    this.#self = self;
-    this.#waitMsMax = gatheringMsMax;
+  constructor(options: GatheringOptions, timers: Services['timers'], port: GatheringPort) {
+    this.#self = options.self;
+    this.#waitMsMax = options.gatheringMsMax ?? 0;
     this.#timers = timers;
     this.#port = port;
   }
 
-  /**
-   * True while the primary may still wait, so that a further batch would join the next sequence. Its
-   * timer may be longer than that of this orderer, so this holds until that sequence begins, or until
-   * no primary can be waiting any more.
-   */
-  get isOpen(): boolean {
-    return this.#endMs !== undefined && this.#timers.nowMs() < this.#endMs + this.#waitMsMax;
+  /** True if an open batch with this many envelopes is to wait for more. */
+  expectsMore(count: number): boolean {
+    return count < this.#awaitedCount;
   }
 
-  /** True if an open batch with this many envelopes is to wait for more. `onBatchDue` ends that. */
-  holds(count: number): boolean {
-    if (count >= this.#awaitedCount || this.#endMs === undefined) return false;
-    const isNearlyComplete =
-      count > this.#seenCount && count >= Math.floor(mostClientsShare * this.#awaitedCount);
-    this.#seenCount = count;
-    if (!isNearlyComplete && this.#cancelBatchTimer !== undefined) return true;
-    const leftMs = Math.floor(this.#endMs - this.#timers.nowMs());
-    if (leftMs < timerStepMs) return false;
-    this.#cancelBatchTimer?.();
-    const waitMs = isNearlyComplete ? Math.min(leftMs, this.#gapMsMax) : leftMs;
-    this.#cancelBatchTimer = this.#timers.after(waitMs, this.#onBatchDue);
-    return true;
+  /** True from a decision until the next sequence begins, or until every primary's wait would be over. */
+  get isPrimaryWaiting(): boolean {
+    return this.#timers.nowMs() < this.#primaryDeadlineMs;
   }
 
-  readonly #onBatchDue = (): void => {
-    recordShortfall(this.#turnout, this.#sequence);
-    this.endHold();
-    this.#port.onBatchDue();
-  };
+  /** Begins the waits. Call it when a sequence is assembled and no other one is in flight. */
+  begin({ effective, hasWaitingBatches, primary }: AssembledSequence): void {
+    const nowMs = this.#timers.nowMs();
+    const sequenceMs = Math.max(sequenceMsMin, nowMs - (this.#sequenceStartMs ?? nowMs));
+    const waitMs = Math.floor(Math.min(waitSequencesMax * sequenceMs, this.#waitMsMax));
+    const ownCount = countEnvelopes(effective.filter(({ origin }) => origin === this.#self));
+    // Clients may choose another orderer for each request, so only the smaller of the last two counts is expected.
+    const returningCount = Math.min(ownCount, this.#lastOwnCount, largeBatchEnvelopes);
+    this.#lastOwnCount = ownCount;
+    this.#sequenceStartMs = undefined;
+    this.end();
 
-  /** The open batch waits no longer. Call it when that is sealed. */
-  endHold(): void {
+    const isSingleClient = countEnvelopes(effective) <= 1 && !hasWaitingBatches;
+    if (isSingleClient || waitMs === 0) return;
+    this.#primaryDeadlineMs = nowMs + waitMs + this.#waitMsMax;
+    if (returningCount > 1) {
+      this.#awaitedCount = returningCount;
+      this.#cancelBatchTimer = this.#timers.after(waitMs, () => {
+        this.endBatchWait();
+        this.#port.onBatchDue();
+      });
+    }
+    if (primary === this.#self) {
+      this.#cancelProposalTimer = this.#timers.after(waitMs + proposalExtraMs, () => {
+        this.end();
+        this.#port.onProposalDue();
+      });
+    }
+  }
+
+  /** Ends the waits if this sequence is new. Call it in each turn with the highest sequence in flight. */
+  onSequenceInFlight(sequence: Sequence): void {
+    if (sequence === this.#sequence) return;
+    this.#sequence = sequence;
+    this.#sequenceStartMs = this.#timers.nowMs();
+    this.end();
+  }
+
+  /** Call it when the open batch is sealed: the next one does not wait. */
+  endBatchWait(): void {
     this.#cancelBatchTimer?.();
     this.#cancelBatchTimer = undefined;
     this.#awaitedCount = 0;
   }
 
-  /** Notes when a sequence began. Call it with the highest accepted one while that is in flight. */
-  onSequence(sequence: number): void {
-    if (sequence === this.#sequence) return;
-    this.#sequence = sequence;
-    this.#sequenceStartMs = this.#timers.nowMs();
-    this.close();
-  }
-
-  onAssembled({ sequence, effective, open, hasWaitingBatches, primary }: AfterAssembly): void {
-    let ordered = 0;
-    let ownOrdered = 0;
-    for (const { origin, count } of effective) {
-      ordered += count;
-      if (origin === this.#self) ownOrdered += count;
-    }
-    const startMs = this.#sequenceStartMs;
-    this.#sequenceStartMs = undefined;
-    // Clients may choose another orderer for each request: expect the smaller of the last two counts.
-    const returning = Math.min(ownOrdered, this.#lastOwnOrdered);
-    this.#lastOwnOrdered = ownOrdered;
-    this.close();
-    if (ordered + open <= 1 && !hasWaitingBatches) return;
-    const nowMs = this.#timers.nowMs();
-    const sequenceMs = nowMs - (startMs ?? nowMs);
-    // Clients in the open batch may be some of those that were just ordered (`consensus/turnout.ts`).
-    this.#awaitedCount = isLimited(this.#turnout, sequence) ? returning : open + returning;
-    this.#seenCount = open;
-    this.#limitBatchWait(nowMs, Math.max(sequenceMs, sequenceMsMin));
-    if (primary === this.#self) this.#limitProposalWait(sequenceMs);
-  }
-
-  #limitBatchWait(nowMs: number, sequenceMs: number): void {
-    this.#endMs = nowMs + this.#waitMsAfter(sequenceMs);
-    this.#gapMsMax = Math.ceil(gapSequencesMax * sequenceMs);
-  }
-
-  #limitProposalWait(sequenceMs: number): void {
-    const waitMs = this.#waitMsAfter(sequenceMs);
-    if (waitMs < timerStepMs) this.#port.onProposalDue();
-    else this.#cancelProposalTimer = this.#timers.after(waitMs + timerStepMs, this.#onProposalDue);
-  }
-
-  #waitMsAfter(sequenceMs: number): number {
-    return Math.floor(Math.min(waitSequencesMax * sequenceMs, this.#waitMsMax));
-  }
-
-  readonly #onProposalDue = (): void => {
-    this.close();
-    this.#port.onProposalDue();
-  };
-
-  close(): void {
-    this.endHold();
+  end(): void {
+    this.endBatchWait();
     this.#cancelProposalTimer?.();
     this.#cancelProposalTimer = undefined;
-    this.#endMs = undefined;
+    this.#primaryDeadlineMs = Number.NEGATIVE_INFINITY;
   }
+}
+
+function countEnvelopes(batches: readonly Reference[]): number {
+  return batches.reduce((sum, { count }) => sum + count, 0);
 }

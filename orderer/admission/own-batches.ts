@@ -8,105 +8,77 @@ import type { BlockSummary } from '../../api/port.ts';
 import type { BatchNumber, Reference, ReplicaId } from '../consensus/types.ts';
 import { toHex } from '../encoding/bytes.ts';
 import type { Batch, UnsealedBatch } from '../payload/batch.ts';
-import { type EnvelopePool, largeBatchEnvelopes } from './envelope-pool.ts';
+import type { EnvelopePool } from './envelope-pool.ts';
 import type { Gathering } from './gathering.ts';
 import type { PendingBatch } from './pending-batch.ts';
 import type { Resubmission } from './resubmission.ts';
+import { type SealInputs, shouldSeal } from './seal-rule.ts';
 
 export type OwnBatchesOptions = {
   readonly self: ReplicaId;
   readonly incarnation: number;
   readonly batchEnvelopesMax: number;
   readonly sealTicks: number;
-  readonly paceTicks: number;
-  /** True while the open batch is to wait for more envelopes. */
-  readonly isBatchHeld?: ((batch: PendingBatch) => boolean) | undefined;
   /** Own batches that may be sealed and not decided. */
   readonly undecidedBatchesMax: number;
-  /** The highest number of this incarnation that has taken effect. */
-  readonly highestEffective: () => number;
+  /** True while the open batch is to wait for more envelopes. Only channels of Fabric have this. */
+  readonly isBatchHeld?: ((batch: PendingBatch) => boolean) | undefined;
 };
 
-type CreateBatch = (number: number, unsealed: UnsealedBatch, searchedHeight: number) => Batch;
-
-type GatheringView = Pick<Gathering, 'isOpen' | 'holds' | 'endHold'>;
-
-export type SealReason = 'full' | 'idle' | 'age' | 'wait';
-
-/**
- * Why the open batch is sealed now, or 'wait'. A sequence costs far more than an envelope, so
- * batches should be full under load; a single envelope leaves at once if no own batch is undecided.
- * Large batches are sealed once in a pace interval, since the primary proposes them no more often.
- * That saves CPU under full load, and adds up to one interval of latency.
- */
-export function sealReason(
-  open: { readonly count: number; readonly ageTicks: number },
-  undecidedCount: number,
-  limits: Pick<OwnBatchesOptions, 'batchEnvelopesMax' | 'sealTicks' | 'paceTicks'>,
-): SealReason {
-  if (open.count === 0) return 'wait';
-  if (open.count >= limits.batchEnvelopesMax) return 'full';
-  if (undecidedCount === 0) return 'idle';
-  const paceTicks = open.count >= largeBatchEnvelopes ? limits.paceTicks : 0;
-  return open.ageTicks >= Math.max(limits.sealTicks, paceTicks) ? 'age' : 'wait';
+export interface OwnBatchesPort {
+  /** The highest number of this incarnation that has taken effect. */
+  highestEffectiveNumber(): number;
+  /** Makes a batch with this number of the envelopes. */
+  encode(number: number, unsealed: UnsealedBatch, searchedHeight: number): Batch;
+  /** Sends the batch to all orderers. */
+  publish(batch: Batch, isCertificateAwaited: boolean): void;
 }
 
 export class OwnBatches {
   readonly #options: OwnBatchesOptions;
   readonly #pool: EnvelopePool;
-  readonly #gathering: GatheringView;
-  readonly #createBatch: CreateBatch;
-  readonly #broadcast: (batch: Batch, pending: PendingBatch) => void;
+  readonly #gathering: Gathering;
+  readonly #port: OwnBatchesPort;
   #nextNumber = 1;
 
-  /**
-   * `createBatch` makes the envelopes a batch with this number; `broadcast` sends it to all orderers.
-   */
   constructor(
     options: OwnBatchesOptions,
     pool: EnvelopePool,
-    gathering: GatheringView,
-    createBatch: CreateBatch,
-    broadcast: (batch: Batch, pending: PendingBatch) => void,
+    gathering: Gathering,
+    port: OwnBatchesPort,
   ) {
     this.#options = options;
     this.#pool = pool;
     this.#gathering = gathering;
-    this.#createBatch = createBatch;
-    this.#broadcast = broadcast;
+    this.#port = port;
   }
 
-  /** Seals the open batch if it is due. */
+  /** Seals and publishes the open batch if `shouldSeal` says so, unless too many own batches are undecided. */
   sealIfDue(): void {
     const { openBatch } = this.#pool;
-    if (openBatch.count === 0) return;
-    const isSmall = openBatch.count < largeBatchEnvelopes;
-    // While the primary waits, a further batch joins the same sequence as the undecided ones.
-    const undecidedCount = isSmall && this.#gathering.isOpen ? 0 : this.#pool.undecidedCount;
-    const reason = sealReason(openBatch, undecidedCount, this.#options);
-    // A full pool admits nothing more, so that a held batch could not grow.
-    const isHeld =
-      ((isSmall && this.#gathering.holds(openBatch.count)) ||
-        this.#options.isBatchHeld?.(openBatch) === true) &&
-      reason !== 'full' &&
-      !this.#pool.isFull();
-    if (openBatch.hasConfig || (reason !== 'wait' && !isHeld)) this.sealOpenBatch();
+    if (openBatch.count === 0 || !shouldSeal(this.#readSealInputs())) return;
+    // After the loss of its disk, an orderer can get an incarnation that it has had before (`recovery/incarnation.ts`).
+    const number = Math.max(this.#nextNumber, this.#port.highestEffectiveNumber() + 1);
+    const oldestUndecided = this.#pool.oldestUndecided ?? number;
+    if (number - oldestUndecided >= this.#options.undecidedBatchesMax) return;
+    this.#nextNumber = number + 1;
+    const batch = this.#port.encode(number, this.#pool.unsealedBatch(), openBatch.searchedHeight);
+    this.#pool.markSealed(batch);
+    this.#gathering.endBatchWait();
+    this.#port.publish(batch, openBatch.isCertificateAwaited);
   }
 
-  /** Seals and broadcasts the open batch. False if too many own batches are undecided. */
-  sealOpenBatch(): boolean {
-    // After the loss of its disk, an orderer can get an incarnation that it has had before (`recovery/incarnation.ts`).
-    this.#nextNumber = Math.max(this.#nextNumber, this.#options.highestEffective() + 1);
-    const oldest = this.#pool.oldestUndecided ?? this.#nextNumber;
-    if (this.#nextNumber - oldest >= this.#options.undecidedBatchesMax) return false;
-    const batch = this.#createBatch(
-      this.#nextNumber++,
-      this.#pool.unsealedBatch(),
-      this.#pool.openBatch.searchedHeight,
-    );
-    this.#gathering.endHold();
-    this.#broadcast(batch, this.#pool.markSealed(batch));
-    return true;
+  #readSealInputs(): SealInputs {
+    const { batchEnvelopesMax, sealTicks, isBatchHeld } = this.#options;
+    const { openBatch, undecidedCount } = this.#pool;
+    return {
+      isBatchFull: openBatch.isFull || openBatch.count >= batchEnvelopesMax,
+      isBatchOld: openBatch.ageTicks >= sealTicks,
+      expectsMore: isBatchHeld?.(openBatch) === true || this.#gathering.expectsMore(openBatch.count),
+      isPoolFull: this.#pool.isFull(),
+      undecidedCount,
+      isPrimaryWaiting: this.#gathering.isPrimaryWaiting,
+    };
   }
 
   /**

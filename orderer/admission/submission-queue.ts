@@ -1,10 +1,7 @@
 /**
- * Joins the lists that clients submit in one turn of the event loop, so that many small requests
- * cost one pass of admission. Large lists are spread over turns, because they would delay consensus.
- * A lone client has nothing to be joined with: its list is admitted at once.
- *
- * Queued envelopes count towards the limit of the pool: a separate limit would make clients wait for
- * two full queues.
+ * Collects the lists that clients submit in one pass of the event loop, and gives them to admission together. Many
+ * small requests then share one scan, one call of the signature verifier and one turn of the channel. Next step:
+ * `admission.ts`.
  */
 import type { SubmitOptions } from '../../api/port.ts';
 import { countExactItems } from '../../ledger/envelope.ts';
@@ -13,90 +10,69 @@ import type { SubmissionResult } from './submission-result.ts';
 /** A client's list on its way through admission. */
 export type Submission = {
   readonly list: Uint8Array;
-  /** Its envelopes; −1 if it cannot be split. */
+  /** The number of its envelopes. */
   readonly count: number;
   readonly options: SubmitOptions;
+  /** The result is undefined if the list cannot be split into envelopes. */
   readonly resolve: (result: SubmissionResult | undefined) => void;
   readonly reject: (error: unknown) => void;
 };
 
-/** The members of `Admission` that the queue uses. */
-type AdmissionPort = {
-  readonly isIdle: boolean;
-  admit(submissions: readonly Submission[]): void;
-};
-
-/** Envelopes that are admitted in one turn, unless a single list has more: a full batch. */
-const envelopesPerTurn = 500;
+/** More envelopes wait for the next pass, so that votes are not delayed. A single list may have more. */
+const envelopesPerPassMax = 500;
 
 export class SubmissionQueue {
-  readonly #admission: AdmissionPort;
+  /** What waits here. It counts towards the limit of the pool, so that clients do not wait in two full queues. */
   envelopes = 0;
   bytes = 0;
+  readonly #admit: (submissions: readonly Submission[]) => void;
   readonly #waiting: Submission[] = [];
-  /**
-   * True if the last list found this orderer idle. Of clients that submit together, the first one
-   * finds it idle, too, but the last one does not.
-   */
-  #wasAlone = false;
 
-  constructor(admission: AdmissionPort) {
-    this.#admission = admission;
+  /** `admit` joins the lists, and settles each submission when its result is known. */
+  constructor(admit: (submissions: readonly Submission[]) => void) {
+    this.#admit = admit;
   }
 
-  /** As `Admission.submit`, at once or in one of the next turns. */
+  /** `count` is negative if the list cannot be split. The bytes must not change until the promise is settled. */
   submit(
     list: Uint8Array,
     options: SubmitOptions,
     count = countExactItems(list),
   ): Promise<SubmissionResult | undefined> {
     return new Promise((resolve, reject) => {
-      const submission: Submission = { list, count, options, resolve, reject };
-      const isAlone = this.#waiting.length === 0 && this.#admission.isIdle;
-      if (isAlone && this.#wasAlone && submission.count < envelopesPerTurn) {
-        this.#admission.admit([submission]);
-        // Rejected lists leave the orderer idle, and a flood of them must share its passes, too.
-        this.#wasAlone = !this.#admission.isIdle;
-      } else {
-        this.#wasAlone = isAlone;
-        this.#count(submission);
-        this.#enqueue(submission);
-      }
+      const submission = { list, count, options, resolve, reject };
+      // A malformed list would spoil the lists that are joined with it.
+      if (count <= 0) this.#admit([submission]);
+      else this.#enqueue(submission);
     });
   }
 
-  #count({ count, list }: Submission): void {
-    this.envelopes += Math.max(0, count);
-    this.bytes += list.length;
-  }
-
   #enqueue(submission: Submission): void {
-    if (this.#waiting.push(submission) === 1) setImmediate(this.#admitNext);
+    this.envelopes += submission.count;
+    this.bytes += submission.list.length;
+    this.#waiting.push(submission);
+    if (this.#waiting.length === 1) setImmediate(() => this.#admitNext());
   }
 
-  readonly #admitNext = (): void => {
-    const submissions = this.#takeTurn();
-    if (this.#waiting.length > 0) setImmediate(this.#admitNext);
-    // The number of clients that wait is limited, and the others are not concerned.
-    const waiting: Submission[] = [];
-    const others: Submission[] = [];
-    for (const submission of submissions) {
-      // A list that cannot be split would spoil those that are joined with it.
-      if (submission.count <= 0) this.#admission.admit([submission]);
-      else (submission.options.wait === 'admitted' ? others : waiting).push(submission);
-    }
-    if (waiting.length > 0) this.#admission.admit(waiting);
-    if (others.length > 0) this.#admission.admit(others);
-  };
+  #admitNext(): void {
+    const submissions = this.#takeNext();
+    if (this.#waiting.length > 0) setImmediate(() => this.#admitNext());
+    // Admission rejects joined lists as a whole if too many clients wait for a stage. That must not
+    // affect clients that wait for none.
+    const waiting = submissions.filter(({ options }) => options.wait !== 'admitted');
+    const notWaiting = submissions.filter(({ options }) => options.wait === 'admitted');
+    if (waiting.length > 0) this.#admit(waiting);
+    if (notWaiting.length > 0) this.#admit(notWaiting);
+  }
 
-  /** Takes the submissions of one turn from the queue. */
-  #takeTurn(): readonly Submission[] {
+  /** Removes the submissions for one pass from the queue: at least one. */
+  #takeNext(): readonly Submission[] {
     let taken = 0;
     let envelopes = 0;
     for (const { count, list } of this.#waiting) {
-      if (taken > 0 && envelopes + count > envelopesPerTurn) break;
+      if (taken > 0 && envelopes + count > envelopesPerPassMax) break;
       taken++;
-      envelopes += Math.max(0, count);
+      envelopes += count;
       this.bytes -= list.length;
     }
     this.envelopes -= envelopes;

@@ -398,7 +398,7 @@ export class Channel implements Receiver {
   close(): void {
     const { gathering, blocks, catchUp, replica } = this.#stages;
     this.#isClosed = true;
-    gathering.close();
+    gathering.end();
     this.carriers.close();
     blocks.certification.close();
     catchUp.close();

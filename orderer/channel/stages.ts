@@ -6,7 +6,7 @@
  *   1. `SubmissionQueue.submit`           admission/submission-queue.ts  admits it, alone or with others
  *   2. `Admission.admit`                  admission/admission.ts         validates the envelopes
  *   3. `EnvelopePool.add`                 admission/envelope-pool.ts     adds them to the open batch
- *   4. `OwnBatches.sealOpenBatch`         admission/own-batches.ts       seals the batch when due
+ *   4. `OwnBatches.sealIfDue`             admission/own-batches.ts       seals the batch when due
  *   5. `PayloadStage.publish`             payload/payload.ts             sends it to all, journals it
  *
  * Every other orderer:
@@ -131,29 +131,7 @@ export class Stages {
       onBatchDue: () => port.scheduleTurn(),
       onProposalDue: () => this.#onProposalDue(),
     });
-    const own = { origin: options.self, incarnation: options.incarnation };
-    this.ownBatches = new OwnBatches(
-      {
-        ...options,
-        ...settings,
-        undecidedBatchesMax: settings.window / 2,
-        highestEffective: () => this.blocks.state.highestNumberOf(own),
-      },
-      this.pool,
-      this.gathering,
-      (number, unsealed, searchedHeight) => {
-        const configSequence = settings.strictBlocks ? searchedHeight : epoch.config.sequence;
-        return encodeBatch(bulk, epoch.id, { ...own, number, configSequence }, unsealed);
-      },
-      (batch, pending) => {
-        if (pending.isCertificateAwaited) this.blocks.certification.demand.onClient();
-        dependencies.metrics.count('batches');
-        this.#batchTimer.onSealed(batch.reference);
-        this.payload.publish(batch);
-        // A primary may have proposed the batch.
-        this.noteSequenceInFlight();
-      },
-    );
+    this.ownBatches = this.#makeOwnBatches();
     this.payload = this.#makePayload();
     this.replica = this.#makeReplica(restored);
     this.blocks = this.#makeBlocks(restored.channelState, recovered.states);
@@ -181,7 +159,7 @@ export class Stages {
       rows,
       pool: this.pool,
       signatureVerifiers,
-      sealOpenBatch: () => this.ownBatches.sealOpenBatch(),
+      sealIfDue: () => this.ownBatches.sealIfDue(),
       closedReason: () => {
         if (this.#port.isClosed()) return 'shutting-down';
         if (this.#options.self < 0) return 'not-a-consenter';
@@ -205,6 +183,26 @@ export class Stages {
         envelopes: (block, timeoutMs) => this.deliver.envelopes(block, timeoutMs),
       },
     };
+  }
+
+  #makeOwnBatches(): OwnBatches {
+    const { epoch, bulk, metrics } = this.#dependencies;
+    const { settings, sequence } = epoch.config;
+    const own = { origin: this.#options.self, incarnation: this.#options.incarnation };
+    const options = { ...this.#options, ...settings, undecidedBatchesMax: settings.window / 2 };
+    return new OwnBatches(options, this.pool, this.gathering, {
+      highestEffectiveNumber: () => this.blocks.state.highestNumberOf(own),
+      encode: (number, unsealed, searchedHeight) => {
+        const configSequence = settings.strictBlocks ? searchedHeight : sequence;
+        return encodeBatch(bulk, epoch.id, { ...own, number, configSequence }, unsealed);
+      },
+      publish: (batch, isCertificateAwaited) => {
+        if (isCertificateAwaited) this.blocks.certification.demand.onClient();
+        metrics.count('batches');
+        this.#batchTimer.onSealed(batch.reference);
+        this.payload.publish(batch);
+      },
+    });
   }
 
   #makePayload(): PayloadStage {
@@ -375,10 +373,8 @@ export class Stages {
       isEpochEnd,
     });
     if (this.consensus.accepted === sequence) {
-      this.gathering.onAssembled({
-        sequence,
+      this.gathering.begin({
         effective,
-        open: this.pool.openBatch.count,
         hasWaitingBatches: this.payload.hasUnorderedBatches,
         primary: this.consensus.primary,
       });
@@ -390,7 +386,7 @@ export class Stages {
   /** The duration of a sequence bounds how long returning clients are awaited. */
   noteSequenceInFlight(): void {
     const { accepted } = this.consensus;
-    if (accepted > this.blocks.state.sequence) this.gathering.onSequence(accepted);
+    if (accepted > this.blocks.state.sequence) this.gathering.onSequenceInFlight(accepted);
   }
 
   #onProposalDue(): void {

@@ -1,19 +1,17 @@
 /**
- * Estimates how many envelopes are worth waiting for after a decision (`admission/gathering.ts`).
+ * Estimates how many envelopes the primary should wait for after a decision (`admission/gathering.ts`).
  *
  * Those that were ordered plus those that already wait can be too many: a client that a faster orderer
  * has answered may be back before the decision is known here, and then counts twice. All clients would
  * wait for it until the time is up. So after a wait in vain, the estimate is *limited*: it exceeds recent
- * sequences only now and then, which still lets separate groups of clients merge.
+ * sequences only now and then, which still lets separate groups of clients merge. Without the limit, four clients in
+ * the default network get a rate that is 12 % lower.
  */
 import type { Sequence } from './types.ts';
 
-export type TurnoutLimit = {
+export type Turnout = {
   /** The last sequence whose estimate is limited. */
   limitedTo: Sequence;
-};
-
-export type Turnout = TurnoutLimit & {
   /** The most envelopes that were ordered in one of the recent sequences. */
   largest: number;
 };
@@ -30,11 +28,11 @@ export function recordTurnout(turnout: Turnout, sequence: Sequence, ordered: num
 }
 
 /** True if the wait after this sequence is for no more envelopes than recent sequences had. */
-export function isLimited({ limitedTo }: TurnoutLimit, sequence: Sequence): boolean {
+function isLimited({ limitedTo }: Turnout, sequence: Sequence): boolean {
   return sequence <= limitedTo && sequence % trialInterval !== 0;
 }
 
 /** Call when the wait after this sequence has ended with fewer envelopes than were awaited. */
-export function recordShortfall(turnout: TurnoutLimit, sequence: Sequence): void {
+export function recordShortfall(turnout: Turnout, sequence: Sequence): void {
   turnout.limitedTo = sequence + memoryInterval;
 }

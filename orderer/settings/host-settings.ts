@@ -130,7 +130,7 @@ export function readHostSettings(
     paceMs: source.read('paceMs', integer(0, 10_000), 30),
     /**
      * Age at which a batch is sealed. It is sealed earlier if it is full or no own batch is
-     * pending. One of 500 envelopes or more waits for `paceMs` instead, if that is longer.
+     * pending.
      * After a decision for several clients, an orderer waits at most twice this time for them to
      * submit again, so that they share the next sequence. With 0 it does not wait.
      */

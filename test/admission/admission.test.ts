@@ -230,11 +230,10 @@ t.test(
   },
 );
 
-t.test('admission: a batch knows the stage that a client awaits before it is sealed', async (t) => {
+t.test('admission: a batch knows before it is sealed if its certificate is awaited', async (t) => {
   const { admission, pool } = createAdmission({ batch: 2 });
-  const awaited = (pending: PendingBatch) =>
-    (['decided', 'certified'] as const).filter((stage) => pending.isAwaited(stage));
-  const atSealing: string[][] = [];
+  const awaited = (pending: PendingBatch) => pending.isCertificateAwaited;
+  const atSealing: boolean[] = [];
   const markSealed = pool.markSealed.bind(pool);
   pool.markSealed = (batch) => {
     atSealing.push(awaited(pool.openBatch));
@@ -242,11 +241,11 @@ t.test('admission: a batch knows the stage that a client awaits before it is sea
   };
   const submit = (wait: TransactionStage, ...nonces: string[]) =>
     admission.submit(encodeList(nonces.map((nonce) => envelope(nonce))), { wait, timeoutMs: 0 });
-  await submit('admitted', '1', '2');
-  await submit('decided', '3', '4', '5');
-  t.strictSame(atSealing, [[], ['decided']]);
+  await submit('decided', '1', '2');
+  await submit('certified', '3', '4', '5');
+  t.strictSame(atSealing, [false, true]);
   await submit('certified', '1');
-  t.strictSame(pool.uncertifiedBatches.map(awaited), [['certified'], ['decided'], ['decided']]);
+  t.strictSame(pool.uncertifiedBatches.map(awaited), [true, true, true]);
 });
 
 t.test('admission: a batch keeps nothing of the clients that have given up', async (t) => {

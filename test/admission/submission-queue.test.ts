@@ -11,12 +11,9 @@ const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(reso
 /** The number of envelopes in each pass of admission. A list that cannot be split has −1. */
 async function envelopesByPass(lists: readonly Uint8Array[]): Promise<number[]> {
   const passes: number[] = [];
-  const queue = new SubmissionQueue({
-    isIdle: true,
-    admit(submissions) {
-      passes.push(submissions.reduce((sum, { count }) => sum + count, 0));
-      for (const { resolve } of submissions) resolve(undefined);
-    },
+  const queue = new SubmissionQueue((submissions) => {
+    passes.push(submissions.reduce((sum, { count }) => sum + count, 0));
+    for (const { resolve } of submissions) resolve(undefined);
   });
   await Promise.all(lists.map((list) => queue.submit(list, admitted)));
   return passes;
@@ -38,29 +35,9 @@ t.test('submission queue: lists that cannot be split make no room for others', a
   t.strictSame(await envelopesByPass(lists), [...Array(600).fill(-1), 500, 500, 100]);
 });
 
-t.test('submission queue: only the list of a lone client is admitted at once', async (t) => {
-  const { admission, pool, seal } = createAdmission();
-  let nonce = 0;
-  /** Submits lists together, and has them decided. Returns how many were admitted at once. */
-  const round = async (count: number, channel = 'main'): Promise<number> => {
-    const results = Array.from({ length: count }, () =>
-      admission.queue.submit(encodeList([envelope(`${nonce++}`, 'data', channel)]), admitted),
-    );
-    const queued = admission.queue.envelopes;
-    await Promise.all(results);
-    if (pool.openBatch.count > 0) seal();
-    for (const pending of pool.sealedBatches) pool.markDecided(pending);
-    return count - queued;
-  };
-  const atOnce: number[] = [];
-  for (const count of [1, 1, 1, 3, 3, 3, 1, 1]) atOnce.push(await round(count));
-  t.strictSame(atOnce, [0, 1, 1, 1, 0, 0, 0, 1]);
-  t.equal(await round(5, 'elsewhere'), 1, 'rejected lists share a pass, too');
-});
-
 t.test('submission queue: counts the waiting envelopes and bytes', async (t) => {
   const { admission } = createAdmission();
-  const queue = new SubmissionQueue(admission);
+  const { queue } = admission;
   const lists = [encodeList([envelope('1'), envelope('2')]), encodeList([envelope('3')])];
   const results = Promise.all(lists.map((list) => queue.submit(list, admitted)));
   t.match(queue, { envelopes: 3, bytes: Buffer.concat(lists).length });
@@ -71,7 +48,7 @@ t.test('submission queue: counts the waiting envelopes and bytes', async (t) => 
 t.test('submission queue: each client gets the results of its own list', async (t) => {
   const chain = [envelope('ordered')];
   const { admission } = createAdmission({}, chain);
-  const queue = new SubmissionQueue(admission);
+  const { queue } = admission;
   const lists = [
     encodeList([envelope('1'), Buffer.from('not an envelope')]),
     Uint8Array.of(200, 1),
@@ -96,7 +73,7 @@ t.test('submission queue: each client gets the results of its own list', async (
 
 t.test('submission queue: a client waits for the batches with its envelopes only', async (t) => {
   const { admission, pool, seal } = createAdmission({ batch: 2 });
-  const queue = new SubmissionQueue(admission);
+  const { queue } = admission;
   const lists = ['1', '2', '3'].map((nonce) => encodeList([envelope(nonce)]));
   const answered: number[] = [];
   const results = lists.map(async (list, index) => {
@@ -127,7 +104,7 @@ t.test('submission queue: lists of later turns do not change those being verifie
       }),
   };
   const { admission, pool } = createAdmission({ signatureVerifiers, batch: 10 });
-  const queue = new SubmissionQueue(admission);
+  const { queue } = admission;
   const submit = (nonces: readonly string[]) =>
     nonces.map((nonce) => queue.submit(encodeList([envelope(nonce)]), admitted));
   const results = submit(['1', '2']);

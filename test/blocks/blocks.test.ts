@@ -152,9 +152,8 @@ t.test(
       getBatch: () => batch,
       onAssembled: ({ height }) => {
         heights.push(height);
-        return { decided: false, certified: false };
+        return false;
       },
-      flush: () => undefined,
       onAppended: () => undefined,
       onDurable: () => undefined,
       isRecovering: () => true,

@@ -255,14 +255,6 @@ t.test('disk journal: each write follows all promises of its turn', async (t) =>
   t.strictSame(events, ['answer', 'write', 'answer', 'write']);
 });
 
-t.test('disk journal: a write that begins at once ends in the same call', async (t) => {
-  const events: string[] = [];
-  const journal = await openWithWrites(t, () => void events.push('write'));
-  journal.append(1, 1, 0, []);
-  journal.whenDurable(() => events.push('vote'), true);
-  t.strictSame(events, ['write', 'vote']);
-});
-
 t.test('disk journal: a record that nothing waits for shares a later write', async (t) => {
   const journal = await openWithWrites(t, () => undefined);
   journal.append(1, 1, 0, []);

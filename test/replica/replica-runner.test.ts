@@ -5,7 +5,6 @@ import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
 import { pbft } from '../../orderer/consensus/pbft/pbft.ts';
 import { encodeFrame } from '../../orderer/consensus/pbft/wire/codec.ts';
 import { VoteBoard } from '../../orderer/consensus/vote-board.ts';
-import type { Journal } from '../../orderer/journal/journal.ts';
 import { ReplicaRunner } from '../../orderer/replica/replica-runner.ts';
 import { config, genesis } from '../consensus/fixtures.ts';
 import { encodeRegister, registerIndex } from '../support/pbft.ts';
@@ -73,7 +72,7 @@ t.test('runner: a decision waits until the records before it are durable', async
   } as unknown as ConstructorParameters<typeof ReplicaRunner>[2];
   const runner = new ReplicaRunner(undefined, 1, dependencies);
   runner.input({ kind: 'certified', sequence: 0 });
-  runner.turn();
+  runner.requestWrite();
   t.strictSame(events, ['persist']);
   for (const onDurable of writes) onDurable();
   t.strictSame(events, ['persist', 'decide']);
@@ -122,7 +121,7 @@ t.test('runner: the counter is called behind the records, and not after the epoc
   const runner = new ReplicaRunner(undefined, 1, dependencies);
   const beginCall = (): void => {
     runner.input({ kind: 'certified', sequence: 0 });
-    runner.turn();
+    runner.requestWrite();
   };
   beginCall();
   t.strictSame(events, ['certified']);

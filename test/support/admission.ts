@@ -61,7 +61,6 @@ export function createAdmission(
   const sealOpenBatch = () => {
     const header = { origin: 0, incarnation: 1, number: ++number, configSequence: 0 };
     pool.markSealed(encodeBatch(referenceBulk, new Uint8Array(32), header, pool.unsealedBatch()));
-    return true;
   };
   const recentEnvelopeIds = referenceBulk.envelopeIdTable(100);
   const dependencies: AdmissionDependencies = {
@@ -73,7 +72,7 @@ export function createAdmission(
     rows: allocateColumns(100),
     pool,
     signatureVerifiers: options.signatureVerifiers,
-    sealOpenBatch,
+    sealIfDue: sealOpenBatch,
     closedReason: options.closedReason ?? (() => undefined),
     onAdmitted: () => {},
     validateConfig: (envelope) =>
