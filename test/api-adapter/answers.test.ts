@@ -48,10 +48,18 @@ async function changeConfig(cluster: TestCluster, api: ChannelApi, change: Confi
 
 t.test('answers: a transaction stays `certified` while the ledger lacks its block', async (t) => {
   const { cluster, apis } = await startCluster(t);
-  const item = (await apis[1]!.submit(cluster.list('a'), certified))!.item(0);
-  t.match(item, { status: 'certified' });
-  t.equal(apis[1]!.height, 1, 'the answer precedes the ledger');
-  t.match(await apis[1]!.transaction(item.id!), { status: 'certified' });
+  const api = apis[1]!;
+  let isAhead = false;
+  // No client waits for the certificate of the first block, so it holds up the second one, unless a tick falls between.
+  for (let attempt = 0; !isAhead && attempt < 100; attempt++) {
+    await apis[2]!.submit(cluster.list(`first ${attempt}`), { ...certified, wait: 'decided' });
+    const item = (await api.submit(cluster.list(`second ${attempt}`), certified))!.item(0);
+    isAhead = item.kind === 'admitted' && item.place!.block >= api.height;
+    if (!isAhead) continue;
+    t.match(item, { status: 'certified' });
+    t.match(await api.transaction(item.id!), { status: 'certified' });
+  }
+  t.ok(isAhead, 'an answer preceded the ledger');
 });
 
 t.test('answers: an orderer that has missed a config rejects nothing by the old one', async (t) => {

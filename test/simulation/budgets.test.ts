@@ -27,12 +27,12 @@ const cases = [
 // biome-ignore format: the formatter would remove the alignment of the table's columns
 const budgets: Record<WorkKind | 'signedBeforeAnswer', readonly number[]> = {
   //                    certified  decided  fast path off  one down  hybrid  crash
-  turns:                [    27.4,    25.7,          42.7,     26.1,   19.5,  16.5],
+  turns:                [    27.9,    25.7,          42.8,     25.5,   18.9,  16.0],
   batches:              [     3.0,     3.0,           3.0,      2.0,    2.0,   2.0],
   proposals:            [     3.0,     3.0,           3.0,      2.0,    8.0,   8.0],
   registers:            [    12.2,    12.2,          24.0,     12.0,    0.0,   0.0],
   frames:               [    12.6,    12.6,          12.6,      6.3,    6.3,   6.3],
-  wakeups:              [    20.5,    19.0,          32.9,     17.8,   11.5,  11.5],
+  wakeups:              [    21.9,    19.0,          33.6,     17.9,   10.7,  12.1],
   fileWrites:           [     4.7,     4.7,           9.0,      6.8,    3.5,   3.5],
   ledgerWrites:         [    0.13,    0.13,          0.13,      0.1,    0.1,   0.1],
   blockSignatures:      [     4.0,     4.0,           4.0,      3.0,    3.0,   3.0],

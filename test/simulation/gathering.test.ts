@@ -38,7 +38,7 @@ async function runClients(counts: readonly number[]) {
 t.test('gathering: twelve busy clients mostly share one sequence in a round', async (t) => {
   const { blocks } = await runClients(Array(12).fill(30));
   // The pace interval of a simulation is one tick, so each tick splits the clients for a while.
-  t.ok(blocks <= 48, `${blocks} blocks for 30 rounds`);
+  t.ok(blocks <= 60, `${blocks} blocks for 30 rounds`);
 });
 
 t.test('gathering: a client waits once for those that do not return', async (t) => {

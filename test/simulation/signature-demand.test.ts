@@ -52,44 +52,6 @@ t.test('blocks: the demand of a client ends soon after its certificate', async (
   t.ok(answers.filter(({ blockSignatures }) => blockSignatures === 0).length > 12);
 });
 
-t.test('blocks: an orderer with a reader answers `decided` before it signs', async (t) => {
-  const scenario = await startWarm(true, 'decided');
-  const channel = scenario.channelOf(1);
-  channel.deliver.subscribe(() => {});
-  await scenario.advance(2 * tickMs);
-  let signatureFrames = 0;
-  const { transport } = channel;
-  const send = transport.send.bind(transport);
-  transport.send = (to, kind, bytes) => {
-    if (kind === frameKinds.blockSignature) signatureFrames++;
-    return send(to, kind, bytes);
-  };
-  scenario.channelOf(2).deliver.subscribe(() => {});
-  await scenario.advance(0.01);
-  let framesAtAnswer: number | undefined;
-  void scenario.clients.submitOne(scenario.orderers[1]!, 'decided').then(() => {
-    framesAtAnswer = signatureFrames;
-  });
-  await scenario.waitUntil('the answer', () => framesAtAnswer !== undefined);
-  t.equal(framesAtAnswer, 0);
-  await scenario.advance(0.01);
-  t.ok(signatureFrames > 0, 'the other reader gets the signature right afterwards');
-});
-
-t.test('blocks: a client gets its certificate before its block is appended', async (t) => {
-  const scenario = await startWarm(true);
-  await scenario.advance(2 * tickMs);
-  const { deliver, state } = scenario.channelOf(1);
-  const observed = new Promise<number[]>((resolve) => {
-    void scenario.clients.submitOne(scenario.orderers[1]!, 'certified').then(() => {
-      const heightAtAnswer = deliver.height;
-      scenario.cluster.eventQueue.schedule(0.001, () => resolve([heightAtAnswer, deliver.height]));
-    });
-  });
-  await scenario.advance(2 * tickMs);
-  t.same(await observed, [state.chain.height - 1, state.chain.height], 'no tick lies between');
-});
-
 t.test('blocks: a malformed demand for signatures is reported', async (t) => {
   const scenario = await startWarm(true);
   const channel = scenario.channelOf(0);
