@@ -33,7 +33,7 @@ async function createLimit(t: Test, channels: readonly Channel[], freeBytes = 1e
         if (obstacle === 'forbidden' || obstacle === 'damaged') return { kind: obstacle };
         if (obstacle === 'failing') throw new Error('the disk fails');
         if (size <= needed) return { kind: 'needed', blocks: 768, transactions: 1_000 };
-        channel.size = Math.max(needed, size - 1 - Math.floor(bytes / 1e6));
+        channel.size = Math.max(needed, size - Math.max(1, Math.floor(bytes / 1e6)));
         return { kind: 'pruned' };
       };
       const isRunning = channel.obstacle !== 'stopped';
@@ -65,6 +65,12 @@ t.test('disk limit: the channels share it, and the largest one deletes blocks', 
   t.strictSame(await sizesAfter({ size: 90 }, { size: 70 }, { size: 10 }), [40, 40, 10]);
   t.strictSame(await sizesAfter({ size: 90, needed: 70 }, { size: 50 }), [70, 20]);
   t.strictSame(await sizesAfter({ size: 70, obstacle: 'forbidden' }, { size: 50 }), [70, 20]);
+});
+
+t.test('disk limit: one step deletes the whole excess, so that a slow disk keeps up', async (t) => {
+  const channel = { size: 190 };
+  await (await createLimit(t, [channel])).limit.enforce();
+  t.equal(channel.size, 90);
 });
 
 t.test('disk limit: no channel loses blocks for a larger one that is out of order', async (t) => {
@@ -107,7 +113,7 @@ t.test(
     for (const file of [...files, 'journal/aside/a', 'evidence', 'log', 'log.old', 'monday.backup'])
       setSize(join(home, file), 1);
     t.strictSame(await new DiskMeter().measure([home]), [
-      { total: 8e6, ledger: 3e6, journal: 1e6, aside: 1e6 },
+      { total: 8e6, ledger: 3e6, blocks: 1e6, journal: 1e6, aside: 1e6 },
     ]);
   },
 );

@@ -42,7 +42,7 @@ function describeCause(cause: LimitCause): string {
     case 'small-disk':
       return `The disk has only ${size(cause.freeBytes)} free, so it will be full before blocks are deleted for that limit: enlarge the disk, or lower the limit.`;
     case 'not-measured':
-      return `Nothing is deleted for it, because the files cannot be measured: ${cause.why}.`;
+      return `No blocks are deleted for that limit, because the files cannot be measured: ${cause.why}.`;
     default: {
       const { name, folder, use } = cause.channel;
       const aside =

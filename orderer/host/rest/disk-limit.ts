@@ -1,7 +1,7 @@
 /**
  * Keeps all that the channels of an orderer store within `ledger.keepGigabytes`. It measures their files,
- * and lets the largest channel delete its oldest blocks. What a channel still needs is for its pruner
- * alone to say, so the limit has no influence on the blocks that an orderer builds. Where the limit does
+ * and lets the largest channel delete its oldest blocks. The pruner never deletes blocks that
+ * the channel needs, so the limit has no influence on the blocks that an orderer builds. Where the limit does
  * not hold, the status, a metric and the log have the cause.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -32,12 +32,12 @@ type MeasuredChannel = LimitedChannel & { readonly use: DiskUse };
 
 /** Pruning begins this far below the limit, which leaves room for what arrives meanwhile. */
 const headroom = { share: 0.1, bytesMax: 2e9 } as const;
+/** The most that one step deletes of the files of blocks, so that the channel's own writes get their turn. */
+const stepBytesMax = 256 << 20;
 /**
- * A step deletes files of blocks for this share of the excess. Their records free as much again, or more,
- * and the next measurement shows how much.
+ * The pause between two measurements, while the size changes and while it does not. With very many files, a pause
+ * is `perMeasuringMs` times as long as the last measurement took, but no longer than `max`.
  */
-const step = { share: 0.25, bytesMax: 256 << 20 } as const;
-/** Between measurements. A pause is also `perMeasuringMs` times as long as a measurement, up to `max`. */
 const pauseMs = { changing: 100, still: 1_000, perMeasuringMs: 10, max: 5_000 } as const;
 /** A cause that comes and goes is logged once in this time. */
 const logIntervalMs = 600_000;
@@ -91,7 +91,7 @@ export class DiskLimit {
     const obstacles = excess > 0 ? await pruneLargest(channels, excess) : [];
     const causes: LimitCause[] = [];
     if (usedBytes > limitBytes) {
-      // A channel at its minimum can delete a file now and then, which changes nothing about the cause.
+      // A channel that keeps only what it needs still deletes a file now and then. The earlier cause stays true.
       const earlier = this.#causes.filter((cause) => 'channel' in cause);
       causes.push(...(obstacles ?? earlier));
       if (causes.length === 0) causes.push({ kind: 'pruning-behind' });
@@ -155,7 +155,7 @@ export class DiskLimit {
 
 /**
  * Lets the largest channel that can do so delete blocks. Returns why none can; undefined if one has.
- * Smaller channels give up no blocks for one that is only out of order.
+ * If a larger channel has stopped or failed, smaller ones delete nothing, because that cause may pass.
  */
 async function pruneLargest(
   channels: readonly MeasuredChannel[],
@@ -164,7 +164,9 @@ async function pruneLargest(
   const obstacles: Obstacle[] = [];
   for (const [index, channel] of channels.entries()) {
     const lead = channel.use.total - (channels[index + 1]?.use.total ?? 0);
-    const bytes = Math.min(step.share * Math.min(excess, lead), step.bytesMax);
+    // With the files of blocks, their records and index entries go, too. Those of tiny blocks take more than the files.
+    const shareOfFiles = channel.use.blocks / Math.max(1, channel.use.ledger);
+    const bytes = Math.min(shareOfFiles * Math.min(excess, lead), stepBytesMax);
     const obstacle = await pruneChannel(channel, bytes);
     if (obstacle === undefined) return undefined;
     obstacles.push(obstacle);

@@ -7,12 +7,14 @@ import { join } from 'node:path';
 import { fileNames, isSegment } from '../../../ledger/store/file-names.ts';
 import { isTable } from '../../../ledger/store/level-tables.ts';
 
-/** In bytes. `aside`: the last damaged journal. `total` also has the evidence and the log. */
-export type DiskUse = Readonly<Record<'total' | 'ledger' | 'journal' | 'aside', number>>;
+/**
+ * In bytes. `blocks`: the part of `ledger` that is in the files of blocks. `aside`: the last damaged journal.
+ * `total` also has the evidence and the log.
+ */
+export type DiskUse = Readonly<Record<'total' | 'ledger' | 'blocks' | 'journal' | 'aside', number>>;
 
-const ledgerFolders = [fileNames.blocks, fileNames.database, fileNames.index];
 const otherFiles = ['evidence', 'evidence.aside', 'log', 'log.old'];
-/** The writes of the journal need the same few threads. */
+/** More calls would delay the writes of the journal, which use the same few threads of Node. */
 const filesAtOnce = 8;
 /** A table or an earlier segment that has not changed for this time is complete. */
 const completeAfterMs = 60_000;
@@ -27,13 +29,14 @@ export class DiskMeter {
   async measure(folders: readonly string[]): Promise<DiskUse[]> {
     const uses: DiskUse[] = [];
     for (const folder of folders) {
-      let ledger = 0;
-      for (const name of ledgerFolders)
+      const blocks = await this.#measureFolder(join(folder, fileNames.ledger, fileNames.blocks));
+      let ledger = blocks;
+      for (const name of [fileNames.database, fileNames.index])
         ledger += await this.#measureFolder(join(folder, fileNames.ledger, name));
       const journal = await this.#measureFolder(join(folder, 'journal'));
       const aside = await this.#measureFolder(join(folder, 'journal', 'aside'));
       const others = await this.#measureFiles(folder, otherFiles);
-      uses.push({ total: ledger + journal + aside + others, ledger, journal, aside });
+      uses.push({ total: ledger + journal + aside + others, ledger, blocks, journal, aside });
     }
     [this.#known, this.#found] = [this.#found, new Map()];
     return uses;
