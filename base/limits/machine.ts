@@ -10,7 +10,7 @@ import { attempt } from '../attempt.ts';
 
 /** A limit that the system does not show is infinite. */
 export type Machine = {
-  /** Those that the process may run on, or the whole ones of its quota of CPU time. At least 1. */
+  /** The cores that the process may run on, or its quota of CPU time in whole cores if that is less. At least 1. */
   readonly cores: number;
   readonly memoryBytes: number;
   /** Memory that can be locked, or pinned by a NIC. */
@@ -26,7 +26,7 @@ const readSystemFile: ReadFile = (path) => attempt(() => readFileSync(path, 'utf
 /** Bit of CAP_IPC_LOCK: processes with this capability can lock any amount of memory. */
 const ipcLockBit = 14n;
 
-/** Read when a thread starts. Once it is bound to a core, the system would tell it of only that one. */
+/** Read when a thread starts, because the system reports only one core to a thread that is bound to it. */
 export const machine: Machine = readMachine();
 
 export function readMachine(

@@ -76,7 +76,7 @@ export class HealthWatch implements ChannelHealth {
     this.#onLongTask(failed('onboarding', 'it copies the earlier blocks from other orderers'));
   }
 
-  /** Nor is an opening that makes progress. */
+  /** An opening that makes progress is no standstill either. */
   onOpening(check: Check): void {
     this.#onLongTask([check]);
   }

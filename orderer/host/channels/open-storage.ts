@@ -39,7 +39,7 @@ export type StorageSettings = Pick<OrdererConfig, 'id' | 'home' | 'durability' |
   readonly folderCheckMs?: number;
 };
 
-/** For channels of which an orderer may have many. Its start reads the journal of each. */
+/** Settings for the channels of which an orderer may have many: its start reads the whole journal of each. */
 export const oneOfMany = { segmentBytesMin: 4 << 20, folderCheckMs: 10_000 } as const;
 
 export type StorageHost = {

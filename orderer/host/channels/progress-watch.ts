@@ -10,7 +10,7 @@ import type { Log } from '../../observability/log.ts';
 const intervalMs = 1_000;
 
 export class ProgressWatch {
-  /** Fails. Undefined unless a long task is under way. */
+  /** A failing check while a long task is under way; otherwise undefined. */
   check: Check | undefined;
   readonly #log: Log;
   readonly #onOpening: (check: Check) => void;
