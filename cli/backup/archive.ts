@@ -23,7 +23,10 @@ export type ChannelEntry = {
 };
 
 export type FileEntry = {
-  /** The folder that `path` begins in: the orderer's, the one above it, or that of a local network. */
+  /**
+   * The folder that `path` begins in: the orderer's, the one above it, or that of a local network. For Fabric,
+   * `parent` is the folder above those of the channels, `FileLedger.Location`.
+   */
   readonly base: 'orderer' | 'parent' | 'network';
   readonly path: string;
 };

@@ -12,11 +12,12 @@ import {
   readDurableHeight,
 } from '../../ledger/store/ledger-reader.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
-import { ordererHome } from '../network/home.ts';
+import { localSnapshotFolder, ordererHome } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import { ArchiveWriter, type ChannelEntry, type Output } from './archive.ts';
 import { checkChain } from './chain-check.ts';
+import { listKeptKeys } from './kept-keys.ts';
 import {
   findHome,
   findLocalNetwork,
@@ -31,7 +32,7 @@ import {
   readLedgerFolder,
 } from './location.ts';
 import { basesOf, listSmallFiles } from './small-files.ts';
-import { TreeCheck } from './tree-check.ts';
+import { type Gap, TreeCheck } from './tree-check.ts';
 
 export type BackupSource = OrdererLocation & { readonly network?: LocalNetwork };
 
@@ -40,7 +41,7 @@ const settleMs = 500;
 /** The files of blocks that are kept open, in all channels together. */
 const heldFilesTotal = Number.isFinite(descriptorsMax) ? descriptorsMax / 2 : 4096;
 
-/** The orderer that the options mean. In a local network, by default the one with the most channels and blocks. */
+/** The orderer that the options name. In a local network, by default the one with the most channels and blocks. */
 export async function findSource(
   given: string | undefined,
   id: number | undefined,
@@ -86,7 +87,6 @@ async function countBlocks(orderer: OrdererLocation): Promise<number> {
   return heights.reduce((sum: number, height = 0) => sum + height, 0);
 }
 
-/** `gaps`: what the backup would not restore, as sentences. */
 export async function writeBackup(source: BackupSource, output: Output) {
   const archive = new ArchiveWriter(output);
   const { kind, home, network } = source;
@@ -95,7 +95,8 @@ export async function writeBackup(source: BackupSource, output: Output) {
   if (folders.length === 0)
     throw new Failure('configuration', `The orderer in ${home} has no ledger.`);
   await sleep(settleMs);
-  // The archive begins with the ranges of all channels, which are pruned while others are copied.
+  // The archive begins with the range of each channel. So all ledgers are opened first, and hold their
+  // oldest files open: the orderer may prune one channel while another is copied.
   const heldFilesMax = Math.floor(heldFilesTotal / folders.length);
   const ledgers: LedgerReader[] = [];
   try {
@@ -104,8 +105,14 @@ export async function writeBackup(source: BackupSource, output: Output) {
       ledgers.push(await inLedger(folder, () => openLedgerReader(folder, heldFilesMax)));
       channels.push(await inLedger(folder, () => describeChannel(folder, ledgers.at(-1)!)));
     }
-    const bases = basesOf(source, network);
-    const files = listSmallFiles(kind, bases);
+    const files = [
+      ...listSmallFiles(kind, basesOf(source, network)),
+      ...listKeptKeys(source, network),
+    ];
+    const bases = {
+      ...basesOf(source, network),
+      ...(kind === 'fabric' && { parent: readLedgerFolder(home) }),
+    };
     const ledgerFolder = kind === 'rest' ? '' : innerOrAbsolute(home, readLedgerFolder(home)!);
     const contents = { kind, orderer: basename(home), time, ledgerFolder, files, channels };
     await archive.add('contents', Buffer.from(JSON.stringify(contents)));
@@ -115,10 +122,10 @@ export async function writeBackup(source: BackupSource, output: Output) {
     for (const [index, channel] of channels.entries()) {
       const tree = new TreeCheck(channel);
       await copyBlocks(folders[index]!, ledgers[index]!, channel, archive, tree);
-      if (tree.warning !== undefined)
-        gaps.push(
-          `${tree.warning} Start or upgrade a gateway that has the tree, and back up again.`,
-        );
+      const gap = tree.findGap(findGatewayFolder(source, channel));
+      const remedy = 'Start or upgrade a gateway that has the tree, and back up again.';
+      if (gap !== undefined)
+        gaps.push(gap.isCertain ? { ...gap, text: `${gap.text} ${remedy}` } : gap);
     }
     await archive.finish();
     return { contents, bytes: archive.bytes, gaps };
@@ -127,11 +134,22 @@ export async function writeBackup(source: BackupSource, output: Output) {
   }
 }
 
+/** The folder in which the gateways of a local network have snapshots of this channel, if they have any. */
+function findGatewayFolder(
+  { network }: BackupSource,
+  { genesis }: ChannelEntry,
+): string | undefined {
+  const folder = network && localSnapshotFolder(network.home, genesis);
+  return folder && listNames(folder).some((name) => name.endsWith('.snapshot'))
+    ? folder
+    : undefined;
+}
+
 /** The channels of a local network that this orderer has not joined. */
 function describeMissingChannels(
   { home, network }: BackupSource,
   channels: readonly ChannelEntry[],
-): string[] {
+): Gap[] {
   if (network === undefined) return [];
   const namesOf = (orderer: string) =>
     channelFolders({ kind: network.kind, home: orderer })
@@ -139,10 +157,10 @@ function describeMissingChannels(
       .map((folder) => basename(folder));
   return [...new Set([...network.orderers.values()].flatMap(namesOf))]
     .filter((name) => !channels.some((channel) => channel.name === name))
-    .map(
-      (name) =>
-        `The backup lacks channel "${name}", which ${basename(home)} has not joined. Back up an orderer that has it with --orderer.`,
-    );
+    .map((name) => ({
+      text: `The backup lacks channel "${name}", which ${basename(home)} has not joined. Back up an orderer that has it with --orderer.`,
+      isCertain: true,
+    }));
 }
 
 function innerOrAbsolute(home: string, folder: string): string {

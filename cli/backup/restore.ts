@@ -22,6 +22,7 @@ import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import type { ArchiveReader, ChannelEntry, Contents } from './archive.ts';
 import { checkChain } from './chain-check.ts';
+import { restoreKeptKeys } from './kept-keys.ts';
 import { listNames } from './location.ts';
 import { writeMissingFiles } from './small-files.ts';
 import {
@@ -31,11 +32,10 @@ import {
   type RestoreTarget,
   selectChannels,
 } from './targets.ts';
-import { TreeCheck } from './tree-check.ts';
+import { type Gap, TreeCheck } from './tree-check.ts';
 
 export type RestoreResult = ChannelSelection & {
-  /** What the restored blocks lack, as sentences. */
-  readonly gaps: readonly string[];
+  readonly gaps: readonly Gap[];
   /** Settings and keys that were missing. */
   readonly files: readonly string[];
   /** The ledgers that were there before: where each is now, and its blocks beyond the backup. */
@@ -59,7 +59,7 @@ export async function readChannel(
   archive: ArchiveReader,
   channel: ChannelEntry,
   store?: Store,
-): Promise<{ readonly genesisBlock: Uint8Array; readonly gaps: readonly string[] }> {
+): Promise<{ readonly genesisBlock: Uint8Array; readonly gaps: readonly Gap[] }> {
   const { name, oldest, height } = channel;
   console.error(`Verifying ${height - oldest} blocks of channel "${name}" …`);
   const progress = new Progress(Number.POSITIVE_INFINITY);
@@ -79,7 +79,8 @@ export async function readChannel(
     progress.update(block.number + 1, `  block ${block.number + 1} of ${height}`);
   }
   if (store) await whenDurable(store);
-  return { genesisBlock: genesisBlock!, gaps: tree.warning === undefined ? [] : [tree.warning] };
+  const gap = tree.findGap();
+  return { genesisBlock: genesisBlock!, gaps: gap === undefined ? [] : [gap] };
 }
 
 /** `names`: the channels to restore, by default all that fit. */
@@ -103,7 +104,7 @@ export async function restore(
       await requireStopped(target, contents, (unlock) => cleanups.unshift(unlock));
     }
     const [first, ...others] = plan.targets.map((target) => join(scratchOf(target), 'channels'));
-    const gaps: string[] = [];
+    const gaps: Gap[] = [];
     for (const channel of contents.channels) {
       if (!selection.restored.includes(channel)) await readChannel(archive, channel);
       else gaps.push(...(await buildLedger(archive, channel, join(first!, channel.name))));
@@ -112,6 +113,8 @@ export async function restore(
     for (const other of others) await cp(first!, other, { recursive: true });
     const written = [];
     for (const bases of plan.bases) written.push(...(await writeMissingFiles(files, bases)));
+    for (const target of plan.targets)
+      written.push(...(await restoreKeptKeys(files, plan, target)));
     written.push(...(await writeChannelFiles(plan, contents, selection, first!)));
     created = [];
     const replaced = [];
@@ -165,8 +168,8 @@ async function requireStopped(
 }
 
 /**
- * The commands of a local REST network need block 0 of a removed channel that comes back. One restored
- * orderer does not bring it back.
+ * Writes block 0 of each channel that was removed since the backup, because the commands of a local REST
+ * network read it. A restore of a single orderer does not do so: the channel stays removed at the others.
  */
 async function writeChannelFiles(
   { networkHome, targets }: RestorePlan,
@@ -191,7 +194,7 @@ async function buildLedger(
   archive: ArchiveReader,
   channel: ChannelEntry,
   folder: string,
-): Promise<readonly string[]> {
+): Promise<readonly Gap[]> {
   const home = diskFolder(folder);
   await createStore(home);
   let onFatal!: (error: Error) => void;

@@ -1,17 +1,26 @@
 /**
  * Finds out whether the blocks of a backup restore the tree of the coordination service. Those of a pruned
- * channel do so only if they have a snapshot of a gateway, and all blocks after it.
+ * channel do so only if they have a complete snapshot that a listed writer has signed.
  */
-import { isLastPiece, PublishedPieces } from '../../coordination/chain/published-pieces.ts';
+import { PublishedSnapshots } from '../../coordination/chain/published-snapshots.ts';
 import { readBlockContent } from '../../coordination/state/apply.ts';
+import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import type { CertifiedBlock } from '../../ledger/verify/audit.ts';
 import type { ChannelEntry } from './archive.ts';
 
+/** Something that a backup does not restore, as sentences. */
+export type Gap = {
+  readonly text: string;
+  /** False if the missing thing may never have existed. */
+  readonly isCertain: boolean;
+};
+
 export class TreeCheck {
   readonly #channel: ChannelEntry;
-  readonly #pieces = new PublishedPieces();
-  #hasOperations = false;
+  readonly #snapshots = new PublishedSnapshots(fastestCrypto);
+  #hasBundles = false;
   #hasSnapshot = false;
+  #isOfFabric = false;
 
   constructor(channel: ChannelEntry) {
     this.#channel = channel;
@@ -19,23 +28,34 @@ export class TreeCheck {
 
   /** Call with each block from the oldest on. */
   add(block: CertifiedBlock): void {
-    const { oldest } = this.#channel;
-    if (oldest <= 1 || this.#hasSnapshot) return;
-    // Only a config block has another config after it than before, and it has no bundles.
+    this.#isOfFabric = block.head.config.fabricConfig !== undefined;
+    if (!this.#isMissing) return;
+    // The config after the block serves here: only a config block changes it, and that has no bundles.
     const content = readBlockContent(block.head.config, block);
-    this.#hasOperations ||= content.bundles.some(({ bundle }) => bundle.operations.length > 0);
-    this.#hasSnapshot = this.#pieces
-      .read(content)
-      .some((piece) => isLastPiece(piece) && piece.height >= oldest);
+    this.#hasBundles ||= content.bundles.length > 0;
+    this.#hasSnapshot = this.#snapshots.read(content, block.head).length > 0;
   }
 
-  /** Undefined if the blocks have the tree, or show no use of the service. */
-  get warning(): string | undefined {
-    if (this.#hasSnapshot || !this.#hasOperations) return undefined;
+  get #isMissing(): boolean {
+    return this.#channel.oldest > 1 && !this.#hasSnapshot && !this.#isOfFabric;
+  }
+
+  /**
+   * Undefined if the blocks restore the tree. Other transactions may have displaced every block of the
+   * service, so blocks without bundles do not prove that the channel has no tree. `gatewayFolder`: a folder
+   * whose snapshots prove that it has one.
+   */
+  findGap(gatewayFolder?: string): Gap | undefined {
+    if (!this.#isMissing) return undefined;
     const { name, oldest, height } = this.#channel;
-    return (
-      `The backup lacks the coordination tree of channel "${name}": the blocks below ${oldest} are pruned, and no gateway has written a snapshot into the others. ` +
-      `To get the tree from it, a gateway needs a snapshot file whose name has a height from ${oldest} to ${height}.`
-    );
+    if (!this.#hasBundles && gatewayFolder === undefined) {
+      const text = `Channel "${name}" is pruned, and the backup has no coordination tree for it. If gateways have ever used this channel, their tree cannot be restored from this backup: see docs/backup.md.`;
+      return { text, isCertain: false };
+    }
+    const evidence = this.#hasBundles ? '' : `, which has snapshots in ${gatewayFolder}`;
+    const text =
+      `The backup lacks the coordination tree of channel "${name}"${evidence}: the blocks below ${oldest} are pruned, and the others have no snapshot of a listed writer. ` +
+      `To get the tree from it, a gateway needs a snapshot file whose name has a height from ${oldest} to ${height}.`;
+    return { text, isCertain: true };
   }
 }

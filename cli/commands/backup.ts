@@ -9,6 +9,7 @@ import { findSource, formatBytes, writeBackup } from '../backup/backup.ts';
 import { startAdvice } from '../backup/location.ts';
 import { type RestoreResult, readChannel, readSmallFiles, restore } from '../backup/restore.ts';
 import { planRestore, type RestorePlan } from '../backup/targets.ts';
+import type { Gap } from '../backup/tree-check.ts';
 import { asOwner } from '../machine/orderer-folder.ts';
 import { withLock } from '../machine/processes.ts';
 import { unitHome } from '../machine/unit.ts';
@@ -50,13 +51,18 @@ const backup = new Command('backup')
       : toFile(file, write));
     const hasKeys = contents.files.some(({ path }) => /(key\.pem|\.key|_sk)$/.test(path));
     const keys = source.network ? 'all keys of the network' : 'the keys of the orderer';
-    (file === '-' ? console.error : console.log)(
-      `${file === '-' ? 'The backup' : file} has ${describeChannels(contents)}, verified: ${formatBytes(bytes)}.\n` +
+    const textsOf = (isCertain: boolean): string[] =>
+      gaps.filter((gap) => gap.isCertain === isCertain).map(({ text }) => text);
+    const print = file === '-' ? console.error : console.log;
+    print(
+      `${file === '-' ? 'The backup' : file} has ${describeChannels(contents)}${gaps.length === 0 ? ', verified' : ''}: ${formatBytes(bytes)}.\n` +
         (hasKeys
           ? `It contains ${keys}: keep it secret.`
           : "It contains no key, because the orderer's folder has none."),
     );
-    if (gaps.length > 0) throw new Failure('unverified', gaps.join('\n'));
+    const [lacks, doubts] = [textsOf(true), textsOf(false)];
+    if (lacks.length > 0) throw new Failure('unverified', [...lacks, ...doubts].join('\n'));
+    if (doubts.length > 0) print(['Only the blocks are verified.', ...doubts].join(' '));
   });
 
 function openStdout(): Output {
@@ -132,12 +138,12 @@ const restoreCommand = new Command('restore')
     const origin = `as ${contents.orderer} had them at ${contents.time}`;
     if (check) {
       await readSmallFiles(archive, contents);
-      const gaps: string[] = [];
+      const gaps: Gap[] = [];
       for (const channel of contents.channels)
         gaps.push(...(await readChannel(archive, channel)).gaps);
       await archive.finish();
       console.log(`The backup is intact. It has ${describeChannels(contents)}, ${origin}.`);
-      for (const gap of gaps) console.error(`Warning: ${gap}`);
+      for (const { text } of gaps) console.error(`Warning: ${text}`);
       return;
     }
     const plan = planRestore(contents, home, orderer);
@@ -152,7 +158,7 @@ const restoreCommand = new Command('restore')
         `Channel "${name}" was removed and added again since the backup. It is not restored, and stays as it is.`,
     );
     console.log([summary, ...renewed, ...describeFiles(result), '', ...nextSteps(plan)].join('\n'));
-    for (const gap of result.gaps) console.error(`Warning: ${gap}`);
+    for (const { text } of result.gaps) console.error(`Warning: ${text}`);
   });
 
 function describeFiles({ files, replaced }: RestoreResult): string[] {

@@ -13,7 +13,13 @@ import { readGenesis } from '../../ledger/verify/audit.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { channelOption, networkUrls, readTrustedGenesis } from '../client/connection.ts';
 import { readCredentials } from '../client/credentials.ts';
-import { clientMsp, findNetwork, keyFile, networkHome } from '../network/home.ts';
+import {
+  clientMsp,
+  findNetwork,
+  keyFile,
+  localSnapshotFolder,
+  networkHome,
+} from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
 import type { FlagsOf } from '../terminal/output.ts';
 
@@ -53,10 +59,11 @@ const chainFlags = () =>
       'folder for snapshots (default: in that of the local network, or in ~/.cache)',
     );
 
-/** Not in a home folder without a network: none could be created there afterwards. */
-function defaultSnapshots(): string {
-  if (findNetwork(networkHome()) !== undefined) return join(networkHome(), 'coordination');
-  return join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'verbatim-coordination');
+/** A home folder without a network stays empty, because a network is created only in an empty one. */
+function defaultSnapshotFolder(genesis: string): string {
+  if (findNetwork(networkHome()) !== undefined) return localSnapshotFolder(networkHome(), genesis);
+  const cache = process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache');
+  return join(cache, 'verbatim-coordination', genesis.slice(0, 16));
 }
 
 export function followerOptions(flags: ChainFlags, log: Log = () => {}) {
@@ -79,7 +86,7 @@ export function followerOptions(flags: ChainFlags, log: Log = () => {}) {
   return {
     credentials: { crypto: fastestCrypto, genesis, signer, creator },
     orderers: urls.map((url) => new NodeConnection(url, config.channel, credentials)),
-    snapshotFolder: flags.snapshots ?? join(defaultSnapshots(), toHex(hash).slice(0, 16)),
+    snapshotFolder: flags.snapshots ?? defaultSnapshotFolder(toHex(hash)),
     log,
   } satisfies FollowerOptions;
 }

@@ -19,6 +19,10 @@ export const snapshotCommand = chainCommand('snapshot')
     'require this digest, which gateways log and answer to the word `hash`',
     parseDigest,
   )
+  .option(
+    '--accept-loss',
+    'if the blocks after the file are pruned and no gateway has the tree: go on without their writes',
+  )
   .addHelpText(
     'after',
     exampleHelp(
@@ -28,11 +32,20 @@ export const snapshotCommand = chainCommand('snapshot')
   .action(async (source, flags) => {
     const options = followerOptions(flags);
     try {
-      const { file, appliedChain, digest } = await installSnapshot(source, options, flags.digest);
+      const { file, appliedChain, digest, skippedFrom } = await installSnapshot(
+        source,
+        options,
+        flags,
+      );
       const { state, head } = appliedChain;
       console.log(
         `Installed ${file}: ${state.tree.size} nodes, ${head.height} blocks, digest ${digest}.`,
       );
+      if (skippedFrom !== undefined)
+        console.log(
+          `Blocks ${skippedFrom} to ${head.height - 1} were skipped. If they had writes, these are lost, and their zxids and fencing tokens are issued again.\n` +
+            'Do this for one gateway only: the others fetch the tree from the chain once that one runs.',
+        );
       console.log('A gateway with this folder begins there at its next start.');
     } catch (error) {
       if (!(error instanceof OperatorError)) throw error;

@@ -58,6 +58,9 @@ export const networkFile = (home: string): string => join(home, 'network.json');
 export const genesisFile = (home: string): string => join(home, 'genesis.block');
 export const readGenesisFile = (home: string): Uint8Array =>
   readStoredFile(genesisFile(home), 'copy it from any machine of the network');
+/** Where gateways keep the snapshots of a channel by default. `genesis`: the hash of its block 0, in hex. */
+export const localSnapshotFolder = (home: string, genesis: string): string =>
+  join(home, 'coordination', genesis.slice(0, 16));
 /** Block 0 of a channel that `verbatim network channels add` has created. */
 export const channelFile = (home: string, name: string): string =>
   join(home, 'channels', `${name}.block`);

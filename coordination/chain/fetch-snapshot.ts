@@ -1,161 +1,170 @@
 /**
- * Gets the newest snapshot that a gateway has written into the chain (`publisher.ts`). No orderer is
- * trusted: each piece is taken from a block with a valid certificate. The snapshot then passes the checks
- * of one that was copied by hand.
+ * Builds the tree from the snapshots that gateways have written into the chain (`publisher.ts`).
+ *
+ * No orderer is trusted (`remote-chain.ts`), and no writer is trusted while another one contradicts it. The
+ * search takes the newest snapshot of each key, begins with the earliest of these, applies the blocks after
+ * it, and compares the tree with each of the others. It goes back as far as orderers must keep blocks,
+ * unless it has found a snapshot of every listed key before.
  */
 import { randomUUID } from 'node:crypto';
-import { rm, writeFile } from 'node:fs/promises';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { toHex } from '../../base/text.ts';
-import { parseRawDataBlock } from '../../ledger/block.ts';
-import { empty } from '../../ledger/protobuf.ts';
+import { describeCreator } from '../../ledger/creator.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import { fromBlob, toBlob } from '../wire/jute.ts';
+import type { AppliedChain } from './applied-chain.ts';
+import { describeError } from './log.ts';
+import { isPruned } from './orderer-selector.ts';
 import {
-  auditBlocks,
-  auditNextBlock,
-  type ChainHead,
-  readGenesis,
-} from '../../ledger/verify/audit.ts';
-import { readBlockContent } from '../state/apply.ts';
-import { type ChainOutline, fetchOutline, numberOf, withTimeout } from './chain-outline.ts';
+  isLastPiece,
+  isSameSource,
+  type PublishedSnapshot,
+  PublishedSnapshots,
+  piecesIn,
+} from './published-snapshots.ts';
+import type { RemoteChain } from './remote-chain.ts';
 import {
-  type InstalledSnapshot,
-  type InstallOptions,
-  installSnapshot,
-} from './install-snapshot.ts';
-import { describeError, escapeControls } from './log.ts';
-import { isLastPiece, type PublishedPiece, PublishedPieces } from './published-pieces.ts';
+  type Credentials,
+  computeDigest,
+  encodeSnapshot,
+  isListedGateway,
+  readSnapshot,
+} from './snapshot-file.ts';
 
-/** The search begins this far before the end of the chain, and goes back four times as far each time. */
+export type FetchOptions = { readonly credentials: Credentials; readonly snapshotFolder: string };
+
+/** The search begins this far before the end of the chain, and goes back twice as far each time. */
 const firstSearchBlocks = 256;
-const rangeTimeoutMs = 30_000;
-/** So many are tried, if the newest ones cannot be used. */
-const candidatesMax = 4;
 
-type Candidate = { readonly source: string; readonly height: number; readonly digest: string };
+/** What the blocks from `from` on have. */
+type Findings = {
+  readonly from: number;
+  readonly envelopeCount: number;
+  /** The newest snapshot of each creator. */
+  readonly snapshots: ReadonlyMap<string, PublishedSnapshot>;
+};
 
 /**
- * Installs a snapshot with more than `height` blocks. Resolves to the reason if there is none, or if it
- * cannot be fetched now.
+ * Resolves to the state at the newest snapshot with more than `height` blocks, or to undefined if the chain
+ * has none. Rejects if the blocks cannot be fetched, or if the snapshots contradict each other.
  */
 export async function fetchSnapshot(
-  options: InstallOptions,
+  chain: RemoteChain,
+  options: FetchOptions,
   height: number,
-  signal: AbortSignal,
-): Promise<InstalledSnapshot | string> {
-  const failures: string[] = [];
-  let isAbsent = false;
-  // An orderer can hide a snapshot, by what it says about the range of its blocks.
-  for (const orderer of options.orderers) {
-    try {
-      const { oldest, ...outline } = await fetchOutline(orderer, options.credentials, signal);
-      const search = new SnapshotSearch(options, outline, signal);
-      const installed = await search.installNewest(Math.max(oldest, height + 1));
-      if (installed !== undefined) return installed;
-      failures.unshift(...search.failures);
-      isAbsent ||= search.failures.length === 0;
-    } catch (error) {
-      failures.push(`${orderer.url}: ${describeError(error)}`);
+): Promise<AppliedChain | undefined> {
+  const [earliest, ...later] = await findSnapshots(chain, options.credentials, height);
+  if (earliest === undefined) return undefined;
+  const appliedChain = await download(chain, options, earliest);
+  const blocks = chain.blocks(earliest.height);
+  for (const snapshot of later) {
+    while (appliedChain.head.height < snapshot.height) {
+      const why = appliedChain.append((await blocks.next()).value.bytes, () => {});
+      if (why !== undefined) throw new Error(why);
     }
+    const digest = await computeDigest(encodeSnapshot(appliedChain, options.credentials));
+    if (digest === snapshot.digest) continue;
+    const [a, b] = [earliest, snapshot].map((each) => describeSnapshot(each, options.credentials));
+    throw new Error(`${a} and ${b} contradict each other. ${removalAdvice}`);
   }
-  if (isAbsent) return 'their other blocks have no snapshot';
-  return `no snapshot could be fetched from them (${escapeControls(failures[0]!.slice(0, 300))})`;
+  return appliedChain;
 }
 
-class SnapshotSearch {
-  /** Why snapshots that were found could not be used. */
-  readonly failures: string[] = [];
-  readonly #options: InstallOptions;
-  readonly #outline: ChainOutline;
-  readonly #signal: AbortSignal;
+const removalAdvice = 'Remove the faulty writer with `verbatim network writers remove`';
 
-  constructor(options: InstallOptions, outline: ChainOutline, signal: AbortSignal) {
-    this.#options = options;
-    this.#outline = outline;
-    this.#signal = signal;
+function describeSnapshot({ creator, height }: PublishedSnapshot, { crypto }: Credentials): string {
+  const { fingerprint } = describeCreator(crypto.sha256, fromBlob(creator));
+  return `the snapshot of writer ${fingerprint.slice(0, 16)} at height ${height}`;
+}
+
+/** The snapshots to compare, the earliest first. */
+async function findSnapshots(
+  chain: RemoteChain,
+  credentials: Credentials,
+  first: number,
+): Promise<PublishedSnapshot[]> {
+  const { height, config } = chain.outline.head;
+  const { window, duplicateWindow } = config.settings;
+  const listed = config.writers.filter((writer) => isListedGateway(config, writer)).map(toBlob);
+  const own = toBlob(credentials.creator);
+  for (let count = firstSearchBlocks; ; count *= 2) {
+    const wanted = Math.max(first, height - count);
+    const { from, envelopeCount, snapshots } = await searchKeptBlocks(chain, credentials, wanted);
+    const all = [...snapshots.values()].sort((a, b) => a.height - b.height);
+    const trusted = all.filter(({ creator }) => listed.includes(creator) || creator === own);
+    const hasSearchedEnough =
+      listed.every((creator) => snapshots.has(creator)) ||
+      (height - from >= 2 * window && envelopeCount >= duplicateWindow);
+    if (trusted.length > 0 && hasSearchedEnough) return trusted;
+    // Keys that were removed since count only if no other has a snapshot, as after a change of keys.
+    if (from !== height - count) return trusted.length > 0 ? trusted : all;
   }
+}
 
-  /** Undefined if the blocks from `first` on have no snapshot that can be used. */
-  async installNewest(first: number): Promise<InstalledSnapshot | undefined> {
-    let searchedFrom = this.#outline.height;
-    for (let count = firstSearchBlocks; searchedFrom > first; count *= 4) {
-      const from = Math.max(first, this.#outline.height - count);
-      for (const candidate of await this.#findCandidates(from, searchedFrom)) {
-        try {
-          return await this.#install(candidate);
-        } catch (error) {
-          this.failures.push(`that of height ${candidate.height}: ${describeError(error)}`);
-        }
-      }
-      searchedFrom = from;
-    }
-    return undefined;
-  }
-
-  /** The complete snapshots with a height in this range, the newest first. */
-  async #findCandidates(from: number, end: number): Promise<Candidate[]> {
-    let candidates: Candidate[] = [];
-    for await (const piece of this.#readPieces(from)) {
-      const { source, height, digest } = piece;
-      if (!isLastPiece(piece) || height < from || height >= end) continue;
-      candidates.unshift({ source, height, digest: toHex(digest) });
-      candidates = candidates.sort((a, b) => b.height - a.height).slice(0, candidatesMax);
-    }
-    return candidates;
-  }
-
-  async #install(candidate: Candidate): Promise<InstalledSnapshot> {
-    const file = join(this.#options.snapshotFolder, `fetched.snapshot.${randomUUID()}.unfinished`);
+/** Searches the blocks from `wanted` on, or as many of them as an orderer still has. */
+async function searchKeptBlocks(
+  chain: RemoteChain,
+  credentials: Credentials,
+  wanted: number,
+): Promise<Findings> {
+  const starts = [wanted, ...new Set(chain.oldestBlocks.filter((oldest) => oldest > wanted))];
+  for (const from of starts.slice(0, -1)) {
     try {
-      await writeFile(file, this.#readBytes(candidate), { mode: 0o600 });
-      return await installSnapshot(file, this.#options, candidate.digest, candidate.height);
-    } finally {
-      await rm(file, { force: true });
+      return await search(chain, credentials, from);
+    } catch (error) {
+      if (!isPruned(error)) throw error;
     }
   }
+  return search(chain, credentials, starts.at(-1)!);
+}
 
-  async *#readBytes({ source, height }: Candidate): AsyncGenerator<Uint8Array> {
-    for await (const piece of this.#readPieces(height)) {
-      if (piece.source !== source) continue;
+async function search(
+  chain: RemoteChain,
+  { crypto, creator }: Credentials,
+  from: number,
+): Promise<Findings> {
+  const published = new PublishedSnapshots(crypto, creator);
+  const snapshots = new Map<string, PublishedSnapshot>();
+  let envelopeCount = 0;
+  for await (const { content, head } of chain.blocks(from)) {
+    envelopeCount += content.envelopeCount;
+    for (const snapshot of published.read(content, head))
+      if (snapshot.height > (snapshots.get(snapshot.creator)?.height ?? 0))
+        snapshots.set(snapshot.creator, snapshot);
+  }
+  return { from, envelopeCount, snapshots };
+}
+
+async function download(
+  chain: RemoteChain,
+  { credentials, snapshotFolder }: FetchOptions,
+  snapshot: PublishedSnapshot,
+): Promise<AppliedChain> {
+  const unusable = (why: string): Error =>
+    new Error(`${describeSnapshot(snapshot, credentials)} is unusable: ${why}. ${removalAdvice}`);
+  await mkdir(snapshotFolder, { recursive: true, mode: 0o700 });
+  const file = join(snapshotFolder, `fetched.snapshot.${randomUUID()}.unfinished`);
+  try {
+    await writeFile(file, readBytes(chain, snapshot), { mode: 0o600 });
+    const { appliedChain, digest } = await readSnapshot(file, credentials).catch((error) => {
+      // An error of the own disk says nothing about the writer.
+      throw error.errno === undefined ? unusable(describeError(error)) : error;
+    });
+    const hasConfig = equalBytes(appliedChain.head.config.hash, snapshot.head.config.hash);
+    if (digest !== snapshot.digest || !hasConfig) throw unusable('it does not fit the chain');
+    return appliedChain;
+  } finally {
+    await rm(file, { force: true });
+  }
+}
+
+async function* readBytes(chain: RemoteChain, snapshot: PublishedSnapshot) {
+  let index = 0;
+  for await (const { content } of chain.blocks(snapshot.height))
+    for (const piece of piecesIn(content.bundles)) {
+      if (!isSameSource(piece, snapshot) || piece.index !== index) continue;
+      index++;
       yield piece.bytes;
       if (isLastPiece(piece)) return;
     }
-  }
-
-  /** Verifies the blocks from this one to the end of the outline. Throws if no orderer has them. */
-  async *#readPieces(from: number): AsyncGenerator<PublishedPiece> {
-    const { crypto } = this.#options.credentials;
-    const pieces = new PublishedPieces();
-    // Each range comes from the next one, so that none can keep the search slow. One that fails drops out.
-    const orderers = [...this.#options.orderers];
-    let head = this.#headBefore(from);
-    while (head.height < this.#outline.height) {
-      const orderer = orderers.shift()!;
-      try {
-        const blocks = await withTimeout(this.#signal, rangeTimeoutMs, (signal) =>
-          orderer.blocks(head.height, 1_000, signal),
-        );
-        if (blocks.length === 0) throw new Error(`block ${head.height} is missing`);
-        for (const block of blocks) {
-          // The block before the first one may be pruned. The certificate shows the chain without it.
-          const tip = head.height > from ? head.tip : parseRawDataBlock(block)?.header.previousHash;
-          const audited = auditNextBlock(crypto, { ...head, tip: tip ?? empty }, block);
-          if (typeof audited === 'string') throw new Error(audited);
-          const content = readBlockContent(head.config, audited);
-          head = audited.head;
-          yield* pieces.read(content);
-        }
-        orderers.push(orderer);
-      } catch (error) {
-        if (orderers.length === 0) throw error;
-      }
-    }
-  }
-
-  /** With the config that applies to this block, and without a tip. */
-  #headBefore(height: number): ChainHead {
-    const { crypto, genesis } = this.#options.credentials;
-    const earlier = this.#outline.configBlocks.filter((block) => numberOf(block) < height);
-    const { config } = auditBlocks(crypto, readGenesis(crypto, genesis).head, earlier) as ChainHead;
-    return { height, tip: empty, config };
-  }
 }

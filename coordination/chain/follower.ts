@@ -18,6 +18,7 @@ import { areDefaultLimits } from '../state/limits.ts';
 import { bundleHeaderBytes, gatewayNumbers } from '../state/operations.ts';
 import { toBlob } from '../wire/jute.ts';
 import type { AppliedChain } from './applied-chain.ts';
+import { type ChainOutline, isForkingBlock } from './chain-outline.ts';
 import type { Log } from './log.ts';
 import { type OrdererConnection, OrdererSelector } from './orderer-selector.ts';
 import { Publisher } from './publisher.ts';
@@ -60,6 +61,7 @@ export class Follower {
   readonly #credentials: Credentials;
   readonly #creator: string;
   readonly #restoredAt: number | undefined;
+  readonly #witnessedChain: ChainOutline | undefined;
   /** Random bytes, then the number of the envelope. */
   readonly #nonce = randomBytes(24);
   #envelopeCount = 0;
@@ -74,12 +76,13 @@ export class Follower {
     this.#credentials = options.credentials;
     this.#creator = toBlob(options.credentials.creator);
     this.#restoredAt = options.restoredAt;
+    this.#witnessedChain = options.witnessedChain;
     const bytesMax = (): number => this.#operationBytesMax();
     const height = (): number => appliedChain.head.height;
     const append = (block: Uint8Array): string | undefined => this.#append(block);
     const isOfOtherChain = (block: Uint8Array): boolean => this.#isOfOtherChain(block);
     const onLeft = (orderer: OrdererConnection): void => this.recovery.onLeft(orderer);
-    const faultModel = () => appliedChain.head.config.faultModel.name;
+    const faultModel = () => appliedChain.head.config.faultModel;
     const port = { height, faultModel, isOfOtherChain, append, onLeft };
     this.selector = new OrdererSelector(options.orderers, port, options.log);
     this.sequencer = new Sequencer({
@@ -137,6 +140,10 @@ export class Follower {
   }
 
   #append(block: Uint8Array): string | undefined {
+    const witnessed = this.#witnessedChain;
+    const isBehindWitnesses = witnessed && this.appliedChain.head.height < witnessed.head.height;
+    if (isBehindWitnesses && isForkingBlock(this.#credentials.crypto, witnessed, block))
+      return 'it is of a chain that a restore has abandoned';
     const why = this.appliedChain.append(block, this.#onEvent, this.#onApplied);
     if (why !== undefined) return why;
     this.sequencer.onBlockEnd();
@@ -151,7 +158,10 @@ export class Follower {
     this.publisher.onBlock(content);
   };
 
-  /** Their clients may have seen writes that are lost, and would keep locks that they have released. */
+  /**
+   * Ends the sessions that the backup had. Their clients may have seen writes that are lost, and the
+   * restored tree may give them locks that they have released.
+   */
   #endRestoredSessions(): void {
     const { sessions, gateways } = this.appliedChain.state;
     const lane: Lane = [];
@@ -166,7 +176,7 @@ export class Follower {
     return this.sequencer.confirmedAtMs > 0;
   }
 
-  /** Such a gateway ignores the raised limits, and reaches another tree once a client uses them. */
+  /** Logs a gateway of version 0.2. It ignores raised limits, and reaches another tree once a client uses them. */
   #checkVersion({ gateway }: BundleVerdict): void {
     if (gateway >= gatewayNumbers.first || !this.#hasCaughtUp) return;
     if (areDefaultLimits(this.appliedChain.state.limits)) return;
@@ -203,10 +213,12 @@ export class Follower {
     });
   }
 
-  close(): Promise<void> {
+  async close(): Promise<void> {
+    const hasCurrentTree = this.#hasCaughtUp && this.recovery.obstacle === undefined;
     this.selector.close();
     this.publisher.close();
     this.recovery.close();
-    return this.snapshots.close();
+    await this.snapshots.close();
+    if (hasCurrentTree) await this.snapshots.writeLastStop(this.appliedChain);
   }
 }

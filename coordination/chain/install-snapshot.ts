@@ -1,49 +1,55 @@
-/** Checks a snapshot of another gateway, and puts it into the own folder. */
+/** Checks a snapshot file that an operator has copied, and puts it into the gateway's folder. */
 import { mkdir, open } from 'node:fs/promises';
 import { join } from 'node:path';
-import { headerHash, parseRawDataBlock } from '../../ledger/block.ts';
-import { equalBytes } from '../../ledger/protobuf.ts';
-import { auditNextBlock } from '../../ledger/verify/audit.ts';
-import type { AppliedChain } from './applied-chain.ts';
+import { empty, equalBytes } from '../../ledger/protobuf.ts';
+import { auditBlock, auditNextBlock } from '../../ledger/verify/audit.ts';
+import { AppliedChain } from './applied-chain.ts';
+import { findFork } from './chain-outline.ts';
+import { type FetchOptions, fetchSnapshot } from './fetch-snapshot.ts';
 import { describeError, escapeControls } from './log.ts';
 import { OperatorError } from './operator-error.ts';
-import { isPruned, type OrdererConnection } from './orderer-selector.ts';
+import { isPruned, liarsAmong, type OrdererConnection } from './orderer-selector.ts';
+import { RemoteChain } from './remote-chain.ts';
 import { type Credentials, readSnapshot, storeSnapshot } from './snapshot-file.ts';
-import { snapshotName } from './snapshots.ts';
+import { saveSnapshot, snapshotName } from './snapshots.ts';
 
 const fetchTimeoutMs = 5_000;
 
-export type InstallOptions = {
-  readonly credentials: Credentials;
-  readonly orderers: readonly OrdererConnection[];
-  readonly snapshotFolder: string;
-};
+export type InstallOptions = FetchOptions & { readonly orderers: readonly OrdererConnection[] };
 
 export type InstalledSnapshot = {
   readonly file: string;
   readonly appliedChain: AppliedChain;
   readonly digest: string;
+  /** The first block that was skipped, if the file was too old. */
+  readonly skippedFrom?: number;
+};
+
+export type InstallRequest = {
+  /** The digest that another gateway has logged for the same height. */
+  readonly digest?: string | undefined;
+  /** True if a file whose next block is pruned is to continue at the end of the chain. */
+  readonly acceptLoss?: boolean | undefined;
 };
 
 /**
  * Throws an OperatorError unless a client of the channel has signed the file, and an orderer has the
- * blocks after it. `expectedDigest` and `expectedHeight`: what another gateway or the chain says of it.
+ * blocks after it or their loss is accepted.
  */
 export async function installSnapshot(
   source: string,
-  { credentials, orderers, snapshotFolder }: InstallOptions,
-  expectedDigest?: string,
-  expectedHeight?: number,
+  options: InstallOptions,
+  request: InstallRequest = {},
 ): Promise<InstalledSnapshot> {
+  const { credentials, snapshotFolder } = options;
   const { appliedChain, digest } = await readSnapshot(source, credentials).catch((error) => {
     throw new OperatorError(`${source}: ${describeError(error)}`);
   });
-  if (expectedDigest !== undefined && expectedDigest !== digest)
-    throw new OperatorError(`${source} has the digest ${digest}, not ${expectedDigest}`);
-  const { height } = appliedChain.head;
-  if (expectedHeight !== undefined && expectedHeight !== height)
-    throw new OperatorError(`${source} has the height ${height}, not ${expectedHeight}`);
-  await confirmPosition(appliedChain, credentials, orderers);
+  if (request.digest !== undefined && request.digest !== digest)
+    throw new OperatorError(`${source} has the digest ${digest}, not ${request.digest}`);
+  const skipped = request.acceptLoss ? await skipPrunedBlocks(appliedChain, options) : undefined;
+  if (skipped !== undefined) return skipped;
+  await confirmPosition(appliedChain, options);
   await mkdir(snapshotFolder, { recursive: true, mode: 0o700 });
   const file = join(snapshotFolder, snapshotName(appliedChain));
   await storeSnapshot(file, (await open(source)).createReadStream());
@@ -52,8 +58,7 @@ export async function installSnapshot(
 
 async function confirmPosition(
   appliedChain: AppliedChain,
-  credentials: Credentials,
-  orderers: readonly OrdererConnection[],
+  { credentials, orderers }: InstallOptions,
 ): Promise<void> {
   const attempts = orderers.map((orderer) => confirmAt(orderer, appliedChain, credentials));
   const errors: unknown[] | undefined = await Promise.any(attempts).then(
@@ -64,7 +69,8 @@ async function confirmPosition(
   const { height } = appliedChain.head;
   if (errors.some(isPruned))
     throw new OperatorError(
-      `the snapshot is too old: the orderers that respond have pruned block ${height}. Copy the newest one of a running gateway`,
+      `the snapshot is too old: the orderers that respond have pruned block ${height}. Copy the newest one of a running gateway. ` +
+        'If no gateway has the tree any more, --accept-loss continues with this file, and loses all later writes',
     );
   const why = escapeControls(describeError(errors[0]).slice(0, 300));
   throw new OperatorError(
@@ -89,8 +95,40 @@ async function confirmAt(
     if (typeof audited === 'string') throw new Error(audited);
     return;
   }
-  // The chain may end with the snapshot.
-  const last = parseRawDataBlock((await fetchBlock(head.height - 1)) ?? new Uint8Array());
-  if (last === undefined || !equalBytes(headerHash(crypto.sha256, last.header), head.tip))
+  // The chain may end with the snapshot. If that is with a config block, reading the file has verified it.
+  const last = (await fetchBlock(head.height - 1)) ?? empty;
+  if (head.config.block === head.height - 1 && equalBytes(head.config.hash, head.tip)) return;
+  const audited = auditBlock(crypto, head.config, last);
+  if (typeof audited === 'string') throw new Error(audited);
+  if (audited.head.height !== head.height || !equalBytes(audited.head.tip, head.tip))
     throw new Error(`its block ${head.height - 1} is another one`);
+}
+
+/**
+ * Moves the tree to the end of the chain. That loses nothing if no gateway wrote after the snapshot, as
+ * when other transactions have displaced the blocks of the service. Only the operator can know that.
+ * Resolves to undefined if an orderer still has the blocks after the snapshot.
+ */
+async function skipPrunedBlocks(
+  old: AppliedChain,
+  options: InstallOptions,
+): Promise<InstalledSnapshot | undefined> {
+  const { credentials, orderers, snapshotFolder } = options;
+  const explain = (error: unknown): never => {
+    throw new OperatorError(escapeControls(describeError(error).slice(0, 400)));
+  };
+  const liarsMax = liarsAmong(orderers, old.head.config.faultModel);
+  const { signal } = new AbortController();
+  const chain = await RemoteChain.open({ credentials, orderers, liarsMax, signal }).catch(explain);
+  if (findFork(credentials.crypto, old, chain.outline) !== undefined)
+    throw new OperatorError('the snapshot is of a chain that a restore has abandoned');
+  if (chain.oldestBlocks[0]! <= old.head.height) return undefined;
+  if (await fetchSnapshot(chain, options, old.head.height).catch(explain))
+    throw new OperatorError(
+      'the chain has a later snapshot, so nothing needs to be lost. Start the gateway, which fetches it',
+    );
+  const { head, configBlocks } = chain.outline;
+  const appliedChain = new AppliedChain(credentials.crypto, head, [...configBlocks], old.state);
+  const saved = await saveSnapshot(snapshotFolder, appliedChain, credentials);
+  return { ...saved, appliedChain, skippedFrom: old.head.height };
 }

@@ -4,7 +4,7 @@
  */
 
 import type { NodeConnection } from '../../api/client/node-connection.ts';
-import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
+import { type FaultModel, faultModelOf } from '../../ledger/fault-model.ts';
 import { describeError, escapeControls, type Log } from './log.ts';
 
 export type OrdererConnection = Pick<
@@ -16,8 +16,8 @@ export type ChainPort = {
   /** Number of the next block. */
   height(): number;
   /** The one in force for the next block. */
-  faultModel(): FaultModelName;
-  /** True if the block has the next number, and names another block than the newest as the one before it. */
+  faultModel(): FaultModel;
+  /** True if the block has the next number, but its previous hash is not that of the newest applied block. */
   isOfOtherChain(block: Uint8Array): boolean;
   /** Returns why the block is invalid, if it is. */
   append(block: Uint8Array): string | undefined;
@@ -39,6 +39,14 @@ const reasonLengthMax = 300;
 export const isPruned = (error: unknown): boolean =>
   error instanceof Error && 'code' in error && error.code === 'pruned';
 
+/**
+ * How many of these orderers may be Byzantine. A gateway may have been given only some of the channel's
+ * orderers, and the faulty ones may be among those. The result is below their number, so that all of them suffice.
+ */
+export function liarsAmong({ length }: readonly unknown[], { name, b }: FaultModel): number {
+  return Math.min(length - 1, Math.max(b, faultModelOf(name, length).b));
+}
+
 export class OrdererSelector {
   /** Why the last orderer was left. */
   lastFailure = '';
@@ -47,7 +55,7 @@ export class OrdererSelector {
   readonly #orderers: readonly OrdererConnection[];
   readonly #port: ChainPort;
   readonly #log: Log;
-  /** Blocks of another chain. They are invalid if the own one goes on, and otherwise show a restore. */
+  /** Blocks of another chain. They count as invalid only once the own chain goes on: until then they may show a restore. */
   #doubtfulBlocks = 0;
   /** Counts the changes of the orderer. Events of an earlier attempt are ignored. */
   #attempt = 0;
@@ -77,7 +85,7 @@ export class OrdererSelector {
 
   /** How many of the orderers may be Byzantine. */
   get liarsMax(): number {
-    return faultModelOf(this.#port.faultModel(), this.#orderers.length).b;
+    return liarsAmong(this.#orderers, this.#port.faultModel());
   }
 
   /**

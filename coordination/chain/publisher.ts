@@ -1,17 +1,15 @@
 /**
  * Writes snapshots into the chain, if the orderers may prune. The blocks that every orderer must keep then
  * have a whole snapshot and all writes after it. So a backup has the tree, and a new gateway finds it
- * (`fetch-snapshot.ts`), although orderers know nothing of the service.
+ * (`fetch-snapshot.ts`), although the orderers contain no code of the service.
  *
- *   1. When a snapshot is due, each gateway submits `snapshotStart`. The first in the chain has its turn.
- *   2. All gateways encode the state after that block. That one submits it in pieces.
- *   3. The others compare the digest in the last piece with their own. If it differs, they log an error,
- *      and the next snapshot is due, which new gateways then prefer.
+ *   1. When a snapshot is due, each gateway submits `snapshotStart`. The first one in the chain gets the turn.
+ *   2. All gateways encode the state after that block. The one that has the turn submits it in pieces.
+ *   3. The others compare its digest with their own. If it differs, they log an error and write a snapshot
+ *      themselves, so that a new gateway sees the contradiction.
  */
-import { setImmediate as nextTurn } from 'node:timers/promises';
-import { toHex } from '../../base/text.ts';
 import type { BlockContent } from '../state/apply.ts';
-import { parseSnapshotOperation, snapshotPieceHeaderBytes } from '../state/operations.ts';
+import { snapshotPieceHeaderBytes } from '../state/operations.ts';
 import type { AppliedChain } from './applied-chain.ts';
 import {
   allowsPruning,
@@ -22,9 +20,22 @@ import {
   shareOfKeptBlocks,
 } from './kept-blocks.ts';
 import type { Log } from './log.ts';
-import { isLastPiece, type PublishedPiece, PublishedPieces } from './published-pieces.ts';
+import {
+  hasSnapshotStart,
+  isLastPiece,
+  isSameSource,
+  type PublishedSnapshot,
+  PublishedSnapshots,
+  piecesIn,
+  type SnapshotSource,
+} from './published-snapshots.ts';
 import type { Lane, Sequencer } from './sequencer.ts';
-import { type Credentials, type EncodedSnapshot, encodeSnapshot } from './snapshot-file.ts';
+import {
+  type Credentials,
+  computeDigest,
+  type EncodedSnapshot,
+  encodeSnapshot,
+} from './snapshot-file.ts';
 
 export type PublisherPort = {
   readonly appliedChain: AppliedChain;
@@ -36,15 +47,14 @@ export type PublisherPort = {
 };
 
 /** The snapshot that a gateway is writing. */
-type Turn = {
-  readonly gateway: number;
+type Turn = SnapshotSource & {
   readonly position: Position;
-  /** Of the own state. Undefined if the snapshot is the own one, or began while this gateway caught up. */
+  /** Of this gateway's tree. Undefined if this gateway is the writer, or was catching up when the turn began. */
   readonly digest: Promise<string> | undefined;
   heardAtMs: number;
 };
 
-/** The writes of clients share a bundle with one piece, and wait for it. */
+/** Small, because the writes of clients share a bundle with a piece, and have to wait for it. */
 const pieceBytesPreferred = 1 << 17;
 /** A gateway that sends no piece for this long loses its turn. */
 const silenceMsMax = 10_000;
@@ -54,13 +64,13 @@ const checkIntervalMs = 1_000;
 
 export class Publisher {
   readonly #port: PublisherPort;
-  readonly #pieces = new PublishedPieces();
+  readonly #published: PublishedSnapshots;
   readonly #lane: Lane = [];
   /** Where this gateway began. */
   readonly #first: Position;
   /**
-   * Where the newest snapshot in the chain has its state, and its last piece. Undefined if that is
-   * unknown, because this gateway began at a snapshot of its folder.
+   * The newest snapshot in the chain: the position of its state, and that of its last piece. Undefined if
+   * this gateway began at a snapshot of its folder, and has seen none since.
    */
   #newest: { readonly state: Position; readonly end: Position } | undefined;
   #turn: Turn | undefined;
@@ -73,14 +83,14 @@ export class Publisher {
   constructor(port: PublisherPort) {
     this.#port = port;
     this.#first = positionOf(port.appliedChain);
-    if (this.#first.height === chainStart.height)
+    this.#published = new PublishedSnapshots(port.credentials.crypto, port.credentials.creator);
+    if (port.appliedChain.head.height === chainStart.height)
       this.#newest = { state: chainStart, end: chainStart };
   }
 
   /** True if the orderers may prune blocks that the newest snapshot in the chain needs. */
   get isOutdated(): boolean {
-    const state = this.#newest?.state;
-    return state !== undefined && shareOfKeptBlocks(this.#port.appliedChain, state) >= 1;
+    return shareOfKeptBlocks(this.#port.appliedChain, this.#newest?.state ?? this.#first) >= 1;
   }
 
   get #hasCaughtUp(): boolean {
@@ -91,7 +101,7 @@ export class Publisher {
     return this.#turn !== undefined && performance.now() - this.#turn.heardAtMs < silenceMsMax;
   }
 
-  /** Without this call, it does nothing. */
+  /** Gateways call this. Commands do not, so that they publish no snapshots. */
   start(): void {
     this.#timer = setInterval(() => {
       this.#askForTurn();
@@ -103,24 +113,30 @@ export class Publisher {
     const isOutdated = this.#hasCaughtUp && this.isOutdated;
     if (isOutdated && !this.#wasOutdated) {
       const why =
-        'the orderers may prune blocks that it needs, and a backup would then lack the tree. If this recurs, the channel gets too many transactions while one is written';
+        'the orderers may prune blocks that it needs, and a backup would then lack the tree. If this recurs, the channel gets too many transactions while a snapshot is written, or a faulty gateway keeps the turn to write one';
       this.#port.log({ level: 'warn', message: 'no recent snapshot in the chain', why });
     }
     this.#wasOutdated = isOutdated;
   }
 
   /** Call when a block has been applied. */
-  onBlock({ number, bundles: all }: BlockContent): void {
+  onBlock(content: BlockContent): void {
     const { appliedChain } = this.#port;
     if (this.#timer === undefined || !allowsPruning(appliedChain)) return;
-    // Not the old bundles that a Byzantine orderer has had ordered again.
-    const bundles = all.filter(({ bundle }) => {
+    // This leaves out old bundles that a Byzantine orderer has had ordered again.
+    const bundles = content.bundles.filter(({ bundle }) => {
       const record = appliedChain.state.gateways.get(bundle.gateway);
-      return record?.lastBlock === number && record.lastBundle === bundle.number;
+      return record?.lastBlock === content.number && record.lastBundle === bundle.number;
     });
-    for (const piece of this.#pieces.read({ number, bundles })) this.#onPiece(piece);
-    const starting = bundles.find(({ bundle }) => bundle.operations.some(isStart));
-    if (starting !== undefined) this.#onStart(starting.bundle.gateway);
+    for (const snapshot of this.#published.read(content, appliedChain.head))
+      this.#onSnapshot(snapshot);
+    for (const piece of piecesIn(bundles)) {
+      if (this.#turn === undefined || !isSameSource(piece, this.#turn)) continue;
+      this.#turn.heardAtMs = performance.now();
+      if (isLastPiece(piece)) this.#turn = undefined;
+    }
+    const starting = bundles.find(hasSnapshotStart);
+    if (starting !== undefined) this.#onStart(starting.creator, starting.bundle.gateway);
     this.#askForTurn();
   }
 
@@ -141,21 +157,22 @@ export class Publisher {
     });
   }
 
-  #onStart(gateway: number): void {
+  #onStart(creator: string, gateway: number): void {
     const { appliedChain, credentials, sequencer } = this.#port;
-    // A gateway that catches up cannot tell how long the last one was silent.
+    // Old blocks do not show whether the previous turn had timed out, so each start in them begins a turn.
     if (this.#hasCaughtUp && this.#isTurnTaken) return;
     const snapshot = this.#hasCaughtUp ? encodeSnapshot(appliedChain, credentials) : undefined;
     const isOwn = gateway === sequencer.gateway;
     const digest = snapshot === undefined || isOwn ? undefined : computeDigest(snapshot);
     const position = positionOf(appliedChain);
-    this.#turn = { gateway, position, digest, heardAtMs: performance.now() };
+    const { height } = position;
+    this.#turn = { creator, gateway, height, position, digest, heardAtMs: performance.now() };
     if (snapshot !== undefined && isOwn) void this.#write(this.#turn, snapshot);
   }
 
   async #write(turn: Turn, snapshot: EncodedSnapshot): Promise<void> {
     const { sequencer, log } = this.#port;
-    const { height } = turn.position;
+    const { height } = turn;
     let index = 0;
     for (const { bytes, isLast } of cut(snapshot.parts, this.#pieceBytes())) {
       if (this.#turn !== turn) return;
@@ -176,30 +193,18 @@ export class Publisher {
     return Math.max(1, Math.min(wanted, this.#port.bytesMax() - snapshotPieceHeaderBytes));
   }
 
-  #onPiece(piece: PublishedPiece): void {
-    // A gateway that has fetched this snapshot has not seen its start.
-    if (piece.height === this.#first.height && !this.#hasCaughtUp)
-      this.#turn ??= {
-        gateway: piece.gateway,
-        position: this.#first,
-        digest: undefined,
-        heardAtMs: 0,
-      };
-    const turn = this.#turn;
-    if (turn?.gateway !== piece.gateway || turn.position.height !== piece.height) {
-      // Nobody has compared this snapshot, and new gateways would take it.
-      if (isLastPiece(piece)) this.#needsCorrection = true;
-      return;
-    }
-    turn.heardAtMs = performance.now();
-    if (!isLastPiece(piece)) return;
-    this.#turn = undefined;
-    this.#needsCorrection = false;
-    this.#newest = { state: turn.position, end: positionOf(this.#port.appliedChain) };
-    const { gateway, height } = piece;
-    const digest = toHex(piece.digest);
+  /** A complete snapshot with a valid signature is in the chain. */
+  #onSnapshot(snapshot: PublishedSnapshot): void {
+    const [turn, previous] = [this.#turn, this.#newest];
+    // This gateway has no digest for a snapshot that was written out of turn, so it may be wrong.
+    this.#needsCorrection = turn === undefined || !isSameSource(snapshot, turn);
+    if (turn === undefined || this.#needsCorrection) return;
+    const newest = { state: turn.position, end: positionOf(this.#port.appliedChain) };
+    this.#newest = newest;
+    const { gateway, height, digest } = snapshot;
     void turn.digest?.then((ownDigest) => {
       if (ownDigest === digest) return;
+      if (this.#newest === newest) this.#newest = previous;
       this.#needsCorrection = true;
       const message = 'a snapshot in the chain differs from the own tree';
       const why = 'the gateway that published it is faulty, or this one is';
@@ -212,15 +217,6 @@ export class Publisher {
     this.#timer = undefined;
     this.#turn = undefined;
   }
-}
-
-const isStart = (operation: Uint8Array): boolean =>
-  parseSnapshotOperation(operation)?.kind === 'snapshotStart';
-
-/** Clients are served between the parts. */
-async function computeDigest(snapshot: EncodedSnapshot): Promise<string> {
-  for (const _ of snapshot.parts) await nextTurn();
-  return snapshot.digest();
 }
 
 /** The same bytes in pieces of one size. The last piece follows the end of `parts`, and may be shorter. */

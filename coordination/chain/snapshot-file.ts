@@ -13,6 +13,7 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { type FileHandle, open } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { replaceFile } from '../../base/io/durable-write.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
@@ -36,15 +37,26 @@ export type Credentials = {
   readonly creator: Uint8Array;
 };
 
-const magicBytes = 4;
+export const magicBytes = 4;
+export const magicPattern = /^VZS[12]$/;
 const magicOf = ({ limits }: State): string => (areDefaultLimits(limits) ? 'VZS1' : 'VZS2');
 const signedBytes = (digest: Uint8Array): Uint8Array =>
   Buffer.concat([Buffer.from('verbatim/coordination-snapshot/1'), digest]);
 
+export function isSnapshotSignature(
+  crypto: Crypto,
+  creator: Uint8Array,
+  digest: Uint8Array,
+  signature: Uint8Array,
+): boolean {
+  const key = crypto.publicKey(parseSerializedIdentity(creator)?.idBytes ?? '');
+  return key?.verify(signedBytes(digest), signature) ?? false;
+}
+
 export type EncodedSnapshot = {
-  /** The bytes of the file. They are made while they are taken, which is possible once. */
+  /** The bytes of the file. They are encoded during the iteration, which is possible only once. */
   readonly parts: Iterable<Uint8Array>;
-  /** In hex, after all parts were taken. */
+  /** In hex, after the iteration of `parts` has ended. */
   digest(): string;
 };
 
@@ -85,6 +97,12 @@ export function encodeSnapshot(
   return { parts: encodeFile(), digest: () => hash.copy().digest('hex') };
 }
 
+/** Resolves to the digest in hex. It yields between the parts, so that clients are served meanwhile. */
+export async function computeDigest(snapshot: EncodedSnapshot): Promise<string> {
+  for (const _ of snapshot.parts) await nextTurn();
+  return snapshot.digest();
+}
+
 /** A crash leaves no file with this name, or a complete one. Other gateways may write the same file. */
 export const storeSnapshot = (file: string, content: Iterable<Uint8Array> | Readable) =>
   replaceFile(file, `${file}.${randomUUID()}.unfinished`, content, 0o600);
@@ -98,7 +116,7 @@ export async function readSnapshot(
   try {
     const chunks = new ChunkReader(handle, (await handle.stat()).size);
     const magic = (await chunks.read(magicBytes)).toString('latin1');
-    if (!/^VZS[12]$/.test(magic))
+    if (!magicPattern.test(magic))
       throw new Error('the file is not a snapshot of a gateway, or one of a later version');
     const { head, configBlocks } = readPosition(await chunks.nextHashed(), credentials);
     const state = decodeState(await chunks.nextHashed());
@@ -107,8 +125,8 @@ export async function readSnapshot(
       if (!addNodes(state, chunk)) throw new Error(damaged);
     const digest = chunks.hash.digest();
     const [creator, signature] = [await chunks.next(), await chunks.next()];
-    const key = credentials.crypto.publicKey(parseSerializedIdentity(creator)?.idBytes ?? '');
-    if (!key?.verify(signedBytes(digest), signature)) throw new Error(damaged);
+    if (!isSnapshotSignature(credentials.crypto, creator, digest, signature))
+      throw new Error(damaged);
     if (!equalBytes(creator, credentials.creator) && !isListedGateway(head.config, creator))
       throw new Error(
         'the snapshot was signed with a key that the channel does not list as a client',
@@ -120,7 +138,7 @@ export async function readSnapshot(
   }
 }
 
-/** Reads only the beginning of the file. Throws an Error unless that is one of a snapshot of this chain. */
+/** Reads only the first chunk. Throws an Error unless the file begins like a snapshot of this chain. */
 export async function readSnapshotPosition(file: string, credentials: Credentials) {
   const handle = await open(file, 'r');
   try {

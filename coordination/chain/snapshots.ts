@@ -40,7 +40,7 @@ const snapshotsKept = 3;
 /** An unfinished file of this age belongs to no running gateway. */
 const abandonedMs = 3_600_000;
 
-/** How often a snapshot that is missing is written again, if the orderers may prune. */
+/** How often `check` runs. */
 const checkIntervalMs = 10_000;
 
 const namePattern = /^zxid-(\d{16})-height-\d{16}\.snapshot$/;
@@ -48,6 +48,19 @@ const digits = (number: number): string => String(number).padStart(16, '0');
 
 export const snapshotName = ({ state, head }: AppliedChain): string =>
   `zxid-${digits(state.zxid)}-height-${digits(head.height)}.snapshot`;
+
+/** Writes the state as it is at the time of this call, under the name that `Snapshots.load` looks for. */
+export async function saveSnapshot(
+  folder: string,
+  appliedChain: AppliedChain,
+  credentials: Credentials,
+): Promise<{ readonly file: string; readonly digest: string }> {
+  const file = join(folder, snapshotName(appliedChain));
+  return { file, digest: await writeSnapshot(file, appliedChain, credentials) };
+}
+
+/** The tree when a gateway last stopped. `load` ignores it, so that all gateways go on writing theirs after the same blocks. */
+export const lastStopName = 'last-stop.snapshot';
 
 export class Snapshots {
   /** The last one that was written or read at the start. */
@@ -99,11 +112,11 @@ export class Snapshots {
 
   /** Renames the snapshots of a chain that was abandoned. They may have the only copy of its writes. */
   async setAside(isAbandoned: (snapshot: ChainOutline) => boolean): Promise<void> {
-    for (const name of (await this.#list()).filter((each) => namePattern.test(each))) {
+    for (const name of await this.#list()) {
+      if (!namePattern.test(name) && name !== lastStopName) continue;
       const file = join(this.#folder!, name);
       const found = await readSnapshotPosition(file, this.#credentials).catch(() => undefined);
-      if (!found || !isAbandoned({ height: found.head.height, configBlocks: found.configBlocks }))
-        continue;
+      if (found === undefined || !isAbandoned(found)) continue;
       const aside = `${file}.abandoned`;
       await rename(file, aside);
       this.#log({ level: 'warn', message: 'snapshot set aside', file: aside });
@@ -134,7 +147,7 @@ export class Snapshots {
     this.#timer = setInterval(() => void this.check(appliedChain), checkIntervalMs).unref();
   }
 
-  /** If the orderers may prune, makes up for a snapshot that has failed or was deleted. */
+  /** If the orderers may prune, writes a snapshot again if the last one has failed or was deleted. */
   async check(appliedChain: AppliedChain): Promise<void> {
     if (!allowsPruning(appliedChain)) return;
     await this.#writing;
@@ -145,7 +158,7 @@ export class Snapshots {
       !(await this.#list()).some((name) => namePattern.test(name) && name >= basename(newest.file));
     if (this.#timer === undefined) return;
     if (isLost || (newest ?? chainStart).height < this.#lastDue.height) {
-      // A failure of this shows when the file is written.
+      // If the folder cannot be created, the write below fails and logs that.
       await this.open().catch(() => {});
       this.#startWriting(appliedChain);
       await this.#writing;
@@ -163,19 +176,33 @@ export class Snapshots {
   #startWriting(appliedChain: AppliedChain): void {
     if (this.#folder === undefined || this.#writing !== undefined) return;
     this.#writing = this.#write(this.#folder, appliedChain)
-      .catch((error) => {
-        this.failures++;
-        this.#log({ level: 'warn', message: 'snapshot not written', why: describeError(error) });
-      })
+      .catch((error) => this.#onFailure(error))
       .finally(() => {
         this.#writing = undefined;
       });
   }
 
+  #onFailure(error: unknown): void {
+    this.failures++;
+    this.#log({ level: 'warn', message: 'snapshot not written', why: describeError(error) });
+  }
+
+  /**
+   * Call when the gateway stops. Other transactions may then push all blocks of the service out of the chain,
+   * and `verbatim coordination snapshot --accept-loss` continues from this file.
+   */
+  async writeLastStop(appliedChain: AppliedChain): Promise<void> {
+    if (this.#folder === undefined || !allowsPruning(appliedChain) || appliedChain.state.zxid === 0)
+      return;
+    const file = join(this.#folder, lastStopName);
+    await writeSnapshot(file, appliedChain, this.#credentials).catch((error) =>
+      this.#onFailure(error),
+    );
+  }
+
   async #write(folder: string, appliedChain: AppliedChain): Promise<void> {
     const [zxid, { height, envelopeCount }] = [appliedChain.state.zxid, positionOf(appliedChain)];
-    const file = join(folder, snapshotName(appliedChain));
-    const digest = await writeSnapshot(file, appliedChain, this.#credentials);
+    const { file, digest } = await saveSnapshot(folder, appliedChain, this.#credentials);
     this.newest = { zxid, height, envelopeCount, digest, file };
     this.#log({ level: 'info', message: 'snapshot written', zxid, height, digest });
     await this.#removeOld(folder, file);

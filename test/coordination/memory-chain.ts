@@ -5,11 +5,11 @@ import type { OrdererConnection } from '../../coordination/chain/orderer-selecto
 import type { Credentials } from '../../coordination/chain/snapshot-file.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
-import { operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
+import { operatorRestartBlock, type RestartChange } from '../../ledger/config/operator-restart.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { fastestCrypto, fastestSigner } from '../../ledger/crypto/sodium.ts';
-import { serializedIdentity } from '../../ledger/envelope.ts';
+import { headerTypes, serializedIdentity, signedEnvelope } from '../../ledger/envelope.ts';
 import { certifiedBlock } from '../support/certified-block.ts';
 
 const newSigner = () => fastestSigner(generateSigner('ed25519').privateKeyPem);
@@ -18,6 +18,8 @@ export class MemoryChain {
   readonly blocks: Uint8Array[];
   /** Of a listed client. */
   readonly credentials: Credentials;
+  /** Of a second listed client. */
+  readonly otherCredentials: Credentials;
   /** Of the first orderer, which is a listed writer, too. */
   readonly ordererCredentials: Credentials;
   /** Blocks below this one are pruned. */
@@ -36,8 +38,12 @@ export class MemoryChain {
   #held: Uint8Array[] | undefined;
 
   constructor(settings: Partial<ChannelSettings> = {}) {
-    const signers = { ClientMSP: newSigner(), OrdererMSP: this.#consenters[0]!.signer };
-    const [client, orderer] = Object.entries(signers).map(([msp, signer]) => ({
+    const signers = {
+      ClientMSP: newSigner(),
+      OrdererMSP: this.#consenters[0]!.signer,
+      OtherMSP: newSigner(),
+    };
+    const [client, orderer, other] = Object.entries(signers).map(([msp, signer]) => ({
       signer,
       creator: serializedIdentity(msp, signer.publicKeyPem),
     }));
@@ -50,7 +56,7 @@ export class MemoryChain {
         mspId: 'OrdererMSP',
         identity: signer.publicKeyPem,
       })),
-      writers: [client!.creator, orderer!.creator],
+      writers: [client!.creator, orderer!.creator, other!.creator],
       administrators: [serializedIdentity('AdminMSP', this.#administrator.signer.publicKeyPem)],
       settings,
       timestampMs: 0,
@@ -58,6 +64,7 @@ export class MemoryChain {
     });
     this.blocks = [genesis];
     this.credentials = { crypto: fastestCrypto, genesis, ...client! };
+    this.otherCredentials = { crypto: fastestCrypto, genesis, ...other! };
     this.ordererCredentials = { crypto: fastestCrypto, genesis, ...orderer! };
   }
 
@@ -69,13 +76,23 @@ export class MemoryChain {
     for (const read of this.#readers) setImmediate(read);
   }
 
+  /** Appends transactions that are not of the service, each in a block. */
+  extend(count: number): void {
+    const { signer, creator } = this.credentials;
+    const fields = { type: headerTypes.message, channel: 'main', timestampMs: 0, creator };
+    for (let left = count; left > 0; left--)
+      this.append(signedEnvelope(signer, { ...fields, nonce: randomBytes(24), data: creator }));
+  }
+
   /** Goes back to this height, as after a restore of all orderers, and continues with a restart block. */
-  restore(height: number): void {
+  restore(height: number, change: RestartChange = {}): void {
     this.blocks.length = height;
     const earlier = this.#configBlocks.filter((number) => number < height);
     const config = channelConfig(fastestCrypto, this.blocks[earlier.at(-1)!]!);
     const signers = [this.#administrator];
-    this.blocks.push(operatorRestartBlock(fastestCrypto, config, this.blocks.at(-1)!, signers));
+    this.blocks.push(
+      operatorRestartBlock(fastestCrypto, config, this.blocks.at(-1)!, signers, change),
+    );
     this.#configBlocks = [...earlier, height];
     this.#restores++;
     for (const read of this.#readers) setImmediate(read);
@@ -97,6 +114,25 @@ export class MemoryChain {
     this.#ordered.add(id);
     if (this.#held === undefined) this.append(envelope);
     else this.#held.push(envelope);
+  }
+
+  /** An orderer that goes on serving the present blocks after a restore has abandoned them. */
+  connectAbandoned(): OrdererConnection {
+    const blocks = [...this.blocks];
+    return {
+      ...this.connect('abandoned', () => true),
+      follow(from, { onBlock }) {
+        let isStopped = false;
+        setImmediate(() => {
+          for (const block of blocks.slice(from)) if (!isStopped) onBlock(block);
+        });
+        return () => {
+          isStopped = true;
+        };
+      },
+      blocks: async (from, countMax) => blocks.slice(from, from + countMax),
+      state: async () => ({ isReady: true, height: blocks.length, oldest: 0 }),
+    };
   }
 
   /** A correct orderer. While `isCutOff` returns true, it neither takes nor sends anything. */

@@ -5,12 +5,12 @@ import {
   type OrdererConnection,
   OrdererSelector,
 } from '../../coordination/chain/orderer-selector.ts';
-import type { FaultModelName } from '../../ledger/fault-model.ts';
+import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 import { until } from '../support/test-api.ts';
 
-const portOf = (model: FaultModelName, onLeft = () => {}) => ({
+const portOf = (model: FaultModelName, n: number, onLeft = () => {}) => ({
   height: () => 1,
-  faultModel: () => model,
+  faultModel: () => faultModelOf(model, n),
   isOfOtherChain: () => false,
   append: () => undefined,
   onLeft,
@@ -37,7 +37,7 @@ t.test(
       let leftCount = 0;
       const selector = new OrdererSelector(
         orderers,
-        portOf(model, () => void leftCount++),
+        portOf(model, n, () => void leftCount++),
         () => {},
       );
       selector.start();
@@ -69,7 +69,7 @@ t.test(
       state: () => new Promise(() => {}),
       close: () => {},
     });
-    const port = portOf('byzantine');
+    const port = portOf('byzantine', 4);
     const selector = new OrdererSelector(['a', 'b'].map(silentOrderer), port, () => {});
     t.teardown(() => selector.close());
     selector.start();

@@ -81,11 +81,11 @@ t.test('pruning: a gateway without a snapshot names the remedy, which works', as
 
   const { file, digest } = snapshots.newest!;
   await t.rejects(installSnapshot(old, options), /too old/);
-  await t.rejects(installSnapshot(file, options, '0'.repeat(64)), /has the digest/);
+  await t.rejects(installSnapshot(file, options, { digest: '0'.repeat(64) }), /has the digest/);
   const otherChain = { ...options, orderers: [(await startWriter(t)).chain.connect()] };
   await t.rejects(installSnapshot(file, otherChain), /no orderer confirms/);
   t.strictSame(await readdir(options.snapshotFolder), []);
-  t.match(await installSnapshot(file, options, digest), { digest });
+  t.match(await installSnapshot(file, options, { digest }), { digest });
   const client = await connectClient(t, [await startGateway(t, chain, options)]);
   t.equal(textOf(await client.get('/counter')), '40');
 });

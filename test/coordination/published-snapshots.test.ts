@@ -3,60 +3,23 @@ import { randomBytes } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
-import t, { type Test } from 'tap';
-import { TreeCheck } from '../../cli/backup/tree-check.ts';
+import t from 'tap';
 import { changeLimits } from '../../coordination/chain/change-limits.ts';
-import { fetchSnapshot } from '../../coordination/chain/fetch-snapshot.ts';
 import type { OrdererConnection } from '../../coordination/chain/orderer-selector.ts';
+import { computeDigest, encodeSnapshot } from '../../coordination/chain/snapshot-file.ts';
 import { defaultLimits } from '../../coordination/state/limits.ts';
 import { encodeBlock, hashData, parseBlock } from '../../ledger/block.ts';
-import type { ChannelSettings } from '../../ledger/config/settings.ts';
-import { auditNextBlock, readGenesis } from '../../ledger/verify/audit.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { until } from '../support/test-api.ts';
 import { MemoryChain } from './memory-chain.ts';
+import { checkBackup, fetchTree, startWriter } from './pruning-service.ts';
 import { connectClient, keepGateway, startGateway, type TestGateway, textOf } from './service.ts';
-
-/** Each envelope has a block of its own, so the orderers keep this many blocks. */
-const keptBlocks = 64;
-const settings = {
-  pruning: 'allowed',
-  window: 4,
-  blockEnvelopesMax: 16,
-  duplicateWindow: keptBlocks,
-} as const;
 
 const published = ({ logged }: Pick<TestGateway, 'logged'>) =>
   logged.filter(({ message }) => message === 'snapshot published');
 const errors = ({ logged }: Pick<TestGateway, 'logged'>) =>
   logged.filter(({ level }) => level === 'error');
-
-async function startWriter(t: Test, more: Partial<ChannelSettings> = {}) {
-  const chain = new MemoryChain({ ...settings, ...more });
-  const started = await startGateway(t, chain);
-  const client = await connectClient(t, [started], { sessionTimeoutMs: 60_000 });
-  /** Afterwards the orderers prune all that they may. */
-  const write = async (count: number): Promise<void> => {
-    for (let left = count; left > 0; left--) await client.add('/counter');
-    chain.oldest = Math.max(0, chain.blocks.length - keptBlocks);
-  };
-  await client.create('/counter');
-  return { ...started, client, write };
-}
-
-/** What `verbatim backup` would say about the blocks that the orderers have. */
-function checkBackup({ blocks, oldest, credentials: { crypto, genesis } }: MemoryChain) {
-  const tree = new TreeCheck({ name: 'main', genesis: '', oldest, height: blocks.length });
-  let { head } = readGenesis(crypto, genesis);
-  for (const block of blocks.slice(1)) {
-    const audited = auditNextBlock(crypto, head, block);
-    if (typeof audited === 'string') throw new Error(audited);
-    if (head.height >= oldest) tree.add(audited);
-    head = audited.head;
-  }
-  return tree.warning;
-}
 
 t.test('published snapshots: a new gateway and a command start after pruning', async (t) => {
   // The snapshot takes several envelopes, which it shares with the writes.
@@ -153,7 +116,7 @@ t.test(
     publisher.close();
     await write(100);
     t.ok(publisher.isOutdated);
-    t.match(checkBackup(chain), /lacks the coordination tree of channel "main"/);
+    t.match(checkBackup(chain), { isCertain: true, text: /lacks the coordination tree/ });
     const added = keepGateway(t, chain, { snapshotFolder: await makeTempFolder(t) });
     await until(() => errors(added).length > 0);
     t.match(added.gateways[0]!.view.readiness.whyNotServing, /other blocks have no snapshot/);
@@ -171,14 +134,8 @@ t.test('published snapshots: that in the chain of format 16 is found', async (t)
   chain.blocks.splice(0, 1, ...blocks.map((block: string) => Buffer.from(block, 'base64')));
   chain.oldest = 10;
   const credentials = { ...chain.credentials, genesis: chain.blocks[0]! };
-  const options = {
-    credentials,
-    orderers: [chain.connect()],
-    snapshotFolder: await makeTempFolder(t),
-  };
-  t.match(await fetchSnapshot(options, 1, new AbortController().signal), {
-    digest: publishedDigest,
-  });
+  const fetched = await fetchTree(t, chain, [chain.connect()], credentials);
+  t.equal(await computeDigest(encodeSnapshot(fetched!, credentials)), publishedDigest);
 });
 
 t.test('published snapshots: a channel that forbids pruning gets none', async (t) => {

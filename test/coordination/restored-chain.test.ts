@@ -1,10 +1,9 @@
 /** Gateways that are ahead of a chain whose orderers were all restored from a backup. */
-import { randomBytes } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
 import t, { type Test } from 'tap';
+import { fetchOutline } from '../../coordination/chain/chain-outline.ts';
 import type { OrdererConnection } from '../../coordination/chain/orderer-selector.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
-import { headerTypes, signedEnvelope } from '../../ledger/envelope.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { until } from '../support/test-api.ts';
 import { MemoryChain } from './memory-chain.ts';
@@ -26,14 +25,6 @@ async function startAhead(t: Test, settings: Partial<ChannelSettings> = {}) {
   await client.delete('/lock');
   await write(100);
   return { chain, options, kept, client, backupHeight };
-}
-
-/** Transactions that are not of the service. */
-function extend(chain: MemoryChain, count: number): void {
-  const { signer, creator } = chain.credentials;
-  const fields = { type: headerTypes.message, channel: 'main', timestampMs: 0, creator };
-  for (let left = count; left > 0; left--)
-    chain.append(signedEnvelope(signer, { ...fields, nonce: randomBytes(24), data: creator }));
 }
 
 async function checkRestored(t: Test, kept: ReturnType<typeof keepGateway>, block: number) {
@@ -58,7 +49,7 @@ for (const [length, laterBlocks] of [
   t.test(`restored chain: a running gateway goes back to a ${length} one`, async (t) => {
     const { chain, options, kept, client, backupHeight } = await startAhead(t);
     chain.restore(backupHeight);
-    extend(chain, laterBlocks);
+    chain.extend(laterBlocks);
     const reader = await checkRestored(t, kept, backupHeight);
     await t.rejects(reader.get('/lock'), { code: 'no-node' }, 'a released lock does not come back');
     await t.rejects(client.get('/counter'), { code: 'session-expired' });
@@ -86,12 +77,12 @@ t.test('restored chain: one orderer with an abandoned one makes no gateway go ba
   await kept.stop();
   const abandoned = [...chain.blocks];
   chain.restore(backupHeight);
-  extend(chain, 5);
+  chain.extend(5);
   const rebuilt = keepGateway(t, chain, { ...options, snapshotBytes: 1 });
   await rebuilt.whenServing(1);
   const { snapshots } = rebuilt.gateways.at(-1)!.follower;
   await until(() => {
-    if (chain.blocks.length < abandoned.length - 10) extend(chain, 1);
+    if (chain.blocks.length < abandoned.length - 10) chain.extend(1);
     return (snapshots.newest?.height ?? 0) > backupHeight;
   });
   await rebuilt.stop();
@@ -105,11 +96,45 @@ t.test('restored chain: one orderer with an abandoned one makes no gateway go ba
     blocks: async (from, countMax) => abandoned.slice(from, from + countMax),
     state: async () => ({ isReady: ++asked > 0, height: abandoned.length, oldest: 0 }),
   };
-  const orderers = [liar, ...[2, 3, 4].map(() => chain.connect())];
+  // Three of the four orderers: the liar may be among them.
+  const orderers = [liar, ...[2, 3].map(() => chain.connect())];
   const { gateways, whenServing } = keepGateway(t, chain, { ...options, orderers });
   await until(() => asked > 0);
   const reader = await connectClient(t, [await whenServing()]);
   t.equal(textOf(await reader.get('/counter')), '40');
   t.equal(gateways.length, 1);
   t.equal(gateways[0]!.follower.selector.invalidBlocks, 1);
+});
+
+t.test(
+  'restored chain: the first orderer cannot keep a gateway on the abandoned one',
+  async (t) => {
+    const { chain, kept, client, backupHeight } = await startAhead(t);
+    await client.close();
+    await kept.stop();
+    const orderers = [chain.connectAbandoned(), ...[2, 3, 4].map(() => chain.connect())];
+    chain.restore(backupHeight);
+    const added = keepGateway(t, chain, { orderers });
+    const reader = await connectClient(t, [await added.whenServing(1)]);
+    t.equal(textOf(await reader.get('/counter')), '40');
+    t.equal(added.gateways.length, 2);
+  },
+);
+
+t.test('restored chain: an orderer cannot invent one, or leave a config block out', async (t) => {
+  const chain = new MemoryChain();
+  for (const _ of [1, 2]) {
+    chain.extend(3);
+    chain.restore(chain.blocks.length);
+  }
+  chain.extend(3);
+  const outlineWith = (replaced: Record<number, number>) => {
+    const blocks = async (from: number) => [chain.blocks[replaced[from] ?? from]!];
+    const { signal } = new AbortController();
+    return fetchOutline({ ...chain.connect(), blocks }, chain.credentials, signal);
+  };
+  t.strictSame((await outlineWith({})).configBlocks, [chain.blocks[4], chain.blocks[8]]);
+  // An ordinary block in the place of a config block would look like a fork.
+  await t.rejects(outlineWith({ 4: 2 }), /block 4 has another number/);
+  await t.rejects(outlineWith({ 7: 3 }), /^block 8 /);
 });

@@ -1,0 +1,106 @@
+/**
+ * Finds the snapshots that gateways have written into the chain (`publisher.ts`), without building a tree.
+ * A snapshot counts only if it is complete, if a listed writer has signed it, and if it continues the block
+ * in which that writer announced it. So an orderer cannot replay one of an abandoned chain.
+ */
+import { toHex } from '../../base/text.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
+import type { ChainHead } from '../../ledger/verify/audit.ts';
+import type { BlockContent } from '../state/apply.ts';
+import { parseSnapshotOperation, type SnapshotPiece } from '../state/operations.ts';
+import { fromBlob, toBlob } from '../wire/jute.ts';
+import { isListedGateway } from './snapshot-file.ts';
+import { SnapshotStreamCheck } from './snapshot-stream-check.ts';
+
+/** Identifies a snapshot in the chain. `creator`: as a blob. `height`: the first block that it lacks. */
+export type SnapshotSource = {
+  readonly creator: string;
+  readonly gateway: number;
+  readonly height: number;
+};
+
+export type PublishedSnapshot = SnapshotSource & {
+  /** In hex. */
+  readonly digest: string;
+  /** Of the chain, at the height of the snapshot. */
+  readonly head: ChainHead;
+};
+
+type UnfinishedSnapshot = {
+  readonly head: ChainHead;
+  readonly check: SnapshotStreamCheck;
+  nextIndex: number;
+};
+
+/** For each key, so that one writer cannot displace the snapshots of another. */
+const unfinishedMax = 1_024;
+
+export const isLastPiece = ({ digest }: SnapshotPiece): boolean => digest.length > 0;
+
+export const isSameSource = (a: SnapshotSource, b: SnapshotSource): boolean =>
+  a.gateway === b.gateway && a.height === b.height && a.creator === b.creator;
+
+export const hasSnapshotStart = ({ bundle }: BlockContent['bundles'][number]): boolean =>
+  bundle.operations.some((bytes) => parseSnapshotOperation(bytes)?.kind === 'snapshotStart');
+
+export function* piecesIn(
+  bundles: BlockContent['bundles'],
+): Generator<SnapshotPiece & SnapshotSource> {
+  for (const { creator, bundle } of bundles)
+    for (const bytes of bundle.operations) {
+      const operation = parseSnapshotOperation(bytes);
+      if (operation?.kind === 'snapshotPiece')
+        yield { ...operation, creator, gateway: bundle.gateway };
+    }
+}
+
+export class PublishedSnapshots {
+  readonly #crypto: Crypto;
+  readonly #ownCreator: string | undefined;
+  /** By creator, then by gateway and height. The one whose last piece is the oldest comes first. */
+  readonly #unfinished = new Map<string, Map<string, UnfinishedSnapshot>>();
+
+  /** `ownCreator`: its snapshots count even if it is not listed, which `writers=anyone` allows. */
+  constructor(crypto: Crypto, ownCreator?: Uint8Array) {
+    this.#crypto = crypto;
+    this.#ownCreator = ownCreator && toBlob(ownCreator);
+  }
+
+  /** Call with each block in its order, and the head after it. Returns the snapshots that it completes. */
+  read({ bundles }: BlockContent, head: ChainHead): PublishedSnapshot[] {
+    const completed = [...piecesIn(bundles)].flatMap((piece) => this.#addPiece(piece) ?? []);
+    for (const { creator, bundle } of bundles.filter(hasSnapshotStart))
+      this.#begin({ creator, gateway: bundle.gateway, height: head.height }, head);
+    return completed;
+  }
+
+  #begin(source: SnapshotSource, head: ChainHead): void {
+    const creator = fromBlob(source.creator);
+    if (source.creator !== this.#ownCreator && !isListedGateway(head.config, creator)) return;
+    const ofCreator = this.#unfinished.get(source.creator) ?? new Map<string, UnfinishedSnapshot>();
+    this.#unfinished.set(source.creator, ofCreator);
+    const check = new SnapshotStreamCheck(this.#crypto, head, creator);
+    ofCreator.set(keyOf(source), { head, check, nextIndex: 0 });
+    if (ofCreator.size > unfinishedMax) ofCreator.delete(ofCreator.keys().next().value!);
+  }
+
+  /** Returns the snapshot if this piece completes a valid one. */
+  #addPiece(piece: SnapshotPiece & SnapshotSource): PublishedSnapshot | undefined {
+    const { creator, gateway, height } = piece;
+    const ofCreator = this.#unfinished.get(creator);
+    const snapshot = ofCreator?.get(keyOf(piece));
+    if (ofCreator === undefined || snapshot?.nextIndex !== piece.index) return undefined;
+    snapshot.check.add(piece.bytes);
+    snapshot.nextIndex++;
+    ofCreator.delete(keyOf(piece));
+    if (!isLastPiece(piece)) {
+      ofCreator.set(keyOf(piece), snapshot);
+      return undefined;
+    }
+    const digest = toHex(piece.digest);
+    if (snapshot.check.finish() !== digest) return undefined;
+    return { creator, gateway, height, digest, head: snapshot.head };
+  }
+}
+
+const keyOf = ({ gateway, height }: SnapshotSource): string => `${gateway} ${height}`;

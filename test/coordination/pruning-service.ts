@@ -1,0 +1,71 @@
+/** A gateway on orderers in memory that keep few blocks, and what others get from those blocks. */
+import type { Test } from 'tap';
+import { TreeCheck } from '../../cli/backup/tree-check.ts';
+import { fetchSnapshot } from '../../coordination/chain/fetch-snapshot.ts';
+import { liarsAmong, type OrdererConnection } from '../../coordination/chain/orderer-selector.ts';
+import { RemoteChain } from '../../coordination/chain/remote-chain.ts';
+import type { ChannelSettings } from '../../ledger/config/settings.ts';
+import { byzantineFaultModel } from '../../ledger/fault-model.ts';
+import { auditNextBlock, readGenesis } from '../../ledger/verify/audit.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
+import { MemoryChain } from './memory-chain.ts';
+import { connectClient, startGateway } from './service.ts';
+
+/** Each envelope has a block of its own, so the orderers keep this many blocks. */
+export const keptBlocks = 64;
+const settings = {
+  pruning: 'allowed',
+  window: 4,
+  blockEnvelopesMax: 16,
+  duplicateWindow: keptBlocks,
+} as const;
+
+export async function startWriter(
+  t: Test,
+  more: Partial<ChannelSettings> = {},
+  snapshotFolder?: string,
+) {
+  const chain = new MemoryChain({ ...settings, ...more });
+  const started = await startGateway(t, chain, { snapshotFolder });
+  const client = await connectClient(t, [started], { sessionTimeoutMs: 60_000 });
+  /** Afterwards the orderers prune all that they may. */
+  const write = async (count: number): Promise<void> => {
+    for (let left = count; left > 0; left--) await client.add('/counter');
+    chain.oldest = Math.max(0, chain.blocks.length - keptBlocks);
+  };
+  const stop = async (): Promise<void> => {
+    await client.close();
+    await started.gateway.close();
+  };
+  await client.create('/counter');
+  return { ...started, client, write, stop };
+}
+
+/** What `verbatim backup` would say about the blocks that the orderers have. */
+export function checkBackup(
+  { blocks, oldest, credentials: { crypto, genesis } }: MemoryChain,
+  gatewayFolder?: string,
+) {
+  const tree = new TreeCheck({ name: 'main', genesis: '', oldest, height: blocks.length });
+  let { head } = readGenesis(crypto, genesis);
+  for (const block of blocks.slice(1)) {
+    const audited = auditNextBlock(crypto, head, block);
+    if (typeof audited === 'string') throw new Error(audited);
+    if (head.height >= oldest) tree.add(audited);
+    head = audited.head;
+  }
+  return tree.findGap(gatewayFolder);
+}
+
+/** The state with which a new gateway would begin. */
+export async function fetchTree(
+  t: Test,
+  chain: MemoryChain,
+  orderers: readonly OrdererConnection[] = [1, 2, 3, 4].map(() => chain.connect()),
+  credentials = chain.credentials,
+) {
+  const liarsMax = liarsAmong(orderers, byzantineFaultModel(4));
+  const { signal } = new AbortController();
+  const remote = await RemoteChain.open({ credentials, orderers, liarsMax, signal });
+  return fetchSnapshot(remote, { credentials, snapshotFolder: await makeTempFolder(t) }, 1);
+}
