@@ -82,7 +82,7 @@ export function readLedgerFolder(home: string): string | undefined {
   return readingSettings('', () => readOrdererSettings(file, process.env).ledgerFolder);
 }
 
-/** The folder that `--home` names, or else the one that is meant. `fallback`: if this machine has none. */
+/** The folder that `--home` names, or else that of this machine's network or orderer, or else `fallback`. */
 export function findHome(
   given: string | undefined,
   kinds: readonly Contents['kind'][],

@@ -109,7 +109,7 @@ function planInNetwork(
 
 /** Every orderer gets the chain: one without a ledger would join with an empty journal, and vote. */
 function planLostNetwork(contents: Contents, home: string): RestorePlan {
-  // A gateway that still runs creates the folder of its snapshots again.
+  // `coordination` may exist: a gateway that still runs creates the folder of its snapshots again.
   if (listNames(home).some((name) => name !== 'coordination'))
     throw new Failure(
       'configuration',
@@ -165,8 +165,8 @@ export type ChannelSelection = {
 };
 
 /**
- * Which channels the targets get. `names`: those that were asked for, by default all that fit. Throws a
- * Failure if one of these does not fit, or if the backup is of another network.
+ * Which channels the targets get. `names`: those that were asked for, by default all but the renewed
+ * ones. Throws a Failure if one of the named channels was renewed, or if the backup is of another network.
  */
 export function selectChannels(
   { targets, networkHome }: RestorePlan,

@@ -38,7 +38,7 @@ function readTls({ tlsCa: ca, tlsCert: cert, tlsKey: key }: SessionFlags) {
   return Object.fromEntries(files.map(([name, file]) => [name, readFileSync(file!, 'utf8')]));
 }
 
-/** Not a parser of the option, whose error would show the password. */
+/** Parses --sasl here, because commander's error for an invalid option would print the password. */
 function readSasl({ sasl }: SessionFlags) {
   if (!sasl) return undefined;
   const [, user, password] = /^([^:]+):(.*)$/s.exec(sasl) ?? [];

@@ -1,4 +1,4 @@
-/** How close the orderers are to being allowed to prune a block. */
+/** Measures how soon the orderers may prune a given block, so that a snapshot is written before that. */
 import type { AppliedChain } from './applied-chain.ts';
 
 /** A place in the chain. `envelopeCount`: as in `AppliedChain`. */
@@ -15,8 +15,9 @@ export const allowsPruning = ({ head }: AppliedChain): boolean =>
   head.config.settings.pruning === 'allowed';
 
 /**
- * How far the gateway has moved on from a position, as a share of what orderers never prune: the newest
- * 2 × `window` blocks, and `duplicateWindow` envelopes. Below 1, they store all blocks from there on.
+ * How much the chain has grown since a position, as a share of the part that orderers never prune: the newest
+ * 2 × `window` blocks, and `duplicateWindow` envelopes. While the share is below 1, every orderer still has
+ * all blocks from that position on.
  */
 export function shareOfKeptBlocks(appliedChain: AppliedChain, since: Position): number {
   if (!allowsPruning(appliedChain)) return 0;
@@ -28,5 +29,5 @@ export function shareOfKeptBlocks(appliedChain: AppliedChain, since: Position): 
   );
 }
 
-/** A snapshot is due at this share. The rest is time to write it, and for another gateway to read it. */
+/** A snapshot is due at this share. The rest leaves time to write it, and for another gateway to fetch it. */
 export const dueShare = 1 / 4;

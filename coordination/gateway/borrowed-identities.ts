@@ -76,12 +76,12 @@ export type BorrowingPort = {
   onLimit(): void;
 };
 
-/** Of one connection. */
+/** The identities that one connection borrows. */
 export class BorrowedIdentities {
   readonly #port: BorrowingPort;
-  /** The stored IDs that were asked for. */
+  /** The stored IDs that were already submitted as identities. */
   readonly #borrowed = new Set<string>();
-  /** Those that match in the ACLs of earlier writes, which the tree does not have yet. */
+  /** The matching entries in the ACLs of the client's earlier writes, which the tree does not have yet. */
   readonly #underWay = new Set<string>();
 
   constructor(port: BorrowingPort) {
@@ -111,7 +111,7 @@ export class BorrowedIdentities {
     return this.#borrowed.size === 0 ? request : this.#resolveAuth(request, identities);
   }
 
-  /** Only entries that add a permission, because a session has room for few identities. */
+  /** Borrows only entries that add a permission, because a session has room for few identities. */
   #borrowFrom(acl: string, identities: readonly Identity[]): void {
     let granted = grantedPermissions(acl, identities);
     for (const { id, permissions } of findMatches(decodeAcl(acl), identities)) {
@@ -135,7 +135,7 @@ export class BorrowedIdentities {
     } else this.#port.onLimit();
   }
 
-  /** The state machine would put the borrowed identities in place of the scheme `auth`, too. */
+  /** Expands the scheme `auth` here, because the state machine would include the borrowed identities. */
   #resolveAuth(request: Uint8Array, identities: readonly Identity[]): Uint8Array {
     const proven = provenIdentities(identities);
     const invalid: Identity = { scheme: '', id: '' };

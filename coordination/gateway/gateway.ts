@@ -53,9 +53,9 @@ export type GatewayOptions = FollowerOptions & {
   readonly reapIntervalMs?: number | undefined;
   /** Memory for the newest changes. Default: 16 MiB. */
   readonly recentBytes?: number | undefined;
-  /** Requests and replies of all clients. Above it, the largest connections close. Default: by the memory. */
+  /** Memory for the requests and replies of all clients. Above it, the largest connections close. */
   readonly bufferedBytesMax?: number | undefined;
-  /** The same for watches. Default: a quarter of the heap. */
+  /** Memory for the watches of all clients. Default: a quarter of the heap. */
   readonly watchBytesMax?: number | undefined;
 };
 

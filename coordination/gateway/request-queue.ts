@@ -81,7 +81,7 @@ export class RequestQueue {
     this.#borrowed = new BorrowedIdentities({
       state: port.state,
       client,
-      // The write that follows reports a failure.
+      // The result is ignored: without the identity, the write that follows fails and reports that.
       borrow: (identity) => addIdentity(identity, () => {}),
       onLimit: () => port.limitLog.report('borrowed_identities', client),
     });

@@ -54,7 +54,7 @@ const begin = ({ state, timeMs }: Context): Transaction =>
 export function execute(context: Context, operation: Operation): Result {
   const { state, gateway } = context;
   const resultOf = (code: Code) => createResult(context, operation.session, code);
-  // They change nothing, so gateways that do not know them reach the same state.
+  // These change nothing, so earlier versions, which skip them as malformed, reach the same state.
   if (operation.kind === 'snapshotStart' || operation.kind === 'snapshotPiece')
     return resultOf(codes.ok);
   if (operation.kind === 'reap') return reap(context, operation.path);

@@ -110,7 +110,7 @@ const kinds = [
 
 /** Length, kind and session. */
 export const operationHeaderBytes = 13;
-/** With height, index and digest. */
+/** The same, with the height, index and digest of a piece. */
 export const snapshotPieceHeaderBytes = operationHeaderBytes + 48;
 
 /** With its length. */
