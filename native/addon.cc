@@ -128,7 +128,7 @@ struct TableWrap {
   void remove(Rows rows) { table->remove(rows.envelopeIds); }
 
   /// Further arguments: the four fields of each batch. `sizes` gets the number of envelopes and of
-  /// bytes in the block: returning an object takes longer than assembling a small block.
+  /// bytes in the block.
   void assemble(Call& call, uint32_t block, std::span<uint8_t> data, std::span<uint8_t> envelopeIds,
                 Digest dataHash, std::span<uint32_t, 2> sizes) {
     std::vector<EncodedBatch> batches;
@@ -168,8 +168,6 @@ size_t gather(Call& call, Bytes bytes, std::span<uint32_t> offsets, std::span<ui
     call.require(offset + length <= bytes.size(), "a part is outside of the bytes");
     call.require(length <= into.size() - at, "no room for the parts");
     if (!call.good() || length == 0) continue;
-    prefetchBeyond(&bytes[offset], length);
-    prefetchBeyond(&into[at], length);
     std::memmove(&into[at], &bytes[offset], length);
     at += length;
   }

@@ -28,14 +28,4 @@ inline void copy(uint8_t* to, Bytes from) {
   if (!from.empty()) std::memcpy(to, from.data(), from.size());
 }
 
-/// For a loop over the small parts of a large buffer: asks for the bytes that it reaches a few parts
-/// after this one. The processor does not look that far ahead by itself, and ignores an invalid address.
-/// It must be inlined: GCC takes it for a function without effect, and would drop the call.
-[[gnu::always_inline]] inline void prefetchBeyond(const uint8_t* part, size_t partBytes) {
-  constexpr size_t distance = 2048, lineBytes = 64;
-  const uintptr_t ahead = reinterpret_cast<uintptr_t>(part) + distance;
-  for (size_t at = 0; at < std::min(partBytes, distance); at += lineBytes)
-    __builtin_prefetch(reinterpret_cast<const void*>(ahead + at));
-}
-
 }  // namespace bulk

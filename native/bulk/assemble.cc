@@ -8,8 +8,6 @@ namespace {
 constexpr uint8_t dataTag = 0x0a;  // common.BlockData.data
 
 uint8_t* writeFramed(uint8_t* to, Bytes envelope) {
-  prefetchBeyond(envelope.data(), envelope.size());
-  prefetchBeyond(to, envelope.size());
   *to++ = dataTag;
   size_t length = envelope.size();
   for (; length >= 0x80; length >>= 7) *to++ = static_cast<uint8_t>(length | 0x80);

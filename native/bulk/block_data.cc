@@ -55,28 +55,24 @@ bool readEnvelopeIds(Bytes data, uint8_t* envelopeIds) {
 
 bool findCreators(Bytes data, std::span<uint32_t> words) {
   const size_t creatorsMax = words.size() / 2 - 1;
-  uint32_t count = 0, creators = 0, latest = 0;
+  uint32_t count = 0, creators = 0;
   const auto isAt = [&](Bytes creator, uint32_t index) {
     return text(creator) == text(data.subspan(words[2 + 2 * index], words[3 + 2 * index]));
   };
   const bool isData = forEachEnvelope(data, [&](Bytes bytes) {
     count++;
     if (creators > creatorsMax) return true;
-    // The block has left the processor's cache by now, and each step of the parser depends on a load.
-    prefetchBeyond(bytes.data(), bytes.size());
     Envelope envelope;
     if (!readEnvelope(bytes, envelope)) return false;
-    // Most envelopes have the creator of the one before. Parsing all headers took 4 % of an orderer's CPU.
-    Bytes creator;
-    if (creators > 0 && peekCreator(envelope.payload, creator) && isAt(creator, latest)) return true;
     Headers headers;
     if (!readHeaders(envelope.payload, headers)) return true;
-    creator = headers.creator;
-    for (latest = 0; latest < creators; latest++)
-      if (isAt(creator, latest)) return true;
-    if (++creators > creatorsMax) return true;
-    words[2 + 2 * latest] = creator.empty() ? 0 : static_cast<uint32_t>(creator.data() - data.data());
-    words[3 + 2 * latest] = static_cast<uint32_t>(creator.size());
+    const Bytes creator = headers.creator;
+    for (uint32_t known = 0; known < creators; known++)
+      if (isAt(creator, known)) return true;
+    const uint32_t added = creators++;
+    if (creators > creatorsMax) return true;
+    words[2 + 2 * added] = creator.empty() ? 0 : static_cast<uint32_t>(creator.data() - data.data());
+    words[3 + 2 * added] = static_cast<uint32_t>(creator.size());
     return true;
   });
   words[0] = count;

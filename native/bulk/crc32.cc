@@ -59,32 +59,6 @@ template <int bits>
   return addBitwise(rest, 0);
 }
 
-/// The bytes of one step of `addFoldedWide`. Below `wideBytesMin` its end costs more than it saves.
-constexpr size_t wideStepBytes = 128;
-constexpr size_t wideBytesMin = 4096;
-
-/// As `addFolded`, with two lanes in each instruction. `bytes` has a multiple of `wideStepBytes`.
-[[gnu::target("avx2,vpclmulqdq")]] uint32_t addFoldedWide(Bytes bytes, uint32_t state) {
-  constexpr int64_t low = power(8 * wideStepBytes + 32);
-  constexpr int64_t high = power(8 * wideStepBytes - 32);
-  const __m256i factors = _mm256_set_epi64x(high, low, high, low);
-  __m256i lanes[4];
-  std::memcpy(lanes, bytes.data(), wideStepBytes);
-  lanes[0] ^= _mm256_set_epi64x(0, 0, 0, state);
-  for (size_t at = wideStepBytes; at < bytes.size(); at += wideStepBytes) {
-#pragma GCC unroll 4
-    for (size_t i = 0; i < 4; i++) {
-      lanes[i] = _mm256_clmulepi64_epi128(lanes[i], factors, 0x00) ^
-                 _mm256_clmulepi64_epi128(lanes[i], factors, 0x11) ^
-                 _mm256_loadu_si256(reinterpret_cast<const __m256i*>(bytes.data() + at) + i);
-    }
-  }
-  uint8_t rest[wideStepBytes];
-  std::memcpy(rest, lanes, wideStepBytes);
-  _mm256_zeroupper();
-  return addFolded(rest, 0);
-}
-
 #endif
 
 }  // namespace
@@ -100,12 +74,6 @@ bool hasFastCrc32() {
 uint32_t crc32(Bytes bytes, uint32_t crc) {
   uint32_t state = ~crc;
 #ifdef __x86_64__
-  const bool hasWide = __builtin_cpu_supports("avx2") && __builtin_cpu_supports("vpclmulqdq");
-  if (hasWide && bytes.size() >= wideBytesMin) {
-    const size_t folded = bytes.size() / wideStepBytes * wideStepBytes;
-    state = addFoldedWide(bytes.first(folded), state);
-    bytes = bytes.subspan(folded);
-  }
   if (bytes.size() >= 64) {
     const size_t folded = bytes.size() / 16 * 16;
     state = addFolded(bytes.first(folded), state);

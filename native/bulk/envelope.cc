@@ -75,17 +75,6 @@ bool readEnvelope(Bytes bytes, Envelope& envelope) {
          readPart(0x12, at, end, envelope.signature) && at == end;
 }
 
-bool peekCreator(Bytes payload, Bytes& creator) {
-  Bytes header, channelHeader, signatureHeader;
-  const uint8_t* at = payload.data();
-  if (!readPart(0x0a, at, at + payload.size(), header)) return false;
-  at = header.data();
-  const uint8_t* const end = at + header.size();
-  if (!readPart(0x0a, at, end, channelHeader) || !readPart(0x12, at, end, signatureHeader)) return false;
-  at = signatureHeader.data();
-  return readPart(0x0a, at, at + signatureHeader.size(), creator);
-}
-
 bool readHeaders(Bytes payload, Headers& headers) {
   headers = {};
   Bytes header, channelHeader, signatureHeader, unread;

@@ -50,8 +50,4 @@ struct Headers {
 
 [[nodiscard]] bool readHeaders(Bytes payload, Headers& headers);
 
-/// Finds the creator where encoders put it, and checks nothing else; false if it is not there. If
-/// `readHeaders` accepts the payload, it finds the same creator.
-[[nodiscard]] bool peekCreator(Bytes payload, Bytes& creator);
-
 }  // namespace bulk

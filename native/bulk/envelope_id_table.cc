@@ -72,7 +72,6 @@ EnvelopeIdTable::Inserted EnvelopeIdTable::insert(const uint8_t* envelopeId, uin
   if (size_ == capacity_) return Inserted::full;
   const uint32_t entry = firstFree_ != 0 ? firstFree_ : ++touched_;
   Entry& into = entries_[entry - 1];
-  prefetchBeyond(into.envelopeId, sizeof into);
   if (firstFree_ != 0) firstFree_ = into.place.low;
   std::memcpy(into.envelopeId, envelopeId, envelopeIdBytes);
   into.place = place;
@@ -114,7 +113,6 @@ void EnvelopeIdTable::remove(Bytes envelopeIds) {
 // are needed.
 void EnvelopeIdTable::erase(uint32_t gap) {
   const uint32_t entry = slots_[gap].entry;
-  prefetchBeyond(entries_[entry - 1].envelopeId, sizeof(Entry));
   entries_[entry - 1].place.low = 0;
   (firstFree_ == 0 ? firstFree_ : entries_[lastFree_ - 1].place.low) = entry;
   lastFree_ = entry;

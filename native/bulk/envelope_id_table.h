@@ -42,22 +42,12 @@ class EnvelopeIdTable {
 
   enum class Inserted { added, present, full };
 
-  /// Calls `visit(envelopeId, hash)` for each row in order, and prefetches the slots of the next
-  /// rows. Stops if `visit` returns false.
+  /// Calls `visit(envelopeId, hash)` for each row in order. Stops if `visit` returns false.
   template <typename Visit>
   void forEach(Bytes envelopeIds, Visit visit) const {
-    constexpr size_t ahead = 16;
-    uint32_t hashes[ahead];
-    const size_t rows = envelopeIds.size() / envelopeIdBytes;
-    const auto idAt = [&](size_t row) { return envelopeIds.data() + row * envelopeIdBytes; };
-    for (size_t row = 0; row < rows + ahead; row++) {
-      uint32_t& rowHash = hashes[row % ahead];
-      if (row >= ahead && !visit(idAt(row - ahead), rowHash)) return;
-      if (row >= rows) continue;
-      rowHash = hash(idAt(row));
-      __builtin_prefetch(&slots_[rowHash & mask_], 1);
-      // A search or a removal often goes on to the next slots, which may lie in the next cache line.
-      __builtin_prefetch(&slots_[(rowHash + 3) & mask_], 1);
+    for (size_t row = 0; row < envelopeIds.size() / envelopeIdBytes; row++) {
+      const uint8_t* envelopeId = envelopeIds.data() + row * envelopeIdBytes;
+      if (!visit(envelopeId, hash(envelopeId))) return;
     }
   }
   /// Inserts one row, with the hash that `forEach` passed.

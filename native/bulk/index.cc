@@ -9,8 +9,6 @@ namespace bulk {
 namespace {
 
 constexpr int offsetBits = 23;
-/// Prefetch distance, in keys. Filters are larger than the processor's caches.
-constexpr size_t keysAhead = 16;
 
 /// The entry of a transaction in the first block of a run.
 uint64_t entryOf(const uint8_t* envelopeId) {
@@ -31,64 +29,20 @@ uint32_t mix(uint64_t entry) {
   return key ^ key >> 15;
 }
 
-/// The words of a block, on which the compiler uses vector instructions.
-using Block [[gnu::vector_size(4 * filterBlockWords)]] = uint32_t;
-
-/// Sets the bit of the key in each word. Passing a vector by value would depend on the instruction set.
-[[gnu::always_inline]] inline void writeBits(uint32_t key, Block& bits) {
-  constexpr Block factors = {0x9e3779b1, 0x7feb352d, 0x846ca68b, 0xc2b2ae35,
-                             0x27d4eb2f, 0x165667b1, 0xd3a2646d, 0xfd7046c5};
-  bits = (Block{} + 1) << (key * factors >> 27);
+/// The bit that a key has in this word of its block.
+uint32_t bitOf(uint32_t key, size_t word) {
+  constexpr uint32_t factors[filterBlockWords] = {0x9e3779b1, 0x7feb352d, 0x846ca68b, 0xc2b2ae35,
+                                                  0x27d4eb2f, 0x165667b1, 0xd3a2646d, 0xfd7046c5};
+  return uint32_t{1} << (key * factors[word] >> 27);
 }
 
-/// One filter at a time: the processor then has only the pages of that filter to translate.
-[[gnu::always_inline]] inline void search(std::span<const Filter> filters, Bytes envelopeIds,
-                                          uint8_t* maybe) {
-  std::vector<uint64_t> entries(envelopeIds.size() / envelopeIdBytes);
-  writeEntries(envelopeIds, envelopeIdBytes, 0, entries);
-  for (const Filter filter : filters) {
-    for (size_t i = 0; i < entries.size(); i++) {
-      if (i + keysAhead < entries.size()) {
-        __builtin_prefetch(&filter[blockOf(entries[i + keysAhead], filter.size())]);
-      }
-      Block bits, block;
-      writeBits(mix(entries[i]), bits);
-      std::memcpy(&block, &filter[blockOf(entries[i], filter.size())], sizeof block);
-      using Pairs [[gnu::vector_size(sizeof block)]] = uint64_t;
-      const auto missing = reinterpret_cast<Pairs>(~block & bits);
-      if ((missing[0] | missing[1] | missing[2] | missing[3]) == 0) maybe[i] = 1;
-    }
-  }
+bool mayContain(Filter filter, uint64_t entry) {
+  const uint32_t* const block = &filter[blockOf(entry, filter.size())];
+  const uint32_t key = mix(entry);
+  uint32_t missing = 0;
+  for (size_t word = 0; word < filterBlockWords; word++) missing |= ~block[word] & bitOf(key, word);
+  return missing == 0;
 }
-
-[[gnu::always_inline]] inline void add(std::span<uint32_t> filter,
-                                       std::span<const uint64_t> entries) {
-  for (size_t i = 0; i < entries.size(); i++) {
-    if (i + keysAhead < entries.size()) {
-      __builtin_prefetch(&filter[blockOf(entries[i + keysAhead], filter.size())]);
-    }
-    const bool isHeaderHash = entries[i] >> offsetBits & 1;
-    if (isHeaderHash) continue;
-    uint32_t* const words = &filter[blockOf(entries[i], filter.size())];
-    Block bits, block;
-    writeBits(mix(entries[i]), bits);
-    std::memcpy(&block, words, sizeof block);
-    block |= bits;
-    std::memcpy(words, &block, sizeof block);
-  }
-}
-
-#ifdef __x86_64__
-[[gnu::target("avx2")]] void addWithAvx2(std::span<uint32_t> filter,
-                                         std::span<const uint64_t> entries) {
-  add(filter, entries);
-}
-
-[[gnu::target("avx2")]] void searchWithAvx2(std::span<const Filter> filters, Bytes envelopeIds,
-                                            uint8_t* maybe) {
-  search(filters, envelopeIds, maybe);
-}
-#endif
 
 }  // namespace
 
@@ -121,10 +75,13 @@ void sortEntries(std::span<uint64_t> entries) {
 }
 
 void addToFilter(std::span<uint32_t> filter, std::span<const uint64_t> entries) {
-#ifdef __x86_64__
-  if (__builtin_cpu_supports("avx2")) return addWithAvx2(filter, entries);
-#endif
-  add(filter, entries);
+  for (const uint64_t entry : entries) {
+    const bool isHeaderHash = entry >> offsetBits & 1;
+    if (isHeaderHash) continue;
+    uint32_t* const block = &filter[blockOf(entry, filter.size())];
+    const uint32_t key = mix(entry);
+    for (size_t word = 0; word < filterBlockWords; word++) block[word] |= bitOf(key, word);
+  }
 }
 
 // Sorting the parts again is faster than comparing their first entries with each other.
@@ -139,10 +96,11 @@ void mergeEntries(std::span<const RunPart> parts, std::span<uint64_t> into,
 }
 
 void searchFilters(std::span<const Filter> filters, Bytes envelopeIds, uint8_t* maybe) {
-#ifdef __x86_64__
-  if (__builtin_cpu_supports("avx2")) return searchWithAvx2(filters, envelopeIds, maybe);
-#endif
-  search(filters, envelopeIds, maybe);
+  const size_t rows = envelopeIds.size() / envelopeIdBytes;
+  for (const Filter filter : filters) {
+    for (size_t row = 0; row < rows; row++)
+      if (mayContain(filter, entryOf(&envelopeIds[row * envelopeIdBytes]))) maybe[row] = 1;
+  }
 }
 
 }  // namespace bulk

@@ -51,7 +51,6 @@ int64_t Scanner::scanBatch(Bytes lengths, Bytes envelopes, const Columns& into) 
 }
 
 void Scanner::fillRow(Bytes all, Bytes bytes, size_t row, const Columns& into) const {
-  prefetchBeyond(bytes.data(), bytes.size());
   Envelope envelope;
   Headers headers;
   int32_t writer = noWriter;

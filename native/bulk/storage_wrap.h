@@ -86,8 +86,6 @@ inline size_t copyIntoSectors(Call& call, Bytes bytes, std::span<uint8_t> sector
   while (copied < bytes.size() && at < sectors.size()) {
     if (at % sectorBytes == 0) at += stampBytes;
     const size_t count = std::min(bytes.size() - copied, sectorBytes - at % sectorBytes);
-    prefetchBeyond(&bytes[copied], count);
-    prefetchBeyond(&sectors[at], count);
     copy(&sectors[at], bytes.subspan(copied, count));
     copied += count;
     at += count;
