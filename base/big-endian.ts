@@ -1,7 +1,6 @@
 /**
  * Integers of 32 bits with the highest byte first, as in HTTP/2, Jute and the ledger's index. The caller has
- * checked that the bytes exist. The methods of a Buffer are slower: they validate their arguments, and on Node 20
- * even optimised code looks up a method of a typed array for each call.
+ * checked that the bytes exist.
  */
 
 export function readInt32(bytes: Uint8Array, at: number): number {

@@ -2,16 +2,13 @@
 
 const digits = new TextEncoder().encode('0123456789abcdef');
 const decoder = new TextDecoder();
-/** For digests and the like: allocating takes longer than converting them. */
-const shortText = new Uint8Array(256);
 
 /**
  * Decodes one buffer of digits. Concatenating them one by one would take about 50 times the
  * string's length in memory.
  */
 export function toHex(bytes: Uint8Array): string {
-  const length = 2 * bytes.length;
-  const text = length <= shortText.length ? shortText.subarray(0, length) : new Uint8Array(length);
+  const text = new Uint8Array(2 * bytes.length);
   for (let index = 0; index < bytes.length; index++) {
     const byte = bytes[index] as number;
     text[2 * index] = digits[byte >> 4] as number;

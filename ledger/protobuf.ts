@@ -15,21 +15,17 @@ const utf8Decoder = new TextDecoder();
  * 2^53.
  */
 export function readVarint(bytes: Uint8Array, cursor: { at: number }): number {
-  // Nearly all tags and most lengths have one byte. This part is short enough for V8 to inline it.
-  const first = bytes[cursor.at] ?? 0x80;
-  if (first >= 0x80) return readLongVarint(bytes, cursor);
-  cursor.at++;
-  return first;
-}
-
-function readLongVarint(bytes: Uint8Array, cursor: { at: number }): number {
   let value = 0;
   let scale = 1;
   for (let index = 0; index < 10; index++) {
     const byte = bytes[cursor.at++];
     if (byte === undefined) return -1;
     value += (byte & 0x7f) * scale;
-    if (byte < 0x80) return byte !== 0 && (index < 9 || byte === 1) ? value : -1;
+    if (byte < 0x80) {
+      const isMinimal = index === 0 || byte !== 0;
+      const fits = index < 9 || byte === 1;
+      return isMinimal && fits ? value : -1;
+    }
     scale *= 128;
   }
   return -1;
@@ -219,8 +215,7 @@ function varintLength(value: number): number {
 export function writeVarint(into: Uint8Array, at: number, value: number): number {
   let place = at;
   let rest = value;
-  // The array keeps the lowest byte. `%` would be a slow division, because times exceed 32 bits.
-  for (; rest >= 128; rest = Math.floor(rest / 128)) into[place++] = rest | 128;
+  for (; rest >= 128; rest = Math.floor(rest / 128)) into[place++] = 128 + (rest % 128);
   into[place++] = rest;
   return place;
 }

@@ -86,12 +86,6 @@ type Addon = {
   envelopeIds(data: Uint8Array, into: Uint8Array): boolean;
 };
 
-/** Passing a new array to the addon takes longer than hashing a short input. */
-const lastDigest = new Uint8Array(32);
-const noBytes = new Uint8Array(0);
-/** The number of envelopes and of bytes in the block that was assembled last. */
-const lastSizes = new Uint32Array(2);
-
 /** Loads the native implementation. Returns the reason as a string if that fails. */
 export function nativeBulk(): BulkOperations | string {
   let addon: Addon;
@@ -117,22 +111,21 @@ export function nativeBulk(): BulkOperations | string {
       const parts: Uint8Array[] = [];
       for (const batch of batches)
         parts.push(batch.lengths, batch.envelopes, batch.envelopeIds, batch.envelopesHash);
-      seen.assemble(block >>> 0, memory, envelopeIds, dataHash, lastSizes, ...parts);
-      const count = lastSizes[0]!;
+      const sizes = new Uint32Array(2);
+      seen.assemble(block >>> 0, memory, envelopeIds, dataHash, sizes, ...parts);
+      const [count = 0, dataBytes = 0] = sizes;
       return {
         count,
-        data: memory.subarray(0, lastSizes[1]),
+        data: memory.subarray(0, dataBytes),
         dataHash,
-        envelopeIds: count === rowsMax ? envelopeIds : envelopeIds.subarray(0, 32 * count),
+        envelopeIds: envelopeIds.subarray(0, 32 * count),
       };
     },
 
     sha256(...parts) {
-      // V8 takes a slow way into the addon for a call with a spread.
-      if (parts.length > 3) addon.sha256(lastDigest, ...parts);
-      else if (parts.length === 1) addon.sha256(lastDigest, parts[0]!);
-      else addon.sha256(lastDigest, parts[0] ?? noBytes, parts[1] ?? noBytes, parts[2] ?? noBytes);
-      return lastDigest.slice();
+      const digest = new Uint8Array(32);
+      addon.sha256(digest, ...parts);
+      return digest;
     },
 
     dataHash(data) {
@@ -170,10 +163,7 @@ function scanner(addon: Addon, rule: EnvelopeRule): Scanner {
 
 type ColumnArguments = ReturnType<typeof columnArguments>;
 
-/**
- * The columns as a list of arguments. Reading ten named properties from C++ would take a
- * microsecond.
- */
+/** The columns in the order in which the addon reads its arguments. */
 function columnArguments(columns: Columns) {
   return [
     columns.rowsMax,

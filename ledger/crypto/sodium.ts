@@ -110,13 +110,12 @@ export function fastestSigner(pem: string): Signer {
   const secretKey = sodium.sodium_malloc(64);
   sodium.crypto_sign_seed_keypair(new Uint8Array(32), secretKey, seed);
   seed.fill(0);
-  // Passing a new array to the addon would allocate memory outside V8's heap.
-  const signature = new Uint8Array(64);
   return {
     ...signer,
     sign(message) {
+      const signature = new Uint8Array(64);
       sodium.crypto_sign_detached(signature, message, secretKey);
-      return signature.slice();
+      return signature;
     },
   };
 }
