@@ -86,8 +86,6 @@ export class SeriesTable<Series> {
   readonly #labelNames: readonly string[];
   readonly #create: (labels: Labels) => Series;
   readonly #root: LabelNode<Series> = { children: new Map() };
-  /** Most calls have the labels of the one before. */
-  #last: { readonly values: readonly string[]; readonly series: Series } | undefined;
 
   constructor(labelNames: readonly string[], create: (labels: Labels) => Series) {
     this.#labelNames = labelNames;
@@ -97,12 +95,9 @@ export class SeriesTable<Series> {
 
   /** The series with these label values, in the order of the names. Callers may keep it. */
   with(...values: readonly string[]): Series {
-    const last = this.#last;
-    if (last?.values.every((value, index) => value === values[index])) return last.series;
     let node: LabelNode<Series> | undefined = this.#root;
     for (const value of values) node = node?.children.get(value);
-    this.#last = { values, series: node?.series ?? this.#add(...values) };
-    return this.#last.series;
+    return node?.series ?? this.#add(...values);
   }
 
   #add(...values: readonly string[]): Series {

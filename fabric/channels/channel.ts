@@ -27,10 +27,7 @@ export type OrderResult =
   /** The orderer cannot take it now. */
   | { readonly kind: 'unavailable'; readonly why: string };
 
-/**
- * Gets the result of a client's envelope, perhaps before the call returns. It is a callback because the
- * result passes five layers, and a promise in each of them would add to the time of every call.
- */
+/** Gets the result of a client's envelope, perhaps before the call returns. */
 export type OnOrderResult = (result: OrderResult) => void;
 
 /** The consenters of a channel as this orderer sees them. */

@@ -69,8 +69,7 @@ export class BroadcastCall implements CallHandler {
 
   onClose(): void {
     this.#isComplete = true;
-    // Setting the length is slow even for an empty array, which nearly every call has by now.
-    if (this.#pending.length > 0) this.#pending.length = 0;
+    this.#pending.length = 0;
   }
 
   /** True if the client has shown credentials, with this envelope at the latest. */

@@ -37,7 +37,7 @@ import {
 import type { BroadcastMetrics } from './broadcast-metrics.ts';
 import type { CallPort } from './http2/call.ts';
 import type { ServiceOptions } from './options.ts';
-import { keyOf, type RecentEnvelopes } from './recent-envelopes.ts';
+import type { RecentEnvelopes } from './recent-envelopes.ts';
 import { malformedMessage } from './responses.ts';
 import { type SignerDetails, signerDetails } from './signer-details.ts';
 
@@ -57,14 +57,12 @@ export const notAnEnvelope = badRequest(malformedMessage.details);
 /** Returns a result at once if the envelope does not reach the channel, and otherwise passes it to `onResult`. */
 export function submit(
   dependencies: SubmissionDependencies,
-  message: Buffer,
+  bytes: Uint8Array,
   client: CallPort,
   onResult: (result: BroadcastResult) => void,
 ): Result {
   const { registrar, metrics } = dependencies;
   const startedAt = performance.now();
-  // Reading the headers makes ten views, and those of a Buffer take several times as long.
-  const bytes = new Uint8Array(message.buffer, message.byteOffset, message.length);
   const envelope = readEnvelope(bytes);
   if (envelope === undefined) return notAnEnvelope;
   const headers = readHeaders(envelope.payload);
@@ -216,11 +214,10 @@ function passToChannel(
 ): void {
   // In Raft channels, a Gateway sends to one orderer only, and takes no other status than 200 for success.
   const isToOne = isRaft(channel);
-  const key = keyOf(nonce);
-  const isNew = !isToOne && recent.add(key, channel.consenters.leaderChanges);
+  const isNew = !isToOne && recent.add(nonce, channel.consenters.leaderChanges);
   channel.orderForClient(envelope, isToOne ? undefined : client, (result) => {
     const isDuplicate = result.kind === 'pending' || result.kind === 'ordered';
-    if (isNew && !isDuplicate && result.kind !== 'accepted') recent.remove(key);
+    if (isNew && !isDuplicate && result.kind !== 'accepted') recent.remove(nonce);
     onResult(isDuplicate && (isNew || isToOne) ? { kind: 'accepted' } : result);
   });
 }

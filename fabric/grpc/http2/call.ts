@@ -189,9 +189,7 @@ export class Call {
       first !== undefined && taken < bytesMax;
       first = this.#queue[0]
     ) {
-      const [from, to] = [this.#sentBytes, this.#sentBytes + bytesMax - taken];
-      const isWhole = from === 0 && to >= first.bytes.length;
-      const part = isWhole ? first.bytes : first.bytes.subarray(from, to);
+      const part = first.bytes.subarray(this.#sentBytes, this.#sentBytes + bytesMax - taken);
       frames.push(part);
       taken += part.length;
       this.#sentBytes += part.length;
