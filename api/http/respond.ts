@@ -34,36 +34,26 @@ export function sendProblem(
 /** Returns a complete HTTP response, for a connection on which no valid request was received. */
 export function rawProblemResponse(problem: Problem, requestId: string): string {
   const headers = { 'x-request-id': requestId, connection: 'close' };
-  return formatResponse(problemResponse(problem, requestId), formatHeaders(headers));
+  return formatResponse(problemResponse(problem, requestId), headers);
 }
 
-/** The lines of these headers, which must not come from a client. */
-export function formatHeaders(headers: ResponseHeaders): string {
-  let lines = '';
-  for (const name in headers) lines += `${name}: ${headers[name]}\r\n`;
-  return lines;
-}
-
-/** A complete HTTP response with a text body. `moreLines`: a result of `formatHeaders`. */
+/** A complete HTTP response with a text body. No header may come from a client. */
 export function formatResponse(
   { status, type, body, headers }: HttpResponse,
-  moreLines: string,
+  moreHeaders: ResponseHeaders,
 ): string {
   return (
-    `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${moreLines}${formatHeaders(headers)}` +
-    `content-type: ${type}\r\ndate: ${httpDate()}\r\n` +
+    `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n` +
+    formatHeaders(moreHeaders) +
+    formatHeaders(headers) +
+    `content-type: ${type}\r\n` +
+    `date: ${new Date().toUTCString()}\r\n` +
     `content-length: ${Buffer.byteLength(body)}\r\n\r\n${body}`
   );
 }
 
-const lastDate = { second: 0, text: '' };
-
-/** The time for the header `Date`, formatted once in a second. */
-function httpDate(): string {
-  const second = Math.floor(Date.now() / 1000);
-  if (second !== lastDate.second) {
-    lastDate.second = second;
-    lastDate.text = new Date(1000 * second).toUTCString();
-  }
-  return lastDate.text;
+function formatHeaders(headers: ResponseHeaders): string {
+  let lines = '';
+  for (const name in headers) lines += `${name}: ${headers[name]}\r\n`;
+  return lines;
 }

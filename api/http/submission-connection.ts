@@ -1,21 +1,20 @@
 /**
- * Serves the submissions of one connection without Node's HTTP server, which takes twice the CPU for
- * each. Only requests in their simplest form (`simple-head.ts`) that arrive quickly are served here;
- * with the first other one, the connection goes to Node's server for good. The cost is a second
- * parser on an open port, which tests compare with Node's.
+ * Serves the submissions of one connection without Node's HTTP server, which takes twice the CPU time for
+ * each. The cost is a second parser on an open port, which tests compare with Node's.
+ *
+ * Requests are served one at a time, and only if they have the simplest form (`simple-head.ts`) and arrive
+ * quickly. At the first other request, the connection is *handed over*: Node's server gets it for good,
+ * together with all bytes that were not served here.
  */
 import type { Socket } from 'node:net';
-import type { Deadline, Deadlines } from '../../base/deadlines.ts';
 import { ClientSignal } from './client-signal.ts';
 import type { Limits } from './limits.ts';
 import type { ResponseBufferLimit } from './response-buffers.ts';
 import { compactText } from './responses.ts';
 
-/** What all requests with the same head have in common. */
-export type Submission = {
-  /** With the empty line at its end. */
-  readonly head: Uint8Array;
-  readonly contentLength: number;
+/** Serves all requests that have the same head. */
+export type Responder = {
+  readonly bodyBytes: number;
   /** Resolves to the complete response, and never rejects. */
   readonly respond: (socket: Socket, body: Uint8Array, signal: ClientSignal) => Promise<string>;
 };
@@ -23,44 +22,52 @@ export type Submission = {
 export type ConnectionOptions = {
   readonly limits: Pick<Limits, 'headersTimeoutMs' | 'keepAliveTimeoutMs'>;
   readonly responseBuffers: ResponseBufferLimit;
-  /** Shared by all connections. A socket's own timer would be reset by each read and each write. */
-  readonly deadlines: Deadlines;
-  /** Undefined if Node's server has to serve requests with this head. */
-  readonly findSubmission: (head: string) => Submission | undefined;
-  /** Shared by all connections: bytes that their incomplete bodies may still take. */
+  /** The memory that incomplete requests may still take. All connections share it. */
   readonly bodyBudget: { bytes: number };
+  /** Undefined if Node's server has to serve a request with this head. */
+  readonly findResponder: (head: string) => Responder | undefined;
   /** Gives the connection to Node's server. */
   readonly handOver: (socket: Socket) => void;
   /** Responds to a request that its client has not sent to the end. */
   readonly rejectIncomplete: (socket: Socket) => void;
 };
 
-const headBytesMax = 2_048;
-/** Time that the whole body has to follow its head. */
-const partialTimeoutMs = 1_000;
-const noBytes = Buffer.alloc(0);
+type State =
+  /** The connection waits for the head of a request. */
+  | { readonly kind: 'idle' }
+  | Receiving
+  /** The request is complete, and its response is not ready. */
+  | { readonly kind: 'serving'; readonly signal: ClientSignal }
+  /** The response is written, and the client has not read enough of it. */
+  | { readonly kind: 'sending' }
+  /** The next request has arrived early, and waits for a turn of the event loop. */
+  | { readonly kind: 'queued' };
 
-/** A request that has arrived in part. `bytes` has room for all of it. */
-type PartialRequest = {
-  readonly submission: Submission;
-  readonly bytes: Buffer;
-  filled: number;
+/** The head has arrived, but not all of the body. `request` has room for both. */
+type Receiving = {
+  readonly kind: 'receiving';
+  readonly responder: Responder;
+  readonly request: Buffer;
+  filledBytes: number;
 };
+
+const headEnd = '\r\n\r\n';
+const headBytesMax = 2_048;
+/** The whole body must arrive within this time, so that a slow client cannot keep the shared memory. */
+const bodyTimeoutMs = 1_000;
+const noBytes = Buffer.alloc(0);
 
 export class SubmissionConnection {
   readonly #socket: Socket;
   readonly #options: ConnectionOptions;
-  /** Bytes that belong to no served request yet. */
-  #received: Buffer = noBytes;
-  /** Set while a request is served, or waits for its turn. */
-  #signal: ClientSignal | undefined;
-  #partial: PartialRequest | undefined;
-  /** Of the last request. A client mostly repeats its head. */
-  #lastSubmission: Submission | undefined;
-  /** Set while the client has to send something. */
-  #deadline: Deadline | undefined;
-  #isEnding = false;
   readonly #listeners: readonly (readonly [event: string, listener: (chunk: Buffer) => void])[];
+  #state: State = { kind: 'idle' };
+  /** Bytes that were read from the socket, and belong to no request yet. */
+  #unserved: Buffer = noBytes;
+  /** Runs while the connection waits for bytes from the client. */
+  #timer: NodeJS.Timeout | undefined;
+  /** True if no further request is served. */
+  #isEnding = false;
 
   constructor(socket: Socket, options: ConnectionOptions) {
     this.#socket = socket;
@@ -68,189 +75,181 @@ export class SubmissionConnection {
     this.#listeners = [
       ['data', (chunk) => this.#onData(chunk)],
       ['end', () => this.#onEnd()],
-      ['timeout', this.#onIdle],
+      ['timeout', () => socket.destroy()],
       ['close', () => this.#onClose()],
       ['error', () => {}], // `close` follows.
     ];
     for (const [event, listener] of this.#listeners) socket.on(event, listener);
-    this.#setDeadline(options.limits.headersTimeoutMs, this.#handOver);
+    this.#setTimer(options.limits.headersTimeoutMs, () => this.#handOver());
   }
 
   /** Closes the connection after the response that is due, if there is one. */
   end(): void {
     this.#isEnding = true;
-    if (this.#signal === undefined) this.#socket.end();
-    // Further requests are dropped. A socket that does not read would not notice that the client has closed.
+    if (!this.#hasRequest()) this.#socket.end();
+    // Further requests are read and dropped, because a paused socket would not notice that the client closes.
     this.#socket.resume();
-  }
-
-  /** The client has disconnected, or sends nothing more: it waits for no later stage. */
-  #onEnd(): void {
-    this.#dropPartial();
-    if (this.#signal === undefined && this.#received.length > 0)
-      this.#options.rejectIncomplete(this.#socket);
-    this.#signal?.abort();
-    this.end();
-  }
-
-  #onClose(): void {
-    this.#cancelDeadline();
-    this.#dropPartial();
-    this.#signal?.abort();
   }
 
   #onData(chunk: Buffer): void {
     if (this.#isEnding) return;
-    if (this.#partial !== undefined) {
-      this.#continuePartial(this.#partial, chunk);
+    if (this.#state.kind === 'receiving') {
+      this.#continueBody(this.#state, chunk);
       return;
     }
-    this.#received = this.#received.length === 0 ? chunk : Buffer.concat([this.#received, chunk]);
-    // One request at a time: the next one stays in the socket.
-    if (this.#signal !== undefined) this.#socket.pause();
-    else this.#serveNext();
+    this.#unserved = this.#unserved.length === 0 ? chunk : Buffer.concat([this.#unserved, chunk]);
+    if (this.#state.kind === 'idle') this.#readRequest();
+    else this.#socket.pause(); // Further requests wait in the socket.
   }
 
-  #serveNext(): void {
-    const received = this.#received;
-    if (received.length === 0 || this.#isEnding) return;
-    const submission = this.#findSubmission(received);
-    if (submission === undefined) {
+  /** Serves the request at the beginning of `#unserved`, waits for its body, or hands the connection over. */
+  #readRequest(): void {
+    const bytes = this.#unserved;
+    const headBytes = bytes.indexOf(headEnd);
+    const hasHead = headBytes > 0 && headBytes <= headBytesMax;
+    const responder = hasHead
+      ? this.#options.findResponder(bytes.toString('latin1', 0, headBytes))
+      : undefined;
+    if (responder === undefined) {
       this.#handOver();
       return;
     }
-    const start = submission.head.length;
-    const end = start + submission.contentLength;
-    if (end <= received.length) {
-      this.#received = end === received.length ? noBytes : received.subarray(end);
-      this.#serve(submission, received.subarray(start, end));
-      return;
-    }
-    const { bodyBudget } = this.#options;
-    if (end > bodyBudget.bytes) {
-      this.#handOver();
-      return;
-    }
-    bodyBudget.bytes -= end;
-    const bytes = Buffer.allocUnsafe(end);
-    const filled = received.copy(bytes);
-    this.#partial = { submission, bytes, filled };
-    this.#received = noBytes;
-    // A client that sends a byte now and then must not keep the memory.
-    this.#setDeadline(partialTimeoutMs, this.#handOver);
+    const bodyStart = headBytes + headEnd.length;
+    const requestBytes = bodyStart + responder.bodyBytes;
+    if (requestBytes <= bytes.length) {
+      this.#unserved = bytesAfter(bytes, requestBytes);
+      void this.#serve(responder, bytes.subarray(bodyStart, requestBytes));
+    } else if (requestBytes <= this.#options.bodyBudget.bytes) {
+      this.#beginBody(responder, requestBytes);
+    } else this.#handOver();
   }
 
-  #findSubmission(received: Buffer): Submission | undefined {
-    const last = this.#lastSubmission;
-    if (last !== undefined && startsWith(received, last.head)) return last;
-    const headEnd = received.indexOf('\r\n\r\n');
-    if (headEnd <= 0 || headEnd > headBytesMax) return undefined;
-    this.#lastSubmission = this.#options.findSubmission(received.toString('latin1', 0, headEnd));
-    return this.#lastSubmission;
+  #beginBody(responder: Responder, requestBytes: number): void {
+    this.#options.bodyBudget.bytes -= requestBytes;
+    const request = Buffer.allocUnsafe(requestBytes);
+    const filledBytes = this.#unserved.copy(request);
+    this.#unserved = noBytes;
+    this.#state = { kind: 'receiving', responder, request, filledBytes };
+    this.#setTimer(bodyTimeoutMs, () => this.#handOver());
   }
 
-  #continuePartial(partial: PartialRequest, chunk: Buffer): void {
-    const { submission, bytes } = partial;
-    const copied = chunk.copy(bytes, partial.filled);
-    partial.filled += copied;
-    if (partial.filled < bytes.length) return;
-    this.#dropPartial();
-    this.#received = copied === chunk.length ? noBytes : chunk.subarray(copied);
-    this.#serve(submission, bytes.subarray(-submission.contentLength));
+  #continueBody(state: Receiving, chunk: Buffer): void {
+    const { responder, request } = state;
+    const copiedBytes = chunk.copy(request, state.filledBytes);
+    state.filledBytes += copiedBytes;
+    if (state.filledBytes < request.length) return;
+    this.#options.bodyBudget.bytes += request.length;
+    this.#unserved = bytesAfter(chunk, copiedBytes);
+    void this.#serve(responder, request.subarray(-responder.bodyBytes));
   }
 
-  /** Returns the memory of a partial request to the budget, and its bytes to `#received`. */
-  #dropPartial(): void {
-    const partial = this.#partial;
-    if (partial === undefined) return;
-    this.#partial = undefined;
-    this.#options.bodyBudget.bytes += partial.bytes.length;
-    this.#received = partial.bytes.subarray(0, partial.filled);
+  /** If a body is incomplete, returns its memory to the budget, and its request to `#unserved`. */
+  #abandonBody(): void {
+    if (this.#state.kind !== 'receiving') return;
+    const { request, filledBytes } = this.#state;
+    this.#options.bodyBudget.bytes += request.length;
+    this.#unserved = request.subarray(0, filledBytes);
+    this.#state = { kind: 'idle' };
   }
 
-  #serve({ respond }: Submission, body: Uint8Array): void {
-    this.#cancelDeadline();
-    this.#signal = new ClientSignal();
-    void respond(this.#socket, body, this.#signal).then(this.#send);
+  async #serve(responder: Responder, body: Uint8Array): Promise<void> {
+    clearTimeout(this.#timer);
+    const signal = new ClientSignal();
+    this.#state = { kind: 'serving', signal };
+    const response = await responder.respond(this.#socket, body, signal);
+    if (!this.#socket.destroyed) this.#send(response);
   }
 
-  readonly #send = (response: string): void => {
+  #send(response: string): void {
     const socket = this.#socket;
-    if (socket.destroyed) return;
-    this.#signal = undefined;
-    if (socket.write(compactText(response)) && !this.#isEnding) {
-      this.#continue();
+    const { limits, responseBuffers } = this.#options;
+    this.#state = { kind: 'sending' };
+    const hasRoom = socket.write(compactText(response));
+    if (hasRoom && !this.#isEnding) {
+      this.#awaitNextRequest();
       return;
     }
-    // The socket's own timer is reset by partial writes, so a slow reader is not closed.
-    socket.setTimeout(this.#options.limits.keepAliveTimeoutMs);
-    if (this.#isEnding) socket.end();
-    else this.#waitUntilRead();
-  };
-
-  /** A client that reads nothing gets no further response. */
-  #waitUntilRead(): void {
-    const socket = this.#socket;
-    const { responseBuffers } = this.#options;
+    // Each partial write resets the socket's own timer, so it closes only a client that reads nothing.
+    socket.setTimeout(limits.keepAliveTimeoutMs);
+    if (this.#isEnding) {
+      socket.end();
+      return;
+    }
+    // The client gets no further response until it has read this one.
     socket.pause();
     responseBuffers.add(socket);
     socket.once('drain', () => {
       responseBuffers.remove(socket);
       socket.setTimeout(0);
-      this.#continue();
+      this.#awaitNextRequest();
     });
   }
 
-  #continue(): void {
-    this.#setDeadline(this.#options.limits.keepAliveTimeoutMs, this.#onIdle);
-    this.#readIfNeeded();
-    if (this.#received.length === 0) return;
-    // A pipelined request waits for the next turn, so that one connection cannot hold the event loop.
-    this.#signal = new ClientSignal();
-    setImmediate(this.#servePipelined);
+  #awaitNextRequest(): void {
+    this.#setTimer(this.#options.limits.keepAliveTimeoutMs, () => this.#socket.destroy());
+    this.#resumeReading();
+    if (this.#unserved.length === 0) {
+      this.#state = { kind: 'idle' };
+      return;
+    }
+    // Each pipelined request gets a turn of its own, so that one connection cannot hold the event loop.
+    this.#state = { kind: 'queued' };
+    setImmediate(() => this.#readQueuedRequest());
   }
 
-  readonly #servePipelined = (): void => {
+  #readQueuedRequest(): void {
     if (this.#socket.destroyed) return;
-    this.#signal = undefined;
+    this.#state = { kind: 'idle' };
     if (this.#isEnding) this.#socket.end();
-    this.#serveNext();
-    this.#readIfNeeded();
-  };
-
-  /** Reads on unless the next head is here already. Further requests stay in the socket. */
-  #readIfNeeded(): void {
-    if (this.#socket.isPaused() && this.#received.length <= headBytesMax) this.#socket.resume();
+    else this.#readRequest();
+    this.#resumeReading();
   }
 
-  #setDeadline(ms: number, onExpiry: () => void): void {
-    this.#cancelDeadline();
-    this.#deadline = this.#options.deadlines.add(ms, onExpiry);
+  /** Lets a paused socket read again, unless `#unserved` is long enough to have the next head. */
+  #resumeReading(): void {
+    if (this.#socket.isPaused() && this.#unserved.length <= headBytesMax) this.#socket.resume();
   }
 
-  #cancelDeadline(): void {
-    if (this.#deadline !== undefined) this.#options.deadlines.cancel(this.#deadline);
-    this.#deadline = undefined;
+  /** The client sends nothing more. It gets its response at once, with the stage that was reached. */
+  #onEnd(): void {
+    this.#abandonBody();
+    if (this.#state.kind === 'serving') this.#state.signal.abort();
+    if (!this.#hasRequest() && this.#unserved.length > 0)
+      this.#options.rejectIncomplete(this.#socket);
+    this.end();
   }
 
-  /** The client has neither sent nor read anything for `keepAliveTimeoutMs`. */
-  readonly #onIdle = (): void => void this.#socket.destroy();
+  #onClose(): void {
+    clearTimeout(this.#timer);
+    this.#abandonBody();
+    if (this.#state.kind === 'serving') this.#state.signal.abort();
+  }
 
-  readonly #handOver = (): void => {
+  #handOver(): void {
     const socket = this.#socket;
     for (const [event, listener] of this.#listeners) socket.off(event, listener);
-    this.#cancelDeadline();
+    clearTimeout(this.#timer);
     socket.pause();
-    this.#dropPartial();
-    // Copied: the memory of a partial request is larger than what has arrived.
-    if (this.#received.length > 0) socket.unshift(Buffer.from(this.#received));
-    this.#received = noBytes;
+    this.#abandonBody();
+    // A copy, because the memory of an incomplete request is larger than the part that has arrived.
+    if (this.#unserved.length > 0) socket.unshift(Buffer.from(this.#unserved));
+    this.#unserved = noBytes;
     this.#options.handOver(socket);
     socket.resume();
-  };
+  }
+
+  /** True while a request is served, or waits for its turn. */
+  #hasRequest(): boolean {
+    return this.#state.kind === 'serving' || this.#state.kind === 'queued';
+  }
+
+  #setTimer(ms: number, onExpiry: () => void): void {
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(onExpiry, ms);
+  }
 }
 
-function startsWith(bytes: Uint8Array, start: Uint8Array): boolean {
-  for (let at = 0; at < start.length; at++) if (bytes[at] !== start[at]) return false;
-  return true;
+/** An empty view would keep all of `bytes` in memory while the connection is idle. */
+function bytesAfter(bytes: Buffer, offset: number): Buffer {
+  return offset === bytes.length ? noBytes : bytes.subarray(offset);
 }

@@ -14,7 +14,7 @@ import { type Validator, validationProblem } from './validation.ts';
 
 type RequestCheck = (request: FastifyRequest, reply: FastifyReply) => Problem | undefined;
 
-/** Makes a hook that costs no promise. */
+/** Turns a check into a hook of fastify. */
 export const rejectIf =
   (check: RequestCheck) =>
   (request: FastifyRequest, reply: FastifyReply, done: HookHandlerDoneFunction): void =>

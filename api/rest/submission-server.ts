@@ -1,31 +1,32 @@
 /**
- * Takes in connections before Node's HTTP server, and serves their submissions as long as these have
- * the simplest form (`submission-connection.ts`). It runs the checks and the handler of the route. The
- * checks of a head run once; if one fails, fastify gets the request and responds with the problem.
+ * Accepts connections before Node's HTTP server does, and serves their simple submissions
+ * (`submission-connection.ts`). It makes the checks that fastify's hooks would make, and calls the handler of
+ * the same route (`routes/submit.ts`). If a head fails a check, fastify gets the connection, makes that check
+ * again, and responds with the problem.
  */
 import type { Socket } from 'node:net';
 import type { FastifyInstance } from 'fastify';
 import { attempt } from '../../base/attempt.ts';
-import { Deadlines } from '../../base/deadlines.ts';
+import type { ClientSignal } from '../http/client-signal.ts';
 import { isProblem, type Problem } from '../http/errors.ts';
 import { rejectOnSocket } from '../http/http-server.ts';
-import { formatHeaders, formatResponse } from '../http/respond.ts';
+import { formatResponse } from '../http/respond.ts';
 import { type HttpResponse, problemResponse } from '../http/responses.ts';
 import { parseSimpleHead, type SimpleHead } from '../http/simple-head.ts';
-import { type Submission, SubmissionConnection } from '../http/submission-connection.ts';
+import { type Responder, SubmissionConnection } from '../http/submission-connection.ts';
 import { locateChannel, missingChannelProblem, withoutBaseUrl } from './channel-urls.ts';
 import { failureProblem } from './replies.ts';
 import { authorise, checkBodyType, checkPool, checkRequest, negotiate } from './request-checks.ts';
 import {
-  createSubmitHandler,
+  handleSubmit,
   type SubmitHead,
-  type SubmitResult,
+  type SubmitRequest,
   submitSchema,
 } from './routes/submit.ts';
 import { bodyTypesOf, responseTypesOf } from './schemas/operations.ts';
 import { createValidator } from './validation.ts';
 
-/** A client repeats its head, but for the length of the body. */
+/** Each different head is checked once. The heads of a client differ only in the length of the body. */
 const cachedHeadsMax = 1_000;
 /** Incomplete bodies may take this share of `unfinishedBodyBytesMax` here, for a second at most. */
 const bodyBudgetShare = 1 / 8;
@@ -35,9 +36,8 @@ const validateQuery = createValidator(submitSchema.querystring);
 export class SubmissionServer {
   readonly #app: FastifyInstance;
   readonly #nextId: () => string;
-  readonly #submissions = new Map<string, Submission>();
+  readonly #responders = new Map<string, Responder>();
   readonly #connections = new Set<SubmissionConnection>();
-  readonly #deadlines = new Deadlines();
   readonly #bodyBudget: { bytes: number };
   #isClosing = false;
 
@@ -54,9 +54,8 @@ export class SubmissionServer {
     const connection = new SubmissionConnection(socket, {
       limits,
       responseBuffers,
-      deadlines: this.#deadlines,
       bodyBudget: this.#bodyBudget,
-      findSubmission: (head) => this.#findSubmission(head),
+      findResponder: (head) => this.#findResponder(head),
       handOver: () => {
         socket.off('close', forget);
         forget();
@@ -74,21 +73,21 @@ export class SubmissionServer {
     for (const connection of this.#connections) connection.end();
   }
 
-  #findSubmission(text: string): Submission | undefined {
-    const cached = this.#submissions.get(text);
+  #findResponder(text: string): Responder | undefined {
+    const cached = this.#responders.get(text);
     if (cached !== undefined || this.#isClosing) return cached;
-    const head = parseSimpleHead(text);
-    // This runs in a listener of the socket, where an error would end the process. Fastify responds to it.
-    const checked = head && attempt(() => this.#checkHead(head));
-    if (head === undefined || checked === undefined) return undefined;
-    const submission = {
-      head: new TextEncoder().encode(`${text}\r\n\r\n`),
-      contentLength: head.contentLength,
-      respond: this.#createResponder(checked),
+    const parsed = parseSimpleHead(text);
+    if (parsed === undefined) return undefined;
+    // An error would end the process here, in a listener of the socket. Fastify meets it again, and responds.
+    const head = attempt(() => this.#checkHead(parsed));
+    if (head === undefined) return undefined;
+    const responder: Responder = {
+      bodyBytes: parsed.contentLength,
+      respond: (socket, body, signal) => this.#respond(head, socket, body, signal),
     };
-    if (this.#submissions.size >= cachedHeadsMax) this.#submissions.clear();
-    this.#submissions.set(text, submission);
-    return submission;
+    if (this.#responders.size >= cachedHeadsMax) this.#responders.clear();
+    this.#responders.set(text, responder);
+    return responder;
   }
 
   /** Undefined if the head is not that of a valid submission. */
@@ -109,56 +108,57 @@ export class SubmissionServer {
     return { location, query: route.searchParams as unknown as SubmitHead['query'], headers };
   }
 
-  /** Does for each request what depends on its client, its body or the moment. */
-  #createResponder(head: SubmitHead): Submission['respond'] {
+  /** Makes the checks that depend on the client or on the moment, and returns the text of the response. */
+  async #respond(
+    head: SubmitHead,
+    socket: Socket,
+    body: Uint8Array,
+    signal: ClientSignal,
+  ): Promise<string> {
     const { api } = this.#app;
-    const { access, channels } = api;
+    const { access } = api;
     const { location, headers } = head;
-    const submit = createSubmitHandler(api, head);
-    const corsHeaders = api.browsers.corsHeaders({ method: 'POST', headers });
-    const keepAlive = `timeout=${Math.floor(api.limits.keepAliveTimeoutMs / 1000)}`;
-    const openLines = formatHeaders({
-      connection: 'keep-alive',
-      'keep-alive': keepAlive,
-      ...corsHeaders,
-    });
-    const closingLines = formatHeaders({ connection: 'close', ...corsHeaders });
-    return async (socket, body, signal) => {
-      const own: Record<string, string> = {};
-      const channel = channels.find(location.name);
-      const client = authorise(access, 'writer', channel?.port, { headers, socket }, own);
-      let submitted: SubmitResult;
-      if (isProblem(client)) submitted = client;
-      else if (channel === undefined)
-        submitted = missingChannelProblem(api.port, location.name, client);
-      else {
-        const request = { socket, channel, client, body, getSignal: () => signal };
-        try {
-          submitted = checkPool(api, channel.port, headers) ?? submit(request);
-        } catch (error) {
-          submitted = Promise.reject(error);
-        }
-        channels.beginWait(signal, channel.port);
-      }
-      // The response's headers are prepared only now, so that the batch of a lone client leaves first.
-      const id = this.#nextId();
-      let lines = `x-request-id: ${id}\r\n${formatHeaders(own)}`;
-      const readable = !isProblem(client) && client.roles.has('reader') ? channel?.port : undefined;
-      let result: HttpResponse | Problem;
-      try {
-        result = await submitted;
-      } catch (error) {
-        result = failureProblem(api, id, `${location.basePath}/transactions`, error, true);
-      }
-      channels.endWait(signal);
-      if (readable !== undefined)
-        lines += `verbatim-height: ${readable.certifiedHeight ?? readable.height}\r\n`;
-      if (result.kind === 'problem') {
-        access.onProblem(result);
-        result = problemResponse(result, id, headers, location.prefix);
-      }
-      const constantLines = api.isClosing() ? closingLines : openLines;
-      return formatResponse(result, lines + constantLines);
-    };
+    const id = this.#nextId();
+    const responseHeaders = api.browsers.corsHeaders({ method: 'POST', headers });
+    const channel = api.channels.find(location.name);
+    const client = authorise(access, 'writer', channel?.port, { headers, socket }, responseHeaders);
+
+    let result: HttpResponse | Problem;
+    if (isProblem(client)) result = client;
+    else if (channel === undefined) result = missingChannelProblem(api.port, location.name, client);
+    else {
+      const request = { socket, channel, client, body, getSignal: () => signal };
+      result = await this.#submit(id, head, request, signal);
+      const { certifiedHeight, height } = channel.port;
+      if (client.roles.has('reader'))
+        responseHeaders['verbatim-height'] = String(certifiedHeight ?? height);
+    }
+
+    responseHeaders['x-request-id'] = id;
+    responseHeaders['connection'] = api.isClosing() ? 'close' : 'keep-alive';
+    if (!api.isClosing())
+      responseHeaders['keep-alive'] = `timeout=${Math.floor(api.limits.keepAliveTimeoutMs / 1000)}`;
+    if (result.kind === 'response') return formatResponse(result, responseHeaders);
+    access.onProblem(result);
+    return formatResponse(problemResponse(result, id, headers, location.prefix), responseHeaders);
+  }
+
+  /** Calls the handler, and turns its exception into a problem. `signal` also aborts if the channel stops. */
+  async #submit(
+    id: string,
+    head: SubmitHead,
+    request: SubmitRequest,
+    signal: ClientSignal,
+  ): Promise<HttpResponse | Problem> {
+    const { api } = this.#app;
+    const { port } = request.channel;
+    api.channels.beginWait(signal, port);
+    try {
+      return checkPool(api, port, head.headers) ?? (await handleSubmit(api, head, request));
+    } catch (error) {
+      return failureProblem(api, id, `${head.location.basePath}/transactions`, error, true);
+    } finally {
+      api.channels.endWait(signal);
+    }
   }
 }

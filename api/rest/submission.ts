@@ -5,7 +5,6 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { countItems, encodeList } from '../../ledger/envelope.ts';
-import { varint } from '../../ledger/protobuf.ts';
 import { type Client, checkRole } from '../access/roles.ts';
 import { isProblem, type Problem, problem, schemaProblem } from '../http/errors.ts';
 import { envelopesType, jsonType } from '../http/media-types.ts';
@@ -35,12 +34,12 @@ export type SubmissionOptions = {
   readonly decodingBytesMax: number;
 };
 
-/** Returns a promise only for JSON, which may take several turns. */
-export function readSubmission(
+/** A body of JSON may take several turns of the event loop. */
+export async function readSubmission(
   channel: ChannelPort,
   body: Uint8Array,
   options: SubmissionOptions,
-): Submission | Problem | Promise<Submission | Problem> {
+): Promise<Submission | Problem> {
   const { client, contentType, isData, hasKey, itemsMax } = options;
   if (body.length === 0) return problem('malformed-body', 'The body is empty.');
   if (contentType === jsonType) return readJsonInTurns(channel, body, options);
@@ -50,10 +49,9 @@ export function readSubmission(
       ? tooManyItems(itemsMax)
       : { list: body, isSingle: false };
   }
-  const item = isData ? (checkRole(client, 'writer') ?? readData(channel, body, hasKey)) : body;
-  if (isProblem(item)) return item;
-  // Unlike `encodeList`, this uses Node's pool of small buffers, which saves several microseconds.
-  return { list: Buffer.concat([varint(item.length), item]), isSingle: true };
+  if (!isData) return { list: encodeList([body]), isSingle: true };
+  const item = checkRole(client, 'writer') ?? readData(channel, body, hasKey);
+  return isProblem(item) ? item : { list: encodeList([item]), isSingle: true };
 }
 
 const keyWithEnvelopeProblem = schemaProblem(
@@ -70,7 +68,7 @@ const dataTooLarge = (size: number, limit: number): Problem =>
 const tooManyItems = (limit: number): Problem =>
   problem('too-large', `A list has at most ${limit} transactions.`, { limit });
 
-/** Bytes decoded in one turn of the event loop, so that a large body does not delay consensus. */
+/** The work of one turn of the event loop, in decoded bytes. More would delay consensus. */
 const costPerTurnMax = 1 << 20;
 const waitForTurn = createTurnQueue();
 /** Signing one envelope costs as much as decoding this number of bytes. */
@@ -178,6 +176,7 @@ const hasEnvelope = (item: unknown): boolean => isObject(item) && 'envelope' in 
 /** Characters of an unknown member that a problem repeats. */
 const nameLengthMax = 100;
 
+/** `pointer`: the place of the item in the body, for problems. */
 function readItem(
   channel: ChannelPort,
   item: unknown,
@@ -200,6 +199,7 @@ function readItem(
   return name === 'envelope' ? bytes : readData(channel, bytes, hasKey);
 }
 
+/** Returns the envelope that this orderer makes of the data, or with `hasKey` the data itself. */
 function readData(channel: ChannelPort, data: Uint8Array, hasKey: boolean): Uint8Array | Problem {
   const limit = channel.envelopeBytesMax;
   // Checked before signing, which reads the data twice.

@@ -14,7 +14,6 @@ import { SubmissionConnection } from '../../../api/http/submission-connection.ts
 import { locateChannel, withoutBaseUrl } from '../../../api/rest/channel-urls.ts';
 import { blockStart, integerParameter, query } from '../../../api/rest/schemas/parameters.ts';
 import { createValidator } from '../../../api/rest/validation.ts';
-import { Deadlines } from '../../../base/deadlines.ts';
 import { readForm } from '../../../fabric/participation/multipart.ts';
 import type { SeededRandom } from '../../simulation/seeded-random.ts';
 import { anyCount, inPieces, repeated } from '../inputs.ts';
@@ -40,27 +39,28 @@ function anyRequest(random: SeededRandom): string {
 const anyForm = (random: SeededRandom): string =>
   `--b\r\nContent-Disposition: form-data; name="a"${anyValue(random, 9_000)}\r\n\r\n${anyValue(random, 9_000)}\r\n--b--`;
 
+const countTimers = (): number =>
+  process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length;
+
 /** No byte is lost or served twice, and the memory of incomplete bodies returns to the budget. */
 async function runConnection(input: Buffer, random: SeededRandom): Promise<void> {
   const socket = new Duplex({ read() {}, write: (_bytes, _encoding, done) => done() });
   const bodyBudget = { bytes: 10_000 };
-  const deadlines = new Deadlines();
+  const timersBefore = countTimers();
   let served = '';
   let isHandedOver = false;
   new SubmissionConnection(Object.assign(socket, { setTimeout() {} }) as unknown as Socket, {
     limits: defaultLimits,
     responseBuffers: new ResponseBufferLimit(1 << 20),
-    deadlines,
     bodyBudget,
-    findSubmission(text) {
+    findResponder(text) {
       const head = parseSimpleHead(text);
       const respond = async (_socket: Socket, body: Uint8Array): Promise<string> => {
         assert.equal(body.length, head?.contentLength);
         served += `${text}\r\n\r\n${(body as Buffer).toString('latin1')}`;
         return 'response';
       };
-      const bytes = Buffer.from(`${text}\r\n\r\n`, 'latin1');
-      return head && { head: bytes, contentLength: head.contentLength, respond };
+      return head && { bodyBytes: head.contentLength, respond };
     },
     handOver() {
       isHandedOver = true;
@@ -84,7 +84,7 @@ async function runConnection(input: Buffer, random: SeededRandom): Promise<void>
   const text = input.toString('latin1');
   assert(isHandedOver ? served === text : text.startsWith(served), 'each byte is served once');
   assert.equal(bodyBudget.bytes, 10_000);
-  assert.equal(deadlines.count, 0);
+  assert(countTimers() <= timersBefore, 'a closed connection leaves no timer');
 }
 
 const browsers = new BrowserAccess({ hosts: ['example.com'] });

@@ -1,0 +1,107 @@
+/** Turns the results of a submission into its response: the status of one transaction, or a list of items. */
+import { unknownIndex } from '../../ledger/types.ts';
+import { type Problem, problem, problems, unknownOutcome } from '../http/errors.ts';
+import { type HttpResponse, jsonResponse, noStore } from '../http/responses.ts';
+import type { ItemJson, PlaceJson, TransactionJson, TransactionStage } from '../json-types.ts';
+import type { CancelSignal, ItemResult, ListResult } from '../port.ts';
+import { placeInSummary, placeJson } from './block-head.ts';
+import type { ChannelContext } from './channel-contexts.ts';
+import { waitForCertifiedBlocks } from './read-waits.ts';
+
+type AdmittedItem = Extract<ItemResult, { kind: 'admitted' }>;
+type RejectedItem = Extract<ItemResult, { kind: 'rejected' }>;
+type SubmitQuery = { readonly wait: TransactionStage; readonly results: 'all' | 'refused' };
+type ChannelRequest = { readonly channel: ChannelContext; readonly getSignal: () => CancelSignal };
+
+/** `basePath`: the path of the channel, with which the links of the response begin. */
+export async function singleResponse(
+  result: ItemResult,
+  request: ChannelRequest,
+  basePath: string,
+  wait: TransactionStage,
+): Promise<HttpResponse | Problem> {
+  if (result.kind === 'rejected')
+    return rejectionProblem(result, request.channel.port.envelopeBytesMax);
+  const { id, status, duplicate } = result;
+  const block = await describePlace(result, request);
+  const body: TransactionJson = { id, status, duplicate, ...(block && { block }) };
+  const location = `${basePath}/transactions/${id}`;
+  const headers: Record<string, string> = { location, ...noStore };
+  if (status === 'certified') headers['link'] = `<${location}/receipt>; rel="receipt"`;
+  return jsonResponse(body, headers, httpStatus(result, wait));
+}
+
+/** The place of a certified transaction also has the hash and the time of its block. */
+async function describePlace(
+  { status, place, block }: AdmittedItem,
+  { channel, getSignal }: ChannelRequest,
+): Promise<PlaceJson | undefined> {
+  if (place === undefined) return undefined;
+  if (status !== 'certified') return placeJson(place);
+  if (block !== undefined) return placeInSummary(block, place.index);
+  await waitForCertifiedBlocks(channel, getSignal);
+  return channel.blockCache.readPlace(place);
+}
+
+/** 200 if the transaction is certified, or decided and that was requested; else 202. */
+function httpStatus({ status }: AdmittedItem, wait: TransactionStage): number {
+  return status === 'certified' || (status === 'decided' && wait === 'decided') ? 200 : 202;
+}
+
+/**
+ * `invalidItems`: the items of the request that never reached the channel, by their index in the request.
+ * `list` has the results of the others, in the same order.
+ */
+export function listResponse(
+  list: ListResult,
+  invalidItems: ReadonlyMap<number, Problem>,
+  { wait, results }: SubmitQuery,
+): HttpResponse {
+  const items: ItemJson[] = [];
+  const rejectedCount = list.rejectedCount + invalidItems.size;
+  if (results === 'all' || rejectedCount > 0) {
+    let listIndex = 0;
+    for (let index = 0; index < list.count + invalidItems.size; index++) {
+      const invalid = invalidItems.get(index);
+      if (invalid !== undefined) {
+        items.push(refusedItemJson(index, invalid));
+        continue;
+      }
+      const result = list.item(listIndex++);
+      if (result.kind === 'rejected') items.push(refusedItemJson(index, rejectionProblem(result)));
+      else if (results === 'all') items.push(admittedItemJson(index, result, wait));
+    }
+  }
+  const headers = {
+    'verbatim-accepted': String(list.admittedCount),
+    'verbatim-rejected': String(rejectedCount),
+    ...noStore,
+  };
+  return jsonResponse(items, headers, list.isComplete ? 200 : 202);
+}
+
+function admittedItemJson(index: number, result: AdmittedItem, wait: TransactionStage): ItemJson {
+  const { id, duplicate, place } = result;
+  const block = place && { block: placeJson(place) };
+  return { index, status: httpStatus(result, wait), id, duplicate, ...block };
+}
+
+function rejectionProblem({ code, detail, id, place }: RejectedItem, limit?: number): Problem {
+  const extensions = {
+    id,
+    ...(code === 'too-large' && { limit }),
+    ...(place && place.index !== unknownIndex && { block: placeJson(place) }),
+  };
+  return code === 'catching-up'
+    ? unknownOutcome(detail, extensions)
+    : problem(code, detail, extensions);
+}
+
+function refusedItemJson(index: number, { code, detail, extensions }: Problem): ItemJson {
+  const { id, block, outcome } = extensions as Pick<ItemJson, 'id' | 'block'> & {
+    outcome?: 'unknown';
+  };
+  const problem = { code, detail, ...(outcome && { outcome }) } as NonNullable<ItemJson['problem']>;
+  const { status } = problems[code];
+  return { index, status, ...(id && { id }), ...(block && { block }), problem };
+}
