@@ -1,20 +1,19 @@
 /** The clients that wait until the batches with their envelopes are decided or certified. */
 
 import type { SubmitOptions } from '../../api/port.ts';
-import { Deadlines } from '../../base/deadlines.ts';
 import type { ChainView } from './chain-lookup.ts';
 import type { PendingBatch } from './pending-batch.ts';
 
 export class StageWaits {
-  readonly #deadlines = new Deadlines();
   readonly #chain: Pick<ChainView, 'namesDecisions'>;
+  readonly #timers = new Set<NodeJS.Timeout>();
 
   constructor(chain: Pick<ChainView, 'namesDecisions'>) {
     this.#chain = chain;
   }
 
   get count(): number {
-    return this.#deadlines.count;
+    return this.#timers.size;
   }
 
   /**
@@ -33,7 +32,8 @@ export class StageWaits {
       return;
     }
     const end = (): void => {
-      this.#deadlines.cancel(deadline);
+      clearTimeout(timer);
+      this.#timers.delete(timer);
       signal?.removeEventListener('abort', end);
       if (remaining > 0) for (const batch of batches) batch.forget(onReached);
       onEnd(remaining === 0);
@@ -50,7 +50,8 @@ export class StageWaits {
         waitForStage();
       } else end();
     };
-    const deadline = this.#deadlines.add(timeoutMs, end);
+    const timer = setTimeout(end, timeoutMs);
+    this.#timers.add(timer);
     signal?.addEventListener('abort', end);
     waitForStage();
   }

@@ -2,7 +2,6 @@
 import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import type { RejectionCode } from '../../api/json-types.ts';
-import { Deadlines } from '../../base/deadlines.ts';
 import { toHex } from '../../base/text.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import { computeEnvelopeId, encodeList } from '../../ledger/envelope.ts';
@@ -81,7 +80,7 @@ t.test(
 t.test('admission: a wait that goes on to the certificate keeps its timeout', async (t) => {
   const { admission, dependencies, pool, seal } = createAdmission();
   dependencies.chain.namesDecisions = () => false;
-  const deadlines = t.capture(Deadlines.prototype, 'add', Deadlines.prototype.add);
+  const timers = t.capture(globalThis, 'setTimeout', setTimeout);
   const waiting = admission.submit(list, { wait: 'decided', timeoutMs: 60_000 });
   const pending = pool.openBatch;
   seal();
@@ -89,5 +88,5 @@ t.test('admission: a wait that goes on to the certificate keeps its timeout', as
   t.equal(await Promise.race([waiting, setImmediate('still waiting')]), 'still waiting');
   pending.advanceTo('certified');
   t.equal((await waiting)?.isComplete, true);
-  t.equal(deadlines().length, 1);
+  t.equal(timers().length, 1);
 });
