@@ -23,6 +23,11 @@ export type FilterOptions = {
   readonly hasExpirationChecks: boolean;
 };
 
+export const identityExpired: SubmissionResult = {
+  status: 400,
+  info: 'broadcast client identity expired',
+};
+
 /** Orderer capabilities with which the expiration of a client's certificate is checked. */
 const expirationCapabilities = ['V1_1', 'V1_4_2', 'V2_0'];
 
@@ -43,9 +48,7 @@ export function checkEnvelope(
     const info = `message payload is ${bytes} bytes and exceeds maximum allowed ${absoluteMaxBytes} bytes`;
     return { status: 400, info };
   }
-  return hasExpired(config, creator, options)
-    ? { status: 400, info: 'broadcast client identity expired' }
-    : undefined;
+  return hasExpired(config, creator, options) ? identityExpired : undefined;
 }
 
 /** True if the channel refuses the identity because its certificate has expired. */
@@ -70,7 +73,7 @@ export function checkWriter(
   const policy = accessPolicy(config, 'Writers');
   const reason = config.evaluate(policy, [{ data: payload, identity: creator, signature }]);
   if (reason === undefined) return undefined;
-  if (reason.startsWith('could not find policy')) return { status: 400, info: reason };
+  if (config.policies.find(policy) === undefined) return { status: 400, info: reason };
   return { status: 403, info: `${reason}: permission denied` };
 }
 

@@ -16,6 +16,7 @@ import { submitConfigUpdate } from '../channels/config-update.ts';
 import {
   checkEnvelope,
   checkWriter,
+  identityExpired,
   isInMaintenance,
   type SubmissionResult,
 } from '../channels/envelope-filters.ts';
@@ -119,7 +120,7 @@ export function isFromWriter(
 }
 
 function withSigner(result: SubmissionResult, { creator }: EnvelopeHeaders): BroadcastResult {
-  const isDenied = result.status === 403 || result.info.endsWith('identity expired');
+  const isDenied = result.status === 403 || result === identityExpired;
   return isDenied && creator !== undefined ? { ...result, signer: signerDetails(creator) } : result;
 }
 

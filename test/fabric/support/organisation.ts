@@ -75,6 +75,7 @@ export function memoryConfig(
     consenters: [],
     ordererEndpoints: [],
     tlsRoots: msps.flatMap(({ tlsRoots }) => tlsRoots),
+    policies: { find: () => ({}) } as unknown as FabricConfig['policies'],
     evaluate(policy: string, signed: readonly SignedData[]) {
       const name = policy.split('/').at(-1);
       const isSatisfied = signed.some(({ data, identity: bytes, signature }) => {
