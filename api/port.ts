@@ -4,6 +4,7 @@
  * only `api/` reads and writes the text of JSON.
  */
 
+import type { CancelSignal } from '../base/waits.ts';
 import type { BlockRecord } from '../ledger/block-record.ts';
 import type { BlockReadResult, Store } from '../ledger/store/store.ts';
 import type { BlockNumber, ChannelId, Digest, Place } from '../ledger/types.ts';
@@ -58,11 +59,7 @@ export interface ListResult {
   item(index: number): ItemResult;
 }
 
-/** The part of AbortSignal that waits need. */
-export type CancelSignal = Pick<
-  AbortSignal,
-  'aborted' | 'addEventListener' | 'removeEventListener'
->;
+export type { CancelSignal };
 
 export type SubmitOptions = {
   readonly wait: TransactionStage;

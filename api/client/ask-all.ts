@@ -1,6 +1,6 @@
 /** Requests for which the response of one orderer is not enough, because it cannot be verified. */
 
-import { sleep } from '../waits.ts';
+import { sleep } from '../../base/waits.ts';
 import { type Attempt, hedgedRequest } from './hedged-request.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
 

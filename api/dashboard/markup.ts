@@ -2,7 +2,7 @@
  * Markup as plain data. `html.ts` turns it into text on the server, and `browser/dom.ts` into nodes.
  * Neither has a way to insert markup from a string, so text from the chain or a peer stays text.
  */
-import { markHiddenCharacters } from '../hidden-characters.ts';
+import { markHiddenCharacters } from '../../base/hidden-characters.ts';
 
 /** Only browsers call these. Each one declares the type of its event. */
 export type Listener = (event: never) => void;

@@ -1,6 +1,6 @@
 /** Writes the bodies of streams and of long responses, at the speed of their clients. */
 import type { ServerResponse } from 'node:http';
-import { waitFor } from '../waits.ts';
+import { waitFor } from '../../base/waits.ts';
 import type { ResponseBufferLimit } from './response-buffers.ts';
 import type { StreamResponse } from './responses.ts';
 

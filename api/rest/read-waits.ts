@@ -1,11 +1,12 @@
 /** What a read waits for: a height, the newest block of the channel, or blocks that it would deny. */
 
 import type { FastifyRequest } from 'fastify';
+import { pollUntil } from '../../base/waits.ts';
 import { isProblem, type Problem, problem } from '../http/errors.ts';
 import type { HandlerResult } from '../http/responses.ts';
 import type { ValueOf } from '../json-schema.ts';
 import type { CancelSignal, ChannelPort } from '../port.ts';
-import { confirmNewestBlocks, denialWaitMs, pollUntil } from '../waits.ts';
+import { confirmNewestBlocks, denialWaitMs } from '../waits.ts';
 import type { ChannelContext } from './channel-contexts.ts';
 import type { App } from './context.ts';
 import { parameter, query, timeoutParameter, uint64Text } from './schemas/parameters.ts';

@@ -5,7 +5,7 @@
  */
 import { strict as assert } from 'node:assert';
 import type { ChannelPort, ItemResult } from '../../api/port.ts';
-import { waitFor } from '../../api/waits.ts';
+import { waitFor } from '../../base/waits.ts';
 import { encodeList, splitList } from '../../ledger/envelope.ts';
 import type { OrderResult } from './channel.ts';
 import { orderResult } from './order-result.ts';

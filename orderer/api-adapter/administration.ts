@@ -1,6 +1,6 @@
 /** Implements what the administrator's commands request from one orderer, on another machine. */
 import type { Administration, Installation } from '../../api/port.ts';
-import { pollUntil } from '../../api/waits.ts';
+import { pollUntil } from '../../base/waits.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { keyProofMessage } from '../../ledger/key-proof.ts';
 import { toHex } from '../encoding/bytes.ts';

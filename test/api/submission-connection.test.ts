@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import t from 'tap';
 import { parseSimpleHead } from '../../api/http/simple-head.ts';
-import { sleep } from '../../api/waits.ts';
+import { sleep } from '../../base/waits.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { Writer } from '../support/fake-port.ts';
 import { RawHttpConnection } from '../support/raw-http-connection.ts';

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { markHiddenCharacters } from '../../api/hidden-characters.ts';
+import { markHiddenCharacters } from '../../base/hidden-characters.ts';
 
 const shown = (text: string): string => markHiddenCharacters(text, () => '¤');
 const tags = (text: string): string =>
