@@ -3,6 +3,7 @@
  * One orderer carries it. At the others it is a *spare copy*: it is neither verified nor admitted, and is
  * answered when the carrier's batch is decided. If that takes too long, it is ordered like any envelope
  * (`orderer/admission/carrier-watch.ts`). So no acknowledged transaction depends on a carrier.
+ * Such a transaction then takes 1.5 times the CPU time of one that is sent to one orderer, instead of 3.2 times.
  *
  * A request does not say where else it was sent, and a client of one orderer must not wait. So the
  * envelopes of a connection count as spare copies only after a *probe*: one of them, which was ordered

@@ -1,6 +1,7 @@
 /**
  * An HTTP/2 connection of a gRPC client (RFC 9113). Node's own HTTP/2 server closes a connection
- * after a thousand cancelled streams, and Fabric's Gateway cancels one for each transaction.
+ * after a thousand cancelled streams, and Fabric's Gateway cancels one for each transaction. This one
+ * also takes a seventh of the CPU time for each call.
  */
 import type { Socket } from 'node:net';
 import { keepConnection } from '../../../base/limits/connection-limit.ts';
