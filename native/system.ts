@@ -23,7 +23,6 @@ type Cores = {
   count(): number;
   bind(index: number): boolean;
   unbind(): boolean;
-  giveWay(): void;
 };
 
 type Addon = {

@@ -31,14 +31,11 @@ inline bool bind(uint32_t index) {
 
 inline bool unbind() { return sched_setaffinity(0, sizeof allowed(), &allowed()) == 0; }
 
-inline void giveWay() { sched_yield(); }
-
 inline Napi::Object define(Napi::Env env) {
   Napi::Object exports = Napi::Object::New(env);
   addon::setFunction<count>(exports, "count");
   addon::setFunction<bind>(exports, "bind");
   addon::setFunction<unbind>(exports, "unbind");
-  addon::setFunction<giveWay>(exports, "giveWay");
   return exports;
 }
 

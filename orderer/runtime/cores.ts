@@ -14,7 +14,6 @@ import { nativeSystem } from '../../native/system.ts';
 
 /** Among the cores that the process may use. Undefined in a thread that is not bound. */
 let boundIndex: number | undefined;
-let yieldCore: (() => void) | undefined;
 
 /** The index of the core for the orderer `id`. Undefined if each orderer can have a core of its own. */
 export function chooseCore(
@@ -37,14 +36,8 @@ export function bindToCore(id: number, localIds: readonly number[]): number | un
   const index = chooseCore(id, localIds, cores.count());
   if (index === undefined || !cores.bind(index)) return undefined;
   boundIndex = index;
-  yieldCore = cores.giveWay;
   sharedUrgentWrites()?.followEventLoop();
   return index;
-}
-
-/** Lets another orderer run first that waits for this core. Does nothing in a thread that is not bound. */
-export function giveWay(): void {
-  yieldCore?.();
 }
 
 /** The threads that `startThreads` starts may use all cores of the process. */
