@@ -1,6 +1,5 @@
 /** The conditions under which a REST network is measured. Its report contains them. */
 import type { FaultModelName } from '../../ledger/fault-model.ts';
-import { choosePollUs } from '../../orderer/transport/poll-time.ts';
 import type { Confinement } from '../harness/one-core.ts';
 import { formatCount, type Line } from '../harness/report.ts';
 import type { LoadOptions } from '../harness/request-load.ts';
@@ -31,7 +30,7 @@ export function describeNetwork(conditions: Conditions & { readonly fault?: stri
   const parts = [`${orderers} orderers`, `writers ${writers}`, durability, provider];
   if (faultModel === 'byzantine') parts.push(`fast path ${fastPath ? 'on' : 'off'}`);
   else parts.push(`fault model ${faultModel}`);
-  const pollUs = choosePollUs(conditions);
+  const pollUs = conditions.pollUs ?? 0;
   if (pollUs > 0) parts.push(`polling for ${pollUs} µs`);
   if (conditions.workers) parts.push(`${conditions.workers} workers`);
   if (conditions.keys) parts.push(`${formatCount(conditions.keys)} keys`);

@@ -96,7 +96,7 @@ export function readHostSettings(
       ackTimeoutMs: source.read('transport.ackTimeoutMs', integer(1, 10_000), 67),
       /**
        * After a channel has sent or received something, its thread polls for this many microseconds
-       * before it sleeps. 0: it sleeps at once. `transport/poll-time.ts` has the default of each channel.
+       * before it sleeps. By default it sleeps at once.
        */
       pollUs: source.read('transport.pollUs', optional(integer(0, 10_000)), ''),
       ...transportAddresses,

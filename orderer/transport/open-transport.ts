@@ -28,7 +28,6 @@ import {
 import { FallbackTransport } from './fallback-transport.ts';
 import { joinAddress, splitAddress } from './listen-addresses.ts';
 import { claimMemory, type MemoryClaim } from './memory-claims.ts';
-import { choosePollUs } from './poll-time.ts';
 import { type Subscription, subscribe } from './port-subscription.ts';
 import type { Provider, RdmaOptions } from './rdma-options.ts';
 import { rdmaTransport } from './rdma-transport.ts';
@@ -210,12 +209,7 @@ function createTransport(
     version: versionOf(version, versionGateOf(epoch.config.settings)),
     claimMemory: () => claimMemoryOf(member, provider),
     nic: settings(),
-    pollUs: choosePollUs({
-      pollUs: settings().pollUs,
-      faultModel,
-      durability,
-      cores: machine.cores,
-    }),
+    pollUs: settings().pollUs ?? 0,
     log: (message, peer, details) => log({ level: 'info', message, ...about(peer), ...details }),
     trace:
       log.debug &&
