@@ -79,14 +79,10 @@ function signedIn({ metadataValue, identifierHeader, headerDer }: SignatureFrame
   return signedBytes(metadataValue, identifierHeader, headerDer, joinBytes);
 }
 
-/** Inserts a valid signature at its place. `sort` would allocate 800 bytes for each block. */
 function countSignature(block: UncertifiedBlock, signer: ReplicaId, added: BlockSignature): void {
-  const { signatures, signers } = block;
-  let at = signatures.length;
-  for (; at > 0 && signatures[at - 1]!.consenter > added.consenter; at--)
-    signatures[at] = signatures[at - 1]!;
-  signatures[at] = added;
-  signers.push(signer);
+  block.signatures.push(added);
+  block.signatures.sort((a, b) => a.consenter - b.consenter);
+  block.signers.push(signer);
 }
 
 export class Certifier {

@@ -8,8 +8,14 @@
  */
 
 import { allocateBytes } from '../../ledger/allocate-bytes.ts';
-import { readU32, readU64, writeU32, writeU64 } from '../encoding/bytes.ts';
-import { digestBytes, readDigest, writeHex } from '../encoding/hex.ts';
+import {
+  readDigest,
+  readU32,
+  readU64,
+  writeDigest,
+  writeU32,
+  writeU64,
+} from '../encoding/bytes.ts';
 import type { VoteCodec } from './interface.ts';
 import type { Attestation } from './types.ts';
 
@@ -50,7 +56,7 @@ export class VoteBoard {
     bytes[offsets.phase] = attestationPhase;
     writeU32(bytes, offsets.incarnation, incarnation);
     writeU64(bytes, offsets.number, number);
-    writeHex(bytes, offsets.digest, digestBytes, digest);
+    writeDigest(bytes, offsets.digest, digest);
     return bytes;
   }
 

@@ -5,28 +5,32 @@
  */
 
 import { allocateBytes } from '../../ledger/allocate-bytes.ts';
-import { digestBytes, readDigest, writeHex } from './hex.ts';
 
 /** A view of the same memory as a Buffer: its hex conversion is native. */
 function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
-/** V8 keeps arrays of this size in its heap, and moves one out when its `buffer` is used. */
-const shortBytes = Buffer.alloc(64);
+/** A digest is bytes in messages, and lowercase hex in the protocol. */
+export const digestBytes = 32;
 
-/** Lowercase hex. For a digest that messages carry, `readDigest` is faster. */
+/** Lowercase hex. */
 export function toHex(bytes: Uint8Array): string {
-  if (bytes.length > shortBytes.length) return asBuffer(bytes).toString('hex');
-  shortBytes.set(bytes);
-  return shortBytes.toString('hex', 0, bytes.length);
+  return asBuffer(bytes).toString('hex');
 }
 
 /** Decodes valid hex. Use `parseDigest` for text from clients or peers. */
 export function fromHex(hex: string): Uint8Array {
-  const bytes = new Uint8Array(hex.length >> 1);
-  const count = writeHex(bytes, 0, bytes.length, hex);
-  return count === bytes.length ? bytes : bytes.slice(0, count);
+  return new Uint8Array(Buffer.from(hex, 'hex'));
+}
+
+/** The caller has checked that the bytes exist. */
+export function readDigest(bytes: Uint8Array, at: number): string {
+  return toHex(bytes.subarray(at, at + digestBytes));
+}
+
+export function writeDigest(bytes: Uint8Array, at: number, digest: string): void {
+  asBuffer(bytes).write(digest, at, digestBytes, 'hex');
 }
 
 /** Decodes 64 lowercase hex digits; undefined for any other text. */
@@ -115,7 +119,7 @@ export class ByteWriter {
   /** Writes the 32 bytes of a digest in hex. */
   digest(hex: string): this {
     const at = this.#advance(digestBytes);
-    writeHex(this.#bytes, at, digestBytes, hex);
+    writeDigest(this.#bytes, at, hex);
     return this;
   }
 

@@ -91,7 +91,7 @@ export class BatchFetcher {
   }
 
   #find(id: BatchId): Request | undefined {
-    return this.#requests.size === 0 ? undefined : this.#requests.get(keyOf(id));
+    return this.#requests.get(keyOf(id));
   }
 
   isRequested(id: BatchId): boolean {

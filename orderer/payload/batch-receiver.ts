@@ -11,7 +11,6 @@ import { signedBatchProtocolMin } from '../encoding/protocol-versions.ts';
 import type { PayloadRecord, PeerId } from '../transport/transport.ts';
 import type { Attestations } from './attestations.ts';
 import {
-  allocateIds,
   type Batch,
   batchIn,
   type ReceivedBatch,
@@ -191,7 +190,7 @@ export class BatchReceiver {
     const { count } = received.reference;
     const buffer = bufferPool.acquire(bytes.length);
     buffer.set(bytes);
-    const batch = batchIn(buffer, received, allocateIds(buffer, bytes.length, count));
+    const batch = batchIn(buffer, received);
     const rowCount = scanner.scanBatch(batch.lengths, batch.envelopes, rows);
     if (rowCount === count && areAllValid(rows, count)) {
       batch.envelopeIds.set(rows.envelopeId.subarray(0, 32 * count));

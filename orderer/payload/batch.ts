@@ -20,8 +20,7 @@ import { allocateBytes, copyBytes } from '../../ledger/allocate-bytes.ts';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { hasBytesAt } from '../../ledger/protobuf.ts';
 import type { BatchNumber, Digest, Reference } from '../consensus/types.ts';
-import { ByteWriter, readU32, readU64, writeU32, writeU64 } from '../encoding/bytes.ts';
-import { readDigest } from '../encoding/hex.ts';
+import { ByteWriter, readU32, readU64, toHex, writeU32, writeU64 } from '../encoding/bytes.ts';
 
 /** The admitted envelopes of a batch that is not sealed yet, concatenated. */
 export type UnsealedBatch = {
@@ -53,7 +52,7 @@ export type Batch = {
   readonly envelopes: Uint8Array;
   /** SHA-256 of the envelopes. */
   readonly envelopesHash: Uint8Array;
-  /** Envelope IDs, 32 bytes each. They may lie in `buffer`, too. */
+  /** Envelope IDs, 32 bytes each. */
   readonly envelopeIds: Uint8Array;
   /** With `strictBlocks`: its origin has found none of the envelopes in the blocks below this height. */
   readonly searchedHeight: number;
@@ -87,25 +86,11 @@ export function encodeBatchId(epoch: Uint8Array, reference: Reference): Uint8Arr
     .finish();
 }
 
-/** The two hashes from which a digest is made. */
-const hashes = new Uint8Array(64);
-
 function batchDigest(bulk: BulkOperations, envelopesHash: Uint8Array, head: Uint8Array): Digest {
-  hashes.set(envelopesHash);
-  hashes.set(bulk.sha256(head), 32);
-  return readDigest(bulk.sha256(hashes), 0);
+  return toHex(bulk.sha256(envelopesHash, bulk.sha256(head)));
 }
 
 export type BatchHeader = BatchNumber & { readonly configSequence: number };
-
-/**
- * Memory for the IDs of the batch that ends at `end`: the rest of its buffer, if that is enough. Arrays of
- * their own live long enough to cause a full garbage collection each second under load.
- */
-export function allocateIds(buffer: Uint8Array, end: number, count: number): Uint8Array {
-  const start = buffer.length - 32 * count;
-  return start >= end ? buffer.subarray(start) : allocateBytes(32 * count);
-}
 
 /** Writes the head before the envelopes, which makes them a batch, and computes its digest. Its signature is empty. */
 export function encodeBatch(
@@ -127,8 +112,7 @@ export function encodeBatch(
   writeU32(bytes, 56, count);
   // Typed arrays are little-endian on all supported processors.
   bytes.set(new Uint8Array(lengths.buffer, lengths.byteOffset, 4 * count), headerBytes);
-  const envelopeIds = allocateIds(buffer, start + bytes.length, count);
-  envelopeIds.set(unsealed.envelopeIds.subarray(0, 32 * count));
+  const envelopeIds = copyBytes(unsealed.envelopeIds.subarray(0, 32 * count));
   const trailerOffset = split - trailerBytes;
   bytes.fill(0, trailerOffset, split);
   const envelopesHash = copyBytes(bulk.sha256(envelopes));
@@ -224,8 +208,8 @@ export function readBatch(
 export function batchIn(
   buffer: Uint8Array,
   { reference, configSequence, split, envelopesHash }: ReceivedBatch,
-  envelopeIds: Uint8Array,
 ): Batch {
+  const envelopeIds = allocateBytes(32 * reference.count);
   const bytes = buffer.subarray(0, split + reference.bytes);
   const lengths = bytes.subarray(headerBytes, split - trailerBytes);
   const envelopes = bytes.subarray(split);

@@ -6,8 +6,14 @@
  */
 
 import { allocateBytes } from '../../../../ledger/allocate-bytes.ts';
-import { readU32, readU64, writeU32, writeU64 } from '../../../encoding/bytes.ts';
-import { digestBytes, readDigest, writeHex } from '../../../encoding/hex.ts';
+import {
+  readDigest,
+  readU32,
+  readU64,
+  writeDigest,
+  writeU32,
+  writeU64,
+} from '../../../encoding/bytes.ts';
 import type { VoteCodec } from '../../interface.ts';
 import type { Commit, Prepare } from '../message.ts';
 
@@ -27,7 +33,7 @@ export const voteCodec: VoteCodec<Prepare | Commit> = {
     bytes[offsets.phase] = phaseOf(kind);
     writeU32(bytes, offsets.view, view);
     writeU64(bytes, offsets.sequence, sequence);
-    writeHex(bytes, offsets.digest, digestBytes, digest);
+    writeDigest(bytes, offsets.digest, digest);
     return bytes;
   },
 
