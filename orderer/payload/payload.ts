@@ -2,10 +2,8 @@
  * Distributes batches: sends own ones to all orderers, receives those of others, and fetches missing ones from any
  * holder. This file connects the parts to the channel. `batch-life.ts` shows what becomes of a batch.
  *
- * Batches are written to all peers, and only missing ones are read. Reading every batch from its
- * origin would take twice the CPU, and a round trip before any replica can vote. All loops over
- * envelopes and bytes are native. The work that is left for each batch takes 4 % of the CPU under
- * full load: too little to justify a native copy of these checks, which the simulator could not run.
+ * Batches are written to all peers, and only missing ones are requested. Requesting every batch from its
+ * origin would take a round trip before any replica can vote.
  */
 
 import { isSameReference } from '../consensus/references.ts';

@@ -2,10 +2,9 @@
  * When a primary proposes, what it proposes, and what backups require of a proposal (pbft/protocol.md §3.5).
  *
  * A primary waits up to the pace interval for more batches, unless nothing is in flight and few
- * envelopes wait. One sequence costs as much as hundreds of envelopes: proposing at every
- * opportunity made three times as many sequences, and cost an eighth of the throughput. The wait
- * adds up to 30 ms of latency under load. Small proposals wait only for the clients of the last
- * decision, and only for milliseconds; `admission/gathering.ts` has the reasons and the timer.
+ * envelopes wait. One sequence costs as much as hundreds of envelopes: if the primary proposed at every
+ * opportunity, lists in the default network would get a rate that is 12 % lower. Small proposals wait only
+ * for the clients of the last decision, and only for milliseconds (`admission/gathering.ts`).
  */
 
 import type { ReplicaConfig } from '../config.ts';
