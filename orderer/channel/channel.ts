@@ -1,7 +1,7 @@
 /**
- * A channel during one epoch: passes events to its stages (`stages.ts` shows the way of a
- * transaction). Events are handled in turns: a burst from the transport, a completed journal write,
- * a tick, or a client's list. Each turn ends in `turn`, which does all work that has become possible.
+ * A channel during one epoch. It passes events to its stages, and `stages.ts` shows the way of a transaction through
+ * those. An event is a burst of messages from the transport, a client's list, a completed journal write, or a tick.
+ * Each ends in `turn`, which does the work that it has made possible: advance, seal, write, flush.
  */
 import type { EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
@@ -13,20 +13,19 @@ import type { CarrierWatch } from '../admission/carrier-watch.ts';
 import type { EnvelopePool } from '../admission/envelope-pool.ts';
 import type { DecidedBlock } from '../blocks/assembler.ts';
 import type { ChannelState } from '../blocks/channel-state.ts';
-import { readSignatures } from '../blocks/signature-frames.ts';
-import { isSuspension } from '../consensus/config.ts';
 import type { ConsensusStatus, PeerStatus } from '../consensus/status.ts';
 import type { Digest } from '../consensus/types.ts';
 import type { DeliverService } from '../deliver/deliver.ts';
 import { ReadIndex } from '../deliver/read-index.ts';
-import { frameKinds } from '../encoding/frame-kinds.ts';
 import type { Epoch } from '../epoch/epoch.ts';
 import type { Batch } from '../payload/batch.ts';
 import type { RecoveredState } from '../recovery/journal-replay.ts';
 import type { Services } from '../services/services.ts';
 import type { PayloadRecord, PeerId, Receiver, Transport } from '../transport/transport.ts';
 import type { ChannelDependencies, NodeOptions } from './dependencies.ts';
+import { dispatchFrame } from './dispatch-frame.ts';
 import { Stages } from './stages.ts';
+import { needsTicks, tickStages } from './ticks.ts';
 
 export class Channel implements Receiver {
   readonly epoch: Epoch;
@@ -81,6 +80,94 @@ export class Channel implements Receiver {
     });
   }
 
+  /** Does all the work that the events since the last turn have made possible. */
+  turn(): void {
+    const { ownBatches, payload, blocks, journalCompactor, replica, peers } = this.#stages;
+    this.#isTurnScheduled = false;
+    if (this.#isClosed) return;
+    try {
+      // Advance: decisions become blocks, blocks get their certificates, and peers get the batches that they asked for.
+      blocks.advance();
+      payload.server.sendWaiting();
+
+      // Seal. This follows the decisions, because the open batch may wait for that of the previous batch.
+      this.#stages.noteSequenceInFlight();
+      ownBatches.sealIfDue();
+
+      // Write: all records of this turn share one durable write. Its completion causes the next turn.
+      journalCompactor.trim();
+      replica.requestWrite();
+
+      // Flush: each peer that was sent anything in this turn is woken once.
+      this.transport.flush();
+
+      peers.reporter.reportViewChanges();
+      this.#dependencies.onTurnEnd();
+    } catch (error) {
+      this.#fail(error as Error);
+    }
+  }
+
+  /** For an event whose source calls no `turn`. Several such events share the turn. */
+  #scheduleTurn(): void {
+    if (this.#isTurnScheduled) return;
+    this.#isTurnScheduled = true;
+    queueMicrotask(() => {
+      if (this.#isTurnScheduled) this.turn();
+    });
+  }
+
+  // Events. The transport ends each burst of its calls with `turn`.
+
+  onConnection(peer: PeerId, isUp: boolean): void {
+    if (!isUp) this.#outdatedStatuses[peer] = this.consensus.peers[peer]?.status;
+    const { replica, blocks, peers } = this.#stages;
+    replica.onConnection(peer);
+    blocks.certification.demand.onConnection(peer);
+    if (isUp) peers.sendDemand([peer], blocks.certification.demand.encode());
+  }
+
+  onPayload(peer: PeerId, record: PayloadRecord): void {
+    const { payload, peers } = this.#stages;
+    if (!payload.receiver.onPush(peer, record)) peers.ban(peer, 'malformed-batch');
+  }
+
+  onProposal(peer: PeerId, bytes: Uint8Array): void {
+    const { replica, peers } = this.#stages;
+    if (!replica.onProposal(peer, bytes)) peers.ban(peer, 'malformed-pre-prepare');
+  }
+
+  onRegister(peer: PeerId, register: number, bytes: Uint8Array): void {
+    const { replica, peers } = this.#stages;
+    if (!replica.onRegister(peer, register, bytes)) peers.ban(peer, 'malformed-line');
+  }
+
+  onFrame(peer: PeerId, kind: number, bytes: Uint8Array): void {
+    const isWellFormed =
+      this.readIndex.onFrame(peer, kind, bytes) ??
+      dispatchFrame(this.#stages, this.#dependencies, peer, kind, bytes);
+    if (!isWellFormed) this.#stages.peers.ban(peer, `malformed-frame-${kind}`);
+  }
+
+  /** Called every tick while `isBusy`, and at longer intervals otherwise. It is late by `missedTicks`. */
+  tick(missedTicks: number): void {
+    const { epochHandover } = this.#stages;
+    const { configs, store, onEpochEnd } = this.#dependencies;
+    tickStages(this.#stages, this.#options, this.#dependencies, missedTicks);
+    this.turn();
+    // The next config came with blocks from other orderers. End this epoch even if its remaining
+    // sequences cannot be fetched: their holders may be gone.
+    if (configs.newest.block > this.config.block) epochHandover.schedule(configs.newest.block);
+    const nextConfigBlock = epochHandover.tick(this.consensus, store.durableHeight);
+    if (nextConfigBlock !== undefined && !this.#isClosed) onEpochEnd(nextConfigBlock);
+  }
+
+  get isBusy(): boolean {
+    return needsTicks(this.#stages);
+  }
+
+  // The beginning and the end of the epoch.
+
   /** Restores the state from the ledger and the journal. Start the transport after it. */
   async start(recovered: RecoveredState): Promise<void> {
     const { journalCompactor, blocks, catchUp, peers, payload } = this.#stages;
@@ -117,7 +204,38 @@ export class Channel implements Receiver {
     previous.#stages.payload.clear();
   }
 
-  /** For an operator's restart, which builds and checks blocks beside the stages. So are the next three. */
+  /** Before a stop: resolves when the ledger has all decided blocks, or after the time-out. */
+  async finishBlocks(timeoutMs: number): Promise<void> {
+    if (this.#isClosed) return;
+    this.#stages.blocks.certification.signAll();
+    this.turn();
+    await this.deliver.waitForHeight(this.state.chain.height, timeoutMs);
+  }
+
+  /** Ends this epoch. Clients wait until the next one takes over. */
+  retire(): void {
+    this.admission.pause();
+    this.close();
+  }
+
+  close(): void {
+    const { gathering, blocks, catchUp, replica } = this.#stages;
+    this.#isClosed = true;
+    gathering.end();
+    this.carriers.close();
+    blocks.certification.close();
+    catchUp.close();
+    replica.close();
+  }
+
+  #fail(error: Error): void {
+    if (this.#isClosed) return;
+    this.close();
+    this.#dependencies.onFatal(error);
+  }
+
+  // For the API, reconfiguration and an operator's restart. None of this is on the way of a transaction.
+
   get services(): Services {
     return this.#dependencies;
   }
@@ -181,190 +299,10 @@ export class Channel implements Receiver {
     return this.#stages.catchUp.isActive;
   }
 
-  /** True while there is work that depends on ticks. */
-  get isBusy(): boolean {
-    const { payload, blocks, pool, catchUp, epochHandover } = this.#stages;
-    return (
-      !this.consensus.isIdle ||
-      payload.isBusy ||
-      blocks.isBusy ||
-      pool.openBatch.count > 0 ||
-      catchUp.isBusy ||
-      epochHandover.isBusy ||
-      this.carriers.isBusy ||
-      this.admission.isBusy
-    );
-  }
-
   /** Undefined until the peer has reported on its present connection: it may have lost its votes meanwhile. */
   currentStatusOf(peer: PeerId): PeerStatus | undefined {
     const status = this.consensus.peers[peer]?.status;
     return status === this.#outdatedStatuses[peer] ? undefined : status;
-  }
-
-  // Callbacks of the transport.
-
-  onConnection(peer: PeerId, isUp: boolean): void {
-    if (!isUp) this.#outdatedStatuses[peer] = this.consensus.peers[peer]?.status;
-    const { replica, blocks, peers } = this.#stages;
-    replica.onConnection(peer);
-    blocks.certification.demand.onConnection(peer);
-    if (isUp) peers.sendDemand([peer], blocks.certification.demand.encode());
-  }
-
-  onPayload(peer: PeerId, record: PayloadRecord): void {
-    const { payload, peers } = this.#stages;
-    if (!payload.receiver.onPush(peer, record)) peers.ban(peer, 'malformed-batch');
-  }
-
-  onProposal(peer: PeerId, bytes: Uint8Array): void {
-    const { replica, peers } = this.#stages;
-    if (!replica.onProposal(peer, bytes)) peers.ban(peer, 'malformed-pre-prepare');
-  }
-
-  onRegister(peer: PeerId, register: number, bytes: Uint8Array): void {
-    const { replica, peers } = this.#stages;
-    if (!replica.onRegister(peer, register, bytes)) peers.ban(peer, 'malformed-line');
-  }
-
-  onFrame(peer: PeerId, kind: number, bytes: Uint8Array): void {
-    if (!this.#dispatchFrame(peer, kind, bytes))
-      this.#stages.peers.ban(peer, `malformed-frame-${kind}`);
-  }
-
-  #dispatchFrame(peer: PeerId, kind: number, bytes: Uint8Array): boolean {
-    const { payload, blocks, peers, catchUp, replica } = this.#stages;
-    switch (kind) {
-      case frameKinds.payloadRequest:
-      case frameKinds.payloadResponse:
-        return payload.onFrame(peer, kind, bytes);
-      case frameKinds.blockSignature:
-        return this.#onBlockSignature(peer, bytes);
-      case frameKinds.signatureDemand:
-        return blocks.certification.demand.onFrame(peer, bytes);
-      case frameKinds.echo:
-        return replica.roundTimer.onFrame(peer, bytes);
-      case frameKinds.statement:
-        return peers.equivocationDetector.onStatementFrame(peer, bytes);
-      default:
-        return (
-          this.readIndex.onFrame(peer, kind, bytes) ??
-          catchUp.onFrame(peer, kind, bytes) ??
-          replica.onFrame(peer, kind, bytes)
-        );
-    }
-  }
-
-  #onBlockSignature(peer: PeerId, frame: Uint8Array): boolean {
-    const { blocks, catchUp } = this.#stages;
-    const outcome = blocks.certification.onSignature(peer, frame);
-    if (outcome === 'request') {
-      const request = Uint8Array.from(frame);
-      const read = () => readSignatures(request, this.#dependencies.store, this.config.consenters);
-      catchUp.serve(peer, frameKinds.blockSignature, read);
-    }
-    return outcome !== 'malformed';
-  }
-
-  /** Does all the work that the events since the last turn have made possible. */
-  turn(): void {
-    const { ownBatches, payload, blocks, journalCompactor, replica, peers } = this.#stages;
-    this.#isTurnScheduled = false;
-    if (this.#isClosed) return;
-    try {
-      // Advance: decisions become blocks, blocks get their certificates, and peers get the batches that they asked for.
-      blocks.advance();
-      payload.server.sendWaiting();
-
-      // Seal. This follows the decisions, because the open batch may wait for that of the previous batch.
-      this.#stages.noteSequenceInFlight();
-      ownBatches.sealIfDue();
-
-      // Write: all records of this turn share one durable write. Its completion causes the next turn.
-      journalCompactor.trim();
-      replica.requestWrite();
-
-      // Flush: each peer that was sent anything in this turn is woken once.
-      this.transport.flush();
-
-      peers.reporter.reportViewChanges();
-      this.#dependencies.onTurnEnd();
-    } catch (error) {
-      this.#fail(error as Error);
-    }
-  }
-
-  #fail(error: Error): void {
-    if (this.#isClosed) return;
-    this.close();
-    this.#dependencies.onFatal(error);
-  }
-
-  /** For an event whose source calls no `turn`. Several such events share the turn. */
-  #scheduleTurn(): void {
-    if (this.#isTurnScheduled) return;
-    this.#isTurnScheduled = true;
-    queueMicrotask(() => {
-      if (this.#isTurnScheduled) this.turn();
-    });
-  }
-
-  /**
-   * Called every tick while `isBusy`, and at longer intervals otherwise. `missedTicks`: number of
-   * ticks by which the call is late.
-   */
-  tick(missedTicks: number): void {
-    const { replica, payload, catchUp, peers, blocks, pool, epochHandover } = this.#stages;
-    const { transport, clock, configs, store, counter } = this.#dependencies;
-    const connected = this.config.consenters.map(
-      (_, peer) => peer === this.consensus.self || transport.isConnected(peer),
-    );
-    const { diskTicks, roundTicks } = this.#measureDelays(missedTicks);
-    const clockMs = clock();
-    const lacksCounter = counter?.problem !== undefined;
-    replica.input({
-      kind: 'tick',
-      clock: clockMs,
-      missedTicks,
-      connected,
-      diskTicks,
-      roundTicks,
-      lacksCounter,
-    });
-    payload.tick();
-    catchUp.tick();
-    if (this.deliver.hasReaders) blocks.certification.demand.onReader();
-    blocks.certification.tick(clockMs);
-    peers.equivocationDetector.tick();
-    pool.openBatch.ageTicks++;
-    this.admission.tick();
-    this.carriers.tick();
-    this.#stages.advanceStatistics();
-    this.turn();
-    // The next config came with blocks from other orderers. End this epoch even if its remaining
-    // sequences cannot be fetched: their holders may be gone.
-    const { newest } = configs;
-    if (newest.block > this.config.block) epochHandover.schedule(newest.block);
-    const nextConfigBlock = epochHandover.tick(this.consensus, store.durableHeight);
-    if (nextConfigBlock !== undefined && !this.#isClosed)
-      this.#dependencies.onEpochEnd(nextConfigBlock);
-  }
-
-  /** How slow this replica's disk or counter, and the other replicas are. That lengthens the view timeout. */
-  #measureDelays(missedTicks: number): { diskTicks: number; roundTicks: number } {
-    const { replica } = this.#stages;
-    const { journal } = this.#dependencies;
-    const { tickMs, viewTimeoutTicks } = this.#options;
-    if (isSuspension(this.#options, missedTicks)) {
-      // A suspension of this process would otherwise lengthen it for minutes.
-      journal.discountPause(missedTicks * tickMs);
-      replica.roundTimer.reset();
-    }
-    replica.roundTimer.tick(1 + missedTicks, 4 * this.consensus.waitingTicks >= viewTimeoutTicks);
-    // A counter that has hung once is not that slow.
-    const counterTicks = Math.min(replica.takeCounterTicks(), viewTimeoutTicks);
-    const diskTicks = Math.max(Math.floor(journal.waitMs / tickMs), counterTicks);
-    return { diskTicks, roundTicks: replica.roundTimer.roundTicks };
   }
 
   /** Appends a certified block from another orderer, which the caller has verified. */
@@ -379,29 +317,5 @@ export class Channel implements Receiver {
 
   onConflict(number: BlockNumber): void {
     this.#stages.conflict.report(number);
-  }
-
-  /** Before a stop: resolves when the ledger has all decided blocks, or after the time-out. */
-  async finishBlocks(timeoutMs: number): Promise<void> {
-    if (this.#isClosed) return;
-    this.#stages.blocks.certification.signAll();
-    this.turn();
-    await this.deliver.waitForHeight(this.state.chain.height, timeoutMs);
-  }
-
-  /** Ends this epoch. Clients wait until the next one takes over. */
-  retire(): void {
-    this.admission.pause();
-    this.close();
-  }
-
-  close(): void {
-    const { gathering, blocks, catchUp, replica } = this.#stages;
-    this.#isClosed = true;
-    gathering.end();
-    this.carriers.close();
-    blocks.certification.close();
-    catchUp.close();
-    replica.close();
   }
 }

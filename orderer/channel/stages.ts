@@ -3,7 +3,7 @@
  * takes, from the client's list to the readers:
  *
  * The orderer that the client submits to:
- *   1. `SubmissionQueue.submit`           admission/submission-queue.ts  admits it, alone or with others
+ *   1. `SubmissionQueue.submit`           admission/submission-queue.ts  joins it with others
  *   2. `Admission.admit`                  admission/admission.ts         validates the envelopes
  *   3. `EnvelopePool.add`                 admission/envelope-pool.ts     adds them to the open batch
  *   4. `OwnBatches.sealIfDue`             admission/own-batches.ts       seals the batch when due

@@ -9,7 +9,6 @@
 import { basename, dirname, join } from 'node:path';
 import type { MessagePort } from 'node:worker_threads';
 import { budget } from '../../base/limits/budget.ts';
-import { machine } from '../../base/limits/machine.ts';
 import { toHex } from '../../base/text.ts';
 import { version } from '../../base/version.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
@@ -37,7 +36,6 @@ import type { PeerId, Transport } from './transport.ts';
 export type TransportOptions = {
   /** Read for each attempt to connect: addresses may change. */
   readonly settings: () => HostSettings['transport'];
-  readonly durability: HostSettings['durability'];
   readonly channel: string;
   /** True for the first channel of a REST orderer. */
   readonly isFirstChannel: boolean;
@@ -187,9 +185,8 @@ function createTransport(
   addressesOf: AddressesOf,
   more: Partial<RdmaOptions>,
 ): Transport {
-  const { epoch, self, signer, settings, durability, log } = member;
+  const { epoch, self, signer, settings, log } = member;
   const { consenters } = epoch.config;
-  const { faultModel } = epoch.config.settings;
   const about = (peer: PeerId | undefined) => ({ orderer: consenters[peer ?? -1]?.id, provider });
   return rdmaTransport({
     provider,

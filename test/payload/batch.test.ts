@@ -28,7 +28,7 @@ t.test('batch: a sealed batch is parsed with the same contents', async (t) => {
   t.strictSame(signatureOf(batch), new Uint8Array(64).fill(7));
   t.equal(received?.split, batch.split);
   if (received === undefined) return;
-  const copy = batchIn(Uint8Array.from(batch.bytes), received, batch.envelopeIds);
+  const copy = batchIn(Uint8Array.from(batch.bytes), received);
   t.strictSame(Buffer.from(copy.envelopes).toString(), 'abcdefgh');
   t.strictSame(copy.lengths, batch.lengths);
 });

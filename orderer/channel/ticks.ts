@@ -1,0 +1,67 @@
+/** Tells the stages of a channel that time has passed. They count their timeouts in ticks. */
+import { isSuspension } from '../consensus/config.ts';
+import type { ChannelDependencies, NodeOptions } from './dependencies.ts';
+import type { Stages } from './stages.ts';
+
+/** True while a stage has work that depends on ticks. */
+export function needsTicks(stages: Stages): boolean {
+  const { consensus, pool, payload, blocks, catchUp, epochHandover, carriers, admission } = stages;
+  return (
+    !consensus.isIdle ||
+    pool.openBatch.count > 0 ||
+    [payload, blocks, catchUp, epochHandover, carriers, admission].some(({ isBusy }) => isBusy)
+  );
+}
+
+export function tickStages(
+  stages: Stages,
+  options: NodeOptions,
+  dependencies: ChannelDependencies,
+  missedTicks: number,
+): void {
+  const { consensus, blocks } = stages;
+  const { epoch, transport, clock, counter } = dependencies;
+  const connected = epoch.config.consenters.map(
+    (_, peer) => peer === consensus.self || transport.isConnected(peer),
+  );
+  const { diskTicks, roundTicks } = measureDelays(stages, options, dependencies, missedTicks);
+  const clockMs = clock();
+  stages.replica.input({
+    kind: 'tick',
+    clock: clockMs,
+    missedTicks,
+    connected,
+    diskTicks,
+    roundTicks,
+    lacksCounter: counter?.problem !== undefined,
+  });
+  stages.payload.tick();
+  stages.catchUp.tick();
+  if (stages.deliver.hasReaders) blocks.certification.demand.onReader();
+  blocks.certification.tick(clockMs);
+  stages.peers.equivocationDetector.tick();
+  stages.pool.openBatch.ageTicks++;
+  stages.admission.tick();
+  stages.carriers.tick();
+  stages.advanceStatistics();
+}
+
+/** How slow this replica's disk or counter, and the other replicas are. That lengthens the view timeout. */
+function measureDelays(
+  { replica, consensus }: Stages,
+  options: NodeOptions,
+  { journal }: ChannelDependencies,
+  missedTicks: number,
+): { diskTicks: number; roundTicks: number } {
+  const { tickMs, viewTimeoutTicks } = options;
+  if (isSuspension(options, missedTicks)) {
+    // A suspension of this process would otherwise lengthen the timeout for minutes.
+    journal.discountPause(missedTicks * tickMs);
+    replica.roundTimer.reset();
+  }
+  replica.roundTimer.tick(1 + missedTicks, 4 * consensus.waitingTicks >= viewTimeoutTicks);
+  // A counter that has hung once is not that slow.
+  const counterTicks = Math.min(replica.takeCounterTicks(), viewTimeoutTicks);
+  const diskTicks = Math.max(Math.floor(journal.waitMs / tickMs), counterTicks);
+  return { diskTicks, roundTicks: replica.roundTimer.roundTicks };
+}
