@@ -142,7 +142,6 @@ function createConnections(
     findStandbyCause,
     transport: transportOpener({
       settings: () => setup().settings.transport,
-      durability: setup().settings.durability,
       channel: name,
       isFirstChannel: false,
       sharedPorts,

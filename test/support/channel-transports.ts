@@ -52,7 +52,6 @@ export class ChannelTransports {
     const lines: LogEntry[] = [];
     const transport = transportOpener({
       settings: () => ({ ...defaultHostSettings.transport, ...changes }),
-      durability: 'sync',
       channel,
       isFirstChannel: channel === 'first',
       sharedPorts: ports.connectChannel(),

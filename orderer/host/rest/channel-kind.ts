@@ -68,7 +68,6 @@ export async function openRestChannel(
     signer: (own) => findSigner(atStart.key, own),
     transport: transportOpener({
       settings: () => current().transport,
-      durability: atStart.durability,
       channel: name,
       isFirstChannel,
       sharedPorts,
