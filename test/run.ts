@@ -5,9 +5,6 @@
  * `--except cluster/` leaves out the files with that word in their path. The files in `built/` download
  * packages and take minutes, so they run only if an argument begins with `built/`.
  *
- * With `--seconds 600`, no long cluster test starts after that time. Each that is left is named, and counts as
- * skipped. `--seed` chooses the one to begin with, so that all have their turn.
- *
  * Test files are run by `node`, which takes half the time of the `tap` command.
  */
 import { spawn } from 'node:child_process';
@@ -139,13 +136,8 @@ const { positionals: filters, values: flags } = parseArgs({
   options: {
     all: { type: 'boolean' },
     except: { type: 'string', multiple: true, default: [] },
-    seconds: { type: 'string', default: 'Infinity' },
-    seed: { type: 'string', default: '0' },
   },
 });
-const [secondsMax, seed] = [Number(flags.seconds), Number(flags.seed)];
-if (Number.isNaN(secondsMax) || !Number.isSafeInteger(seed))
-  throw new Error('--seconds takes a number, and --seed an integer');
 const skipsLongTests = !flags.all && filters.length === 0;
 const isPortable = process.env['VERBATIM_PORTABLE'] === '1';
 /** True in the virtual machine with an RDMA device: only the tests in `vm/` are run. */
@@ -248,19 +240,6 @@ async function runAll(files: readonly string[], jobs: number): Promise<Map<strin
   return outcomes;
 }
 
-/** Runs the files one by one, from the one that the seed chooses, while there is time. */
-async function runInTime(files: readonly string[]): Promise<Map<string, Totals>> {
-  const outcomes = new Map<string, Totals>();
-  const first = seed % files.length;
-  for (const file of [...files.slice(first), ...files.slice(0, first)]) {
-    const isLate = process.uptime() > secondsMax;
-    if (isLate)
-      console.log(`skipped ${file.replace(/\.test\.js$/, '')}: the time of this run is over`);
-    outcomes.set(file, isLate ? { passed: 0, failed: 0, skipped: 1 } : await runFile(file));
-  }
-  return outcomes;
-}
-
 function finish(status: number): never {
   for (const pid of running) killProcessGroup(pid);
   rmSync(tempFolder, { recursive: true, force: true });
@@ -275,11 +254,7 @@ const runsAlone = (file: string): boolean => /^(cluster\/|vm\/real-nics)/.test(f
 const otherTests = files.filter((file) => !runsAlone(file));
 const outcomes = new Map([
   ...(await runAll(otherTests, Math.min(jobsMax, Math.ceil(jobsPerCore * availableParallelism())))),
-  ...(await runAll(
-    files.filter((file) => runsAlone(file) && !longTests.includes(file)),
-    1,
-  )),
-  ...(await runInTime(files.filter((file) => runsAlone(file) && longTests.includes(file)))),
+  ...(await runAll(files.filter(runsAlone), 1)),
 ]);
 
 const sumOf = (kind: keyof Totals): number =>
