@@ -181,6 +181,18 @@ export class InvariantChecker {
     this.#restartBlocks.add(readBlock(Buffer.from(bytes)).headerHash);
   }
 
+  /** The administrator asks the orderers to certify this block, for which an orderer has voted, before a restart. */
+  onVotedBlockKept(bytes: Uint8Array): void {
+    this.#endSequencesUpTo(readBlock(Buffer.from(bytes)).sequence);
+  }
+
+  /** A restart ends these sequences now, whether they were decided or not. */
+  #endSequencesUpTo(sequence: number): void {
+    const times = Array.from({ length: sequence + 1 }, (_, each) => this.#allDecidableBy(each));
+    this.#allDecidableAt.length = 0;
+    for (const time of times) this.#allDecidableAt.push(Math.min(time, this.#time));
+  }
+
   /** A correct orderer that has decided every block that was answered, signed or stored; −1 if there is none. */
   get furthestOrderer(): number {
     return this.#furthest.ordererId;
@@ -359,12 +371,7 @@ export class InvariantChecker {
       // consenters.
       const config = this.#configs.get(hash(...envelopes)) ?? epoch;
       this.#addEpoch({ ...config, configHash, block: number, sequence });
-      // A restart ends the sequences of its epoch here, whether they were decided or not.
-      if (this.#restartBlocks.has(configHash)) {
-        const times = Array.from({ length: sequence + 1 }, (_, each) => this.#allDecidableBy(each));
-        this.#allDecidableAt.length = 0;
-        for (const time of times) this.#allDecidableAt.push(Math.min(time, this.#time));
-      }
+      if (this.#restartBlocks.has(configHash)) this.#endSequencesUpTo(sequence);
     }
     for (const signed of this.#pendingSignatures.get(number) ?? [])
       this.#checkSignedHeader(signed, block);

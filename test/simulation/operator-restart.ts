@@ -55,6 +55,7 @@ export class SimulatedAdministrator {
         continue;
       }
       if (plan.next !== 'keep') return plan;
+      this.#cluster.checker.onVotedBlockKept(plan.kept.at(-1)!);
       const { certified, refusals } = await this.during(certifyBlocks(stopped, plan.kept));
       if (certified < plan.kept.length) throw new Error(`not certified: ${refusals.join(' ')}`);
       this.#cluster.countEvent('voted blocks kept');
