@@ -54,7 +54,7 @@ export class Admission {
     const getChain = (): ChainLookup => this.#dependencies.chain;
     this.#chainView = {
       height: () => getChain().height(),
-      namesDecisions: () => getChain().namesDecisions(),
+      mayReportDecided: () => getChain().mayReportDecided(),
       get recentEnvelopeIds() {
         return getChain().recentEnvelopeIds;
       },
@@ -81,9 +81,9 @@ export class Admission {
     this.tick();
   }
 
-  /** See `ChainView.namesDecisions`. */
-  get namesDecisions(): boolean {
-    return this.#chainView.namesDecisions();
+  /** See `ChainView.mayReportDecided`. */
+  get mayReportDecided(): boolean {
+    return this.#chainView.mayReportDecided();
   }
 
   /** True while there is work that depends on ticks. */

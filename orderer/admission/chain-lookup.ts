@@ -14,7 +14,7 @@ export interface ChainView {
    * False while this orderer does not vote. An operator's restart takes its journal for final then, and would give
    * a place away that it learns of later (`restart/restart-plan.ts`). So it names only certified places.
    */
-  namesDecisions(): boolean;
+  mayReportDecided(): boolean;
   /** Envelope IDs in the duplicate window → (block, index). */
   readonly recentEnvelopeIds: EnvelopeIdTable;
 }

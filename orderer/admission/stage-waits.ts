@@ -5,10 +5,10 @@ import type { ChainView } from './chain-lookup.ts';
 import type { PendingBatch } from './pending-batch.ts';
 
 export class StageWaits {
-  readonly #chain: Pick<ChainView, 'namesDecisions'>;
+  readonly #chain: Pick<ChainView, 'mayReportDecided'>;
   readonly #timers = new Set<NodeJS.Timeout>();
 
-  constructor(chain: Pick<ChainView, 'namesDecisions'>) {
+  constructor(chain: Pick<ChainView, 'mayReportDecided'>) {
     this.#chain = chain;
   }
 
@@ -45,7 +45,7 @@ export class StageWaits {
     };
     const onReached = (): void => {
       if (--remaining > 0) return;
-      if (stage === 'decided' && !this.#chain.namesDecisions()) {
+      if (stage === 'decided' && !this.#chain.mayReportDecided()) {
         stage = 'certified';
         waitForStage();
       } else end();

@@ -225,7 +225,7 @@ export class SubmissionResult {
       place ??= findPlace(this.#chain.recentEnvelopeIds, this.envelopeId(row));
     const status =
       place !== undefined && place.block < this.#chain.height() ? 'certified' : 'decided';
-    if (place === undefined || (status === 'decided' && !this.#chain.namesDecisions()))
+    if (place === undefined || (status === 'decided' && !this.#chain.mayReportDecided()))
       return { kind: 'admitted', id, duplicate, status: 'admitted', place: undefined };
     return status === 'certified' && pending?.block?.number === place.block
       ? { kind: 'admitted', id, duplicate, status, place, block: pending.block }

@@ -240,7 +240,7 @@ export class ChannelApi implements MirroredPort {
     if (place.block < certifiedHeight) return { status: 'certified', place };
     // Before the start, this orderer may have answered that the block is certified.
     if (epochs.backlog.isStarting) return undefined;
-    return admission.namesDecisions
+    return admission.mayReportDecided
       ? { status: 'decided', place }
       : { status: 'admitted', place: undefined };
   }

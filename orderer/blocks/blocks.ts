@@ -215,7 +215,7 @@ export class BlocksStage {
   advance(): void {
     if (this.hasDecisions && !this.#hasConflict) this.#assemble();
     const awaitsCertificates = this.#awaitsCertificates();
-    if (awaitsCertificates) this.certification.demand.onReader();
+    if (awaitsCertificates) this.certification.demand.demandAllBlocks();
     if (!this.#hasConflict) this.certification.advance();
     if (awaitsCertificates && !this.#awaitsCertificates()) this.#dependencies.port.scheduleTurn();
   }

@@ -149,7 +149,7 @@ export class Certification {
   /** Certifies the blocks for which clients wait, whether or not earlier ones are certified. */
   #certifyAwaited(): void {
     for (let next = this.#awaited[0]; next !== undefined; next = this.#awaited[0]) {
-      if (!this.#certifier.isCertified(next.height - 1)) return;
+      if (!this.#certifier.tryCertify(next.height - 1)) return;
       this.#awaited.shift();
       this.#answeredHeight = next.height;
       this.#dependencies.port.onCertified(next);

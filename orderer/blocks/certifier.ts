@@ -190,8 +190,8 @@ export class Certifier {
     this.#unverified[number - this.#nextNumber] = unverified;
   }
 
-  /** True if a quorum has signed this block. Verifies as many signatures as that needs. */
-  isCertified(number: number): boolean {
+  /** Verifies the signatures of this block that have arrived, as far as it needs them. True if a quorum has signed it. */
+  tryCertify(number: number): boolean {
     const index = number - this.#nextNumber;
     if (index < 0) return true;
     const uncertified = this.#uncertified[index];
@@ -287,7 +287,7 @@ export class Certifier {
     const uncertified = this.#uncertified[0];
     if (uncertified === undefined) return undefined;
     if (!this.#isComplete(uncertified)) this.#verifyBlocks(0, blocksPerVerificationMax);
-    if (!this.isCertified(this.#nextNumber)) return undefined;
+    if (!this.tryCertify(this.#nextNumber)) return undefined;
     this.#uncertified.shift();
     this.#unverified.shift();
     this.#nextNumber++;

@@ -47,14 +47,14 @@ export class SignatureDemand {
     return this.#demands[this.#self] === 'all-blocks';
   }
 
-  /** A client waits for the certificate of an own batch. */
-  onClient(): void {
+  /** Call it when a client waits for the certificate of an own batch. */
+  demandOwnBlocks(): void {
     this.#ownBlocksTicks = demandTicks.client;
     this.#updateOwn();
   }
 
-  /** A reader waits for the next block. */
-  onReader(): void {
+  /** Call it when a reader, or the assembly of a block, waits for the next certificate. */
+  demandAllBlocks(): void {
     this.#allBlocksTicks = demandTicks.reader;
     this.#updateOwn();
   }

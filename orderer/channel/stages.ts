@@ -136,8 +136,8 @@ export class Stages {
     this.replica = this.#makeReplica(restored);
     this.blocks = this.#makeBlocks(restored.channelState, recovered.states, previous?.blocks);
     this.deliver = previous?.deliver ?? new DeliverService(store);
-    this.deliver.onReader = () => this.blocks.certification.demand.onReader();
-    if (this.deliver.hasReaders) this.blocks.certification.demand.onReader();
+    this.deliver.onReader = () => this.blocks.certification.demand.demandAllBlocks();
+    if (this.deliver.hasReaders) this.blocks.certification.demand.demandAllBlocks();
     this.carriers = new CarrierWatch({
       ...dependencies,
       consensus: this.consensus,
@@ -178,7 +178,7 @@ export class Stages {
         mayHave: (...search) => store.mayHave(...search),
         transaction: (envelopeId) => store.transaction(envelopeId),
         height: () => this.blocks.certification.certifiedHeight,
-        namesDecisions: () => !this.consensus.recovering,
+        mayReportDecided: () => !this.consensus.recovering,
         storedHeight: () => store.height,
         envelopes: (block, timeoutMs) => this.deliver.envelopes(block, timeoutMs),
       },
@@ -197,7 +197,7 @@ export class Stages {
         return encodeBatch(bulk, epoch.id, { ...own, number, configSequence }, unsealed);
       },
       publish: (batch, isCertificateAwaited) => {
-        if (isCertificateAwaited) this.blocks.certification.demand.onClient();
+        if (isCertificateAwaited) this.blocks.certification.demand.demandOwnBlocks();
         metrics.count('batches');
         this.#batchTimer.onSealed(batch.reference);
         this.payload.publish(batch);

@@ -37,7 +37,7 @@ export function tickStages(
   });
   stages.payload.tick();
   stages.catchUp.tick();
-  if (stages.deliver.hasReaders) blocks.certification.demand.onReader();
+  if (stages.deliver.hasReaders) blocks.certification.demand.demandAllBlocks();
   blocks.certification.tick(clockMs);
   stages.peers.equivocationDetector.tick();
   stages.pool.openBatch.ageTicks++;

@@ -79,7 +79,7 @@ t.test(
 
 t.test('admission: a wait that goes on to the certificate keeps its timeout', async (t) => {
   const { admission, dependencies, pool, seal } = createAdmission();
-  dependencies.chain.namesDecisions = () => false;
+  dependencies.chain.mayReportDecided = () => false;
   const timers = t.capture(globalThis, 'setTimeout', setTimeout);
   const waiting = admission.submit(list, { wait: 'decided', timeoutMs: 60_000 });
   const pending = pool.openBatch;

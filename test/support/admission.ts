@@ -88,7 +88,7 @@ export function createAdmission(
         return maybe.filter((bit) => bit === 1).length;
       },
       transaction: async (envelopeId) => findPlace(envelopeId),
-      namesDecisions: () => true,
+      mayReportDecided: () => true,
       storedHeight: () => 1,
       height: () => chain.length + 1,
       envelopes: async (block) => chain.slice(block - 1, block),
