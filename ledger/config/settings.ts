@@ -85,6 +85,7 @@ export const defaultSettings: ChannelSettings = {
   verify: 'weak-quorum',
   writers: 'listed',
   pruning: 'forbidden',
+  // As in a config that lacks the field. New networks switch it on (`cli/network/fast-path.ts`).
   fastPath: false,
   faultModel: 'byzantine',
   strictBlocks: false,

@@ -6,7 +6,8 @@
  * All this happens in one call, unless a list must wait for a worker thread or the next epoch.
  *
  * One instance serves all epochs of a channel, so that a waiting client gets its response even if
- * the config changes meanwhile. Next step: `own-batches.ts` seals the open batch.
+ * the config changes meanwhile. Next steps: `own-batches.ts` seals the open batch, and `answers.ts` lets the
+ * client wait.
  */
 
 import type { RejectionCode } from '../../api/json-types.ts';
@@ -14,32 +15,27 @@ import type { SubmitOptions } from '../../api/port.ts';
 import { countExactItems, countItems } from '../../ledger/envelope.ts';
 import { validationCodes } from '../../ledger/envelope-rule.ts';
 import { admitConfig, admitRows, admitRun, hasValidRow, scanList } from './admit-rows.ts';
+import { Answers } from './answers.ts';
 import { type ChainLookup, type ChainView, findConflicts, findPlaces } from './chain-lookup.ts';
 import type { AdmissionDependencies } from './dependencies.ts';
-import type { PendingBatch } from './pending-batch.ts';
 import { Resubmitter } from './resubmission.ts';
-import { StageWaits } from './stage-waits.ts';
 import { type Submission, SubmissionQueue } from './submission-queue.ts';
 import { SubmissionResult } from './submission-result.ts';
 
 /** Submissions that may wait for their result at a time. */
 const waitersMax = 10_000;
 
-/** These say nothing against an envelope. If it was sent to the others before, one of them may still carry it. */
-export const codesOfThisOrderer: ReadonlySet<RejectionCode> = new Set([
-  'shutting-down',
-  'recovering',
-  'not-a-consenter',
-]);
+/** For each envelope of a list, 1 if its signature is valid. Undefined if anyone may write. */
+type Verdicts = Uint8Array | undefined;
 
-/** Verdicts on the signatures of a list. They hold only in the epoch in which they were made. */
-type Verified = { readonly verdicts: Uint8Array; readonly epoch: AdmissionDependencies };
+/** Verdicts that came from another thread. They hold only in the epoch that has these dependencies. */
+type LateVerdicts = { readonly verdicts: Uint8Array; readonly dependencies: AdmissionDependencies };
 
 export class Admission {
   #dependencies: AdmissionDependencies;
   /** The way of all lists that clients submit. */
   readonly queue = new SubmissionQueue((submissions) => this.admit(submissions));
-  readonly #waits: StageWaits;
+  readonly #answers: Answers;
   readonly #incoming = { envelopes: 0, bytes: 0 };
   /** Set between two epochs. */
   #pause: { readonly over: Promise<undefined>; readonly end: () => void } | undefined;
@@ -59,7 +55,7 @@ export class Admission {
         return getChain().recentEnvelopeIds;
       },
     };
-    this.#waits = new StageWaits(this.#chainView);
+    this.#answers = new Answers(this.#chainView, () => this.#dependencies);
   }
 
   /** Ends the epoch: submissions wait until `resume`. */
@@ -101,7 +97,7 @@ export class Admission {
   }
 
   get waiters(): number {
-    return this.#waits.count;
+    return this.#answers.waitingCount;
   }
 
   /**
@@ -117,78 +113,57 @@ export class Admission {
   /** Admits the lists in one pass, and settles each submission when its result is known. */
   admit(submissions: readonly Submission[]): void {
     try {
-      const joined =
-        submissions.length === 1
-          ? (submissions[0] as Submission).list
-          : Buffer.concat(submissions.map(({ list }) => list));
-      this.#admitJoined(joined, submissions, undefined);
+      const lists = submissions.map(({ list }) => list);
+      this.#check(lists.length === 1 ? lists[0]! : Buffer.concat(lists), submissions);
     } catch (error) {
       for (const { reject } of submissions) reject(error);
     }
   }
 
-  /** `verified`: the verdicts of a worker thread, for which an earlier call has waited. */
-  #admitJoined(
-    list: Uint8Array,
-    submissions: readonly Submission[],
-    verified: Verified | undefined,
-  ): void {
+  /**
+   * Scans the joined list and verifies its signatures. If it has to wait, for the next epoch or for another thread,
+   * it is called again afterwards and begins anew, because the config and the scanned rows may have changed.
+   */
+  #check(list: Uint8Array, submissions: readonly Submission[], late?: LateVerdicts): void {
     if (this.#pause !== undefined) {
-      void this.#admitAfter(this.#pause.over, list, submissions);
+      void this.#checkAfter(this.#pause.over, list, submissions);
       return;
     }
-    const dependencies = this.#dependencies;
-    const { rows, signatureVerifiers } = dependencies;
-    const count = scanList(dependencies, list);
+    const count = scanList(this.#dependencies, list);
     if (count < 0) {
       for (const { resolve } of submissions) resolve(undefined);
       return;
     }
-    const waits = submissions.map(({ options }) => options.wait);
-    const waiters = waits.filter((wait) => wait !== 'admitted').length;
-    let rejection = dependencies.closedReason() ?? this.#checkWaiters(waiters);
-    let verdicts = verified?.epoch === dependencies ? verified.verdicts : undefined;
-    if (signatureVerifiers !== undefined && rejection === undefined && verdicts === undefined) {
-      const answer = hasValidRow(rows, count)
-        ? signatureVerifiers.verify('clients', list)
-        : new Uint8Array(count);
-      if (answer instanceof Promise) {
-        void this.#admitAfter(answer, list, submissions);
-        return;
-      }
-      if (answer === undefined) rejection = 'pool-full';
-      verdicts = answer;
-    }
-    const envelopeIds = rows.envelopeId.slice(0, 32 * count);
-    const result = new SubmissionResult(
-      envelopeIds,
-      count,
-      waits.includes('certified'),
-      this.#chainView,
-    );
-    if (rejection === undefined) {
-      admitRows(dependencies, list, count, verdicts, result);
-      dependencies.onAdmitted();
-    } else for (let row = 0; row < count; row++) result.reject(row, rejection);
-    let from = 0;
-    for (const submission of submissions) {
-      const to = from + submission.count;
-      this.#settle(submission, submissions.length === 1 ? result : result.slice(from, to));
-      from = to;
-    }
+    const outcome = this.#findObstacle(submissions) ?? this.#verifySignatures(list, count, late);
+    if (outcome instanceof Promise) void this.#checkAfter(outcome, list, submissions);
+    else this.#addToPool(list, count, submissions, outcome);
   }
 
-  #checkWaiters(count: number): RejectionCode | undefined {
-    return count > 0 && this.#waits.count + count > waitersMax ? 'too-many-waiters' : undefined;
+  /** Why all envelopes of these submissions are rejected now, if they are. */
+  #findObstacle(submissions: readonly Submission[]): RejectionCode | undefined {
+    const waiters = submissions.filter(({ options }) => options.wait !== 'admitted').length;
+    const hasRoom = waiters === 0 || this.waiters + waiters <= waitersMax;
+    return this.#dependencies.closedReason() ?? (hasRoom ? undefined : 'too-many-waiters');
   }
 
-  /** Admits the list when a pause is over, or its signatures are verified. */
-  async #admitAfter(
-    event: Promise<Uint8Array | undefined>,
+  #verifySignatures(
+    list: Uint8Array,
+    count: number,
+    late: LateVerdicts | undefined,
+  ): Verdicts | Promise<Verdicts> | 'pool-full' {
+    const { rows, signatureVerifiers } = this.#dependencies;
+    if (late?.dependencies === this.#dependencies) return late.verdicts;
+    if (signatureVerifiers === undefined) return undefined;
+    if (!hasValidRow(rows, count)) return new Uint8Array(count);
+    return signatureVerifiers.verify('clients', list) ?? 'pool-full';
+  }
+
+  async #checkAfter(
+    event: Promise<Verdicts>,
     list: Uint8Array,
     submissions: readonly Submission[],
   ): Promise<void> {
-    const epoch = this.#dependencies;
+    const dependencies = this.#dependencies;
     const count = countItems(list);
     this.#incoming.envelopes += count;
     this.#incoming.bytes += list.length;
@@ -196,35 +171,46 @@ export class Admission {
       const verdicts = await event;
       this.#incoming.envelopes -= count;
       this.#incoming.bytes -= list.length;
-      this.#admitJoined(list, submissions, verdicts && { verdicts, epoch });
+      this.#check(list, submissions, verdicts && { verdicts, dependencies });
     } catch (error) {
       for (const { reject } of submissions) reject(error);
     }
   }
 
-  /** Looks up possible duplicates in the chain, and waits for the requested stage. */
-  #settle(submission: Submission, result: SubmissionResult): void {
-    const { options, resolve, reject } = submission;
-    const unresolved = result.takeUnresolved();
-    if (unresolved !== undefined) {
-      this.#admitPossibleDuplicates(submission, unresolved, result)
-        .then(() => this.#settle(submission, result))
-        .catch(reject);
-      return;
+  /** Adds the valid envelopes to the open batch, or rejects all with a code. Each client gets its part of the result. */
+  #addToPool(
+    list: Uint8Array,
+    count: number,
+    submissions: readonly Submission[],
+    outcome: Verdicts | RejectionCode,
+  ): void {
+    const envelopeIds = this.#dependencies.rows.envelopeId.slice(0, 32 * count);
+    const isAwaited = submissions.some(({ options }) => options.wait === 'certified');
+    const result = new SubmissionResult(envelopeIds, count, isAwaited, this.#chainView);
+    if (typeof outcome === 'string') {
+      for (let row = 0; row < count; row++) result.reject(row, outcome);
+    } else {
+      admitRows(this.#dependencies, list, count, outcome, result);
+      // The clients begin to wait only after this turn. That misses nothing: a batch remembers its stage.
+      this.#dependencies.runTurn();
     }
-    if (result.rejectedCount > 0) this.#explainRejections(result);
-    if (options.wait === 'admitted') resolve(result);
-    else this.#waitFor(options, submission, result);
+    let from = 0;
+    for (const submission of submissions) {
+      const to = from + submission.count;
+      this.#answer(submission, submissions.length === 1 ? result : result.slice(from, to));
+      from = to;
+    }
   }
 
-  #waitFor(options: SubmitOptions, submission: Submission, result: SubmissionResult): void {
-    const { resolve, reject } = submission;
-    const batches = result.pendingBatches();
-    this.#waits.add(batches, options, (isComplete) => {
-      result.isComplete = isComplete;
-      if (batches.some(mayRejectLate)) this.#rejectLate(submission, result).then(resolve, reject);
-      else resolve(result);
-    });
+  /** Possible duplicates are looked up in the ledger first. */
+  #answer(submission: Submission, result: SubmissionResult): void {
+    const unresolved = result.takeUnresolved();
+    if (unresolved === undefined) this.#answers.answer(submission, result);
+    else {
+      this.#admitPossibleDuplicates(submission, unresolved, result)
+        .then(() => this.#answer(submission, result))
+        .catch(submission.reject);
+    }
   }
 
   /** Looks up the unresolved rows in the ledger, and admits those that are not in the chain. */
@@ -257,47 +243,6 @@ export class Admission {
         admitRun(this.#dependencies, list, row, row + 1, result, searchedHeight);
       else admitConfig(this.#dependencies, list, row, result, true);
     }
-    this.#dependencies.onAdmitted();
-  }
-
-  /**
-   * Finds out what became of envelopes whose batches have not simply taken effect. One is rejected only if
-   * it is certain that it was not ordered. If that is unknown, it stays `admitted`.
-   */
-  async #rejectLate(
-    { list, options }: Submission,
-    result: SubmissionResult,
-  ): Promise<SubmissionResult> {
-    // The chain is read only after the turn of the channel in which the wait has ended.
-    await Promise.resolve();
-    const [earlyRejections, hasTimedOut] = [result.rejectedCount, !result.isComplete];
-    // An envelope ID that the chain had before may belong to an envelope with other content. Its block
-    // may have left the duplicate window.
-    const { chain } = this.#dependencies;
-    const lateCodes = result.doubtfulRows();
-    const { places, newRows } = await findPlaces(chain, [...lateCodes.keys()], result);
-    for (const [row, place] of places) result.markPlaced(row, place);
-    for (const row of newRows) {
-      const code = lateCodes.get(row);
-      if (code === undefined || codesOfThisOrderer.has(code)) result.markUnconfirmed(row);
-      else result.reject(row, code);
-    }
-    const timeoutMs = hasTimedOut ? 0 : options.timeoutMs;
-    for (const { row, place, code } of await findConflicts(chain, list, places, timeoutMs)) {
-      if (code === 'catching-up') result.markUnconfirmed(row);
-      else result.reject(row, code, place);
-    }
-    if (result.rejectedCount > earlyRejections) this.#explainRejections(result);
-    return result;
-  }
-
-  /** The log has one line for each code. */
-  #explainRejections(result: SubmissionResult): void {
-    const { trace } = this.#dependencies;
-    if (trace === undefined) return;
-    for (const [reason, envelopes] of result.rejectionCounts())
-      trace('envelopes rejected', { reason, envelopes, submitted: result.count });
+    this.#dependencies.runTurn();
   }
 }
-
-const mayRejectLate = (batch: PendingBatch): boolean => batch.hasRejections || batch.hasDuplicates;

@@ -3,7 +3,7 @@
  * the valid rows to the open batch. Consecutive valid rows, a *run*, are added by one copy.
  */
 import type { RejectionCode } from '../../api/json-types.ts';
-import { type Columns } from '../../ledger/bulk/bulk.ts';
+import type { Columns } from '../../ledger/bulk/bulk.ts';
 import { computeEnvelopeId, isConfigEnvelope } from '../../ledger/envelope.ts';
 import { type ValidationCode, validationCodes } from '../../ledger/envelope-rule.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
@@ -68,29 +68,33 @@ export function admitRows(
   const isRecent = new Uint8Array(count);
   chain.mayHave(rows.envelopeId, count, mayBeInLedger);
   chain.recentEnvelopeIds.has(rows.envelopeId, 0, count, isRecent);
-  // Rows from `from` on are valid and new, and wait for the end of their run.
-  let [from, configCount] = [0, 0];
+  // The rows from `runStart` on are valid and new. They are added together, before the next row that is not.
+  let runStart = 0;
+  let configCount = 0;
   for (let row = 0; row < count; row++) {
     const code = rows.code[row] as ValidationCode;
-    const mayBeDuplicate = mayBeInLedger[row] === 1 || isRecent[row] === 1;
-    const isConfigCandidate = code === validationCodes.wrongType;
-    const hasBadSignature = verdicts !== undefined && verdicts[row] !== 1 && !isConfigCandidate;
-    if (code === validationCodes.valid && !mayBeDuplicate && !hasBadSignature) continue;
-    admitRun(dependencies, list, from, row, result);
-    from = row + 1;
-    if (isConfigCandidate && !mayBeDuplicate) {
-      if (admitConfig(dependencies, list, row, result, configCount < configsPerListMax))
-        configCount++;
-      continue;
-    }
-    const isInvalid = code !== validationCodes.valid && !isConfigCandidate;
-    const signatureDefect = hasBadSignature ? 'bad-signature' : undefined;
-    const defect = isInvalid ? rejectionCodes[code] : signatureDefect;
+    const defect = findDefect(code, verdicts === undefined || verdicts[row] === 1);
     const hasId = code === validationCodes.valid || mayBeInChain(code);
-    if (defect === undefined || (mayBeDuplicate && hasId)) result.markUnresolved(row, defect);
-    else result.reject(row, defect);
+    const mayBeDuplicate = hasId && (mayBeInLedger[row] === 1 || isRecent[row] === 1);
+    const isValidAndNew = code === validationCodes.valid && defect === undefined && !mayBeDuplicate;
+    if (isValidAndNew) continue;
+
+    admitRun(dependencies, list, runStart, row, result);
+    runStart = row + 1;
+    // An envelope that is in the chain gets its place, even if the config in force would reject it.
+    if (mayBeDuplicate) result.markUnresolved(row, defect);
+    else if (defect !== undefined) result.reject(row, defect);
+    else if (admitConfig(dependencies, list, row, result, configCount < configsPerListMax))
+      configCount++;
   }
-  admitRun(dependencies, list, from, count, result);
+  admitRun(dependencies, list, runStart, count, result);
+}
+
+/** Undefined if the envelope is valid, or may be a config: the scanner reports those as `wrongType`. */
+function findDefect(code: ValidationCode, isSigned: boolean): RejectionCode | undefined {
+  if (code === validationCodes.wrongType) return undefined;
+  if (code !== validationCodes.valid) return rejectionCodes[code];
+  return isSigned ? undefined : 'bad-signature';
 }
 
 /** Admits a config envelope, alone in its batch. False if it is not a config. */
@@ -108,7 +112,8 @@ export function admitConfig(
   if (!isConfig) result.reject(row, 'wrong-type');
   else if (!canValidate) result.reject(row, 'pool-full');
   else if (rejection !== undefined) result.explainRejection(row, rejection.code, rejection.why);
-  else if (pool.openBatch.count > 0 && !openNextBatch(dependencies)) result.reject(row, 'pool-full');
+  else if (pool.openBatch.count > 0 && !openNextBatch(dependencies))
+    result.reject(row, 'pool-full');
   else {
     admitRun(dependencies, list, row, row + 1, result);
     // The pool may have had no room for it.
@@ -161,8 +166,8 @@ export function admitRun(
     } else if (count > 1) {
       // The run has a duplicate, or there is no room for all of it: halve it to find the row.
       const middle = at + Math.ceil(count / 2);
-      admitRun(dependencies, list, at, middle, result);
-      admitRun(dependencies, list, middle, at + count, result);
+      admitRun(dependencies, list, at, middle, result, searchedHeight);
+      admitRun(dependencies, list, middle, at + count, result, searchedHeight);
       at += count;
     } else {
       joinOrReject(dependencies, list, at++, result);

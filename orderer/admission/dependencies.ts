@@ -17,8 +17,8 @@ export type AdmissionDependencies = Pick<
   readonly sealIfDue: () => void;
   /** Why all envelopes are rejected now, if they are. */
   readonly closedReason: () => RejectionCode | undefined;
-  /** Called after envelopes were added to the open batch, which may be due. */
-  readonly onAdmitted: () => void;
+  /** Runs a turn of the channel, which seals the open batch if it is due. */
+  readonly runTurn: () => void;
   /** Undefined if the config in force permits this config envelope now. */
   readonly validateConfig: (envelope: Uint8Array) => ConfigRejection | undefined;
 };

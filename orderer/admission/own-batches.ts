@@ -74,7 +74,8 @@ export class OwnBatches {
     return {
       isBatchFull: openBatch.isFull || openBatch.count >= batchEnvelopesMax,
       isBatchOld: openBatch.ageTicks >= sealTicks,
-      expectsMore: isBatchHeld?.(openBatch) === true || this.#gathering.expectsMore(openBatch.count),
+      expectsMore:
+        isBatchHeld?.(openBatch) === true || this.#gathering.expectsMore(openBatch.count),
       isPoolFull: this.#pool.isFull(),
       undecidedCount,
       isPrimaryWaiting: this.#gathering.isPrimaryWaiting,
@@ -140,6 +141,7 @@ export class OwnBatches {
     }
   }
 
+  /** Ends all waits for this batch. `answers.ts` then finds out if it has `rejections` instead of a certificate. */
   #complete(pending: PendingBatch): void {
     pending.advanceTo('certified');
     this.#pool.release(pending);

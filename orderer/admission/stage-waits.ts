@@ -18,7 +18,7 @@ export class StageWaits {
 
   /**
    * Calls back once: with true when all batches have reached the stage, which is within a turn of
-   * the channel; with false after the timeout or an abort. While this orderer names no decided places, a wait
+   * the channel; with false after the timeout or an abort. While this orderer may not report `decided`, a wait
    * for `decided` goes on until `certified`, within the same timeout.
    */
   add(

@@ -54,7 +54,7 @@ export interface BlocksPort extends CertificationPort {
   getBatch(digest: Digest): Batch | undefined;
   /** The next decided sequence needs the payload of these batches. */
   onMissing(references: readonly Reference[]): void;
-  /** Returns true if a client of this orderer waits for the certificate of this sequence. */
+  /** Returns true if `onCertified` is wanted for this sequence, before earlier blocks have their certificates. */
   onAssembled(sequence: AssembledSequence): boolean;
   /**
    * The ledger has another certified block with this number. Nothing more is assembled, because the

@@ -94,7 +94,8 @@ export class Channel implements Receiver {
       this.#stages.noteSequenceInFlight();
       ownBatches.sealIfDue();
 
-      // Write: all records of this turn share one durable write. Its completion causes the next turn.
+      // Write: all votes of this turn share one durable write, whose completion causes a further turn. A batch
+      // starts no write. It becomes durable with the next vote.
       journalCompactor.trim();
       replica.requestWrite();
 

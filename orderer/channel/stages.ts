@@ -1,31 +1,36 @@
 /**
- * The stages of a channel during one epoch, connected by plain calls. The calls that one transaction
- * takes, from the client's list to the readers:
+ * Creates the stages of a channel for one epoch, and connects them. A stage never calls another one directly: it calls
+ * its *port*, and this file says where that call leads. This is the way of one transaction with `wait=certified`.
  *
- * The orderer that the client submits to:
- *   1. `SubmissionQueue.submit`           admission/submission-queue.ts  joins it with others
- *   2. `Admission.admit`                  admission/admission.ts         validates the envelopes
- *   3. `EnvelopePool.add`                 admission/envelope-pool.ts     adds them to the open batch
- *   4. `OwnBatches.sealIfDue`             admission/own-batches.ts       seals the batch when due
- *   5. `PayloadStage.publish`             payload/payload.ts             sends it to all, journals it
+ * At the orderer that the client submits to, its *origin*:
+ *   1. `handleSubmit`              api/rest/routes/submit.ts      makes a list of envelopes of the request
+ *   2. `ChannelApi`                api-adapter/api-adapter.ts     gets that list. If the channel runs in another thread,
+ *                                                                 `host/channels/channel-proxy.ts` carries it there
+ *   3. `SubmissionQueue.submit`    admission/submission-queue.ts  joins it with the lists of other clients
+ *   4. `Admission.admit`           admission/admission.ts         validates the envelopes, and adds them to the open batch
+ *   5. `OwnBatches.sealIfDue`      admission/own-batches.ts       seals the batch
+ *   6. `demandOwnBlocks`           blocks/signature-demand.ts     tells the others that a certificate is awaited here
+ *   7. `PayloadStage.publish`      payload/payload.ts             signs the batch, sends it to all, and journals it
  *
- * Every other orderer:
- *   6. `BatchReceiver.onPush`             payload/batch-receiver.ts      checks and journals it
+ * At every orderer:
+ *   8. `BatchReceiver.onPush`      payload/batch-receiver.ts      checks and journals the batch, unless it is its own
+ *   9. `BatchLife.begin`           payload/batch-life.ts          validates it, and reports it to the protocol as ready
  *
- * Every orderer:
- *   7. `BatchLife.begin`                  payload/batch-life.ts          validates it, reports it as ready
- *   8. `ReplicaRunner.input`              replica/replica-runner.ts      passes that to the protocol
- *   9. `step`                             consensus/pbft/step.ts         proposes, votes and decides
- *  10. `BlocksStage.addDecision`          blocks/blocks.ts               takes over the decision
- *  11. `Assembler.assembleNext`           blocks/assembler.ts            makes a block of it
- *  12. `OwnBatches.onDecided`             admission/own-batches.ts       answers `wait=decided`
+ * Agreement. `replica/replica-runner.ts` passes each message to `consensus/pbft/step.ts`, and executes the effects:
+ *  10. `propose`                   consensus/pbft/pre-prepare.ts  the primary sends a proposal that names the batch
+ *  11. `prepare`                   consensus/pbft/prepare.ts      each orderer journals its vote for the proposal
+ *  12. `DurableActions`            replica/durable-actions.ts     sends the vote when it is on disk, with the batch
+ *  13. `runPhases`                 consensus/pbft/advance.ts      decides if all vote alike, or else after a second round
  *
- * At once if a client or a reader waits for the block, and otherwise within a few ticks:
- *  13. `BlockSigner.signUrgent`           blocks/block-signer.ts         signs it, sends the signature
- *  14. `Certifier.isCertified`            blocks/certifier.ts            verifies a quorum of signatures
- *  15. `OwnBatches.onCertified`           admission/own-batches.ts       answers `wait=certified`
- *  16. `ChainStore.append`                ledger/store/chain-store.ts    stores the certified block
- *  17. `DeliverService.notifySubscribers` deliver/deliver.ts             notifies readers
+ * At every orderer, in the next turn (`channel.ts`):
+ *  14. `Assembler.assembleNext`    blocks/assembler.ts            makes a block of the decision
+ *  15. `BlockSigner.signUrgent`    blocks/block-signer.ts         signs it, and sends the signature to the origin
+ *
+ * At the origin, and a few ticks later at the others:
+ *  16. `Certifier.tryCertify`      blocks/certifier.ts            verifies a quorum of signatures: the certificate
+ *  17. `Outcomes.onCertified`      channel/outcomes.ts            ends the wait of the client
+ *  18. `Answers.answer`            admission/answers.ts           resolves the promise for which step 1 waits
+ *  19. `Certification.advance`     blocks/certification.ts        appends the block to the ledger, for its readers
  */
 
 import type { NewBlock } from '../../ledger/store/store.ts';
@@ -36,11 +41,10 @@ import type { AdmissionDependencies } from '../admission/dependencies.ts';
 import { EnvelopePool } from '../admission/envelope-pool.ts';
 import { Gathering } from '../admission/gathering.ts';
 import { OwnBatches } from '../admission/own-batches.ts';
-import { type AssembledSequence, BlocksStage } from '../blocks/blocks.ts';
+import { BlocksStage } from '../blocks/blocks.ts';
 import type { ChannelState } from '../blocks/channel-state.ts';
 import type { CatchUp } from '../catch-up/catch-up.ts';
 import type { ConsensusStatus } from '../consensus/status.ts';
-import type { Assembly } from '../consensus/types.ts';
 import { DeliverService } from '../deliver/deliver.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
 import { codecContext } from '../epoch/epoch.ts';
@@ -57,6 +61,7 @@ import { ReplicaRunner } from '../replica/replica-runner.ts';
 import { createCatchUp } from './catch-up-wiring.ts';
 import { ChainConflict } from './chain-conflict.ts';
 import type { ChannelDependencies, NodeOptions, TurnPort } from './dependencies.ts';
+import { Outcomes } from './outcomes.ts';
 import { Peers } from './peers.ts';
 import { ProposedConfigs } from './proposed-configs.ts';
 import { type RestoredReplica, restoreReplica } from './restore-replica.ts';
@@ -83,7 +88,6 @@ export class Stages {
   readonly #port: TurnPort;
   readonly #proposedConfigs: ProposedConfigs;
   readonly #batchTimer: BatchTimer;
-  readonly #heightAtStart: number;
 
   /** `previous`: the stages of the previous epoch. Their clients and readers stay connected. */
   constructor(
@@ -103,7 +107,6 @@ export class Stages {
     this.#dependencies = { ...dependencies, trace, onFatal: port.onFatal };
     this.#port = port;
     this.#batchTimer = new BatchTimer(options.self, dependencies.metrics);
-    this.#heightAtStart = store.height;
     this.consensus = epoch.protocol.status(restored.state);
     this.peers = new Peers(this.consensus, dependencies);
     this.#proposedConfigs = new ProposedConfigs(
@@ -166,7 +169,7 @@ export class Stages {
         if (this.conflict.number !== undefined) return 'recovering';
         return this.pool.isFull() ? 'pool-full' : undefined;
       },
-      onAdmitted: () => {
+      runTurn: () => {
         if (this.pool.openBatch.count > 0) this.#batchTimer.onAdmitted();
         this.#port.turn();
       },
@@ -299,6 +302,7 @@ export class Stages {
   ): BlocksStage {
     const { crypto, epoch, journal } = this.#dependencies;
     const { settings, consenters, faultModel } = epoch.config;
+    const outcomes = new Outcomes(this, this.#batchTimer, this.#dependencies);
     return new BlocksStage(
       { ...this.#options, ...faultModel, ...settings },
       {
@@ -312,10 +316,11 @@ export class Stages {
         port: {
           getBatch: (digest) => this.payload.get(digest),
           onMissing: (references) => this.payload.fetch(references, this.peers.others, true),
-          onAssembled: (sequence) => this.#onAssembled(sequence),
-          onCertified: (sequence) => this.#onCertified(sequence),
-          onAppended: (sequence) => this.#onAppended(sequence),
-          // The core may then sign a checkpoint, whose state must be in the journal.
+          onAssembled: (sequence) => outcomes.onAssembled(sequence),
+          onCertified: (sequence) => outcomes.onCertified(sequence),
+          onAppended: (sequence) => outcomes.onAppended(sequence),
+          // For the core, a sequence is certified once its block is durable. It may then sign a checkpoint,
+          // whose state must be in the journal, too.
           onDurable: (sequence) =>
             journal.whenDurable(() => {
               this.replica.input({ kind: 'certified', sequence });
@@ -343,51 +348,6 @@ export class Stages {
     this.deliver.notifySubscribers();
   }
 
-  // Results of a decided sequence
-
-  #onAssembled(assembled: AssembledSequence): boolean {
-    const { sequence, height, tip, state, effective, rejection, isEpochEnd } = assembled;
-    if (rejection !== undefined) this.ownBatches.onRejected(assembled.obsolete, rejection);
-    const obsolete = this.payload.life.onOrdered(assembled);
-    // Own batches are found by their numbers. So an obsolete one must be gone before another with its number counts.
-    for (const withoutEffect of [assembled.stale, obsolete])
-      if (withoutEffect.length > 0)
-        this.admission.resubmitter.add(this.ownBatches.takeBack(withoutEffect));
-    if (state !== '') this.journalCompactor.appendState(sequence);
-    const isAwaited = this.ownBatches.onDecided(
-      effective,
-      assembled.hasDuplicates,
-      assembled.block,
-    );
-    if (this.carriers.isBusy)
-      for (const { digest } of effective.filter((each) => !assembled.stale.includes(each)))
-        this.carriers.onDecided(this.payload.get(digest)!);
-    // A batch that is stored here and was proposed without effect is in both lists.
-    const dropped = assembled.obsolete.concat(obsolete);
-    if (dropped.length > 0) this.#batchTimer.onDropped(dropped);
-    if (isEpochEnd) this.epochHandover.schedule(height - 1);
-    this.#dependencies.metrics.count('sequences');
-    this.replica.input({
-      kind: 'assembled',
-      sequence,
-      height,
-      tip,
-      state,
-      effective,
-      obsolete: dropped,
-      isEpochEnd,
-    });
-    if (this.consensus.accepted === sequence) {
-      this.gathering.begin({
-        effective,
-        hasWaitingBatches: this.payload.hasUnorderedBatches,
-        primary: this.consensus.primary,
-      });
-    }
-    // With readers, blocks are certified in order, and a client's block is in the ledger at its answer.
-    return isAwaited && !this.deliver.hasReaders;
-  }
-
   /** The duration of a sequence bounds how long returning clients are awaited. */
   noteSequenceInFlight(): void {
     const { accepted } = this.consensus;
@@ -401,21 +361,6 @@ export class Stages {
     } catch (error) {
       this.#port.onFatal(error as Error);
     }
-  }
-
-  #onCertified({ effective }: Assembly): void {
-    this.ownBatches.onCertified(effective);
-    this.#batchTimer.onAnswered(effective);
-  }
-
-  #onAppended({ sequence, height, effective }: Assembly): void {
-    this.payload.life.onAppended(effective, sequence);
-    this.ownBatches.onCertified(effective);
-    this.advanceStatistics();
-    // After a start, the sequences of the journal are certified again.
-    if (height <= this.#heightAtStart) this.#batchTimer.onDropped(effective);
-    else this.#batchTimer.onCertified(effective);
-    this.deliver.notifySubscribers();
   }
 
   advanceStatistics(): void {

@@ -7,10 +7,11 @@
  *      held ──► verifying ──► (deleted)   An envelope is invalid. The origin is banned.
  *        │          │
  *        ▼          │
- *      valid ◄──────┘     This replica has verified the envelopes, or b+1 replicas attest them.
+ *      valid ◄──────┘     This replica has verified the envelopes, or b+1 replicas attest them. A batch
+ *        │                of one small envelope is verified by all, without attestations (`isVerifiedByAll`).
  *        │
  *        ▼
- *      ready              The others can find it valid too, and its number can take effect next.
+ *      ready              Enough replicas attest it that all can vote for it, and its number can take effect next.
  *        │                The core proposes it, votes for it, and suspects a primary that does not.
  *        ├──► obsolete ──► (deleted)      Its number can no longer take effect.
  *        ▼
@@ -29,7 +30,8 @@
  * - A valid batch that is *late* is attested, which offers it to the replicas that lack it. So no replica suspects
  *   the primary because of a batch that the primary cannot get.
  *
- * The state `unsigned` lies outside this life, and exists only for upgrades (`origin-signature.ts`).
+ * Before `begin`, the state of a stored batch is `unsigned`. Only a batch of an earlier version stays in that
+ * state (`origin-signature.ts`).
  */
 
 import { comesBefore } from '../consensus/references.ts';
@@ -147,7 +149,10 @@ export class BatchLife {
     }
   }
 
-  /** A proposal shows that the primary has the batch. But nobody has attested one that all verify themselves. */
+  /**
+   * A proposed batch is not late: the primary has it, and its attestations tell the others where to get it. But a
+   * batch that all verify themselves has no attestations, so it is late even if it is proposed.
+   */
   #isLate({ batch, state, stateTicks }: StoredBatch): boolean {
     if ((state !== 'valid' && state !== 'ready') || stateTicks < lateTicks) return false;
     return (

@@ -45,11 +45,15 @@ export class BatchReceiver {
   /** Receives a batch that its origin pushed. False if no correct origin would send it. */
   onPush(
     peer: PeerId,
-    { bytes, split, hash2 }: Pick<PayloadRecord, 'bytes' | 'split' | 'hash2'>,
+    {
+      bytes,
+      split: envelopesOffset,
+      hash2: envelopesHash,
+    }: Pick<PayloadRecord, 'bytes' | 'split' | 'hash2'>,
   ): boolean {
     const { bulk, transport } = this.#dependencies;
-    const received = readBatch(bulk, this.#options.epoch, bytes, this.#options, hash2);
-    if (received?.split !== split || received.reference.origin !== peer) return false;
+    const received = readBatch(bulk, this.#options.epoch, bytes, this.#options, envelopesHash);
+    if (received?.split !== envelopesOffset || received.reference.origin !== peer) return false;
     const outcome = this.#receive(peer, received, 'push');
     if (outcome === 'done') return true;
     if (outcome === 'unsigned' && transport.peerInfo(peer).protocol >= signedBatchProtocolMin)

@@ -54,8 +54,7 @@ export const hasRoom = ({ bytes, batches, bytesMax, batchesMax }: Account): bool
 /** Digests of invalid batches that are remembered, so that they are not fetched again. */
 const invalidDigestsMax = 1024;
 
-/** A small buffer counts as a page, because it keeps others alive with which it shares its memory. */
-const memoryOf = ({ buffer }: Batch): number => Math.max(4096, buffer.length);
+const memoryOf = ({ buffer }: Batch): number => buffer.length;
 
 export class BatchStore {
   readonly #options: PayloadOptions;
@@ -112,7 +111,7 @@ export class BatchStore {
     return (this.#readyCounts[origin] as number) < 4 * this.#options.window;
   }
 
-  /** Stores a batch as `unsigned`. `journalled` is given for one from the journal; any other is written there. */
+  /** Stores a batch, and appends it to the journal. `journalled` is given for a batch that comes from there. */
   add(batch: Batch, account: Account, journalled?: number): StoredBatch {
     const stored: StoredBatch = {
       batch,

@@ -82,7 +82,9 @@ export class PayloadStage {
   publish(batch: Batch): void {
     signBatch(this.#options, this.#dependencies.signer, batch);
     this.#broadcast(batch);
-    this.life.begin(this.#store.add(batch, this.#store.originAccounts[this.#options.self]!));
+    // The store journals it.
+    const stored = this.#store.add(batch, this.#store.originAccounts[this.#options.self]!);
+    this.life.begin(stored);
   }
 
   #broadcast({ bytes, split, envelopesHash }: Batch): void {

@@ -130,8 +130,8 @@ export const brokenPromises: readonly BrokenPromise[] = [
     becomes: 'from)',
     also: [
       {
-        file: 'orderer/channel/stages',
-        was: 'this.journalCompactor.appendState(sequence);',
+        file: 'orderer/channel/outcomes',
+        was: 'journalCompactor.appendState(sequence);',
         becomes: ';',
       },
       {

@@ -10,7 +10,7 @@ import {
   encodePayload,
   serializedIdentity,
 } from '../../ledger/envelope.ts';
-import { codesOfThisOrderer } from '../../orderer/admission/admission.ts';
+import { codesOfThisOrderer } from '../../orderer/admission/answers.ts';
 import type { SubmissionResult } from '../../orderer/admission/submission-result.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedOrderer } from './simulated-orderer.ts';

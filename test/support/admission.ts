@@ -74,7 +74,7 @@ export function createAdmission(
     signatureVerifiers: options.signatureVerifiers,
     sealIfDue: sealOpenBatch,
     closedReason: options.closedReason ?? (() => undefined),
-    onAdmitted: () => {},
+    runTurn: () => {},
     validateConfig: (envelope) =>
       options.config && Buffer.from(envelope).includes(options.config)
         ? undefined

@@ -105,27 +105,27 @@ export async function handleSubmit(
     : submitOnce(api, head, request, submission, key);
 }
 
-/** This function is not `async`, so that it does not keep `list` in memory while the client waits. */
+/** This function is not `async`, so that it does not keep `list` and the body in memory while the client waits. */
 function submit(
   { location, query }: SubmitHead,
-  request: SubmitRequest,
+  { channel, socket, getSignal }: SubmitRequest,
   { list, isSingle, invalidItems = new Map() }: Submission,
 ): Promise<HttpResponse | Problem> {
   const { wait, timeout, results } = query;
-  const submitted = request.channel.port.submit(list, {
+  const submitted = channel.port.submit(list, {
     wait,
     timeoutMs: 1000 * timeout,
     // A list with invalid items is answered item by item, too.
     needsItems: isSingle || results === 'all' || invalidItems.size > 0,
-    signal: wait === 'admitted' ? undefined : request.getSignal(),
+    signal: wait === 'admitted' ? undefined : getSignal(),
   });
   return submitted.then((result) => {
     if (result === undefined)
       return problem('malformed-body', 'The list cannot be split into envelopes.');
     // A writer that signs its envelopes needs no other credentials to keep its connection.
-    if (result.admittedCount > 0) keepConnection(request.socket);
+    if (result.admittedCount > 0) keepConnection(socket);
     return isSingle
-      ? singleResponse(result.item(0), request, location.basePath, wait)
+      ? singleResponse(result.item(0), { channel, getSignal }, location.basePath, wait)
       : listResponse(result, invalidItems, query);
   });
 }

@@ -34,7 +34,8 @@ export function advance(state: Replica, sequence: Sequence, out: Effect[]): void
     const { decided } = state;
     if (isViewActive(state)) runPhases(state, slot, out);
     emitDecisions(state, out);
-    // The lowest undecided sequence may proceed even when there is no room, and it has changed.
+    // After a decision, the next sequence is the lowest undecided one. That one may proceed even if too much
+    // decided payload lacks its certificate (`hasRoom`), so it is tried again.
     slot = state.decided > decided ? findSlot(state, state.decided + 1) : undefined;
   }
 }

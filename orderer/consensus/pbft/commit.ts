@@ -21,8 +21,8 @@ import { getOrCreateSlot } from './slot.ts';
 import type { Replica, Slot } from './state.ts';
 
 /**
- * Sets P, and removes entries of other digests with lower views from Q, which keeps Q bounded
- * (protocol.md §8). A restart applies its journal records with this, too.
+ * Sets `prepared` (PBFT's P), and removes entries of other digests with lower views from `prePrepared` (Q),
+ * which keeps that bounded (protocol.md §8). A restart applies its journal records with this, too.
  */
 export function recordPrepared(slot: Slot, view: View, digest: Digest): void {
   const { sequence, prepared: previous } = slot;

@@ -11,7 +11,7 @@ import type { Vote } from './message.ts';
 import { isPayloadReady } from './payload.ts';
 import type { Replica, Slot } from './state.ts';
 
-/** Adds a digest to Q, or raises its view. A restart applies its journal record with this, too. */
+/** Adds a digest to `prePrepared` (PBFT's set Q), or raises its view. A restart applies its journal record with this, too. */
 export function recordPrePrepared(
   slot: Slot,
   view: View,

@@ -1,0 +1,124 @@
+/** Tells the other stages what has become of a decided sequence: it is assembled, certified, and appended. */
+import type { Admission } from '../admission/admission.ts';
+import type { CarrierWatch } from '../admission/carrier-watch.ts';
+import type { Gathering } from '../admission/gathering.ts';
+import type { OwnBatches } from '../admission/own-batches.ts';
+import type { AssembledSequence } from '../blocks/blocks.ts';
+import type { ConsensusStatus } from '../consensus/status.ts';
+import type { Assembly, Reference } from '../consensus/types.ts';
+import type { DeliverService } from '../deliver/deliver.ts';
+import type { EpochHandover } from '../epoch/epoch-handover.ts';
+import type { BatchTimer } from '../observability/batch-timer.ts';
+import type { PayloadStage } from '../payload/payload.ts';
+import type { JournalCompactor } from '../replica/journal-compactor.ts';
+import type { ReplicaRunner } from '../replica/replica-runner.ts';
+import type { Services } from '../services/services.ts';
+
+type AffectedStages = {
+  readonly admission: Admission;
+  readonly carriers: CarrierWatch;
+  readonly consensus: ConsensusStatus;
+  readonly deliver: DeliverService;
+  readonly epochHandover: EpochHandover;
+  readonly gathering: Gathering;
+  readonly journalCompactor: JournalCompactor;
+  readonly ownBatches: OwnBatches;
+  readonly payload: PayloadStage;
+  readonly replica: ReplicaRunner;
+  advanceStatistics(): void;
+};
+
+export class Outcomes {
+  readonly #stages: AffectedStages;
+  readonly #batchTimer: BatchTimer;
+  readonly #metrics: Services['metrics'];
+  readonly #heightAtStart: number;
+
+  constructor(
+    stages: AffectedStages,
+    batchTimer: BatchTimer,
+    { metrics, store }: Pick<Services, 'metrics' | 'store'>,
+  ) {
+    this.#stages = stages;
+    this.#batchTimer = batchTimer;
+    this.#metrics = metrics;
+    this.#heightAtStart = store.height;
+  }
+
+  /** Returns true if `onCertified` is to be called for this sequence, even while earlier blocks lack their certificates. */
+  onAssembled(assembled: AssembledSequence): boolean {
+    const { journalCompactor, ownBatches, deliver } = this.#stages;
+    const { sequence, state, effective, hasDuplicates, block } = assembled;
+    const dropped = this.#dropBatchesWithoutEffect(assembled);
+    if (state !== '') journalCompactor.appendState(sequence);
+    // This answers the clients with `wait=decided`.
+    const isCertificateAwaited = ownBatches.onDecided(effective, hasDuplicates, block);
+    this.#releaseSpareCopies(assembled);
+    this.#continueOrder(assembled, dropped);
+    this.#metrics.count('sequences');
+    // With readers, all blocks are certified at once and in order. Clients are then answered by `onAppended`, so that
+    // they find their block in the ledger.
+    return isCertificateAwaited && !deliver.hasReaders;
+  }
+
+  /** The block has its certificate, and may not be in the ledger yet. This answers the clients with `wait=certified`. */
+  onCertified({ effective }: Assembly): void {
+    this.#stages.ownBatches.onCertified(effective);
+    this.#batchTimer.onAnswered(effective);
+  }
+
+  /** The block, and all before it, are in the ledger. */
+  onAppended({ sequence, height, effective }: Assembly): void {
+    const { payload, ownBatches, deliver } = this.#stages;
+    payload.life.onAppended(effective, sequence);
+    // Does nothing for the batches that `onCertified` has had.
+    ownBatches.onCertified(effective);
+    this.#stages.advanceStatistics();
+    // After a start, the sequences of the journal are certified again.
+    if (height <= this.#heightAtStart) this.#batchTimer.onDropped(effective);
+    else this.#batchTimer.onCertified(effective);
+    deliver.notifySubscribers();
+  }
+
+  /** Returns the batches that can never take effect now, some of them twice. Own envelopes in them are admitted again. */
+  #dropBatchesWithoutEffect(assembled: AssembledSequence): Reference[] {
+    const { admission, ownBatches, payload } = this.#stages;
+    const { obsolete: proposedWithoutEffect, stale, rejection } = assembled;
+    if (rejection !== undefined) ownBatches.onRejected(proposedWithoutEffect, rejection);
+    const storedAndObsolete = payload.life.onOrdered(assembled);
+    // Own batches are found by their numbers. So an obsolete one must be gone before another with its number counts.
+    admission.resubmitter.add(ownBatches.takeBack(stale));
+    admission.resubmitter.add(ownBatches.takeBack(storedAndObsolete));
+    const dropped = [...proposedWithoutEffect, ...storedAndObsolete];
+    this.#batchTimer.onDropped(dropped);
+    return dropped;
+  }
+
+  /** Fabric's clients send an envelope to all orderers. Those that hold a copy wait for the batch that carries it. */
+  #releaseSpareCopies({ effective, stale }: AssembledSequence): void {
+    const { carriers, payload } = this.#stages;
+    if (!carriers.isBusy) return;
+    for (const reference of effective)
+      if (!stale.includes(reference)) carriers.onDecided(payload.get(reference.digest)!);
+  }
+
+  /** Tells the protocol the result, so that it can propose the next sequence, or end the epoch. */
+  #continueOrder(assembled: AssembledSequence, obsolete: readonly Reference[]): void {
+    const { replica, consensus, epochHandover, gathering, payload } = this.#stages;
+    const { sequence, height, tip, state, effective, isEpochEnd } = assembled;
+    if (isEpochEnd) epochHandover.schedule(height - 1);
+    replica.input({
+      kind: 'assembled',
+      sequence,
+      height,
+      tip,
+      state,
+      effective,
+      obsolete,
+      isEpochEnd,
+    });
+    if (consensus.accepted !== sequence) return;
+    const hasWaitingBatches = payload.hasUnorderedBatches;
+    gathering.begin({ effective, hasWaitingBatches, primary: consensus.primary });
+  }
+}
