@@ -9,7 +9,7 @@ import {
   findJoined,
   removeChannel,
 } from '../channel/network-channels.ts';
-import { listInstances } from '../members/restart-block.ts';
+import { listInstances } from '../restart/rest-block.ts';
 import { requireChannelName } from '../network/channels.ts';
 import { channelFile, genesisFile } from '../network/home.ts';
 import { describeMissingStrictBlocks, restRemedy } from '../network/strict-blocks.ts';

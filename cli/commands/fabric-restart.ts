@@ -19,7 +19,7 @@ import { adviseWithout } from '../fabric/restart-risks.ts';
 import { normaliseAddress } from '../machine/addresses.ts';
 import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
 import { withLock } from '../machine/processes.ts';
-import { acceptLossOption, toAcceptedLosses } from '../members/restart-losses.ts';
+import { acceptLossOption, toAcceptedLosses } from '../restart/losses.ts';
 import { requireChannelName } from '../network/channels.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import { countersOption, exampleHelp, type FlagsOf } from '../terminal/output.ts';

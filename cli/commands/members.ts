@@ -3,8 +3,8 @@ import { type Administration, administer, surveyNetwork } from '../channel/admin
 import { requireMember } from '../machine/orderer-ids.ts';
 import { joinOrderer, removeOrderer } from '../members/members.ts';
 import { rekeyOrderer } from '../members/rekey.ts';
-import { restartNetwork } from '../members/restart.ts';
-import { acceptLossOption, toAcceptedLosses } from '../members/restart-losses.ts';
+import { restartNetwork } from '../restart/rest-network.ts';
+import { acceptLossOption, toAcceptedLosses } from '../restart/losses.ts';
 import type { Network } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
 import {

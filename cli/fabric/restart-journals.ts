@@ -15,7 +15,7 @@ import {
   type StoppedChannel,
 } from '../../orderer/restart/restart-plan.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { refusalFailure } from '../members/restart-losses.ts';
+import { refusalFailure } from '../restart/losses.ts';
 import { Failure } from '../terminal/failure.ts';
 import type { ChannelState, ParticipationClient } from './participation.ts';
 

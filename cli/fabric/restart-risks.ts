@@ -5,8 +5,8 @@ import {
   findLaterLedger,
   type RestartPoint,
   withReplacedLedgers,
-} from '../members/later-ledgers.ts';
-import { describeUndoneChanges, undoneChangesWarning } from '../members/undone-changes.ts';
+} from '../restart/later-ledgers.ts';
+import { describeUndoneChanges, undoneChangesWarning } from '../restart/undone-changes.ts';
 import type { Supervisor } from '../supervisor/supervisor.ts';
 import { Failure } from '../terminal/failure.ts';
 import type { Peer } from './restart-peers.ts';

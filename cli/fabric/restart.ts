@@ -18,9 +18,9 @@ import {
 import { reachAll } from '../../orderer/restart/hand-over.ts';
 import { type AcceptedLosses, planRestart } from '../../orderer/restart/restart-plan.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { waitForCommonChain } from '../members/common-chain.ts';
-import { findLaterLedger } from '../members/later-ledgers.ts';
-import { describePlan, lossFailure } from '../members/restart-losses.ts';
+import { waitForCommonChain } from '../restart/common-chain.ts';
+import { findLaterLedger } from '../restart/later-ledgers.ts';
+import { describePlan, lossFailure } from '../restart/losses.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import { repeatUntil, waitOut } from '../terminal/progress.ts';
 import type { NamedCounters } from './change-fault-model.ts';

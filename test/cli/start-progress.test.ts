@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import t, { type Test } from 'tap';
 import { adviseWithout } from '../../cli/fabric/restart-risks.ts';
-import { waitForChannels } from '../../cli/members/survivors.ts';
+import { waitForChannels } from '../../cli/restart/survivors.ts';
 import { fetchChannelState } from '../../cli/network/orderers.ts';
 import { watchStarts } from '../../cli/network/starting-orderers.ts';
 import { readyTimeoutMs, waitForState, watchState } from '../../cli/supervisor/orderer-state.ts';

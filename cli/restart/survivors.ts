@@ -13,7 +13,7 @@ import { fetchOpening, watchStarts } from '../network/starting-orderers.ts';
 import { type OrdererState, waitForState } from '../supervisor/orderer-state.ts';
 import { exitCodes, Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
-import type { Survivor } from './restart-block.ts';
+import type { Survivor } from './rest-block.ts';
 
 /** Time for orderers that were started just now to respond. */
 const startTimeoutMs = 20_000;

@@ -17,8 +17,8 @@ import {
 import type { Administration } from '../channel/administration.ts';
 import { fetchConfig, findAdministrator } from '../channel/config-change.ts';
 import { repeatUntil } from '../terminal/progress.ts';
-import { fetchChallenge, postBlock, type Survivor, statusTimeoutMs } from './restart-block.ts';
-import { describePlan, lossFailure, refusalFailure } from './restart-losses.ts';
+import { fetchChallenge, postBlock, type Survivor, statusTimeoutMs } from './rest-block.ts';
+import { describePlan, lossFailure, refusalFailure } from './losses.ts';
 
 /** An orderer verifies the signature of each transaction in the blocks. */
 const requestTimeoutMs = 120_000;

@@ -30,7 +30,7 @@ import { fetchChain, fetchHealth, hasOtherCounter } from '../network/health.ts';
 import { Failure } from '../terminal/failure.ts';
 import { repeatUntil } from '../terminal/progress.ts';
 import { waitForCommonChain } from './common-chain.ts';
-import { replaceMember } from './consenter-change.ts';
+import { replaceMember } from '../members/consenter-change.ts';
 import { SignedRestart } from './signed-restart.ts';
 
 const requestTimeoutMs = 10_000;

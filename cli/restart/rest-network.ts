@@ -29,17 +29,17 @@ import { channelUrl, type Network, ordererHome } from '../network/home.ts';
 import { fetchChannelState, supervise } from '../network/orderers.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
 import { Failure } from '../terminal/failure.ts';
-import { recordAddresses, recordMembers } from './addresses.ts';
-import { isListed, memberChannels } from './consenter-change.ts';
+import { recordAddresses, recordMembers } from '../members/addresses.ts';
+import { isListed, memberChannels } from '../members/consenter-change.ts';
 import {
   createJoiningFolder,
   endJoining,
   type JoiningOrderer,
   readJoining,
-} from './joining-folder.ts';
-import { changeEntry, inEach } from './procedure.ts';
-import { stepsForOthers, stepsToInstall } from './remote-join.ts';
-import { layoutOf, listSteps, step } from './remote-steps.ts';
+} from '../members/joining-folder.ts';
+import { changeEntry, inEach } from '../members/procedure.ts';
+import { stepsForOthers, stepsToInstall } from '../members/remote-join.ts';
+import { layoutOf, listSteps, step } from '../members/remote-steps.ts';
 import {
   type ChainEnd,
   createRestartBlock,
@@ -48,9 +48,9 @@ import {
   preferSigned,
   type Survivor,
   statusTimeoutMs,
-} from './restart-block.ts';
-import { keepVotedBlocks } from './restart-journals.ts';
-import { describeRisks, ofChannel, requireNoLaterBlocks } from './restart-risks.ts';
+} from './rest-block.ts';
+import { keepVotedBlocks } from './rest-journals.ts';
+import { describeRisks, ofChannel, requireNoLaterBlocks } from './risks.ts';
 import { SignedRestart } from './signed-restart.ts';
 import { findSurvivors, waitForChannels } from './survivors.ts';
 
