@@ -220,8 +220,12 @@ export const member = object(
       'True if it does not vote because it cannot use its trusted counter. Otherwise absent.',
     ),
     notReady: described(arrayOf(text), 'Why it is not ready, as far as this orderer can see.'),
+    notReadyCodes: described(
+      arrayOf(text),
+      'A code for each sentence of `notReady`: the name of the readiness check that it concerns, or `connection` or `status`. Earlier versions omit it.',
+    ),
   },
-  ['lacksCounter'],
+  ['lacksCounter', 'notReadyCodes'],
 );
 
 /** A fault of this orderer's files or settings. It does not affect readiness. */
@@ -411,26 +415,33 @@ const progress = object({ task: text, done: uint, total: described(uint, 'An est
 
 export type CheckJson = ValueOf<typeof check>;
 const verdict = enumOf('pass', 'fail');
-const check = object({ status: verdict, observed: text, limit: text, hint: text, progress }, [
-  'limit',
-  'hint',
-  'progress',
-]);
+const needsRestart = described(
+  bool,
+  'True if too many orderers may have lost votes, so that nothing is ordered until an operator restarts the channel. Otherwise absent.',
+);
+const check = object(
+  { status: verdict, observed: text, limit: text, hint: text, progress, needsRestart },
+  ['limit', 'hint', 'progress', 'needsRestart'],
+);
 
 export type HealthJson = ValueOf<typeof health>;
 export const health = object({ status: verdict, checks: recordOf(check) });
 
 /** A channel that the orderer has joined. */
 export type ChannelJson = ValueOf<typeof channel>;
-export const channel = object({
-  name: text,
-  default: described(bool, 'True if the paths that name no channel serve this one.'),
-  status: enumOf('inactive', 'onboarding', 'active', 'failed'),
-  height: uint64,
-  ready: bool,
-  notReady: described(arrayOf(text), 'The readiness checks that fail, each with its cause.'),
-  url: described(text, 'The path below which the whole interface serves this channel.'),
-});
+export const channel = object(
+  {
+    name: text,
+    default: described(bool, 'True if the paths that name no channel serve this one.'),
+    status: enumOf('inactive', 'onboarding', 'active', 'failed'),
+    height: uint64,
+    ready: bool,
+    notReady: described(arrayOf(text), 'The readiness checks that fail, each with its cause.'),
+    needsRestart,
+    url: described(text, 'The path below which the whole interface serves this channel.'),
+  },
+  ['needsRestart'],
+);
 
 export type ChannelsJson = ValueOf<typeof channels>;
 export const channels = object({ channels: arrayOf(channel) });

@@ -535,6 +535,8 @@ type MemberJson = {
     readonly lacksCounter?: boolean;
     /** Why it is not ready, as far as this orderer can see. */
     readonly notReady: readonly string[];
+    /** A code for each sentence of `notReady`: the name of the readiness check that it concerns, or `connection` or `status`. Earlier versions omit it. */
+    readonly notReadyCodes?: readonly string[];
 };
 
 /** A fault of this orderer's files or settings. It does not affect readiness. */

@@ -46,6 +46,7 @@ function members(dependencies: ApiDependencies): MemberJson[] {
     const info = isSelf ? undefined : transport.peerInfo(peer);
     const connected = isSelf || transport.isConnected(peer);
     const height = isSelf ? store.height : channel.heightAt(status?.certified ?? 0);
+    const reasons = isSelf ? failed.map(toReason) : peerProblems(dependencies, peer, failed);
     return {
       id,
       mspId,
@@ -64,14 +65,20 @@ function members(dependencies: ApiDependencies): MemberJson[] {
         .map(([[reason = ''], count]) => ({ reason, count })),
       isSuspected: consensus.primary === peer && consensus.suspectedView >= consensus.view,
       ...(connected && status?.lacksCounter === true && { lacksCounter: true }),
-      notReady: isSelf ? failed.map(describeCheck) : peerProblems(dependencies, peer, failed),
+      notReady: reasons.map(({ text }) => text),
+      notReadyCodes: reasons.map(({ code }) => code),
     };
   });
 }
 
-function describeCheck({ name, observed, limit, hint }: Check): string {
+/** Why a member is not ready: a code for programs, and a sentence for people. */
+type Reason = { readonly code: string; readonly text: string };
+
+const reason = (code: string, text: string): Reason => ({ code, text });
+
+function toReason({ name, observed, limit, hint }: Check): Reason {
   const values = limit === undefined ? observed : `${observed}, limit ${limit}`;
-  return `The check ${name} fails (${values})${hint ? `: ${hint}` : ''}.`;
+  return reason(name, `The check ${name} fails (${values})${hint ? `: ${hint}` : ''}.`);
 }
 
 /** `failed`: the failed checks of this orderer. */
@@ -79,25 +86,37 @@ function peerProblems(
   { epochs, store, metrics }: ApiDependencies,
   peer: number,
   failed: readonly Check[],
-): string[] {
+): Reason[] {
   const { channel, self } = epochs;
   const { transport } = channel;
-  if (self < 0) return ['This orderer is not a consenter, and has no connection to it.'];
+  if (self < 0)
+    return [reason('connection', 'This orderer is not a consenter, and has no connection to it.')];
   if (!transport.isConnected(peer)) {
     const { problem } = transport.peerInfo(peer);
-    return [`This orderer has no connection to it${problem === undefined ? '' : `: ${problem}`}.`];
+    return [
+      reason(
+        'connection',
+        `This orderer has no connection to it${problem === undefined ? '' : `: ${problem}`}.`,
+      ),
+    ];
   }
   const status = channel.consensus.peers[peer]?.status;
-  if (status === undefined) return ['It has not reported its status yet.'];
+  if (status === undefined) return [reason('status', 'It has not reported its status yet.')];
   const height = channel.heightAt(status.certified);
   const earlierHeight = metrics.statistics.samples.at(-lagSeconds)?.height ?? 0;
   return [
-    status.recovering && 'It may have lost votes, and does not vote until a new epoch begins.',
-    status.lacksCounter === true && 'It cannot use its trusted counter, and does not vote.',
-    epochs.backlog.isSilent(peer) && 'It is connected, but has stopped reporting its status.',
-    status.isAwaitingPeerHistory && 'It has just started, and does not vote yet.',
-    status.requestedView > status.view && `It is changing to view ${status.requestedView}.`,
-    height < earlierHeight && `It lags behind: its height is ${height} of ${store.height}.`,
-    failed.some(({ name }) => name === 'quorum') && 'This orderer sees no quorum that votes.',
-  ].filter((sentence) => sentence !== false);
+    status.recovering &&
+      reason('recovering', 'It may have lost votes, and does not vote until a new epoch begins.'),
+    status.lacksCounter === true &&
+      reason('counter', 'It cannot use its trusted counter, and does not vote.'),
+    epochs.backlog.isSilent(peer) &&
+      reason('status', 'It is connected, but has stopped reporting its status.'),
+    status.isAwaitingPeerHistory && reason('start', 'It has just started, and does not vote yet.'),
+    status.requestedView > status.view &&
+      reason('agreement', `It is changing to view ${status.requestedView}.`),
+    height < earlierHeight &&
+      reason('lag', `It lags behind: its height is ${height} of ${store.height}.`),
+    failed.some(({ name }) => name === 'quorum') &&
+      reason('quorum', 'This orderer sees no quorum that votes.'),
+  ].filter((each) => each !== false);
 }

@@ -83,6 +83,7 @@ export function readinessChecks({ epochs, readinessMonitor, journal }: ApiDepend
       pass: voters >= quorum,
       observed: String(voters),
       limit: String(quorum),
+      ...(isRestartNeeded && { needsRestart: true }),
       hint: [
         notVoting.join(', '),
         ...(hasNoSpare ? ['if one more is lost, nothing is ordered'] : []),

@@ -49,6 +49,7 @@ export async function channelListRoutes(app: App): Promise<void> {
       height: String(height),
       ready: passesAll(checks),
       notReady: describeFailures(checks),
+      ...(checks.some(({ needsRestart }) => needsRestart) && { needsRestart: true }),
       url: `${proxyPrefix}/channels/${name}`,
     };
   };
