@@ -1,7 +1,6 @@
 /** Our coordination service in a benchmark: gateways on a REST network. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { logFileIn } from '../../cli/machine/launch.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import {
@@ -12,6 +11,7 @@ import {
 } from '../harness/servers.ts';
 import { ownBuild } from '../rest/build.ts';
 import { type BenchNetwork, serverPids, startBenchNetwork } from '../rest/network.ts';
+import { isServing } from './zookeeper.ts';
 
 /** With `orderers`, it is ours, and its last process is the gateway. Otherwise it is ZooKeeper. */
 export type CoordinationService = RunningService & { readonly orderers?: BenchNetwork };
@@ -53,7 +53,7 @@ export async function startGateway(orderers: BenchNetwork, id: number) {
     executable: process.execPath,
     args: ['--no-memory-reducer', ownBuild.commandLine, 'coordination', 'start', ...options],
     environment: { ...environmentWithout(/^VERBATIM_API/), VERBATIM_HOME: home.path },
-    isReady: async () => readFileSync(logFileIn(folder), 'utf8').includes('Gateway ready'),
+    isReady: () => isServing(port).catch(() => false), // it does not listen yet
   };
   const [pid = 0] = await startServers(home, [gateway]);
   return { port, pid };

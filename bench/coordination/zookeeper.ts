@@ -106,8 +106,8 @@ function writeConfiguration(
   return join(folder, 'zoo.cfg');
 }
 
-/** True if the server is standalone, leads or follows. */
-async function isServing(port: number): Promise<boolean> {
+/** True if the server is standalone, leads or follows. A gateway answers as a standalone one once it is ready. */
+export async function isServing(port: number): Promise<boolean> {
   const socket = connect({ host, port, signal: AbortSignal.timeout(wordTimeoutMs) });
   socket.write('srvr');
   return /^Mode: /m.test(await text(socket));

@@ -9,6 +9,7 @@ import { empty } from '../../ledger/protobuf.ts';
 import {
   type LedgerReader,
   openLedgerReader,
+  PrunedBlockError,
   readDurableHeight,
 } from '../../ledger/store/ledger-reader.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
@@ -220,12 +221,12 @@ async function inLedger<T>(folder: string, read: () => Promise<T>): Promise<T> {
   } catch (error) {
     if (error instanceof Failure || (error as NodeJS.ErrnoException).errno !== undefined)
       throw error;
-    throw ledgerFailure(folder, (error as Error).message);
+    throw ledgerFailure(folder, (error as Error).message, error instanceof PrunedBlockError);
   }
 }
 
-function ledgerFailure(folder: string, why: string): Failure {
-  const remedy = why.includes('pruned')
+function ledgerFailure(folder: string, why: string, isPruned = false): Failure {
+  const remedy = isPruned
     ? 'Run the command again, with a higher limit of open files if this recurs'
     : 'Back up another orderer, or let `verbatim scrub` repair this one while it runs';
   return new Failure('unverified', `No backup was made of ${folder}: ${why}. ${remedy}.`);

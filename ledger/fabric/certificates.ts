@@ -4,7 +4,7 @@ import { toUtf8 } from '../protobuf.ts';
 import { ConfigError } from './message.ts';
 import type { Msp } from './msp/msp.ts';
 import { parseCertificate, type X509Certificate } from './x509/certificate.ts';
-import { findChains } from './x509/chain.ts';
+import { findChains, incompatibleUsage } from './x509/chain.ts';
 import { readPem } from './x509/pem.ts';
 
 /** Throws unless the text is a certificate in PEM. */
@@ -32,7 +32,7 @@ export function checkTlsCertificate(
   const timeMs = certificate.notBeforeMs + 1_000;
   const chains = findChains(certificateCrypto(crypto), certificate, authorities, timeMs);
   // A certificate for clients only is valid too.
-  if (typeof chains !== 'string' || chains.endsWith('incompatible key usage')) return;
+  if (typeof chains !== 'string' || chains === incompatibleUsage) return;
   const serial = BigInt(`0x${certificate.serial}`);
   throw new ConfigError(`verifying tls ${kind} cert with serial number ${serial}: ${chains}`);
 }

@@ -20,6 +20,9 @@ import { decodeUtf8 } from './x509/text.ts';
 /** An invalid config or config update. The message is Fabric's own, as clients see it. */
 export class ConfigError extends Error {}
 
+/** A message could not be decoded. `inContext` turns it into a plain ConfigError. */
+class MalformedError extends ConfigError {}
+
 /** Runs `action`. The message of a ConfigError gets `context` in front, if `applies`. */
 export function inContext<Result>(
   context: string,
@@ -35,7 +38,7 @@ export function inContext<Result>(
 }
 
 /** True if a message could not be decoded. */
-export const isMalformed = ({ message }: ConfigError): boolean => message.startsWith('proto: ');
+export const isMalformed = (error: ConfigError): boolean => error instanceof MalformedError;
 
 /** Fabric's text for any malformed message. */
 export const malformedText = 'proto: cannot parse invalid wire-format data';
@@ -80,7 +83,7 @@ export class Message {
       if (values === undefined) this.#fields.set(reader.number, [value]);
       else values.push(value);
     }
-    if (!reader.isFinished) throw new ConfigError(malformedText);
+    if (!reader.isFinished) throw new MalformedError(malformedText);
   }
 
   has(number: number): boolean {
@@ -110,7 +113,7 @@ export class Message {
   uint(number: number, max = Number.MAX_SAFE_INTEGER): number {
     const values = this.#fields.get(number) ?? [0];
     for (const value of values) {
-      if (typeof value !== 'number' || !(value <= max)) throw new ConfigError(malformedText);
+      if (typeof value !== 'number' || !(value <= max)) throw new MalformedError(malformedText);
     }
     return values.at(-1) as number;
   }
@@ -146,7 +149,7 @@ export class Message {
 
   repeated(number: number): readonly Uint8Array[] {
     return (this.#fields.get(number) ?? []).map((value) => {
-      if (typeof value === 'number') throw new ConfigError(malformedText);
+      if (typeof value === 'number') throw new MalformedError(malformedText);
       return value;
     });
   }
@@ -166,7 +169,7 @@ export class Message {
 
 function decodeText(bytes: Uint8Array): string {
   const text = decodeUtf8(bytes);
-  if (text === undefined) throw new ConfigError('proto: string field contains invalid UTF-8');
+  if (text === undefined) throw new MalformedError('proto: string field contains invalid UTF-8');
   return text;
 }
 

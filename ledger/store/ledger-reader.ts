@@ -17,6 +17,9 @@ import { fileNames, isSegment } from './file-names.ts';
 import { readPruningMarks, type StoredRange } from './pruning-marks.ts';
 import type { FoundBlock } from './record-database.ts';
 
+/** A block cannot be read because the orderer has pruned it. */
+export class PrunedBlockError extends Error {}
+
 export type LedgerReader = Pick<StoredRange, 'oldest' | 'kept'> & {
   readonly height: number;
   /** Rejects if the block is damaged, or was pruned since and is not held. Only checksums are verified. */
@@ -74,7 +77,8 @@ async function openBlocks(home: string, folder: Folder): Promise<LedgerReader> {
     for (const database of earlier)
       for (const { bytes } of await database.entries(found, found + 1)) return bytes;
     const isPruned = found >= oldest && found < (await readPruningMarks(folder)).oldest;
-    throw new Error(`block ${found} ${isPruned ? 'was pruned meanwhile' : 'is damaged'}`);
+    if (isPruned) throw new PrunedBlockError(`block ${found} was pruned meanwhile`);
+    throw new Error(`block ${found} is damaged`);
   };
   async function* read(from: BlockNumber, to: BlockNumber): AsyncGenerator<Uint8Array> {
     for (const number of [...kept].sort((a, b) => a - b))
@@ -99,7 +103,7 @@ async function openBlocks(home: string, folder: Folder): Promise<LedgerReader> {
       throw new Error(`the blocks from ${height} on are lost in ${ledger.path}`);
     const block = async (number: BlockNumber): Promise<Uint8Array> => {
       for await (const bytes of read(number, number + 1)) return bytes;
-      throw new Error(`block ${number} was pruned`);
+      throw new PrunedBlockError(`block ${number} was pruned`);
     };
     return { oldest, kept, height, block, blocks: () => read(0, height), close };
   } catch (error) {

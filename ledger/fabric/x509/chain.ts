@@ -158,12 +158,14 @@ function invalidity(
   return undefined;
 }
 
+/** The error for a chain that does not allow the requested purpose. */
+export const incompatibleUsage = 'x509: certificate specifies an incompatible key usage';
+
 /** Returns why a complete chain is invalid. */
 function chainError(chain: Chain, purpose: string): string | undefined {
   if (!hasValidPolicies(chain))
     return 'x509: no valid chains built: 1 candidate chains with invalid policies';
-  if (!allowsPurpose(chain, purpose))
-    return 'x509: certificate specifies an incompatible key usage';
+  if (!allowsPurpose(chain, purpose)) return incompatibleUsage;
   for (const [index, authority] of chain.entries()) {
     const { nameConstraints } = authority.extensions;
     if (nameConstraints === undefined) continue;
