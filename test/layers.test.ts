@@ -111,6 +111,7 @@ const layers: Readonly<Record<string, Rule>> = {
       'yaml',
     ],
   },
+  'cli/restart/': command,
   'cli/members/': command,
   'cli/channel/': command,
   'cli/client/': command,

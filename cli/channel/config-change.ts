@@ -24,6 +24,7 @@ import { watchStarts } from '../network/starting-orderers.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import { requireQuorum } from './quorum-check.ts';
+import { restVoters } from './rest-voters.ts';
 import { fetchVerifiedConfigBlock, selectChain } from './verified-config.ts';
 
 /** Maximum time without a new block until an orderer that responds uses the new config. */
@@ -161,14 +162,9 @@ export async function checkChange(
     throw new Failure('rejected', `Invalid config update: ${verdict.why}.`);
   }
   const { urls, isRemote = false } = access;
-  await requireQuorum(urls, {
-    current: config.consenters,
-    next: change.consenters ?? config.consenters,
-    currentModel: config.faultModel.name,
-    nextModel: verdict.config.faultModel.name,
-    stopping,
-    isRemote,
-  });
+  const next = change.consenters ?? config.consenters;
+  const voters = restVoters(urls, { config, next, stopping, isRemote });
+  await requireQuorum(config.faultModel, verdict.config.faultModel, voters);
   return envelope;
 }
 

@@ -1,124 +1,140 @@
 /**
- * Chooses the counters that a config of the fault model `hybrid` lists. A key comes only from the
- * administrator, or from the config in force: a subverted orderer could report one that it holds itself.
- * An instance may come from the orderer, because a wrong one keeps only that orderer from voting.
+ * Chooses the counters that a config of the fault model `hybrid` lists, for both kinds of network. A key comes only
+ * from the administrator, or from the config in force: a subverted orderer could report one that it holds itself,
+ * and could then vote twice. An instance may come from the orderer, because a wrong one keeps only that orderer
+ * from voting.
  */
-
+import type { CounterJson } from '../../api/json-types.ts';
 import { toHex } from '../../base/text.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import type { ConsenterEntry } from '../../ledger/config/membership.ts';
-import { type CounterEntry, parseCounter } from '../../ledger/counters.ts';
+import { type CounterEntry, formatCounter, parseCounter } from '../../ledger/counters.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import { fetchReport, type Responder } from '../client/installations.ts';
-import { provideCounter } from '../network/counters.ts';
-import { fetchCluster } from '../network/health.ts';
-import { counterHome, type Network } from '../network/home.ts';
-import { Failure } from '../terminal/failure.ts';
+import { formatAddress } from '../machine/addresses.ts';
+import { Failure, throwFailures } from '../terminal/failure.ts';
 import { waitOut } from '../terminal/progress.ts';
 
 /** Time for an orderer to connect to a counter that was started just now. */
 const connectionTimeoutMs = 5_000;
 
-/** The counters for which the administrator vouches, by consenter id. */
+/** The counters that the administrator has named or created, by the number of the consenter. */
 export type NamedCounters = ReadonlyMap<number, CounterEntry>;
 
-type Orderer = Pick<Responder, 'id' | 'url'>;
+/** An entry of a channel config, with the counter that is in force for it. */
+export type CounterHolder = {
+  readonly id: number;
+  readonly host: string;
+  readonly port: number;
+  readonly counter?: CounterEntry | undefined;
+};
+
+/** A running orderer. `id`: its number as a consenter. */
+export type CounterSource = {
+  readonly id: number;
+  readonly address: string;
+  /** Undefined if the orderer reports no counter. Rejects if it does not respond. */
+  fetchCounter(): Promise<CounterJson | undefined>;
+};
 
 export const isHybrid = ({ faultModel }: ChannelConfig): boolean => faultModel.name === 'hybrid';
 
 export const hasSameKey = (a: CounterEntry | undefined, b: CounterEntry | undefined): boolean =>
   a !== undefined && b !== undefined && equalBytes(a.key, b.key);
 
-/** In a local network, those in its folder, which are created and started. Otherwise the typed ones. */
-export async function nameCounters(
-  local: Network | undefined,
-  {
-    channel,
-    consenters,
-  }: { readonly channel: string; readonly consenters: readonly { readonly id: number }[] },
-  typed: NamedCounters = new Map(),
-): Promise<NamedCounters> {
-  const stranger = [...typed.keys()].find((id) => !consenters.some((member) => member.id === id));
-  if (stranger !== undefined)
-    throw new Failure('usage', `--counter ${stranger}: that orderer is not in the channel.`);
-  if (local === undefined) return typed;
-  if (typed.size > 0)
-    throw new Failure(
-      'usage',
-      '--counter is for orderers on other machines. This network runs on this one, and creates its counters itself.',
-    );
-  const provide = async ({ id }: { readonly id: number }) =>
-    [id, await provideCounter(counterHome(local.home, id), id, channel)] as const;
-  return new Map(await Promise.all(consenters.map(provide)));
+/** Throws a Failure if `--counter` names an orderer that is not among these members. */
+export function requireNamedMembers(
+  members: readonly { readonly id: number }[],
+  named: NamedCounters,
+): void {
+  const unknown = [...named.keys()].find((id) => !members.some((member) => member.id === id));
+  if (unknown !== undefined)
+    throw new Failure('usage', `--counter ${unknown}: that orderer is not in the channel.`);
+}
+
+/** Throws a Failure if `--counter` was typed for a network on this machine. */
+export function requireOtherMachines(isLocal: boolean, typed: NamedCounters): void {
+  if (!isLocal || typed.size === 0) return;
+  throw new Failure(
+    'usage',
+    '--counter is for orderers on other machines. This network runs on this one, and creates its counters itself.',
+  );
 }
 
 /** The members with their named counters, or else with those that they have. Throws a Failure if one has neither. */
-export function withNamedCounters(
-  members: readonly ConsenterEntry[],
+export function withNamedCounters<Member extends CounterHolder>(
+  members: readonly Member[],
   named: NamedCounters,
-): ConsenterEntry[] {
+): Member[] {
   const next = members.map((member) => ({
     ...member,
     counter: named.get(member.id) ?? member.counter,
   }));
-  const missing = next.filter(({ counter }) => counter === undefined).map(({ id }) => id);
+  const missing = next.filter(({ counter }) => counter === undefined);
   if (missing.length === 0) return next;
+  const orderers = missing.map(({ id, host, port }) => `${id} (${formatAddress(host, port)})`);
+  const options = missing.map(({ id }) => `--counter ${id}=<key>:<instance>`);
   throw new Failure(
     'usage',
-    `The fault model hybrid needs a counter for each orderer. Create and start one on the machines of the orderers ${missing.join(', ')}, as docs/counter.md shows. Then add what \`verbatim counter create\` has printed: ${missing.map((id) => `--counter ${id}=<key>:<instance>`).join(' ')}`,
+    `The fault model hybrid needs a counter for each orderer. Create and start one on the machines of the orderers ${orderers.join(', ')}, as docs/counter.md shows. Then add what \`verbatim counter create\` has printed: ${options.join(' ')}`,
   );
 }
 
 /**
- * The members, with the instances that the counters of `orderers` have in their channel. Throws a Failure
- * if one of those does not reach a counter with the key of its entry.
+ * The members, with the instances that the counters of `orderers` have at present. Throws a Failure that names each
+ * of these orderers that does not reach a counter with the key of its entry.
  */
-export function withRunningCounters(
-  members: readonly ConsenterEntry[],
-  orderers: readonly Orderer[],
-): Promise<ConsenterEntry[]> {
-  return Promise.all(
+export async function withRunningCounters<Member extends CounterHolder>(
+  members: readonly Member[],
+  orderers: readonly CounterSource[],
+): Promise<Member[]> {
+  const results = await Promise.allSettled(
     members.map(async (member) => {
       const orderer = orderers.find(({ id }) => id === member.id);
       if (orderer === undefined) return member;
       return { ...member, counter: await requireRunningCounter(orderer, member.counter!) };
     }),
   );
+  throwFailures(results.flatMap((result) => (result.status === 'rejected' ? result.reason : [])));
+  return results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
 }
 
-/** Returns the counter that the orderer reaches. Throws a Failure unless it has the key of `expected`. */
+/**
+ * Returns the counter that the orderer reaches. Throws a Failure unless it has the key of `expected`.
+ * `option`: what precedes `<key>:<instance>` where the operator names another counter.
+ */
 export async function requireRunningCounter(
-  { id, url }: Orderer,
+  orderer: CounterSource,
   expected: CounterEntry,
+  option = `--counter ${orderer.id}=`,
 ): Promise<CounterEntry> {
-  let running: CounterEntry | string = '';
-  const problem = await waitOut(connectionTimeoutMs, async () => {
-    running = await fetchCounter(url);
-    return typeof running === 'string' ? running : undefined;
-  });
+  const subject = `Orderer ${orderer.id} at ${orderer.address}`;
+  const running = await waitForCounter(orderer);
   if (typeof running === 'string')
     throw new Failure(
       'failed',
-      `Orderer ${id} cannot use its counter: ${problem}. The channel was not changed.`,
+      `${subject} cannot use its counter: ${running}. The channel was not changed. Start the counter. If it is lost, create and start a new one on its machine (docs/counter.md), and add ${option}<key>:<instance>.`,
     );
-  const found: CounterEntry = running;
-  if (hasSameKey(found, expected)) return found;
+  if (hasSameKey(running, expected)) return running;
   throw new Failure(
     'failed',
-    `Orderer ${id} reports a counter with the key ${toHex(found.key)}, and the config would list ${toHex(expected.key)}. \`verbatim counter show\` on its machine prints the right value for --counter. The channel was not changed.`,
+    `${subject} reports a counter with the key ${toHex(running.key)}, and the config would list ${toHex(expected.key)}. The channel was not changed. ${adviseNaming(running, option)}`,
   );
 }
 
-/** The counter that an orderer reaches, or why it has none. */
-async function fetchCounter(url: string): Promise<CounterEntry | string> {
-  const report = await fetchReport(url);
-  // Without the role operator, the status of the cluster has an answer that is up to a second old.
-  const source =
-    report.kind === 'reported'
-      ? report.installation
-      : await fetchCluster(url).catch(() => undefined);
-  if (source === undefined) return 'it does not respond';
-  if (source.counter?.isPending) return 'it is opening an epoch, or drawing a new instance';
-  const { isReachable, key, instance, problem = 'it reports none' } = source.counter ?? {};
+export const adviseNaming = (counter: CounterEntry, option: string): string =>
+  `Only if \`verbatim counter show\` on the machine of that orderer prints this key, add ${option}${formatCounter(counter)}`;
+
+/** The counter that an orderer reaches within a few seconds, or why it reaches none. */
+export async function waitForCounter(orderer: CounterSource): Promise<CounterEntry | string> {
+  let running: CounterEntry | string = '';
+  await waitOut(connectionTimeoutMs, async () => {
+    running = await orderer.fetchCounter().then(readCounter, () => 'it does not respond');
+    return typeof running === 'string' ? running : undefined;
+  });
+  return running;
+}
+
+function readCounter(report: CounterJson | undefined): CounterEntry | string {
+  const { isReachable, isPending, key, instance, problem = 'it reports none' } = report ?? {};
+  if (isPending) return 'the counter is opening an epoch, or drawing a new instance';
   return (isReachable && parseCounter(`${key}:${instance}`)) || String(problem).replace(/\.$/, '');
 }

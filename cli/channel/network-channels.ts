@@ -31,12 +31,8 @@ import { waitForState } from '../supervisor/orderer-state.ts';
 import { exitCodes, Failure, throwFailures } from '../terminal/failure.ts';
 import { accessTo, type Survey } from './administration.ts';
 import { fetchConfig } from './config-change.ts';
-import {
-  type NamedCounters,
-  nameCounters,
-  withNamedCounters,
-  withRunningCounters,
-} from './counters.ts';
+import { type NamedCounters, withNamedCounters, withRunningCounters } from './counters.ts';
+import { counterSourceOf, nameCounters } from './rest-counters.ts';
 import { findClientKey, requireOwnRules } from './writers.ts';
 
 /** The channels of each orderer that responds, by its id. */
@@ -225,7 +221,7 @@ async function createGenesis(
       await nameCounters(survey.local, { channel, consenters }, counter),
     );
     // Only the keys are compared: the orderers report the instances of the first channel.
-    await withRunningCounters(members, survey.responders);
+    await withRunningCounters(members, survey.responders.map(counterSourceOf));
   }
   // An orderer that is down may have an earlier version, unless the first channel excludes those.
   const isSupported = (setting: LaterSetting): boolean =>

@@ -178,6 +178,12 @@ export function requestFailure(error: unknown): unknown {
   );
 }
 
+/** The problem with which an orderer has answered a failed request, if one has. */
+export function findProblem(error: unknown): ProblemError | undefined {
+  const errors: unknown[] = error instanceof AggregateError ? error.errors : [error];
+  return errors.find((each) => each instanceof ProblemError);
+}
+
 function explainRequestError(error: unknown): unknown {
   if (error instanceof AbandonedBlockError) {
     return new Failure(
@@ -191,8 +197,7 @@ function explainRequestError(error: unknown): unknown {
     return new Failure(status === 404 ? 'failed' : 'rejected', `${detail} (${code})${hint}`);
   }
   if (error instanceof AggregateError) {
-    const inner =
-      error.errors.find((failure) => failure instanceof ProblemError) ?? error.errors[0];
+    const inner = findProblem(error) ?? error.errors[0];
     if (inner instanceof ProblemError) return explainRequestError(inner);
     if (inner instanceof ResponseError) {
       return new Failure('unreachable', `No orderer returned a valid response: ${inner.message}.`);

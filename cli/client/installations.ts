@@ -30,9 +30,8 @@ const areTexts = (list: unknown): boolean =>
 
 /** A faulty orderer must not be able to end the command that replaces it. */
 const isValidCluster = ({ members }: ClusterJson): boolean =>
-  members.every(
-    ({ endpoint = '', notReady = [] }) =>
-      areTexts([endpoint, ...notReady]) && Array.isArray(notReady),
+  members.every(({ endpoint = '', notReady = [], notReadyCodes = [] }) =>
+    [[endpoint], notReady, notReadyCodes].every((list) => Array.isArray(list) && areTexts(list)),
   );
 
 const isValidInstallation = (found: InstallationJson): boolean =>

@@ -9,10 +9,10 @@ import {
   findJoined,
   removeChannel,
 } from '../channel/network-channels.ts';
-import { listInstances } from '../restart/rest-block.ts';
 import { requireChannelName } from '../network/channels.ts';
 import { channelFile, genesisFile } from '../network/home.ts';
 import { describeMissingStrictBlocks, restRemedy } from '../network/strict-blocks.ts';
+import { listInstances } from '../restart/rest-block.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import {
   countersOption,

@@ -15,11 +15,7 @@ import {
   signChange,
   switchSetting,
 } from '../fabric/change-consenters.ts';
-import {
-  createModelChange,
-  createUncheckedChange,
-  stateFaultModel,
-} from '../fabric/change-fault-model.ts';
+import { createModelChange, createUncheckedChange } from '../fabric/change-fault-model.ts';
 import {
   addOrderer,
   changeSwitch,
@@ -274,11 +270,11 @@ const faultModel = changeCommand('fault-model')
         return describeFaultModel(faultModelIn({ ...network, faultModel: name }));
       },
       other: (config) => {
-        const { counter: named, check, output } = flags;
-        const model = stateFaultModel(config, name, named);
+        const { counter: named = new Map(), check, output } = flags;
         if (check)
-          return createModelChange(config, connectToAdminPorts(check, flags).orderers, model);
-        if (name !== 'hybrid' || output !== undefined) return createUncheckedChange(config, model);
+          return createModelChange(config, name, named, connectToAdminPorts(check, flags).orderers);
+        const change = createUncheckedChange(config, name, named);
+        if (name !== 'hybrid' || output !== undefined) return change;
         throw new Failure(
           'usage',
           'Wrong counters would stop the channel. Name the admin ports of all consenters with --check, or write the update with --output, and let each operator check it.',

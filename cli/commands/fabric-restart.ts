@@ -6,29 +6,31 @@ import {
   administratorFolder,
   channelFolder,
   fabricHome,
+  findConsenterOf,
   openFabricNetwork,
 } from '../fabric/home.ts';
 import { parseMspFolder } from '../fabric/options.ts';
-import { participationClient, superviseFabric } from '../fabric/orderers.ts';
+import { adviseWithout, participationClient, superviseFabric } from '../fabric/orderers.ts';
 import { connectToAdminPorts, readAdminTls } from '../fabric/participation.ts';
 import type { PeerAccess } from '../fabric/peer-blocks.ts';
 import { createdOrganisations, peerEnvironment } from '../fabric/peer-environment.ts';
 import { type RestartOptions, restartChannel } from '../fabric/restart.ts';
 import { provideRestartCounters, recordRestartCounters } from '../fabric/restart-counters.ts';
-import { adviseWithout } from '../fabric/restart-risks.ts';
 import { normaliseAddress } from '../machine/addresses.ts';
 import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
 import { withLock } from '../machine/processes.ts';
-import { acceptLossOption, toAcceptedLosses } from '../restart/losses.ts';
 import { requireChannelName } from '../network/channels.ts';
+import { acceptLossOption, toAcceptedLosses } from '../restart/losses.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import { countersOption, exampleHelp, type FlagsOf } from '../terminal/output.ts';
 
 type Flags = FlagsOf<typeof command>;
-type Access = Pick<RestartOptions, 'orderers' | 'tls' | 'peers' | 'onSigned' | 'lostCount'> & {
+type Access = Pick<
+  RestartOptions,
+  'orderers' | 'tls' | 'peers' | 'onSigned' | 'lostCount' | 'findCopies'
+> & {
   /** Only for a network on this machine. */
   readonly provideCounters?: (channel: string) => Promise<RestartOptions['counters']>;
-  readonly findFolders?: (channel: string) => NonNullable<RestartOptions['folders']>;
 };
 
 const command = new Command('restart')
@@ -85,13 +87,12 @@ async function restartChannels(flags: Flags): Promise<void> {
       const provided = (await access.provideCounters?.(channel)) ?? [];
       const counters = new Map([...provided, ...(flags.counter ?? [])]);
       const own = { channel, orderers, blockFile: flags.block, counters, confirm };
-      const folders = access.findFolders && { folders: access.findFolders(channel) };
       const consent = {
-        isWithoutPeers: flags.withoutPeers === true,
+        isWithoutPeers: flags.withoutPeers === true || flags.acceptLoss === true,
         acceptedLosses: toAcceptedLosses(flags.acceptLoss),
         isDryRun: flags.dryRun === true,
       };
-      const result = await restartChannel({ ...access, ...own, ...folders, ...consent });
+      const result = await restartChannel({ ...access, ...own, ...consent });
       isNeeded ||= result !== undefined;
       console.log(result ?? `Channel "${channel}" is ordering, and needs no restart.`);
     } catch (error) {
@@ -147,14 +148,16 @@ async function accessToOwnNetwork(flags: Flags): Promise<Access> {
     onSigned: (configBlock) => recordRestartCounters(network, configBlock, flags.counter),
   };
   if (network.hosts) return access;
-  const foldersOf = (ids: readonly number[], channel: string) =>
-    ids.map((id) => channelFolder(network.home, id, channel));
   return {
     ...access,
     provideCounters: (channel) => provideRestartCounters(network, ids, channel),
-    findFolders: (channel) => ({
-      all: foldersOf(idsUpTo(orderersMax), channel),
-      lost: foldersOf(lost, channel),
+    findCopies: (config) => ({
+      folders: idsUpTo(orderersMax).map((id) => channelFolder(network.home, id, config.channel)),
+      lost: lost.map((id) => ({
+        id,
+        consenter: findConsenterOf(network, id, config)?.id,
+        folder: channelFolder(network.home, id, config.channel),
+      })),
     }),
   };
 }

@@ -3,9 +3,9 @@ import { type Administration, administer, surveyNetwork } from '../channel/admin
 import { requireMember } from '../machine/orderer-ids.ts';
 import { joinOrderer, removeOrderer } from '../members/members.ts';
 import { rekeyOrderer } from '../members/rekey.ts';
-import { restartNetwork } from '../restart/rest-network.ts';
-import { acceptLossOption, toAcceptedLosses } from '../restart/losses.ts';
 import type { Network } from '../network/home.ts';
+import { acceptLossOption, toAcceptedLosses } from '../restart/losses.ts';
+import { restartNetwork } from '../restart/rest-network.ts';
 import { Failure } from '../terminal/failure.ts';
 import {
   countersOption,

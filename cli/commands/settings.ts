@@ -9,10 +9,21 @@ import {
   administer,
   fetchMembers,
 } from '../channel/administration.ts';
-import { type ChannelAccess, changeConfig, fetchConfig } from '../channel/config-change.ts';
+import {
+  type ChannelAccess,
+  changeConfig,
+  fetchConfig,
+  findAdministrator,
+} from '../channel/config-change.ts';
 import type { NamedCounters } from '../channel/counters.ts';
-import { describeModelChange, describeNewCounters, listCounters } from '../channel/fault-model.ts';
+import {
+  checkMembersInModel,
+  describeModelChange,
+  describeNewCounters,
+} from '../channel/fault-model.ts';
+import { counterSourceOf, nameCounters } from '../channel/rest-counters.ts';
 import { fetchLastListedConfig, writersAfterAnyone } from '../channel/writers.ts';
+import { findResponders } from '../client/installations.ts';
 import { recordMembers } from '../members/addresses.ts';
 import { unverifiedSettings } from '../network/create-network.ts';
 import { findUnconnected, type LaterSetting, requireVersions } from '../network/versions.ts';
@@ -120,6 +131,23 @@ async function changeSettings(
     return { ...change, writers };
   });
   return { before, writersNote };
+}
+
+/** The consenters for the fault model `hybrid`. Undefined if the config lists their counters already. */
+async function listCounters(
+  { urls, local, adminKey }: Administration,
+  config: ChannelConfig,
+  typed: NamedCounters | undefined,
+) {
+  // A wrong key must fail before a counter is created.
+  findAdministrator(config, adminKey);
+  const named = await nameCounters(local, config, typed);
+  const responders = await findResponders(urls, config.consenters);
+  const orderers = responders.map((each) => ({ ...counterSourceOf(each), report: each.cluster }));
+  const members = await checkMembersInModel(config.consenters, 'hybrid', named, orderers);
+  return members.every((member, index) => member === config.consenters[index])
+    ? undefined
+    : members;
 }
 
 /** The setting cannot be undone, and orderers of version 0.1 could no longer take part. */

@@ -6,7 +6,7 @@ import type { ItemJson } from '../../api/json-types.ts';
 import { toBase64, toHex } from '../../base/text.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
-import { channelOption, createClient, requestFailure } from '../client/connection.ts';
+import { channelOption, createClient, findProblem, requestFailure } from '../client/connection.ts';
 import { createEnvelopeSigner, groupEnvelopes, readInputs } from '../client/envelopes.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { clientMsp } from '../network/home.ts';
@@ -128,7 +128,7 @@ function submissionFailure(error: unknown, envelopes: readonly Uint8Array[]): un
     return new Failure(failure.kind, [failure.message, advice, ...ids].join('\n'));
   }
   // Other commands report an unknown channel as not found. For a transaction it is a rejection.
-  const isChannelUnknown = failure.message.includes('(no-such-channel)');
+  const isChannelUnknown = findProblem(error)?.code === 'no-such-channel';
   return isChannelUnknown ? new Failure('rejected', failure.message) : failure;
 }
 

@@ -34,13 +34,15 @@ export function loadAdministrator(id: string, folder: string): LocalIdentity {
 
 export type CreateChange = (config: ConfigInForce) => ConsenterChange | Promise<ConsenterChange>;
 
-/** Signs the update, if the config needs one. Throws a Failure if the orderers would reject it. */
+/** Signs the update, if the config needs one. Throws a Failure if it would be rejected, or lacks a quorum. */
 export async function checkChange(access: ChannelAccess, change: CreateChange) {
   const config = await fetchConfig(access);
   const envelope = signChange(config, await change(config), access.administrators);
   const proposal = envelope && proposeUpdate(nodeCrypto, config, envelope);
   if (proposal?.kind === 'rejected') throw new Failure('rejected', proposal.why);
-  return envelope && proposal && { config, envelope, next: proposal.next };
+  if (envelope === undefined || proposal === undefined) return undefined;
+  await access.requireQuorum?.(config, proposal.next);
+  return { config, envelope, next: proposal.next };
 }
 
 /**

@@ -1,123 +1,91 @@
-/**
- * Gives a running channel another fault model. An orderer that does not know the model, or has another
- * counter than the config lists, cannot vote afterwards. If the others are no quorum, the channel cannot
- * even order the update that would undo the change. So each orderer is asked first.
- */
-
-import { toHex } from '../../base/text.ts';
-import { type CounterEntry, isSameCounter, parseCounter } from '../../ledger/counters.ts';
-import type { StatedFaultModel } from '../../ledger/fabric/fault-model-policy.ts';
+/** Builds the config update that gives a Fabric channel another fault model, by the checks of `channel/fault-model.ts`. */
+import { isSameCounter } from '../../ledger/counters.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
-import { equalBytes } from '../../ledger/protobuf.ts';
-import { findConsenter } from '../channel/administration.ts';
+import { type CounterHolder, hasSameKey, type NamedCounters } from '../channel/counters.ts';
+import { checkMembersInModel, type ModelOrderer, membersInModel } from '../channel/fault-model.ts';
+import { formatAddress } from '../machine/addresses.ts';
 import { Failure } from '../terminal/failure.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { switchFaultModel } from './change-consenters.ts';
 import type { ConsenterChange } from './config-update.ts';
 import type { ConfigInForce } from './orderer-client.ts';
-import type { ChannelState, ParticipationClient } from './participation.ts';
+import { counterSourceOf, type ParticipationClient } from './participation.ts';
 
-/** By the number of the consenter. */
-export type NamedCounters = ReadonlyMap<number, CounterEntry>;
+/** Time for an orderer that was started just now to report its state. */
+const reportTimeoutMs = 5_000;
 
-/** Time for an orderer to connect to a counter that was started just now. */
-export const connectTimeoutMs = 5_000;
-
-/** The counter that an orderer has for a channel at present; undefined if it reaches none. */
-export const runningCounter = ({ counter }: ChannelState): CounterEntry | undefined =>
-  counter && parseCounter(`${counter.key}:${counter.instance}`);
-
-/** The model with a counter for each consenter, if it needs them: a named one, or else that in force. */
-export function stateFaultModel(
-  { consenters, countersInForce }: ConfigInForce,
-  name: FaultModelName,
-  named: NamedCounters = new Map(),
-): StatedFaultModel {
-  if (name !== 'hybrid') {
-    if (named.size === 0) return { name, counters: [] };
-    throw new Failure('usage', `The fault model ${name} has no counters. Leave out --counter.`);
-  }
-  for (const id of named.keys()) findConsenter({ consenters }, id);
-  const counters = consenters.map(({ id, host, port }, position) => {
-    const chosen = named.get(id) ?? countersInForce[position];
-    if (chosen !== undefined) return chosen;
-    throw new Failure(
-      'usage',
-      `Name the counter of the orderer at ${host}:${port} with --counter ${id}=<key>:<instance>.`,
-    );
-  });
-  return { name, counters };
-}
-
-/**
- * The change to `model`, once all consenters are found among `orderers` and can vote in it. Only the
- * keys of its counters are the administrator's choice: each instance is the one that the orderer reports,
- * because a wrong one harms only that orderer. Throws a Failure that names each problem.
- */
+/** The change to `model`, once all consenters are found among `clients` and can vote in it. */
 export async function createModelChange(
   config: ConfigInForce,
-  orderers: readonly ParticipationClient[],
-  model: StatedFaultModel,
-  timeoutMs = model.name === 'hybrid' ? connectTimeoutMs : 0,
+  model: FaultModelName,
+  named: NamedCounters,
+  clients: readonly ParticipationClient[],
 ): Promise<ConsenterChange> {
-  let states: (ChannelState | undefined)[] = [];
-  const problem = await waitOut(timeoutMs, async () => {
-    const answers = await Promise.allSettled(orderers.map((each) => each.state(config.channel)));
-    const reported = answers.map((each) => (each.status === 'fulfilled' ? each.value : undefined));
-    states = config.consenters.map(({ id }) => reported.find((state) => state?.consenter === id));
-    const problems = config.consenters.flatMap(({ host, port }, position) => {
-      const text = findProblem(states[position], model.counters[position]);
-      return text === undefined ? [] : `The orderer at ${host}:${port} ${text}.`;
-    });
-    const errors = answers.flatMap((each) =>
-      each.status === 'rejected' ? each.reason.message : [],
-    );
-    return problems.length === 0 ? undefined : [...problems, ...errors].join('\n  ');
+  const members = membersInForce(config);
+  // Mistakes in the options are reported before any orderer is asked.
+  membersInModel(members, model, named);
+  const orderers = await findAllConsenters(config, clients);
+  return toChange(config, model, await checkMembersInModel(members, model, named, orderers));
+}
+
+/** The same without asking the orderers, for an update that their operators check themselves. */
+export const createUncheckedChange = (
+  config: ConfigInForce,
+  model: FaultModelName,
+  named: NamedCounters,
+): ConsenterChange => toChange(config, model, membersInModel(membersInForce(config), model, named));
+
+const membersInForce = ({ consenters, countersInForce }: ConfigInForce): CounterHolder[] =>
+  consenters.map((member, position) => ({ ...member, counter: countersInForce[position] }));
+
+/** All must report: in a channel that other tools made, no other check shows that a quorum votes after the change. */
+async function findAllConsenters(
+  { channel, consenters }: ConfigInForce,
+  clients: readonly ParticipationClient[],
+): Promise<ModelOrderer[]> {
+  let orderers: ModelOrderer[] = [];
+  const problem = await waitOut(reportTimeoutMs, async () => {
+    const errors: string[] = [];
+    const fetchOrderer = async (client: ParticipationClient): Promise<ModelOrderer[]> => {
+      const state = await client.state(channel).catch((error) => void errors.push(error.message));
+      if (!state || !consenters.some(({ id }) => id === state.consenter)) return [];
+      const self = state.consenter;
+      return [{ ...counterSourceOf(client, channel, self), report: { ...state, self } }];
+    };
+    orderers = (await Promise.all(clients.map(fetchOrderer))).flat();
+    const silent = consenters
+      .filter(({ id }) => !orderers.some((found) => found.id === id))
+      .map(({ host, port }) => `${formatAddress(host, port)} has not reported its state.`);
+    return silent.length === 0 ? undefined : [...silent, ...errors].join('\n  ');
   });
-  if (problem !== undefined)
-    throw new Failure('failed', `The fault model was not changed to ${model.name}:\n  ${problem}`);
-  const counters = model.counters.map((named, position) => {
-    // A counter in force gets its present instance in force by itself.
-    const inForce = config.countersInForce[position];
-    if (inForce !== undefined && equalBytes(inForce.key, named.key)) return inForce;
-    const state = states[position];
-    return (state && runningCounter(state)) ?? named;
-  });
-  return createUncheckedChange(config, { name: model.name, counters });
+  if (problem === undefined) return orderers;
+  throw new Failure(
+    'failed',
+    `The fault model was not changed, because all orderers must be asked first:\n  ${problem}`,
+  );
 }
 
 /**
- * The change that puts the counters of `model` in force. One that is in force keeps its entry in the
+ * The change that puts the counters of `members` in force. One that is in force keeps its entry in the
  * policy, even if that has another key: orderers count each changed entry as a consenter that cannot vote.
  */
-export function createUncheckedChange(
+function toChange(
   config: ConfigInForce,
-  model: StatedFaultModel,
+  name: FaultModelName,
+  members: readonly CounterHolder[],
 ): ConsenterChange {
-  const counters = model.counters.map((wanted, position) => {
-    const { id, counter: listed } = config.consenters[position]!;
-    const inForce = config.countersInForce[position];
-    if (listed === undefined || inForce === undefined) return wanted;
-    if (isSameCounter(wanted, inForce)) return listed;
-    if (!isSameCounter(wanted, listed) || equalBytes(wanted.key, inForce.key)) return wanted;
-    throw new Failure(
-      'failed',
-      `A restart has replaced this counter of consenter ${id}. To use it again, first give it another instance with \`verbatim counter renew --channel ${config.channel}\`.`,
-    );
-  });
-  return switchFaultModel(config, { name: model.name, counters });
-}
-
-function findProblem(
-  state: ChannelState | undefined,
-  named: CounterEntry | undefined,
-): string | undefined {
-  if (state === undefined) return 'has not reported its state, and all must';
-  if (state.faultModel === undefined) return 'runs a version without fault models: upgrade it';
-  if (named === undefined) return undefined;
-  const running = runningCounter(state);
-  if (running === undefined)
-    return `has no counter: ${state.counter?.problem ?? 'none listens at Verbatim.Counter.Socket'}`;
-  if (equalBytes(running.key, named.key)) return undefined;
-  return `has a counter with the key ${toHex(running.key)}, and not ${toHex(named.key)}`;
+  const counters = members
+    .flatMap(({ counter }) => counter ?? [])
+    .map((wanted, position) => {
+      const { id, counter: listed } = config.consenters[position]!;
+      const inForce = config.countersInForce[position];
+      if (listed === undefined || inForce === undefined) return wanted;
+      if (isSameCounter(wanted, inForce)) return listed;
+      if (!isSameCounter(wanted, listed) || hasSameKey(wanted, inForce)) return wanted;
+      throw new Failure(
+        'failed',
+        `A restart has replaced this counter of consenter ${id}. To use it again, first give it another instance with \`verbatim counter renew --channel ${config.channel}\`.`,
+      );
+    });
+  return switchFaultModel(config, { name, counters });
 }

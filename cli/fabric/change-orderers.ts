@@ -52,7 +52,7 @@ import {
 } from './home.ts';
 import { type ChannelAccess, fetchBlock, fetchConfig, fetchConfigBlock } from './orderer-client.ts';
 import { fetchFabricState, participationClient, superviseFabric } from './orderers.ts';
-import { findReadyOrderer, requireOthers, requireQuorumWithout } from './ready-orderers.ts';
+import { findReadyOrderer, requireFabricQuorum, requireOthers } from './ready-orderers.ts';
 import { witnessesOf } from './witnesses.ts';
 
 /** Orderers are numbered from 1. */
@@ -106,7 +106,6 @@ function nextOrderer(
 export async function removeOrderer(network: FabricNetwork, id: number): Promise<void> {
   requireOthers(network, 'removed');
   const channels = await openChannels(network, id);
-  await inEach(channels, ({ access }) => requireQuorumWithout(network, id, access, 'removed'));
   await changeEntry(channels, undefined);
   await save({ ...network, orderers: network.orderers.filter((other) => other !== id) });
   await retire(network, id);
@@ -125,7 +124,10 @@ export async function replaceOrderer(network: FabricNetwork, id: number): Promis
     existsSync(settingsFile(network.home, id)) &&
     readOrderer(network.home, network, id).identity !== listed?.identity;
   if (!isNew) {
-    await inEach(channels, ({ access }) => requireQuorumWithout(network, id, access, 'replaced'));
+    await inEach(channels, async ({ access }) => {
+      const config = await fetchConfig(access);
+      await requireFabricQuorum(network, config, config, id);
+    });
     await retire(network, id);
   }
   await admit(network, id, channels);
@@ -185,7 +187,7 @@ async function admit(
       const client = participationClient(network, id);
       const state = await client.state(channel);
       if (state !== undefined) return state;
-      // An earlier version tells its newest block only as its readers get it.
+      // An orderer of an earlier version has no such state, so its newest block is read by Deliver.
       const { access } = channels.find((each) => each.access.channel === channel)!;
       const own = { ...access, address: ordererAddress(network, id) };
       return tipOf(await fetchBlock(own, 'newest'));
@@ -235,6 +237,7 @@ function openChannel(
     tlsRoot: readFileSync(ordererTlsRoot(network.home)),
     channel,
     administrators: [loadAdministrator(ordererMsp, administratorMspFolder(network.home))],
+    requireQuorum: (config, next) => requireFabricQuorum(network, config, next),
   };
   const createChange = (consenter: FabricConsenter | undefined) => async (config: FabricConfig) => {
     const present = findConsenterOf(network, id, config);

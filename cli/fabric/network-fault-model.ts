@@ -4,11 +4,12 @@ import { toHex } from '../../base/text.ts';
 import type { CounterEntry } from '../../ledger/counters.ts';
 import { countersOf } from '../../ledger/fabric/counters-in-force.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
+import { type NamedCounters, requireOtherMachines } from '../channel/counters.ts';
 import { requireMember } from '../machine/orderer-ids.ts';
 import { inEach } from '../members/procedure.ts';
 import { Failure } from '../terminal/failure.ts';
 import { type CreateChange, changeConsenters, checkChange } from './change-consenters.ts';
-import { createModelChange, type NamedCounters, stateFaultModel } from './change-fault-model.ts';
+import { createModelChange } from './change-fault-model.ts';
 import { openChannels } from './change-orderers.ts';
 import { counterAdvice, prepareCounter, provideLocalCounter, recordCounter } from './counters.ts';
 import { writeFabricNetwork } from './create-network.ts';
@@ -23,20 +24,18 @@ export type ModelOptions = {
   readonly counter?: NamedCounters | undefined;
 };
 
-const namingAdvice =
-  '\nIf a counter is lost, create and start a new one on its machine (docs/counter.md). Name each counter that was created there with --counter <orderer>=<key>:<instance>.';
-
 /**
  * Changes the channels that have all orderers of the network, and prints a line for each. The first
- * channel is changed last. If it is `hybrid` already, no change to `hybrid` is unfinished: the command
- * then lists new counters, and leaves the channels with other models alone.
+ * channel is changed last, so an earlier change to `hybrid` is complete if that channel has this model. The
+ * command then only lists new counters, and does not change the channels that have other models.
  */
 export async function changeFaultModel(
   network: FabricNetwork,
   name: FaultModelName,
   { channel: only, counter: typed = new Map() }: ModelOptions,
 ): Promise<void> {
-  checkTypedCounters(network, typed);
+  for (const id of typed.keys()) requireMember(network, id);
+  requireOtherMachines(network.hosts === undefined, typed);
   const channels = await findChannels(network, only);
   const keepsModels = name === 'hybrid' && channels.at(-1)!.before === name;
   const kept = channels.filter(({ before }) => keepsModels && before !== name);
@@ -44,13 +43,12 @@ export async function changeFaultModel(
   const clients = network.orderers.map((id) => participationClient(network, id));
   const change: CreateChange = async (config) => {
     const named = name === 'hybrid' ? await provideCounters(network, config, typed) : typed;
-    const checked = await createModelChange(config, clients, stateFaultModel(config, name, named));
+    const checked = await createModelChange(config, name, named, clients);
     if (name === 'hybrid') await requireSameCounters(network, config);
     return checked;
   };
   await inEach(changed, ({ access }) => checkChange(access, change)).catch((error) => {
-    if (network.hosts && name === 'hybrid')
-      error.message += (keepsModels ? '' : counterAdvice(network)) + namingAdvice;
+    if (network.hosts && name === 'hybrid' && !keepsModels) error.message += counterAdvice(network);
     throw error;
   });
   for (const { name: channel, before } of kept)
@@ -82,15 +80,6 @@ async function findChannels(network: FabricNetwork, only: string | undefined) {
   );
 }
 
-function checkTypedCounters(network: FabricNetwork, typed: NamedCounters): void {
-  for (const id of typed.keys()) requireMember(network, id);
-  if (typed.size === 0 || network.hosts) return;
-  throw new Failure(
-    'usage',
-    '--counter is for orderers on other machines. This network runs on this one, and creates its counters itself.',
-  );
-}
-
 /**
  * On this machine, creates the counters that are missing, and starts all. On others, a counter in force
  * stays unless another one is typed: a missing folder here does not mean that it is lost.
@@ -113,7 +102,7 @@ async function provideCounters(
   return counters;
 }
 
-/** All orderers answer for this change, so each must have the keys, and not only enough witnesses. */
+/** Throws a Failure unless every orderer has the same keys of counters in its config. Other changes need only some witnesses. */
 export async function requireSameCounters(network: FabricNetwork, config: ConfigInForce) {
   const describe = (each: ConfigInForce): string =>
     [...countersOf(each), ...each.countersInForce].map(({ key }) => toHex(key)).join();

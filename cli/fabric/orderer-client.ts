@@ -34,6 +34,8 @@ export type ChannelAccess = {
   readonly channel: string;
   /** They sign the update. The first one sends it. */
   readonly administrators: readonly [LocalIdentity, ...LocalIdentity[]];
+  /** Throws a Failure if too few orderers vote for this change. Undefined where they cannot be asked. */
+  readonly requireQuorum?: (config: FabricConfig, next: FabricConfig) => Promise<void>;
 };
 
 export type ConfigInForce = FabricConfig & {

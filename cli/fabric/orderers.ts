@@ -9,6 +9,7 @@ import { clientsFile, tokenFile } from '../network/home.ts';
 import type { OrdererState } from '../supervisor/orderer-state.ts';
 import { type StartTask, tasksIn } from '../supervisor/start-progress.ts';
 import { Supervisor } from '../supervisor/supervisor.ts';
+import { Failure } from '../terminal/failure.ts';
 import {
   adminAddress,
   administratorFolder,
@@ -23,8 +24,8 @@ import {
 } from './home.ts';
 import {
   type ChannelState,
-  hasOtherCounter,
   ParticipationClient,
+  reachesUnusableCounter,
   readAdminTls,
 } from './participation.ts';
 
@@ -38,6 +39,7 @@ export function superviseFabric(network: FabricNetwork): Supervisor {
   return new Supervisor({
     ...network,
     replaceCommand: 'verbatim fabric orderer replace',
+    restartCommand: 'verbatim fabric network restart',
     hasMovablePorts: false,
     // The others may have a long chain to fetch.
     allReadyTimeoutMs: 15_000,
@@ -60,13 +62,26 @@ export function superviseFabric(network: FabricNetwork): Supervisor {
     async join(id) {
       await participationClient(network, id).join(readFileSync(blockFile(network)));
     },
-    findStandstill(states) {
-      const { channel, orderers } = network;
-      const recovering = orderers.filter((id) => states.get(id)?.state === 'recovering');
-      if (orderers.length - recovering.length >= faultModelIn(network).quorum) return undefined;
-      return `Channel "${channel}" orders nothing: the orderers ${recovering.join(', ')} are running, but may have lost votes, as after a restore or a move. Continue with \`verbatim fabric network restart\`.`;
-    },
   });
+}
+
+/**
+ * The advice of a restart after orderers have `failed` to start. It mentions `--without` only if none of them is
+ * still running, and the remaining orderers are a quorum.
+ */
+export function adviseWithout(
+  { network, isInUse }: Pick<Supervisor, 'network' | 'isInUse'>,
+  lost: readonly number[],
+  failed: readonly number[],
+): Failure[] {
+  if (failed.length === 0) return [];
+  const advice =
+    'Nothing was changed. An orderer that is missing may have the newest blocks: let it start, and run the same command again.';
+  const { n, quorum } = faultModelIn(network);
+  const all = [...lost, ...failed].sort((a, b) => a - b);
+  if (failed.some(isInUse) || n - all.length < quorum) return [new Failure('failed', advice)];
+  const lastResort = `If it is lost for good, --without ${all.join(' ')} gives up the blocks that only it has.`;
+  return [new Failure('failed', `${advice} ${lastResort}`)];
 }
 
 function ordererEnvironment(network: FabricNetwork, id: number, base: NodeJS.ProcessEnv) {
@@ -126,7 +141,7 @@ export async function fetchFabricState(
       height,
       providers,
       lacksCounter: faultModel?.name === 'hybrid' && counter?.isReachable === false,
-      needsConfig: !isRecovering && hasOtherCounter(state),
+      needsConfig: !isRecovering && reachesUnusableCounter(state),
       faultModel,
       strictBlocks,
       counter,

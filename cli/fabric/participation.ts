@@ -7,7 +7,9 @@ import { attempt } from '../../base/attempt.ts';
 import type { RestartState } from '../../fabric/channels/restart-steps.ts';
 import { type CounterEntry, formatCounter } from '../../ledger/counters.ts';
 import { encodeList } from '../../ledger/envelope.ts';
+import type { CounterSource } from '../channel/counters.ts';
 import { formatAddress, parseAddress } from '../machine/addresses.ts';
+import { isUnusableCounter } from '../supervisor/orderer-state.ts';
 import { errorCode, Failure } from '../terminal/failure.ts';
 
 /** Joining a channel creates its ledger. */
@@ -23,16 +25,23 @@ export type ChannelInfo = {
   readonly height: number;
 };
 
-/** What Verbatim's orderers report besides. */
+/** The state that only Verbatim's orderers report, beside Fabric's `ChannelInfo`. */
 export type ChannelState = RestartState & { readonly checks: readonly Check[] };
 
-/** True if the orderer has a running counter that the config does not let it use. */
-export const hasOtherCounter = ({ faultModel, counter }: ChannelState): boolean =>
-  faultModel?.name === 'hybrid' && counter?.isReachable === true && counter.problem !== undefined;
+/** True if the orderer needs a counter, and reaches one that the config does not let it use. */
+export const reachesUnusableCounter = ({ faultModel, counter }: ChannelState): boolean =>
+  faultModel?.name === 'hybrid' && isUnusableCounter(counter);
 
-/** True if the orderer cannot vote before the next config. */
-export const needsConfig = (state: ChannelState): boolean =>
-  state.isRecovering || hasOtherCounter(state);
+/** `id`: the number that the orderer has as a consenter of this channel. */
+export const counterSourceOf = (
+  client: ParticipationClient,
+  channel: string,
+  id: number,
+): CounterSource => ({
+  id,
+  address: client.address,
+  fetchCounter: async () => (await client.state(channel))?.counter,
+});
 
 /** The files of `osnadmin`'s options `--ca-file`, `--client-cert` and `--client-key`. */
 export type AdminTls = { readonly ca: Buffer; readonly cert: Buffer; readonly key: Buffer };

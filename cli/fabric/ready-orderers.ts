@@ -1,16 +1,14 @@
-/** Checks that enough orderers of a network are ready for a change of its channels. */
+/** Finds the orderers of a Fabric network that are ready for a change of its channels. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { faultModelOf } from '../../ledger/fault-model.ts';
+import type { FabricConfig } from '../../ledger/fabric/config.ts';
+import { requireQuorum } from '../channel/quorum-check.ts';
 import { describeState, isReady } from '../supervisor/orderer-state.ts';
 import { Failure } from '../terminal/failure.ts';
 import { type FabricNetwork, findConsenterOf } from './home.ts';
-import { type ChannelAccess, fetchConfig } from './orderer-client.ts';
 import { fetchFabricState, superviseFabric } from './orderers.ts';
 
 /** After a config block or the loss of the primary, no orderer is ready for a moment. */
 const settleTimeoutMs = 10_000;
-
-type Change = 'removed' | 'replaced';
 
 /** One of these orderers that is ready. Throws a Failure with the states if there is none. */
 export async function findReadyOrderer(
@@ -30,7 +28,7 @@ export async function findReadyOrderer(
   }
 }
 
-export function requireOthers({ orderers }: FabricNetwork, change: Change): void {
+export function requireOthers({ orderers }: FabricNetwork, change: 'removed' | 'replaced'): void {
   if (orderers.length > 1) return;
   throw new Failure(
     'failed',
@@ -38,41 +36,43 @@ export function requireOthers({ orderers }: FabricNetwork, change: Change): void
   );
 }
 
-/** Throws a Failure unless the channel goes on ordering when orderer `id` is stopped for this change. */
-export async function requireQuorumWithout(
+/**
+ * Throws a Failure unless a quorum votes on the change from `config` to `next`, and after it. `stopping`: an orderer
+ * that is stopped before the change, and replaced by a new one.
+ */
+export function requireFabricQuorum(
   network: FabricNetwork,
-  id: number,
-  access: ChannelAccess,
-  change: Change,
+  config: FabricConfig,
+  next: FabricConfig,
+  stopping?: number,
 ): Promise<void> {
-  const config = await fetchConfig(access);
-  const { faultModel, consenters } = config;
-  const others = network.orderers.filter((other) => other !== id);
-  // Consenters that the network does not know cannot be asked here, and are taken to vote.
-  const unknownCount =
-    consenters.length -
-    network.orderers.filter((each) => findConsenterOf(network, each, config)).length;
-  const { quorum } =
-    change === 'removed' ? faultModelOf(faultModel.name, others.length + unknownCount) : faultModel;
-  const needed = quorum - unknownCount;
-  for (const deadline = performance.now() + settleTimeoutMs; ; await sleep(100)) {
-    const states = await Promise.all(
-      others.map((other) => fetchFabricState(network, other, access.channel)),
-    );
-    const running = states.filter(
-      ({ height, lacksCounter }) => height !== undefined && !lacksCounter,
-    );
-    const voting = running.filter(isReady);
-    if (voting.length >= needed) return;
-    if (running.length >= needed && performance.now() < deadline) continue;
-    const advice =
-      others.length < needed
-        ? 'Run `verbatim fabric orderer add` first.'
-        : 'Start the others first, with their counters if they have any.';
-    const problem = `Orderer ${id} was not ${change}: ${voting.length + unknownCount} of the other orderers can vote, and the quorum is ${quorum}. ${advice}`;
-    const causes = states.flatMap((state, index) =>
-      isReady(state) ? [] : describeState(others[index]!, state),
-    );
-    throw new Failure('failed', [problem, ...causes].join('\n'));
-  }
+  const members = network.orderers.filter((id) => findConsenterOf(network, id, config));
+  const asked = members.filter((id) => id !== stopping);
+  return requireQuorum(config.faultModel, next.faultModel, {
+    timeoutMs: settleTimeoutMs,
+    async count() {
+      const states = await Promise.all(
+        asked.map((id) => fetchFabricState(network, id, config.channel)),
+      );
+      const notVoting = members.filter(
+        (id) => id === stopping || !isReady(states[asked.indexOf(id)]!),
+      );
+      const causes = states.flatMap((state, index) =>
+        isReady(state) ? [] : `${describeState(asked[index]!, state).replace(/\.$/, '')}.`,
+      );
+      const advice =
+        causes.length > 0
+          ? 'Start the others first, with their counters if they have any.'
+          : 'Run `verbatim fabric orderer add` first.';
+      // Consenters of other operators cannot be asked, and count as voters. So does a new orderer, which copies the
+      // chain before the change.
+      return {
+        before: config.consenters.length - notVoting.length,
+        after:
+          next.consenters.length -
+          notVoting.filter((id) => findConsenterOf(network, id, next)).length,
+        remedies: [...causes, advice],
+      };
+    },
+  });
 }

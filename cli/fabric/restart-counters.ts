@@ -1,23 +1,20 @@
-/**
- * The counters that the restart block of a `hybrid` channel lists. Instances are taken from the
- * orderers. Another key counts only if the operator names it, or a command has created it here: a
- * subverted orderer would report a key that it holds itself, and could then vote twice.
- */
-
-import { toHex } from '../../base/text.ts';
+/** The counters that the restart block of a `hybrid` Fabric channel lists, by the rules of `channel/counters.ts`. */
 import { hasCounter } from '../../counter/process/folder.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
-import { type CounterEntry, formatCounter } from '../../ledger/counters.ts';
+import type { CounterEntry } from '../../ledger/counters.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
-import { equalBytes } from '../../ledger/protobuf.ts';
+import {
+  adviseNaming,
+  hasSameKey,
+  type NamedCounters,
+  waitForCounter,
+} from '../channel/counters.ts';
 import { Failure } from '../terminal/failure.ts';
-import { waitOut } from '../terminal/progress.ts';
-import { connectTimeoutMs, type NamedCounters, runningCounter } from './change-fault-model.ts';
 import { provideLocalCounter, recordCounter } from './counters.ts';
 import { counterFolder, type FabricNetwork, findConsenterOf } from './home.ts';
 import { participationClient } from './orderers.ts';
-import type { ChannelState } from './participation.ts';
+import { counterSourceOf } from './participation.ts';
 
 /**
  * Creates and starts the counters that these orderers on this machine lack in a `hybrid` channel. Returns
@@ -39,11 +36,8 @@ export async function provideRestartCounters(
       return;
     const { counter, isOwn } = await provideLocalCounter(network, id, channel);
     if (isOwn) named.set(state.consenter, counter);
-    // `chooseCounters` reports a counter that stays out of reach.
-    await waitOut(connectTimeoutMs, async () => {
-      const { key, isPending } = (await client.state(channel))?.counter ?? {};
-      return key === toHex(counter.key) && !isPending ? undefined : 'It is not connected.';
-    });
+    // If the counter stays out of reach, the restart reports that.
+    await waitForCounter(counterSourceOf(client, channel, state.consenter));
   };
   await Promise.all(ids.map(provide));
   return named;
@@ -63,39 +57,15 @@ export async function recordRestartCounters(
   }
 }
 
-/** One for each consenter under this config block. Empty unless the fault model is `hybrid`. */
-export function chooseCounters(
-  configBlock: Uint8Array,
-  states: readonly ChannelState[],
-  named: NamedCounters,
-): CounterEntry[] {
-  return channelConfig(nodeCrypto, configBlock).consenters.flatMap(({ id, counter: inForce }) => {
-    if (inForce === undefined) return [];
-    const expected = named.get(id) ?? inForce;
-    const state = states.find(({ consenter }) => consenter === id);
-    if (state === undefined) return expected;
-    if (state.counter?.isPending)
-      throw new Failure(
-        'failed',
-        `The counter of consenter ${id} is opening an epoch, or drawing a new instance. Run the same command again.`,
-      );
-    const running = runningCounter(state);
-    if (running === undefined)
-      throw new Failure(
-        'failed',
-        `Consenter ${id} cannot vote: ${state.counter?.problem}. Start its counter. If that is lost, create and start a new one on its machine (docs/counter.md), and add --counter ${id}=<key>:<instance>.`,
-      );
-    if (!equalBytes(running.key, expected.key)) throw otherKey(id, running);
-    return running;
-  });
-}
-
 /** Throws a Failure if a block that another operator began has other keys than `chosen`. */
 export function requireChosenKeys(block: Uint8Array, chosen: readonly CounterEntry[]): void {
   if (chosen.length === 0) return;
   for (const [position, { id, counter }] of readConsenters(block).entries()) {
-    const key = chosen[position]?.key;
-    if (counter && key && !equalBytes(counter.key, key)) throw otherKey(id, counter);
+    if (!counter || !chosen[position] || hasSameKey(counter, chosen[position])) continue;
+    throw new Failure(
+      'failed',
+      `The restart block lists a counter with another key than expected for consenter ${id}. ${adviseNaming(counter, `--counter ${id}=`)}`,
+    );
   }
 }
 
@@ -109,9 +79,3 @@ function readConsenters(block: Uint8Array) {
     );
   }
 }
-
-const otherKey = (id: number, counter: CounterEntry): Failure =>
-  new Failure(
-    'failed',
-    `Consenter ${id} has a counter with another key than expected. If \`verbatim counter show\` on its machine prints this key, add --counter ${id}=${formatCounter(counter)}`,
-  );

@@ -1,15 +1,49 @@
 /** The peers in the restart of a channel. A peer that has a later block than the orderers cannot follow them afterwards. */
 import type { DeliverClient } from '../../fabric/channels/deliver-client.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
+import type { PeerChains } from '../restart/procedure.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import type { AdminTls, ParticipationClient } from './participation.ts';
 import { connectToPeer, type PeerAccess, readPeerBlocks } from './peer-blocks.ts';
 
-export type Peer = { readonly chain: DeliverClient; readonly height: number };
+type Peer = { readonly chain: DeliverClient; readonly height: number };
 
-/** The peers that deliver the channel, and the addresses of the others. Throws a Failure for a named one among those. */
-export async function openPeers(
+export type PeerOptions = {
+  readonly orderers: readonly ParticipationClient[];
+  readonly tls: AdminTls | undefined;
+  readonly peers: readonly PeerAccess[];
+  /** True if the restart may go on although no peer answers, or not all of them. */
+  readonly isWithoutPeers?: boolean;
+};
+
+/** `height`: the number of blocks that the orderers have. Throws a Failure if a named peer does not answer. */
+export async function connectToPeers(
+  config: FabricConfig,
+  height: number,
+  { orderers, tls, peers: wanted, isWithoutPeers }: PeerOptions,
+): Promise<PeerChains> {
+  const { channel } = config;
+  const { peers, silent } = await openPeers(wanted, config, tls);
+  return {
+    height: Math.max(0, ...peers.map((peer) => peer.height)),
+    notes: [
+      `The orderers have the blocks of "${channel}" up to ${height - 1}.`,
+      ...peers.map((peer) => `The peer at ${peer.chain.name} has those up to ${peer.height - 1}.`),
+      ...silent.map((address) => `No peer at ${address} delivers this channel now.`),
+    ],
+    problem: isWithoutPeers ? undefined : describeUnaskedPeers(channel, peers, silent),
+    async copyBlocks() {
+      for (const peer of peers) await copyFromPeer(channel, orderers, peer, height);
+    },
+    close() {
+      for (const { chain } of peers) chain.close();
+    },
+  };
+}
+
+/** The peers that deliver the channel, and the addresses of the others. */
+async function openPeers(
   wanted: readonly PeerAccess[],
   config: FabricConfig,
   tls: AdminTls | undefined,
@@ -30,7 +64,7 @@ export async function openPeers(
 }
 
 /** Why later blocks at peers cannot be ruled out; undefined if there are peers, and all have answered. */
-export function describeUnaskedPeers(
+function describeUnaskedPeers(
   channel: string,
   peers: readonly Peer[],
   silent: readonly string[],
@@ -43,8 +77,8 @@ export function describeUnaskedPeers(
   return `${cause}, so peers may have later blocks, which the restart would abandon. Start the peers, and name those at other addresses with --peer. If no such peer is left, add --without-peers.`;
 }
 
-/** Gives every orderer the peer's blocks from `height` on. The one before shows that it is one chain. */
-export async function copyFromPeer(
+/** Gives every orderer the peer's blocks from `height` on. It begins one block earlier, so that a peer with another chain is rejected. */
+async function copyFromPeer(
   channel: string,
   orderers: readonly ParticipationClient[],
   { chain, height: peerHeight }: Peer,

@@ -10,6 +10,7 @@ import {
   fetchFurtherChannels,
   readChannelFile,
 } from '../channel/network-channels.ts';
+import { counterSourceOf } from '../channel/rest-counters.ts';
 import { findLedgerProcess } from '../machine/orderer-folder.ts';
 import { idsUpTo, orderersMax, requireRoom } from '../machine/orderer-ids.ts';
 import { unitName } from '../machine/unit.ts';
@@ -64,7 +65,12 @@ export async function joinOrderer(
       if (supervisor) await supervisor.startListening([id]);
       else await requireInstalled(survey, orderer, !!unfinished);
       await requireFittingVersion(configs, orderer);
-      if (counter) await requireRunningCounter({ id, url: orderer.url }, counter);
+      if (counter)
+        await requireRunningCounter(
+          counterSourceOf({ id, url: orderer.url }),
+          counter,
+          '--counter ',
+        );
       for (const block of blocks) await joinChannel(orderer.url, id, block);
     },
     fetchState: ({ url }, channel) =>

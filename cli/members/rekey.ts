@@ -13,7 +13,7 @@ import { loadIdentity } from '../../orderer/files/identity.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { accessTo, findConsenter, type Survey } from '../channel/administration.ts';
 import { fetchFurtherChannels } from '../channel/network-channels.ts';
-import { findVoters } from '../channel/quorum-check.ts';
+import { findVoters } from '../channel/rest-voters.ts';
 import { findResponders, requireKeyProof } from '../client/installations.ts';
 import { makeKey, ordererKeyFile } from '../network/create-network.ts';
 import { type Network, ordererHome } from '../network/home.ts';

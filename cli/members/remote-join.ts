@@ -94,6 +94,6 @@ export function stepsToInstall(
   if (existsSync(ordererKeyFile(folder)))
     return installSteps(layoutOf(installations, id), folder, id, url);
   return [
-    `Install and start the copy of ${folder}, whose key is no longer here. If the copy is lost, delete that folder and begin again.`,
+    `Install and start the copy of ${folder}, whose key is no longer here. If the copy is lost, move that folder to another place, and begin again.`,
   ];
 }

@@ -8,7 +8,7 @@ import type {
   ProblemJson,
 } from '../../api/json-types.ts';
 import { fromUtf8 } from '../../ledger/protobuf.ts';
-import type { Providers } from '../supervisor/orderer-state.ts';
+import { isUnusableCounter, type Providers } from '../supervisor/orderer-state.ts';
 import { inChannelOf } from './home.ts';
 
 /** After this time, an orderer counts as unreachable. */
@@ -161,9 +161,14 @@ export async function requestHealth(url: string): Promise<HealthJson> {
   throw new Error(`status ${body.status} without the checks`);
 }
 
-/** True if the orderer reaches a counter with another key than its config lists. */
-export const hasOtherCounter = ({ checks }: HealthJson): boolean =>
-  checks['counter']?.hint?.includes('has the key') === true;
+/** True if the orderer with this health needs a counter, and reaches one that the config does not let it use. */
+export async function reachesUnusableCounter(
+  url: string,
+  { checks }: HealthJson,
+): Promise<boolean> {
+  if (checks['counter']?.status !== 'fail') return false;
+  return isUnusableCounter((await fetchCluster(url).catch(() => undefined))?.counter);
+}
 
 /** Number of blocks that the orderer has; undefined if it does not respond. */
 export async function fetchHeight(url: string): Promise<number | undefined> {

@@ -9,7 +9,7 @@ import type { OrdererState } from '../supervisor/orderer-state.ts';
 import { Supervisor } from '../supervisor/supervisor.ts';
 import { Failure } from '../terminal/failure.ts';
 import { joinChannel, listChannels } from './channels.ts';
-import { fetchHeight, hasOtherCounter, notReadyReasons, requestHealth } from './health.ts';
+import { fetchHeight, notReadyReasons, reachesUnusableCounter, requestHealth } from './health.ts';
 import {
   apiUrl,
   channelFile,
@@ -30,6 +30,7 @@ export function supervise(network: Network): Supervisor {
   return new Supervisor({
     ...network,
     replaceCommand: 'verbatim network replace',
+    restartCommand: 'verbatim network restart',
     hasMovablePorts: true,
     folder: (id) => ordererHome(home, id),
     counters: {
@@ -48,12 +49,6 @@ export function supervise(network: Network): Supervisor {
       for (const name of findAddedChannels(home))
         await joinChannel(apiUrl(network, id), id, readStoredFile(channelFile(home, name)));
     },
-    // Only a restored orderer reports that a restart is needed. An intact one reports no more than
-    // the missing quorum.
-    findStandstill: (states) =>
-      [...states.values()].some(({ why }) => why.includes('network restart'))
-        ? 'Too many orderers may have lost votes to continue by themselves: their folders were restored from copies, or their journals are lost. Nothing is ordered until `verbatim network restart`, which continues after the newest block that is left.'
-        : undefined,
   });
 }
 
@@ -65,7 +60,7 @@ async function findLaunchFailure(network: Network, id: number): Promise<Failure 
     if (orderers.length - lost.length >= faultModelIn(network).quorum) return undefined;
     return new Failure(
       'configuration',
-      `The folders of the orderers ${lost.join(', ')} are missing, and the others are no quorum. If they are lost for good, \`verbatim network restart --replace ${lost.join(' ')}\` continues with new ones after the newest block that is left.`,
+      `The folders of the orderers ${lost.join(', ')} are missing, and the others are no quorum. If they are lost for good, \`verbatim network restart --replace ${lost.join(' ')}\` continues with new ones, and gives up the blocks that only the lost ones had.`,
     );
   }
   const address = await findOtherMachine(network, id);
@@ -90,25 +85,27 @@ export async function fetchChannelState(
   if (typeof health === 'string') return unreachableState(url, id, health);
   const why = notReadyReasons(health);
   if (health.status === 'pass') return { state: 'ready', why, height };
-  const { history, consenter, counter, recovering } = health.checks;
+  const { history, consenter, counter, quorum, recovering } = health.checks;
+  const isRecovering = recovering?.status === 'fail';
   let deadEnd: string | undefined;
   if (isJoining && consenter?.status === 'fail')
     deadEnd = `Orderer ${id} is not in the channel config yet, because \`verbatim network replace ${id}\` was interrupted. Run it again.`;
   if (history?.status === 'fail')
     deadEnd = `Orderer ${id} takes no part in the order: ${history.hint}.`;
   return {
-    state: recovering?.status === 'fail' ? 'recovering' : 'not ready',
+    state: isRecovering ? 'recovering' : 'not ready',
     why,
     height,
     ...openingOf(health),
     deadEnd,
     lacksCounter: counter?.status === 'fail',
-    needsConfig: hasOtherCounter(health),
+    needsConfig: !isRecovering && (await reachesUnusableCounter(url, health)),
+    needsRestart: quorum?.needsRestart === true,
   };
 }
 
 function unreachableState(url: string, id: number, reason: string): OrdererState {
-  // The Fetch standard blocks about 80 ports, such as 6000 and 10080.
+  // The Fetch standard blocks about 80 ports, such as 6000 and 10080. Node's error for them has no code.
   const deadEnd =
     reason === 'bad port'
       ? `Orderer ${id} has port ${new URL(url).port}, to which browsers and Node.js send no HTTP requests. Stop the network, and start it with another VERBATIM_BASE_PORT.`
@@ -149,6 +146,7 @@ export async function fetchNetworkState(
     ...first,
     ...(await fetchOpening(url, others)),
     ...(reasons.length > 0 && first.state === 'ready' && { state: 'not ready' }),
+    needsRestart: [first, ...others].some(({ needsRestart }) => needsRestart === true),
     why: [first.why, ...reasons].filter(Boolean).join(', '),
     height: others.reduce((sum, { height }) => sum + Number(height), first.height ?? 0),
   };

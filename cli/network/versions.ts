@@ -18,12 +18,17 @@ export const laterSettingsOf = (settings: ChannelSettings): LaterSetting[] =>
 export const impliesSupport = (settings: ChannelSettings, setting: LaterSetting): boolean =>
   laterSettingsOf(settings).some((name) => protocols[name] >= protocols[setting]);
 
+/** What an orderer reports about a channel. `self`: its number as a consenter. */
+export type VersionReport = { readonly self: number } & {
+  readonly [Setting in LaterSetting]?: unknown;
+};
+
 /** Earlier versions do not report the setting. */
-export const knowsSetting = (report: ClusterJson, setting: LaterSetting): boolean =>
+export const knowsSetting = (report: VersionReport, setting: LaterSetting): boolean =>
   report[setting] !== undefined;
 
 /** Throws a Failure that names the orderers of earlier versions among those that gave these reports. */
-export function requireVersions(reports: readonly ClusterJson[], setting: LaterSetting): void {
+export function requireVersions(reports: readonly VersionReport[], setting: LaterSetting): void {
   const earlier = reports
     .filter((report) => !knowsSetting(report, setting))
     .map(({ self }) => self);

@@ -1,4 +1,4 @@
-/** The wait before each restart: until the orderers that are left have the same newest block. */
+/** The wait before each step of a restart: until the remaining orderers of a channel have the same newest block. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
@@ -6,45 +6,54 @@ import { Progress } from '../terminal/progress.ts';
 /** Maximum time without a new block until all orderers have the newest one. */
 const timeoutMs = 60_000;
 
+/** What one orderer reports about a channel. */
 export type ChainReport = {
-  /**
-   * `stopped`: too few orderers have their votes, so that only a restart helps. `disconnected`: enough
-   * have them, and may have decided sequences that are in no ledger yet, which a restart would lose.
-   */
-  readonly verdict: 'ordering' | 'stopped' | 'disconnected';
-  readonly orderers: readonly {
-    /** The hash of its newest block; undefined if it does not respond, or has not settled on one. */
-    readonly tip: string | undefined;
-    readonly height: number;
-    /** A line about it, for the message of a timeout. */
-    readonly description: string;
-  }[];
+  /** The hash of its newest block; undefined if it does not respond, or is known to lack blocks. */
+  readonly tip: string | undefined;
+  readonly height: number;
+  /** True unless it is known that it cannot vote before the next config. */
+  readonly mayVote: boolean;
+  /** True if it sees a quorum of voting orderers. */
+  readonly seesQuorum: boolean;
+  /** True if it reports that the channel orders transactions. */
+  readonly isOrdering: boolean;
+  /** A line about it for the operator. */
+  readonly description: string;
 };
 
-/** Orderers fetch blocks from each other without voting, too. Undefined if the channel is ordering. */
+export type ChannelReports<Report> = {
+  readonly orderers: readonly Report[];
+  readonly quorum: number;
+  /** True if the consenters that are not among `orderers` may be running, and may have kept their votes. */
+  readonly mayOthersVote: boolean;
+};
+
+/** Returns the reports of the orderers once they agree, or undefined if the channel is ordering. */
 export async function waitForCommonChain<Report extends ChainReport>(
-  fetchReport: () => Promise<Report>,
-): Promise<Report | undefined> {
+  fetchReports: () => Promise<ChannelReports<Report>>,
+): Promise<readonly Report[] | undefined> {
+  // Orderers fetch blocks from each other even while they do not vote.
   for (const progress = new Progress(timeoutMs); ; await sleep(100)) {
-    const report = await fetchReport();
-    const { verdict, orderers } = report;
-    if (verdict === 'ordering') return undefined;
+    const { orderers, quorum, mayOthersVote } = await fetchReports();
+    if (orderers.some(({ isOrdering }) => isOrdering)) return undefined;
+    // A quorum that is only disconnected continues by itself, and may have decided blocks that a restart would lose.
+    const isStopped =
+      !mayOthersVote &&
+      orderers.filter(({ mayVote }) => mayVote).length < quorum &&
+      !orderers.some(({ seesQuorum }) => seesQuorum);
     const isCommon = orderers.every(({ tip }) => tip !== undefined && tip === orderers[0]!.tip);
-    if (verdict === 'stopped' && isCommon) return report;
+    if (isStopped && isCommon) return orderers;
     const blocks = orderers.reduce((sum, { height }) => sum + height, 0);
     progress.update(
       blocks,
       `Waiting until all orderers have the newest block: ${blocks} blocks in all ledgers together`,
     );
-    progress.showStandstill(orderers.map(({ description }) => description).join('\n'));
+    const descriptions = orderers.map(({ description }) => description).join('\n');
+    progress.showStandstill(descriptions);
     if (!progress.hasTimedOut) continue;
-    const problem =
-      verdict === 'stopped'
-        ? 'The orderers are not voting, and did not reach the same newest block. Check that they reach each other.'
-        : 'The orderers have lost too few votes for a restart to help, but no quorum of them votes. Their status shows why.';
-    throw new Failure(
-      'timeout',
-      [problem, ...orderers.map(({ description }) => description)].join('\n'),
-    );
+    const problem = isStopped
+      ? 'The orderers are not voting, and did not reach the same newest block. Check that they reach each other.'
+      : 'No quorum is voting, but enough orderers still have their votes, so a restart would not help. Their status shows why they do not vote.';
+    throw new Failure('timeout', `${problem}\n${descriptions}`);
   }
 }

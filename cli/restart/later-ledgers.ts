@@ -55,10 +55,3 @@ async function readLater(folder: string, point: RestartPoint): Promise<LaterLedg
     await ledger.close();
   }
 }
-
-/** A line for the operator. */
-export function describeLaterLedger({ config, height }: RestartPoint, later: LaterLedger): string {
-  const last = later.height - 1;
-  const blocks = last === height ? `block ${last}` : `the blocks ${height} to ${last}`;
-  return `Channel "${config.channel}": the restart abandons ${blocks}, which the ledger in ${later.folder} has. Keep that folder: it may have the only copy.`;
-}

@@ -10,7 +10,7 @@ import { Failure } from '../terminal/failure.ts';
 import { parseOrdererId } from '../terminal/output.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
 
-/** Of one loss. A dry run lists all. */
+/** Limits the lines about one loss. A dry run prints all of them. */
 const linesMax = 50;
 
 export const acceptLossOption = () =>
@@ -42,7 +42,7 @@ export function describePlan(
     const rest = omitted > 0 ? [`  … and ${omitted} more lines, which --dry-run shows`] : [];
     return [heading!, ...lines.slice(0, lines.length - omitted), ...rest];
   });
-  // Most of the text comes from orderers.
+  // Most of the text comes from orderers, so it may contain control characters.
   return [
     ...(kept.length > 0 ? [keptLine] : []),
     ...lossLines.map((line) => escapeForTerminal(toUtf8(line))),
@@ -76,20 +76,22 @@ function describeBlock(bytes: Uint8Array): string[] {
 /** `refusals`: why orderers have not stopped voting, or have not signed the voted blocks. */
 export function refusalFailure(channel: string, refusals: readonly string[], advice: string) {
   const problem = `The voted blocks of "${channel}" were not certified. ${advice}`;
-  // They come from orderers.
+  // The reasons come from orderers, so they may contain control characters.
   const lines = refusals.map((refusal) => escapeForTerminal(toUtf8(refusal)));
   return new Failure('rejected', [problem, ...lines].join('\n'));
 }
 
-/** `hasChanged`: true if this command has carried out an earlier plan, or copied blocks, before it found the loss. */
+/** `hasChanged`: true if this command has carried out an earlier plan, or copied blocks, before it had to stop. */
+export const describeChanges = (hasChanged: boolean): string =>
+  hasChanged
+    ? 'Orderers may have stopped voting or got certified blocks, and nothing else was changed.'
+    : 'Nothing was changed.';
+
 export function lossFailure(losses: readonly Loss[], hasChanged: boolean): Failure {
   const ids = new Set(losses.map(({ id }) => id));
   const flag = ['--accept-loss', ...(ids.has(undefined) ? [] : ids)].join(' ');
-  const state = hasChanged
-    ? 'Orderers may have stopped voting or got certified blocks, and nothing else was changed.'
-    : 'Nothing was changed.';
   return new Failure(
     'unverified',
-    `The restart cannot keep all that may have been answered. ${state} Remove the cause if that is possible (docs/operations.md, "Restart"), or go on with ${flag}.`,
+    `The restart cannot keep all that may have been answered. ${describeChanges(hasChanged)} Remove the cause if that is possible (docs/operations.md, "Restart"), or go on with ${flag}.`,
   );
 }

@@ -20,23 +20,22 @@ import { fetchConfigBlock, findAdministrator } from '../channel/config-change.ts
 import {
   isHybrid,
   type NamedCounters,
-  nameCounters,
   requireRunningCounter,
   withNamedCounters,
   withRunningCounters,
 } from '../channel/counters.ts';
+import { counterSourceOf, nameCounters } from '../channel/rest-counters.ts';
 import { fetchReport } from '../client/installations.ts';
-import { fetchChain, fetchHealth, hasOtherCounter } from '../network/health.ts';
+import { replaceMember } from '../members/consenter-change.ts';
+import { fetchChain, fetchHealth, reachesUnusableCounter } from '../network/health.ts';
 import { Failure } from '../terminal/failure.ts';
 import { repeatUntil } from '../terminal/progress.ts';
-import { waitForCommonChain } from './common-chain.ts';
-import { replaceMember } from '../members/consenter-change.ts';
+import { type ChainReport, waitForCommonChain } from './common-chain.ts';
+import { refusalTimeoutMs } from './procedure.ts';
 import { SignedRestart } from './signed-restart.ts';
 
 const requestTimeoutMs = 10_000;
 const saltBytes = 24;
-/** Time for the status of each orderer to reach the others. An idle one sends it every 2.5 s. */
-export const statusTimeoutMs = 5_000;
 
 /** An orderer that is left. `url`: the base URL of the channel there. */
 export type Survivor = { readonly id: number; readonly url: string };
@@ -44,34 +43,34 @@ export type Survivor = { readonly id: number; readonly url: string };
 /** The end of the chain that all survivors have. `number`: that of the restart block. */
 export type ChainEnd = { readonly number: number; readonly tip: string };
 
-/** Undefined if the channel is ordering. `quorum`: of all its members. */
+/** Undefined if the channel is ordering. `quorum`: that of all its members. */
 export async function findChainEnd(
   survivors: readonly Survivor[],
   quorum: number,
 ): Promise<ChainEnd | undefined> {
-  const report = await waitForCommonChain(async () => {
-    const orderers = await Promise.all(survivors.map(fetchTip));
-    const hasVotes = orderers.filter(({ isRecovering }) => !isRecovering).length >= quorum;
-    const isOrdering = orderers.some(({ hasQuorum }) => hasQuorum);
-    return {
-      orderers,
-      verdict: isOrdering ? 'ordering' : hasVotes ? 'disconnected' : 'stopped',
-    } as const;
-  });
-  const first = report?.orderers[0];
+  const reports = await waitForCommonChain(async () => ({
+    orderers: await Promise.all(survivors.map(fetchChainReport)),
+    quorum,
+    // The operator has named all other members as lost.
+    mayOthersVote: false,
+  }));
+  const first = reports?.[0];
   return first && { number: first.height, tip: first.tip! };
 }
 
-async function fetchTip({ id, url }: Survivor) {
+async function fetchChainReport({ id, url }: Survivor): Promise<ChainReport> {
   const health = await fetchHealth(url);
   const chain = health && (await fetchChain(url).catch(() => undefined));
+  const seesQuorum = health?.checks['quorum']?.status === 'pass';
   return {
     tip: chain?.tip,
     height: Number(chain?.height ?? 0),
-    hasQuorum: health?.checks['quorum']?.status === 'pass',
-    isRecovering:
-      health !== undefined &&
-      (health.checks['recovering']?.status !== 'pass' || hasOtherCounter(health)),
+    seesQuorum,
+    isOrdering: seesQuorum,
+    mayVote:
+      health === undefined ||
+      (health.checks['recovering']?.status === 'pass' &&
+        !(await reachesUnusableCounter(url, health))),
     description: chain
       ? `Orderer ${id} has ${chain.height} blocks, the newest with the hash ${chain.tip}.`
       : `Orderer ${id} does not respond at ${url}.`,
@@ -101,7 +100,7 @@ export async function createRestartBlock(
   let consenters: readonly ConsenterEntry[] = next.consenters;
   if (isHybrid(config)) {
     const named = withNamedCounters(consenters, await nameCounters(local, config, counters));
-    consenters = await withRunningCounters(named, survivors);
+    consenters = await withRunningCounters(named, survivors.map(counterSourceOf));
   }
   const change = { consenters, writers };
   const block = operatorRestartBlock(
@@ -112,7 +111,7 @@ export async function createRestartBlock(
     change,
     randomBytes(saltBytes),
   );
-  // The orderers stop voting before they see the signature, so they must not find a fault in the block later.
+  // The block is checked here, because the orderers stop voting before they can check its signature.
   const audited = auditBlock(nodeCrypto, config, block);
   if (typeof audited === 'string')
     throw new Failure('rejected', `Restart block rejected: ${audited}.`);
@@ -139,7 +138,7 @@ async function fetchNewestBlock(urls: readonly string[], end: ChainEnd, configBl
   );
 }
 
-/** What an approval for this process of the orderer covers; undefined if it does not tell. */
+/** What an approval for this process of the orderer covers; undefined if it does not report that. */
 export async function fetchChallenge({ url }: Survivor): Promise<Uint8Array | undefined> {
   const report = await fetchReport(url);
   const text = report.kind === 'reported' ? report.installation.restartChallenge : undefined;
@@ -148,14 +147,14 @@ export async function fetchChallenge({ url }: Survivor): Promise<Uint8Array | un
 
 /**
  * Hands the block over as `orderer/restart/hand-over.ts` says. False if some survivors accept it only as a file.
- * `patienceMs`: for how long an announcement that an orderer rejects is repeated.
+ * `repeatMs`: for how long an announcement that an orderer rejects is repeated.
  */
 export async function handOver(
   survivors: readonly Survivor[],
   signer: Signer,
   block: Uint8Array,
   record: SignedRestart,
-  patienceMs = 0,
+  repeatMs = 0,
 ): Promise<boolean> {
   const challenges = await Promise.all(survivors.map(fetchChallenge));
   if (!challenges.every(Boolean)) return false;
@@ -164,7 +163,7 @@ export async function handOver(
       announce(announcement) {
         const approval = toHex(approveRestart(nodeCrypto, signer, block, challenges[index]!));
         const announce = () => postBlock(survivor, `?approval=${approval}`, announcement);
-        return repeatUntil(performance.now() + patienceMs, announce);
+        return repeatUntil(performance.now() + repeatMs, announce);
       },
       append: (signed) => postBlock(survivor, '', signed),
     }),
@@ -207,7 +206,7 @@ export async function listInstances(
 ): Promise<void> {
   if (!isHybrid(config)) return;
   const { quorum } = config.faultModel;
-  // The health of the orderers cannot tell: they may count on a counter that has not answered yet.
+  // The readiness checks do not show this: they pass while a counter has not answered yet.
   const reports = await Promise.all(joined.map((orderer) => checkInstance(config, orderer)));
   if (reports.filter((report) => report === 'listed').length >= quorum) return;
   const usable = joined.filter((_, index) => reports[index] !== 'unusable');
@@ -223,18 +222,19 @@ export async function listInstances(
   const record = new SignedRestart(administration.home, config.channel);
   const wanted = await createRestartBlock(administration, usable, end, []);
   const block = await preferSigned(joined, end, record, wanted);
-  // An orderer refuses the block until it has heard from the others that they cannot vote.
-  if (await handOver(joined, signer, block, record, statusTimeoutMs)) return;
+  if (await handOver(joined, signer, block, record, refusalTimeoutMs)) return;
   throw new Failure(
     'failed',
     `Channel "${config.channel}" was created, and its counters have other instances than it lists. Run \`verbatim network restart\` with a token that has the role operator.`,
   );
 }
 
-/** Whether the counter of an orderer has the instance that the config lists. A faulty one stops no command. */
+/** Compares the instance of an orderer's counter with the config. It never throws, so that a faulty orderer cannot stop the command. */
 async function checkInstance({ consenters }: ChannelConfig, orderer: Survivor) {
   const listed = consenters.find(({ id }) => id === orderer.id)?.counter;
-  const running = listed && (await requireRunningCounter(orderer, listed).catch(() => undefined));
+  const running =
+    listed &&
+    (await requireRunningCounter(counterSourceOf(orderer), listed).catch(() => undefined));
   if (listed === undefined || running === undefined) return 'unusable';
   return equalBytes(running.instance, listed.instance) ? 'listed' : 'other';
 }

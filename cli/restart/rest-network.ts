@@ -1,12 +1,11 @@
 /**
- * `verbatim network restart`: continues each channel in which too many orderers are lost, or have lost
- * their votes. First the blocks that only journals have are certified. Then the administrator signs the
- * block after the newest one that is left.
+ * `verbatim network restart`: the steps of `procedure.ts` that are special to a REST network. The administrator signs
+ * the restart block, which may also replace lost orderers by new ones.
  */
+import { readdirSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import { type AcceptedLosses, isLossAccepted } from '../../orderer/restart/restart-plan.ts';
 import {
   type Administration,
   findConsenter,
@@ -17,18 +16,14 @@ import { fetchConfig, findAdministrator } from '../channel/config-change.ts';
 import {
   isHybrid,
   type NamedCounters,
-  nameCounters,
   withNamedCounters,
   withRunningCounters,
 } from '../channel/counters.ts';
 import { fetchConfigs, fetchFurtherChannels } from '../channel/network-channels.ts';
+import { counterSourceOf, nameCounters } from '../channel/rest-counters.ts';
 import { describeMissingKey, holdsKey } from '../client/installations.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { unitHome, unitName } from '../machine/unit.ts';
-import { channelUrl, type Network, ordererHome } from '../network/home.ts';
-import { fetchChannelState, supervise } from '../network/orderers.ts';
-import { waitForState } from '../supervisor/orderer-state.ts';
-import { Failure } from '../terminal/failure.ts';
 import { recordAddresses, recordMembers } from '../members/addresses.ts';
 import { isListed, memberChannels } from '../members/consenter-change.ts';
 import {
@@ -40,6 +35,18 @@ import {
 import { changeEntry, inEach } from '../members/procedure.ts';
 import { stepsForOthers, stepsToInstall } from '../members/remote-join.ts';
 import { layoutOf, listSteps, step } from '../members/remote-steps.ts';
+import { channelUrl, type Network, ordererHome } from '../network/home.ts';
+import { readNewestConfig } from '../network/newest-config.ts';
+import { fetchChannelState, supervise } from '../network/orderers.ts';
+import { waitForState } from '../supervisor/orderer-state.ts';
+import { Failure } from '../terminal/failure.ts';
+import {
+  type ChannelToRestart,
+  type RestartConsent,
+  refusalTimeoutMs,
+  restartChannels,
+  type Standstill,
+} from './procedure.ts';
 import {
   type ChainEnd,
   createRestartBlock,
@@ -47,77 +54,131 @@ import {
   handOver,
   preferSigned,
   type Survivor,
-  statusTimeoutMs,
 } from './rest-block.ts';
-import { keepVotedBlocks } from './rest-journals.ts';
-import { describeRisks, ofChannel, requireNoLaterBlocks } from './risks.ts';
+import { restartPeerOf } from './rest-journals.ts';
 import { SignedRestart } from './signed-restart.ts';
 import { findSurvivors, waitForChannels } from './survivors.ts';
 
 /** An orderer reads this file in its folder when it starts. */
 const restartFile = 'restart.block';
 
-export type RestartOptions = {
+export type RestartOptions = RestartConsent & {
   /** Orderers to replace by new ones, which copy the chain from the others. */
   readonly lost: readonly number[];
-  /** True if the command only says what a restart would risk. */
-  readonly isDryRun: boolean;
-  readonly acceptedLosses: AcceptedLosses;
   /** New counters on other machines. */
   readonly counters?: NamedCounters | undefined;
 };
 
+/** `name`: undefined for the first channel. */
 type StoppedChannel = ChainEnd & {
   readonly name: string | undefined;
   readonly survivors: Survivor[];
 };
 
-/** `round`: the number of plans for the voted blocks that this command has carried out. */
+type StoppedNetwork = {
+  readonly survey: Survey;
+  /** The names of all channels beside the first. */
+  readonly further: readonly string[];
+  readonly stopped: readonly StoppedChannel[];
+  readonly named: NamedCounters;
+};
+
 export async function restartNetwork(
   administration: Administration,
   options: RestartOptions,
-  round = 0,
 ): Promise<string> {
-  const { lost, isDryRun, counters } = options;
-  const { home, local, adminKey } = administration;
+  const result = await restartChannels({
+    ...options,
+    lostOption: '--replace',
+    print: console.error,
+    findStandstill: () => findStandstill(administration, options),
+  });
+  if (result !== undefined) return result;
+  throw new Failure(
+    'failed',
+    'A quorum of the orderers is voting: there is nothing to restart. `verbatim network replace` replaces an orderer.',
+  );
+}
+
+async function findStandstill(
+  administration: Administration,
+  options: RestartOptions,
+): Promise<Standstill | undefined> {
+  const { lost, counters } = options;
   const survivors = await findSurvivors(administration, lost);
   const left = { ...administration, urls: survivors.map(({ url }) => url) };
   const earlier = await surveyNetwork(left);
   const further = await fetchFurtherChannels(earlier);
   await waitForChannels(survivors, further);
   const configs = await fetchConfigs(earlier, further);
-  const named = await requireCounters(local, configs, survivors, counters);
+  const named = await requireCounters(administration.local, configs, survivors, counters);
   const stopped = await findStoppedChannels(configs, survivors);
-  // Only now: the survivors may have fetched a newer config meanwhile.
+  if (stopped.length === 0) return undefined;
+  // The survivors may have fetched a newer config during that wait.
   const survey = await surveyNetwork(left);
   requireKeys(survey, survivors);
-  const points = await Promise.all(
-    stopped.map(async ({ name, number, survivors }) => {
-      return { name, height: number, config: await fetchConfig(survivors.map(({ url }) => url)) };
-    }),
-  );
-  const unaccepted = lost.filter((id) => !isLossAccepted(options.acceptedLosses, id));
-  if (round === 0 && !isDryRun) await requireNoLaterBlocks(survey, points, unaccepted);
-  const journalled = stopped.map(({ name, tip, survivors }) => ({
-    survivors,
-    isSigned: new SignedRestart(home, name).find(tip) !== undefined,
-  }));
-  const plans = await keepVotedBlocks(journalled, adminKey, { ...options, round });
-  // From the start, because a kept block may have changed the members.
-  if (!isDryRun && plans.some(({ next }) => next !== 'restart'))
-    return restartNetwork(administration, options, round + 1);
-  const afterKept = points.map((point, index) => ({
-    ...point,
-    height: point.height + plans[index]!.kept.length,
-  }));
-  console.error(await describeRisks(survey, afterKept, lost));
-  const kept = configs.some(isHybrid) ? lost.filter((id) => !named.has(id)) : [];
-  if (kept.length > 0)
-    console.error(
-      `The orderers ${kept.join(', ')} keep the counters that the config lists. If those are lost, too, name new ones with --counter.`,
-    );
-  if (isDryRun) return 'The channel was not changed.';
+  return {
+    channels: await Promise.all(
+      stopped.map((channel) => toChannelToRestart(survey, channel, lost)),
+    ),
+    risks: describeLostOrderers(survey, lost, configs.some(isHybrid) ? named : undefined),
+    appendRestartBlocks: () => appendRestartBlocks({ survey, further, stopped, named }, options),
+  };
+}
 
+async function toChannelToRestart(
+  { home, local, adminKey }: Survey,
+  { name, number, tip, survivors }: StoppedChannel,
+  lost: readonly number[],
+): Promise<ChannelToRestart> {
+  const config = await fetchConfig(survivors.map(({ url }) => url));
+  const { signer } = findAdministrator(config, adminKey);
+  // If an interrupted command has signed the restart block, no voted block may be kept in its place.
+  const isSigned = new SignedRestart(home, name).find(tip) !== undefined;
+  const inChannel = (folder: string) => (name ? join(folder, 'channels', name) : folder);
+  const ordererFolders = (local ? readdirSync(home) : []).filter((each) =>
+    /^orderer\d+((\.\d+)?\.old)?$/.test(each),
+  );
+  return {
+    config,
+    height: number,
+    peers: isSigned ? [] : survivors.map((each) => restartPeerOf(each, signer, config.hash)),
+    folders: ordererFolders.map((each) => inChannel(join(home, each))),
+    lost: (local ? lost : []).map((id) => ({
+      id,
+      consenter: id,
+      folder: inChannel(ordererHome(home, id)),
+    })),
+    recordedConfig: readNewestConfig(home, config.channel),
+  };
+}
+
+/** `named`: undefined unless a channel has the fault model `hybrid`. */
+function describeLostOrderers(
+  { responders }: Survey,
+  lost: readonly number[],
+  named: NamedCounters | undefined,
+): string[] {
+  if (lost.length === 0) return [];
+  const risks = [
+    `If the orderers ${lost.join(', ')} continue elsewhere, there will be two chains.`,
+  ];
+  for (const { id } of responders)
+    if (lost.includes(id)) risks.push(`Orderer ${id} is named as lost, but is running.`);
+  const unnamed = named ? lost.filter((id) => !named.has(id)) : [];
+  if (unnamed.length > 0)
+    risks.push(
+      `The orderers ${unnamed.join(', ')} keep the counters that the config lists. If those are lost, too, name new ones with --counter.`,
+    );
+  return risks;
+}
+
+/** Returns the result, with the steps that are left for other machines. */
+async function appendRestartBlocks(
+  { survey, further, stopped, named }: StoppedNetwork,
+  { lost, counters }: RestartOptions,
+): Promise<string> {
+  const { home, local, adminKey } = survey;
   // A restore may have undone changes of the members, or of the fault model.
   await recordMembers(survey);
   const joining: JoiningOrderer[] = [];
@@ -136,8 +197,7 @@ export async function restartNetwork(
     const record = new SignedRestart(home, name);
     const wanted = await createRestartBlock(survey, survivors, end, members, counters);
     const block = await preferSigned(survivors, end, record, wanted);
-    // After a config among the voted blocks, the orderers need a moment to begin its epoch.
-    if (await handOver(survivors, signer, block, record, round > 0 ? statusTimeoutMs : 0)) return;
+    if (await handOver(survivors, signer, block, record, refusalTimeoutMs)) return;
     if (name !== undefined)
       throw new Failure(
         'failed',
@@ -147,7 +207,9 @@ export async function restartNetwork(
     steps.push(...(await handOverAsFile(survey, survivors, block)));
   });
 
-  const blocks = stopped.map(({ name, number }) => `block ${number}${ofChannel(name)}`);
+  const blocks = stopped.map(({ name, number }) =>
+    name ? `block ${number} of channel "${name}"` : `block ${number}`,
+  );
   const result = `Ordering continues with ${blocks.join(', ')}`;
   if (local !== undefined) {
     joining.forEach(endJoining);
@@ -182,8 +244,8 @@ async function runMembers(survey: Survey, local: Network): Promise<void> {
 }
 
 /**
- * Throws a Failure unless each survivor reaches the counter that is named or listed for it. An orderer
- * without one cannot tell whether it has its votes. Returns the named counters.
+ * Throws a Failure unless each survivor reaches the counter that is named or listed for it. Without its
+ * counter, an orderer cannot find out whether it has lost votes. Returns the named counters.
  */
 async function requireCounters(
   local: Network | undefined,
@@ -197,11 +259,14 @@ async function requireCounters(
     throw new Failure('usage', '--counter is for the fault model hybrid, which no channel has.');
   }
   const named = await nameCounters(local, hybrid, typed);
-  await withRunningCounters(withNamedCounters(hybrid.consenters, named), survivors);
+  await withRunningCounters(
+    withNamedCounters(hybrid.consenters, named),
+    survivors.map(counterSourceOf),
+  );
   return named;
 }
 
-/** The first channel comes last, as in each change of the members. Throws a Failure if all are ordering. */
+/** The first channel comes last, as in each change of the members. */
 async function findStoppedChannels(
   [first, ...further]: readonly ChannelConfig[],
   orderers: readonly Survivor[],
@@ -218,11 +283,7 @@ async function findStoppedChannels(
       if (end !== undefined) stopped.push({ name, survivors, ...end });
     },
   );
-  if (stopped.length > 0) return stopped;
-  throw new Failure(
-    'failed',
-    'A quorum of the orderers is voting: there is nothing to restart. `verbatim network replace` replaces an orderer.',
-  );
+  return stopped;
 }
 
 /** An orderer reads its key again when the restart block begins an epoch. */
@@ -245,7 +306,7 @@ async function prepareReplacement(
 ): Promise<JoiningOrderer> {
   const { home, config } = survey;
   const earlier = readJoining(ordererHome(home, id), id);
-  // If blocks were ordered since an earlier command listed its key, that orderer is the lost one.
+  // An earlier command may have created it. If that one is a member and later blocks exist, it is itself the lost orderer.
   const isNewestBlock = stopped.some(({ name, number }) => !name && config.block === number - 1);
   if (earlier && (!isListed(config, earlier.member) || isNewestBlock)) return earlier;
   return createJoiningFolder(survey, id, { command: 'restart' });

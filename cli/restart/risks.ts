@@ -1,70 +1,62 @@
-/** Tells the operator what the restart of a REST network gives up, as far as this machine can know it. */
-import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
-import type { Survey } from '../channel/administration.ts';
-import { ordererHome } from '../network/home.ts';
-import { readNewestConfig } from '../network/newest-config.ts';
-import { Failure } from '../terminal/failure.ts';
-import {
-  describeLaterLedger,
-  findLaterLedger,
-  type RestartPoint,
-  withReplacedLedgers,
-} from './later-ledgers.ts';
-import { describeUndoneChanges, undoneChangesWarning } from './undone-changes.ts';
+/** Tells the operator what the restart of a channel gives up, as far as the files on this machine show it. */
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { type AcceptedLosses, isLossAccepted } from '../../orderer/restart/restart-plan.ts';
+import { findLaterLedger, type RestartPoint, withReplacedLedgers } from './later-ledgers.ts';
+import { describeUndoneChanges } from './undone-changes.ts';
 
-/** `name`: undefined for the first channel. */
-export type ChannelPoint = RestartPoint & { readonly name: string | undefined };
+/** What this machine has of a channel. The lists are empty if the orderers run on other machines. */
+export type LocalCopies = {
+  /** The folders of the channel at all orderers, including those that were replaced or removed. */
+  readonly folders: readonly string[];
+  /** The orderers that are named as lost. `consenter`: its number in the config, if that lists it. */
+  readonly lost: readonly {
+    readonly id: number;
+    readonly consenter: number | undefined;
+    readonly folder: string;
+  }[];
+  /** The newest config that a command on this machine has put in force. */
+  readonly recordedConfig?: ChannelConfig | undefined;
+};
 
-export const ofChannel = (name: string | undefined): string =>
-  name ? ` of channel "${name}"` : '';
+/** These hold for every restart, because later blocks may exist on other machines. */
+export const generalRisks = [
+  'Later blocks that were ordered before the loss are abandoned. Their transactions are lost, their receipts no longer match the chain, and new blocks get their numbers.',
+  'Changes of the config in such blocks are undone: keys that they removed are valid again.',
+];
 
-const channelFolderIn = (folder: string, name: string | undefined): string =>
-  name === undefined ? folder : join(folder, 'channels', name);
-
-export async function describeRisks(
-  { home, local, responders }: Survey,
-  points: readonly ChannelPoint[],
-  lost: readonly number[],
-): Promise<string> {
-  const blocks = points.map(({ name, height }) => `block ${height - 1}${ofChannel(name)}`);
+export async function describeRisks(copies: LocalCopies, point: RestartPoint): Promise<string> {
+  const { config, height } = point;
   const lines = [
-    `The restart continues after ${blocks.join(', ')}, the newest that is left. If orderers that have lost their folder or journal had later blocks, their transactions are lost, and their receipts no longer match the chain.`,
-    undoneChangesWarning,
+    `The restart will continue after block ${height - 1} of channel "${config.channel}".`,
   ];
-  // Also the folders of orderers that were replaced or removed, or were still joining.
-  const folders = (local ? readdirSync(home) : [])
-    .filter((name) => /^orderer\d+((\.\d+)?\.old)?$/.test(name))
-    .map((name) => join(home, name));
-  for (const point of points) {
-    const ledgers = withReplacedLedgers(folders.map((each) => channelFolderIn(each, point.name)));
-    const later = await findLaterLedger(ledgers, point);
-    if (later !== undefined) lines.push(describeLaterLedger(point, later));
-    const recorded = readNewestConfig(home, point.config.channel);
-    lines.push(...describeUndoneChanges(point, [later?.config, recorded]));
+  const later = await findLaterLedger(withReplacedLedgers(copies.folders), point);
+  if (later !== undefined) {
+    const last = later.height - 1;
+    const blocks = last === height ? `block ${last}` : `the blocks ${height} to ${last}`;
+    lines.push(
+      `It abandons ${blocks}, which the ledger in ${later.folder} has. Keep that folder: it may have the only copy.`,
+    );
   }
-  if (lost.length > 0)
-    lines.push(`If the orderers ${lost.join(', ')} continue elsewhere, there will be two chains.`);
-  for (const { id } of responders)
-    if (lost.includes(id)) lines.push(`Orderer ${id} is named as lost, but is running.`);
+  lines.push(...describeUndoneChanges(point, [later?.config, copies.recordedConfig]));
   return lines.join('\n');
 }
 
-/** Throws a Failure if an orderer that is named as lost has its ledger here, with blocks that the others lack. */
-export async function requireNoLaterBlocks(
-  { home, local }: Survey,
-  points: readonly ChannelPoint[],
-  lost: readonly number[],
-): Promise<void> {
-  for (const id of local ? lost : []) {
-    for (const point of points) {
-      const folder = channelFolderIn(ordererHome(home, id), point.name);
-      const later = await findLaterLedger([folder], point);
-      if (later === undefined) continue;
-      throw new Failure(
-        'unverified',
-        `Orderer ${id} is named as lost, but has the blocks up to ${later.height - 1}${ofChannel(point.name)}, and the others only those up to ${point.height - 1}. Nothing was changed. Run the command without that orderer after --replace, or give its blocks up with --accept-loss ${id}.`,
-      );
-    }
+/** A problem for each orderer that is named as lost and has blocks after `point`, unless that loss is accepted. */
+export async function findAbandonedLedgers(
+  { lost }: LocalCopies,
+  point: RestartPoint,
+  acceptedLosses: AcceptedLosses,
+  lostOption: string,
+): Promise<string[]> {
+  const problems: string[] = [];
+  for (const { id, consenter, folder } of lost) {
+    if (isLossAccepted(acceptedLosses, consenter)) continue;
+    const later = await findLaterLedger([folder], point);
+    if (later === undefined) continue;
+    const option = consenter === undefined ? '--accept-loss' : `--accept-loss ${consenter}`;
+    problems.push(
+      `Orderer ${id} is named as lost, but has the blocks up to ${later.height - 1} of channel "${point.config.channel}", and the others only those up to ${point.height - 1}. Do not name it with ${lostOption}, or give its blocks up with ${option}.`,
+    );
   }
+  return problems;
 }

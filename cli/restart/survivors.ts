@@ -18,7 +18,7 @@ import type { Survivor } from './rest-block.ts';
 /** Time for orderers that were started just now to respond. */
 const startTimeoutMs = 20_000;
 
-/** Starts those of a local network. Returns their URLs. */
+/** Starts the orderers `ids` of a local network, except the lost ones. Returns their URLs. */
 async function startSurvivors(
   network: Network,
   ids: readonly number[],
@@ -83,7 +83,7 @@ export async function findSurvivors(
   }
 }
 
-/** `--replace` gives up what only the `silent` orderers have, so it is not advised where they may just be slow. */
+/** `--replace` gives up the blocks that only the `silent` orderers have, so it is named only as the last resort. */
 function describeRemedy(
   local: Network | undefined,
   lost: readonly number[],

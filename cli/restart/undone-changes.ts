@@ -5,10 +5,6 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { describeWriters } from '../channel/writers.ts';
 import type { RestartPoint } from './later-ledgers.ts';
 
-/** For every restart: a later config need not be known here. */
-export const undoneChangesWarning =
-  'Changes of the config in later blocks, as after a backup, are undone: keys that they removed are valid again.';
-
 /** `known`: configs of the channel from elsewhere than its orderers. Empty if none of them is later than `point`. */
 export function describeUndoneChanges(
   { config, height }: RestartPoint,
@@ -37,7 +33,7 @@ const missingIn = <Item>(list: readonly Item[], items: readonly Item[]): Item[] 
   [...new Set(items)].filter((item) => !list.includes(item));
 
 function describeWriterChanges(config: ChannelConfig, later: ChannelConfig): string[] {
-  // The change of the setting says it all.
+  // A change of the setting `writers` is listed with the other settings.
   if (config.settings.writers !== later.settings.writers) return [];
   const clientsOf = (each: ChannelConfig) =>
     describeWriters(each).flatMap(({ orderer, fingerprint }) => (orderer ? [] : fingerprint));
@@ -56,8 +52,12 @@ function describeAdministratorChanges(config: ChannelConfig, later: ChannelConfi
     administrators.map((identity) => describeCreator(nodeCrypto.sha256, identity).fingerprint);
   const [restored, undone] = [keysOf(config), keysOf(later)];
   return [
-    ...missingIn(undone, restored).map((key) => `Administrator ${key} was removed, and is back.`),
-    ...missingIn(restored, undone).map((key) => `Administrator ${key} was added, and is none now.`),
+    ...missingIn(undone, restored).map(
+      (key) => `Administrator ${key} was removed, and is an administrator again.`,
+    ),
+    ...missingIn(restored, undone).map(
+      (key) => `Administrator ${key} was added, and is no administrator now.`,
+    ),
   ];
 }
 

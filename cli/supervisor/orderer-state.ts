@@ -1,6 +1,7 @@
 /** The state of an orderer of either kind, and the wait for another state. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { CounterJson } from '../../api/json-types.ts';
 import { machine } from '../../base/limits/machine.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
@@ -24,11 +25,17 @@ export type OrdererState = {
   readonly lacksCounter?: boolean;
   /** True if only a later config can help. Unless blocks arrive, a wait ends after a few seconds. */
   readonly needsConfig?: boolean;
+  /** True if it reports that one of its channels orders nothing until an operator restarts it. */
+  readonly needsRestart?: boolean;
   /** Defined if it cannot become ready until an operator acts: a message that says how. */
   readonly deadEnd?: string | undefined;
 };
 
 export const isReady = ({ state }: OrdererState): boolean => state === 'ready';
+
+/** True if the counter runs, but the config in force does not let the orderer vote with it. */
+export const isUnusableCounter = (counter: CounterJson | undefined): boolean =>
+  counter?.isReachable === true && counter.problem !== undefined;
 
 export const describeState = (id: number, { state, why }: OrdererState): string =>
   `Orderer ${id} is ${state}: ${why}`;

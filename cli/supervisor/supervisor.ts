@@ -38,6 +38,8 @@ import { findLoadingTask, StartProgress } from './start-progress.ts';
 export type SupervisedNetwork = Omit<NetworkBase, 'channel'> & {
   /** The command that replaces an orderer, for messages. */
   readonly replaceCommand: string;
+  /** The command that restarts the ordering, for messages. */
+  readonly restartCommand: string;
   /** True if a stopped network can be started with another `VERBATIM_BASE_PORT`. */
   readonly hasMovablePorts: boolean;
   /** If defined, a quorum of ready orderers is enough after this time. */
@@ -57,8 +59,6 @@ export type SupervisedNetwork = Omit<NetworkBase, 'channel'> & {
   fetchState(id: number): Promise<OrdererState>;
   /** Joins the channels of the network at an orderer that is `not joined`. */
   join(id: number): Promise<void>;
-  /** Why nothing is ordered until an operator acts, given the orderers that are not ready. */
-  findStandstill(states: ReadonlyMap<number, OrdererState>): string | undefined;
 };
 
 export type LaunchOptions = Partial<
@@ -222,7 +222,7 @@ export class Supervisor {
     failures: Map<number, Failure>,
     goal: Goal,
   ): Promise<Set<number>> {
-    const { findStandstill, allReadyTimeoutMs = Infinity } = this.network;
+    const { restartCommand, allReadyTimeoutMs = Infinity } = this.network;
     const lateAt = performance.now() + allReadyTimeoutMs;
     const timeoutMs = readyTimeoutMs(this.network.orderers.length);
     const starts = new StartProgress();
@@ -249,12 +249,18 @@ export class Supervisor {
           failures.set(id, new Failure('failed', describeState(id, state)));
         return reached;
       }
-      // The restart that a standstill calls for needs an answer of each orderer that runs.
+      // A restart needs all running orderers, so the wait goes on until each of them responds.
       const areListening = [...waiting.values()].every(({ state }) => state !== 'unreachable');
       const isForOrdering = goal.isReached === undefined;
-      const standstill = areListening && isForOrdering ? findStandstill(waiting) : undefined;
-      if (standstill !== undefined) {
-        for (const id of waiting.keys()) failures.set(id, new Failure('failed', standstill));
+      // Earlier versions do not report `needsRestart`. For the first channel, the count shows it, too.
+      const needsRestart =
+        n - recovering.length < quorum || [...waiting.values()].some((state) => state.needsRestart);
+      if (needsRestart && areListening && isForOrdering) {
+        const failure = standstillFailure(
+          recovering.map(([id]) => id),
+          restartCommand,
+        );
+        for (const id of waiting.keys()) failures.set(id, failure);
         return reached;
       }
       const isOrdering = reached.size >= quorum;
@@ -282,4 +288,13 @@ export class Supervisor {
     if (state.state !== 'unreachable') return state;
     throw new Failure('unreachable', state.why);
   }
+}
+
+/** `recovering`: the orderers that are known to have lost votes in the first channel. */
+function standstillFailure(recovering: readonly number[], restartCommand: string): Failure {
+  const ids = recovering.toSorted((a, b) => a - b).join(', ');
+  return new Failure(
+    'failed',
+    `A channel orders nothing, because too many orderers${ids && ` (${ids})`} may have lost votes: their folders were restored or moved, or their journals are lost. \`${restartCommand}\` continues after the newest block that is left. With --dry-run, it only shows what that gives up.`,
+  );
 }

@@ -45,7 +45,7 @@ export async function seedCounter(options: CounterSeedOptions): Promise<SeedResu
   if (readCounterKey(home) !== key) {
     throw new Failure(
       'configuration',
-      `The counter in ${home} has another key than ${options.key}. To replace it, delete its volume.`,
+      `The counter in ${home} has another key than ${options.key}. Check that this is the right key and the right volume. A new counter needs an empty volume: keep this one until no channel lists its key.`,
     );
   }
   await addRecord(record).catch(({ message }: Error) => onWarning(message));

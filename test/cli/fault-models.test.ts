@@ -10,9 +10,9 @@ import { toHex } from '../../base/text.ts';
 import type { Administration } from '../../cli/channel/administration.ts';
 import { requireRemovable } from '../../cli/machine/orderer-ids.ts';
 import { replaceMember } from '../../cli/members/consenter-change.ts';
+import { counterHome, keyFile, readGenesisFile } from '../../cli/network/home.ts';
 import { handOver, listInstances, preferSigned } from '../../cli/restart/rest-block.ts';
 import { SignedRestart } from '../../cli/restart/signed-restart.ts';
-import { counterHome, keyFile, readGenesisFile } from '../../cli/network/home.ts';
 import { countersOption } from '../../cli/terminal/output.ts';
 import { readCounter } from '../../counter/process/folder.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
@@ -87,7 +87,7 @@ t.test('channels add: needs the listed counters of a quorum, and not of all', as
   await t.rejects(withCountersOf(1, 1, 1), /was created, and cannot order: the orderers 2, 3 do/);
 });
 
-t.test('restart block: a refused announcement is repeated only with patience', async (t) => {
+t.test('restart block: a refused announcement is repeated only for the given time', async (t) => {
   const posts: string[] = [];
   const installation = { folder: '', addresses: [], fallback: [], keys: [], keyErrors: [] };
   const server = createServer(({ method, url = '' }, response) => {

@@ -41,7 +41,7 @@ t.test(
   async (t) => {
     for (const changes of [{ addresses: null }, { folder: 7 }, { keys: {} }, { keyErrors: 'x' }])
       t.match(await fetchReport(await startOrderer(t, changes)), { kind: 'silent' });
-    for (const members of [null, [null], [{ notReady: [1] }]])
+    for (const members of [null, [null], [{ notReady: [1] }], [{ notReadyCodes: 'lag' }]])
       t.strictSame(await findResponders([await startOrderer(t, { members })], [member]), []);
     const report = await fetchReport(await startOrderer(t, { folder: '/f\x1b[2J' }));
     t.match(report, { installation: { folder: '/f?[2J' } });

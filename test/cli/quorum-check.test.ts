@@ -1,7 +1,9 @@
 /** The check before a change of the channel, with the reports of orderers as its input. */
 import t from 'tap';
 import type { ClusterJson, MemberJson } from '../../api/json-types.ts';
-import { findVoters } from '../../cli/channel/quorum-check.ts';
+import { requireQuorum } from '../../cli/channel/quorum-check.ts';
+import { findVoters } from '../../cli/channel/rest-voters.ts';
+import { faultModelOf } from '../../ledger/fault-model.ts';
 
 /** Orderer `id` reports four members, which vote except for the changes. */
 function responder(id: number, changes: Readonly<Record<number, Partial<MemberJson>>> = {}) {
@@ -10,10 +12,13 @@ function responder(id: number, changes: Readonly<Record<number, Partial<MemberJs
     connected: true,
     role: 'backup',
     notReady: [],
+    notReadyCodes: [],
     ...changes[id],
   }));
   return { id, url: '', cluster: { members } as unknown as ClusterJson };
 }
+
+const failing = (code: string, text = 'A reason.') => ({ notReady: [text], notReadyCodes: [code] });
 
 t.test('quorum check: a member that is connected but does not vote does not count', async (t) => {
   t.strictSame(findVoters([responder(1)]), [1, 2, 3, 4]);
@@ -22,9 +27,36 @@ t.test('quorum check: a member that is connected but does not vote does not coun
     { role: 'recovering' },
     { role: 'changing' },
     { lacksCounter: true },
-    { notReady: ['It lags behind: its height is 3 of 90.'] },
+    failing('lag'),
   ];
   for (const cause of causes) t.strictSame(findVoters([responder(1, { 4: cause })]), [1, 2, 3]);
-  const conflict = { notReady: ['The check history fails (another block 7).'] };
-  t.strictSame(findVoters([responder(1), responder(4, { 4: conflict })]), [1, 2, 3]);
+  t.strictSame(findVoters([responder(1), responder(4, { 4: failing('history') })]), [1, 2, 3]);
+});
+
+t.test('quorum check: the code of a reason decides, and not its sentence', async (t) => {
+  const votersWith = (reason: Partial<MemberJson>) => findVoters([responder(1, { 4: reason })]);
+  t.strictSame(votersWith(failing('lag', 'It lags behind the quorum.')), [1, 2, 3]);
+  t.strictSame(votersWith(failing('quorum', 'Too few vote.')), [1, 2, 3, 4]);
+  t.strictSame(votersWith(failing('progress', 'Nothing is ordered.')), [1, 2, 3, 4]);
+});
+
+t.test(
+  'quorum check: each reason of an earlier version counts, because it has no code',
+  async (t) => {
+    const earlier = (...notReady: string[]) => ({ notReady, notReadyCodes: undefined }) as never;
+    t.strictSame(findVoters([responder(1, { 4: earlier() })]), [1, 2, 3, 4]);
+    t.strictSame(findVoters([responder(1, { 4: earlier('A reason.') })]), [1, 2, 3]);
+    t.strictSame(findVoters([responder(1), responder(4, { 4: earlier('A reason.') })]), [1, 2, 3]);
+  },
+);
+
+t.test('quorum check: needs a quorum before the change, and one after it', async (t) => {
+  const check = (before: number, after: number) =>
+    requireQuorum(faultModelOf('crash', 5), faultModelOf('byzantine', 5), {
+      timeoutMs: 0,
+      count: async () => ({ before, after, remedies: ['Start 5.'] }),
+    });
+  await t.resolves(check(3, 4));
+  await t.rejects(check(2, 4), /2 of 5 orderers can vote on the change, and 3 are needed. Start 5/);
+  await t.rejects(check(3, 3), /3 of 5 orderers would be sure to vote, and 4 are needed/);
 });

@@ -42,7 +42,7 @@ t.test(
     t.match(await submit(2), /^block \d+$/);
     t.match(await run('fabric', 'orderer', 'replace', '2'), {
       code: 1,
-      stderr: /2 was not replaced: 1 of the other orderers can vote.*Orderer 1 is unreachable/s,
+      stderr: /1 of 3 orderers can vote on the change.*Orderer 1 is unreachable/s,
     });
     t.match(await fabric('status'), {
       stdout: /Fault model: hybrid.*user of their orderer.*2, 3/s,
@@ -133,7 +133,7 @@ t.test('fabric network: on other machines, only the lost counter is replaced', a
   t.strictSame([...(await machines.start()).failures], []);
   await stopCounter(moved(2));
   rmSync(moved(2), { recursive: true });
-  t.match(await run('orderer replace 3'), { code: 1, stderr: /3 was not replaced/ });
+  t.match(await run('orderer replace 3'), { code: 1, stderr: /of 3 orderers can vote/ });
   const counter = formatCounter(await provideCounter(moved(2), 2, 'mychannel'));
   t.match(await run(`orderer fault-model hybrid --counter 2=${counter}`), {
     code: 0,

@@ -65,8 +65,28 @@ t.test('fabric restart: restored orderers take back the later blocks of a peer',
   t.match(await fabric('restart', '--peer', peer), { code: 1, stderr: /nothing to restart/ });
 
   await fabric('down');
+  const [fourth, later, restored] = [
+    channelFolderOf(home, 4),
+    join(folder, 'later'),
+    join(folder, 'restored'),
+  ];
+  renameSync(fourth, later);
   rmSync(home, { recursive: true });
   t.match(await run('restore', file), { code: 0, stdout: /verbatim fabric network restart/ });
+  // For one command, orderer 4 has its ledger from before the restore.
+  renameSync(fourth, restored);
+  renameSync(later, fourth);
+  t.match(await fabric('restart', '--without', '4', ...consent), {
+    code: 6,
+    stderr:
+      /Orderer 4 is named as lost, but has the blocks up to 2 .*--accept-loss 4. Nothing was changed/,
+  });
+  t.match(await fabric('restart', '--without', '4', '--accept-loss', '4', '--dry-run'), {
+    code: 0,
+    stdout: /^(?!.*is named as lost).*abandons block 2/s,
+  });
+  renameSync(fourth, later);
+  renameSync(restored, fourth);
   t.match(await fabric(), { code: 1, stderr: /orders nothing.*verbatim fabric network restart/ });
   t.match(await fabric('status'), { code: 1, stdout: /^4 +recovering +2 /m });
   t.match(await fabric('restart', '--peer', peer, '--dry-run'), {
@@ -112,7 +132,7 @@ t.test('fabric restart: the operators of moved orderers sign one after another',
     rmSync(moved, { recursive: true });
     renameSync(`${moved}.copy`, moved);
   }
-  t.match(await fabric(), { code: 1, stderr: /orderers 2, 3.* may have lost votes/ });
+  t.match(await fabric(), { code: 1, stderr: /orderers \([234], [34].* may have lost votes/ });
   const tls = (name: string): string => join(administratorFolder(home), 'tls', name);
   const restartAt = (ids: number[], ...options: string[]) =>
     fabric(

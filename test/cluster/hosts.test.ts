@@ -68,7 +68,7 @@ t.test(
     t.match(await change(first), { code: 2, stderr: /--counter 2=<key>:<instance> --counter 3=/ });
     t.match(await change(first, third, second), {
       code: 1,
-      stderr: /Orderer [23] reports a counter with the key .* not changed/,
+      stderr: /Orderer [23] at \S+ reports a counter with the key .* not changed/,
     });
     t.match(await change(first, second, third), { code: 0, stdout: /^After: +hybrid/m });
     t.match(await run('submit'), { code: 0, stdout: /block 4, index 0/ });

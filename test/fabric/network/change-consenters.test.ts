@@ -10,7 +10,10 @@ import {
   switchFaultModel,
   switchSetting,
 } from '../../../cli/fabric/change-consenters.ts';
-import { createModelChange, stateFaultModel } from '../../../cli/fabric/change-fault-model.ts';
+import {
+  createModelChange,
+  createUncheckedChange,
+} from '../../../cli/fabric/change-fault-model.ts';
 import {
   type ConsenterChange,
   createConsenterUpdate,
@@ -32,7 +35,6 @@ import { parseConfig } from '../../../ledger/fabric/config-tree.ts';
 import { countersOf } from '../../../ledger/fabric/counters-in-force.ts';
 import { parseConfigUpdate } from '../../../ledger/fabric/envelopes.ts';
 import { hasFastPath } from '../../../ledger/fabric/fast-path-field.ts';
-import type { StatedFaultModel } from '../../../ledger/fabric/fault-model-policy.ts';
 import { statedStrictBlocks } from '../../../ledger/fabric/strict-blocks-policy.ts';
 import { proposeUpdate } from '../../../ledger/fabric/update.ts';
 import type { FabricConsenter } from '../../../ledger/fabric/values.ts';
@@ -239,29 +241,43 @@ t.test('fault model: each orderer is asked before a change', async (t) => {
     faultModel: config.faultModel,
     counter: { isReachable: true, key: toHex(key), instance: toHex(renewed) },
   }));
-  const change = (reports: readonly Partial<ChannelState>[], model: StatedFaultModel) => {
-    const clients = reports.map((report) => ({ state: async () => report }));
-    return createModelChange(config, clients as unknown as ParticipationClient[], model, 0);
+  let nowMs = 0;
+  t.capture(performance, 'now', () => (nowMs += 60_000));
+  const change = (reports: readonly (Partial<ChannelState> | undefined)[], isHybrid = true) => {
+    const clients = reports.map((report) => ({ address: 'there', state: async () => report }));
+    const [model, given] = isHybrid
+      ? (['hybrid', named] as const)
+      : (['crash', new Map()] as const);
+    return createModelChange(config, model, given, clients as unknown as ParticipationClient[]);
   };
-  const hybrid = stateFaultModel(config, 'hybrid', named);
-  const { faultModel } = await change(states.toReversed(), hybrid);
+  const { faultModel } = await change(states.toReversed());
   t.same(
     faultModel?.counters,
     counters.map(({ key }) => ({ key, instance: renewed })),
   );
-  const [first, second, third] = states;
-  const faulty = [
-    { consenter: 1 },
-    { ...second, counter: third?.counter },
-    { ...third, counter: undefined },
-  ];
-  await t.rejects(change(faulty, hybrid), {
-    message:
-      /6050 runs a version without.*6051 has a counter with the key.*6052 has no counter.*6053 has not reported/s,
-  });
-  await t.rejects(change([first!], stateFaultModel(config, 'crash')), /6051 has not reported/);
-  t.throws(() => stateFaultModel(config, 'hybrid'), /127.0.0.1:6050 with --counter 1=/);
-  t.throws(() => stateFaultModel(config, 'crash', named), /crash has no counters/);
+  const [first, second, third, fourth] = states;
+  await t.rejects(
+    change([
+      first,
+      { ...second, counter: third?.counter },
+      { ...third, counter: undefined },
+      fourth,
+    ]),
+    {
+      message:
+        /Orderer 2 at there reports a counter with the key.*Orderer 3 at there cannot use its counter/s,
+    },
+  );
+  await t.rejects(
+    change([{ consenter: 1 }, second, third, fourth], false),
+    /run an earlier version: 1\./,
+  );
+  await t.rejects(change([first], false), /6051 has not reported/);
+  t.throws(
+    () => createUncheckedChange(config, 'hybrid', new Map()),
+    /1 \(127.0.0.1:6050\).* --counter 1=/,
+  );
+  t.throws(() => createUncheckedChange(config, 'crash', named), /crash has no counters/);
 });
 
 t.test('fault model: a counter that a restart has put in force keeps its entry', async (t) => {
@@ -273,11 +289,11 @@ t.test('fault model: a counter that a restart has put in force keeps its entry',
       state: async () => ({
         consenter: at + 1,
         faultModel: config.faultModel,
-        counter: { key: toHex(key), instance: toHex(instance) },
+        counter: { isReachable: true, key: toHex(key), instance: toHex(instance) },
       }),
     }));
-    const model = stateFaultModel(config, 'hybrid', new Map([[id, counter]]));
-    return createModelChange(config, clients as unknown as ParticipationClient[], model, 0);
+    const named = new Map([[id, counter]]);
+    return createModelChange(config, 'hybrid', named, clients as unknown as ParticipationClient[]);
   };
   const second = await createCounter(2);
   t.same((await replace(2, second)).faultModel?.counters, listed.with(1, second));

@@ -1,28 +1,46 @@
 /** The checks before a change allow for consenters and counters that the network does not know. */
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import t from 'tap';
-import { openChannels } from '../../../cli/fabric/change-orderers.ts';
+import t, { type Test } from 'tap';
+import { checkChange, switchSetting } from '../../../cli/fabric/change-consenters.ts';
+import { openChannels, replaceOrderer } from '../../../cli/fabric/change-orderers.ts';
 import { prepareCounter } from '../../../cli/fabric/counters.ts';
 import { counterFolder } from '../../../cli/fabric/home.ts';
 import { requireSameCounters } from '../../../cli/fabric/network-fault-model.ts';
-import { requireQuorumWithout } from '../../../cli/fabric/ready-orderers.ts';
+import { requireFabricQuorum } from '../../../cli/fabric/ready-orderers.ts';
 import { provideRestartCounters } from '../../../cli/fabric/restart-counters.ts';
 import { stopCounter } from '../../../cli/supervisor/counters.ts';
 import { createScriptedNetwork } from '../support/scripted-network.ts';
 
 const { network, genuine, config, play, forge } = await createScriptedNetwork(t);
 
+/** Each wait ends after its first attempt. */
+function skipWaits(t: Test): void {
+  let nowMs = 0;
+  t.capture(performance, 'now', () => (nowMs += 60_000));
+}
+
 t.test('quorum check: a consenter of another operator is taken to vote', async (t) => {
-  const { access } = (await openChannels(network))[0]!;
+  skipWaits(t);
   const own = { ...network, orderers: [1, 2] };
-  for (const change of ['replaced', 'removed'] as const) {
-    play({ block: (id) => (id === 2 ? undefined : genuine) });
-    await t.resolves(requireQuorumWithout(own, 2, access, change));
-    await t.rejects(requireQuorumWithout(own, 1, access, change), {
-      message: /1 of the other orderers can vote, and the quorum is 2. Start the others/,
-    });
-  }
+  play({ block: (id) => (id === 2 ? undefined : genuine) });
+  await t.resolves(requireFabricQuorum(own, config, config, 2));
+  await t.rejects(requireFabricQuorum(own, config, config, 1), {
+    message:
+      /1 of 3 orderers can vote on the change, and 2 are needed. Orderer 2 .* Start the others/,
+  });
+});
+
+t.test('quorum check: precedes each config update of the network', async (t) => {
+  play({ block: () => genuine, state: (id) => ({ checks: [], isRecovering: id > 1 }) });
+  const { access } = (await openChannels(network))[0]!;
+  skipWaits(t);
+  await t.rejects(
+    checkChange(access, (each) => switchSetting(each, 'strictBlocks', false)),
+    {
+      message: /1 of 3 orderers can vote.*Orderer 3 is recovering/,
+    },
+  );
 });
 
 t.test('counter check: orderers may differ in an instance, but not in a key', async (t) => {
@@ -53,4 +71,19 @@ t.test('restart: a counter that runs from another folder is not created again', 
   });
   t.equal((await provideRestartCounters(network, [1], 'mychannel')).size, 0);
   t.notOk(existsSync(folder));
+});
+
+t.test('replace: a new orderer with another chain does not become a member', async (t) => {
+  skipWaits(t);
+  let updateCount = 0;
+  play({
+    block: () => genuine,
+    state: () => ({ checks: [], height: 1, tip: 'ff' }),
+    onBroadcast: () => updateCount++,
+  });
+  await t.rejects(replaceOrderer(network, 3), {
+    kind: 'unverified',
+    message: /Orderer 3 has another block 0 than the members.*Stop orderer 3, and keep its folder/,
+  });
+  t.equal(updateCount, 0);
 });

@@ -1,0 +1,125 @@
+/** Counts the voting orderers of a REST channel for `quorum-check.ts`, from what they report about each other. */
+import type { MemberJson } from '../../api/json-types.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import type { ConsenterEntry } from '../../ledger/config/membership.ts';
+import {
+  describeMissingKey,
+  fetchInstallations,
+  findResponders,
+  holdsKey,
+  type Responder,
+  urlsOf,
+} from '../client/installations.ts';
+import { fetchHealth, notReadyReasons } from '../network/health.ts';
+import { watchStarts } from '../network/starting-orderers.ts';
+import type { VoterCount, Voters } from './quorum-check.ts';
+
+export type PlannedChange = {
+  readonly config: ChannelConfig;
+  readonly next: readonly ConsenterEntry[];
+  /** An orderer that will be stopped before the change. */
+  readonly stopping: number | undefined;
+  /** True if a new member runs on another machine, so that the others may be unable to connect to it. */
+  readonly isRemote: boolean;
+};
+
+export function restVoters(urls: readonly string[], change: PlannedChange): Voters {
+  const { consenters } = change.config;
+  const isStarting = watchStarts();
+  let responders: readonly Responder[] = [];
+  return {
+    timeoutMs: 5_000,
+    async count() {
+      responders = await findResponders(urls, consenters);
+      return countVoters(responders, change);
+    },
+    isStarting: () => isStarting(consenters.flatMap((member) => urlsOf(member, responders))),
+  };
+}
+
+async function countVoters(
+  responders: readonly Responder[],
+  { config, next, stopping, isRemote }: PlannedChange,
+): Promise<VoterCount> {
+  const { consenters: current, faultModel } = config;
+  const view = bestView(responders);
+  const members = view.filter(({ id }) => id !== stopping);
+  const voters = members.filter(isVoting).map(({ id }) => id);
+  const absent = current
+    .map(({ id }) => id)
+    .filter((id) => !view.some((member) => member.id === id && member.connected));
+  const remedies = [
+    ...(absent.length > 0 ? [`Start ${absent.join(', ')} first.`] : []),
+    ...members
+      .filter((member) => member.connected && !isVoting(member))
+      .map(({ id, notReady = [] }) => [`Orderer ${id} does not vote.`, ...notReady].join(' ')),
+  ];
+  // An orderer that responds is not lost, even if the others have no connection to it.
+  const silent = absent.filter((id) => !responders.some((found) => found.id === id));
+  if (responders.length > 0 && current.length - silent.length < faultModel.quorum)
+    remedies.push(
+      `If the orderers ${silent.join(', ')} are lost for good, \`verbatim network restart --replace ${silent.join(' ')}\` continues without them, and gives up the blocks that only they have.`,
+    );
+  // Each config begins an epoch, in which an orderer reads its key from the folder again.
+  const installations = await fetchInstallations(responders);
+  const nextVoters = next.filter((member) => {
+    const previous = current.find(({ id }) => id === member.id);
+    const isNewKey = previous?.identity !== member.identity;
+    if (!voters.includes(member.id)) return isNewKey && !isRemote;
+    const installation = installations.find(({ id }) => id === member.id);
+    if (installation === undefined) return !isNewKey || !isRemote;
+    if (holdsKey(installation, member)) return true;
+    remedies.push(`Orderer ${member.id} lacks its key: ${describeMissingKey(installation)}.`);
+    return false;
+  });
+  const health = await Promise.all(responders.map(({ url }) => fetchHealth(url)));
+  const seesQuorum = health.some((state) => state?.checks['quorum']?.status === 'pass');
+  return {
+    before: voters.length,
+    after: nextVoters.length,
+    remedies,
+    problem: seesQuorum
+      ? undefined
+      : `No quorum of the orderers is voting: ${notReadyReasons(health[0])}.`,
+  };
+}
+
+/** These codes describe the whole channel, and say nothing about the member that has them. */
+const channelCodes = ['quorum', 'progress'];
+
+/** Earlier versions report no codes, so each of their reasons counts. Version 0.1 reports no reasons and no role. */
+function isVoting({
+  connected,
+  role,
+  lacksCounter,
+  notReady = [],
+  notReadyCodes,
+}: MemberJson): boolean {
+  const reasons = notReadyCodes?.filter((code) => !channelCodes.includes(code)) ?? notReady;
+  const hasRole = role !== 'recovering' && role !== 'changing';
+  return connected && hasRole && !lacksCounter && reasons.length === 0;
+}
+
+/** True if the orderer reports that it has another chain than the others, or gives a reason without a code. */
+const mayHaveOtherChain = ({ notReady = [], notReadyCodes }: MemberJson): boolean =>
+  notReadyCodes?.includes('history') ?? notReady.length > 0;
+
+/**
+ * The members, as the orderer that sees the most voters reports them. Only a member itself can see that it has
+ * another chain, so its own report counts in that case.
+ */
+function bestView(responders: readonly Responder[]): readonly MemberJson[] {
+  const ownReports = responders.flatMap(({ id, cluster }) =>
+    cluster.members.filter((member) => member.id === id && mayHaveOtherChain(member)),
+  );
+  const views = responders.map(({ cluster }) =>
+    cluster.members.map((member) => ownReports.find(({ id }) => id === member.id) ?? member),
+  );
+  return views.sort((a, b) => b.filter(isVoting).length - a.filter(isVoting).length)[0] ?? [];
+}
+
+/** Ids of the members that vote. */
+export const findVoters = (responders: readonly Responder[]): number[] =>
+  bestView(responders)
+    .filter(isVoting)
+    .map(({ id }) => id);
