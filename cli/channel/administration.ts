@@ -31,7 +31,7 @@ export type Administration = ChannelAccess & {
 
 /** A network as its orderers report it at the beginning of a command. `urls`: of those that respond. */
 export type Survey = Administration & {
-  /** Of the first channel, as are the responders. */
+  /** The config of the first channel. The responders are members of that channel. */
   readonly config: ChannelConfig;
   readonly responders: readonly Responder[];
   readonly installations: readonly InstallationJson[];
@@ -70,7 +70,7 @@ export async function findRemoteUrls(): Promise<string[] | undefined> {
   const isLocal = urls.every((url) => localUrls.includes(withAddress(url)));
   if (network === undefined || network.hosts !== undefined || !isLocal) return urls;
   if (network.orderers.some((id) => supervise(network).isRunning(id))) return undefined;
-  // A service may run them, or a tunnel may lead to another machine.
+  // No command has started them here, but a service may have, or the ports may be tunnels to other machines.
   const heights = await Promise.all(urls.map(fetchHeight));
   return heights.some((height) => height !== undefined) ? urls : undefined;
 }

@@ -37,7 +37,7 @@ const silenceMs = 2_000;
 export type ChannelAccess = {
   readonly urls: readonly string[];
   readonly adminKey: string;
-  /** True if the orderers run on other machines: whether new members can connect is not certain. */
+  /** True if the orderers run on other machines, so that new members may be unable to connect. */
   readonly isRemote?: boolean;
   /** The folder in which the newest config is recorded. */
   readonly home?: string;
@@ -73,7 +73,7 @@ export async function fetchConfigBlock(
   const claims = own.map((chain) => chain?.lastConfigBlock).filter(isBlockNumber);
   const numbers = claims.map(Number).sort((a, b) => b - a);
   let failure: unknown = new Failure('unverified', 'No orderer names its config block.');
-  // One of these numbers is from a correct orderer, so a lower one is outdated.
+  // At least one of the highest `witnessCount` numbers is from a correct orderer, so any lower one is outdated.
   for (const number of new Set(numbers.slice(0, ranking.witnessCount))) {
     try {
       const attempt: Attempt<Uint8Array> = (orderer, signal) =>
@@ -114,7 +114,7 @@ export async function changeConfig(
   await submitChange(access, createChange);
   const { home, urls } = access;
   if (home === undefined) return;
-  // The change is in force all the same.
+  // A failure to record the config is only a warning, because the change is in force.
   await fetchConfigBlock(urls)
     .then((block) => recordNewestConfig(home, block))
     .catch(({ message }: Error) => console.error(`The new config was not recorded: ${message}`));

@@ -77,8 +77,8 @@ export const findJoined = (lists: ChannelLists, name: string): (ChannelJson & { 
     .sort((a, b) => a.id - b.id);
 
 /**
- * The names of the channels beside the first: those that were added here, and those that more
- * orderers have than may lie.
+ * The names of the channels beside the first: those that were added here, and those that so many
+ * orderers report that at least one of them is correct.
  */
 export function findFurtherChannels({ home, config }: Survey, lists: ChannelLists): string[] {
   const { faultModel } = config;
@@ -251,7 +251,7 @@ function findSilent({ config, responders }: Survey, advice: string): Map<number,
   );
 }
 
-/** Deletes the channel at all orderers, and then its block 0 here. Without `isConfirmed`, only says so. */
+/** Deletes the channel at all orderers, and then its block 0 here. Without `isConfirmed`, it only lists what it would delete. */
 export async function removeChannel(
   survey: Survey,
   name: string,
@@ -262,7 +262,7 @@ export async function removeChannel(
     throw new Failure('usage', `"${name}" is the first channel, which cannot be removed.`);
   const joined = findJoined(await fetchChannelLists(survey), name);
   const file = channelFile(home, name);
-  // An orderer that kept the channel could join no other one of this name.
+  // All orderers must respond: one that kept the channel could not join a later channel of the same name.
   throwFailures(findSilent(survey, 'Start it, or replace it. Nothing was deleted.').values());
   if (joined.length === 0 && !existsSync(file))
     throw new Failure(

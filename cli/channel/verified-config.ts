@@ -32,7 +32,7 @@ export type TrustedChain = { readonly genesisHash: string; readonly channel: str
 /**
  * The chain of the channel at `url`, given the hash of block 0 that each responding orderer reports. The
  * block 0 on this machine counts if one of them has it; it may also be that of another network. Otherwise
- * the orderers are believed if `witnessCount` agree, or, without such a file, all that respond.
+ * the reported hash counts if `witnessCount` orderers agree on it, or, without such a file, all that respond.
  */
 export function selectChain(
   url: string,
@@ -63,7 +63,7 @@ function findLocalHash(channel: string | undefined): string | undefined {
 
 type Verified = { readonly bytes: Uint8Array; readonly config: ChannelConfig };
 
-/** By hash of block 0 and block number. A command reads the config many times. */
+/** A cache, because a command reads the config many times. Its key is the hash of block 0 and the block number. */
 const verified = new Map<string, Verified>();
 
 /**

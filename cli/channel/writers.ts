@@ -151,7 +151,7 @@ export function writersAfterAnyone(
       ? 'The channel had no list of writers before.'
       : 'An earlier list of writers could not be verified, and was not restored.';
   const note = `${cause} \`verbatim network writers add\` extends this one:`;
-  // After an unknown list, the key may have been removed from it.
+  // If the last list is unknown, the client's key is left out: that list may have removed it.
   const clientKey = last === 'none' ? findClientKey(networkHome()) : undefined;
   return { writers: listedWriters(clientKey, consenters), note };
 }

@@ -50,7 +50,7 @@ export function withChannelOption(command: CommandUnknownOpts): CommandUnknownOp
   return command.commands.length > 0 ? command : command.addOption(channelOption());
 }
 
-/** The base URLs of the selected channel. Earlier versions have such a URL for no channel but the first. */
+/** The base URLs of the selected channel. Earlier versions serve only the first channel. */
 export function ordererUrls(): string[] {
   const isInUrls = selectedChannel === (channelInUrls() ?? readNetwork()?.channel);
   return networkUrls().map((url) => channelUrl(url, isInUrls ? undefined : selectedChannel));
@@ -227,7 +227,7 @@ function startAdvice(): string {
     : '`verbatim network status` shows their addresses. Start them on their machines.';
 }
 
-/** A URL needs no network.json, so a damaged one is no error. */
+/** Undefined also if network.json is damaged, because a command with a URL works without that file. */
 function readNetwork(): Network | undefined {
   return attempt(() => findNetwork(networkHome()));
 }

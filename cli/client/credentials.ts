@@ -70,7 +70,7 @@ function readIfValid(file: string | undefined, read: (file: string) => string): 
 
 const plainFetch = globalThis.fetch;
 
-/** Gives the credentials to every `fetch` of this process. The command line requests only orderers. */
+/** Gives the credentials to every `fetch` of this process. The command line sends requests only to orderers. */
 export const useCredentials = (): void => setCredentials(readCredentials());
 
 /** The same, with the credentials of an orderer on this machine. */

@@ -28,7 +28,7 @@ export type Report =
 const areTexts = (list: unknown): boolean =>
   list instanceof Object && Object.values(list).every((value) => typeof value === 'string');
 
-/** A faulty orderer must not be able to end the command that replaces it. */
+/** Malformed answers are ignored, so that a faulty orderer cannot crash the command that replaces it. */
 const isValidCluster = ({ members }: ClusterJson): boolean =>
   members.every(({ endpoint = '', notReady = [], notReadyCodes = [] }) =>
     [[endpoint], notReady, notReadyCodes].every((list) => Array.isArray(list) && areTexts(list)),
@@ -71,7 +71,7 @@ export function byFrequency(values: readonly string[]): string[] {
   return [...new Set(values)].sort((a, b) => count(b) - count(a));
 }
 
-/** Where the others expect the API of a member. The config has the address that it was added with. */
+/** The API URLs of a member, as the others report them. Otherwise its address in the config, which may be outdated. */
 export function urlsOf({ id, host, port }: ConsenterEntry, others: readonly Responder[]): string[] {
   const endpoints = others.flatMap(
     ({ cluster }) => cluster.members.find((member) => member.id === id)?.endpoint || [],

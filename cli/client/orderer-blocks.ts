@@ -1,4 +1,4 @@
-/** The orderers as sources of a chain. One that does not serve what it reported is asked no more. */
+/** The orderers as sources of a chain. One that does not serve the blocks that it has reported is excluded. */
 import { askAll, askMedian } from '../../api/client/ask-all.ts';
 import { isBlockNumber } from '../../api/client/block-stream.ts';
 import { type Attempt, hedgedRequest, slowResponseMsMax } from '../../api/client/hedged-request.ts';
@@ -116,7 +116,7 @@ export class OrdererBlocks {
   }
 }
 
-/** A height that no single orderer decides. */
+/** The height of the chain, chosen so that a single faulty orderer cannot determine it. */
 export function fetchMedianHeight(urls: readonly string[]): Promise<number> {
   const attempt: Attempt<number> = async (url, signal) => (await fetchRange(url, signal)).height;
   return askMedian(new OrdererRanking(urls, silenceMs), attempt, 0);

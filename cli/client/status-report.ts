@@ -13,7 +13,7 @@ const freeShareMin = 0.05;
 
 const isReachable = (state: OrdererStatus): state is Reachable => 'role' in state;
 
-/** A ready orderer sees a quorum that votes. */
+/** One ready orderer is enough, because readiness includes a voting quorum. */
 export const isOrdering = (states: readonly OrdererStatus[]): boolean =>
   states.some(({ readiness }) => readiness === 'ready');
 
@@ -72,7 +72,7 @@ export function describeCounterUsers(
   ];
 }
 
-/** Empty if all is well, or the table says everything. */
+/** Empty if there is no problem, or the table shows it already. */
 export function statusNotes(states: readonly OrdererStatus[], nowMs: number): string[] {
   const reachable = states.filter(isReachable);
   const notAsked = states.filter(({ readiness }) => readiness === 'not asked').map(({ id }) => id);
@@ -107,7 +107,7 @@ function notesOf(state: Reachable, nowMs: number): string[] {
   ].filter((note) => note !== false);
 }
 
-/** An earlier version does not report a later setting, and does not know why the others refuse it. */
+/** An earlier version does not report a later setting, and cannot report why the others refuse it. */
 function describeRefusedVersions(states: readonly Reachable[]): string[] {
   const inForce = (['strictBlocks', 'fastPath'] as const).filter((name) =>
     states.some((state) => state[name]),

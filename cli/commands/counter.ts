@@ -32,7 +32,7 @@ const newChannel = '*';
 /** Standard output has only this line, so that a script can put it into a config. */
 const printMember = ({ key, instance }: CounterMember): void => console.log(`${key}:${instance}`);
 
-/** The errors of `counter/` are clauses without an exit code. */
+/** Turns an error of `counter/`, whose message is only a clause, into a Failure with a sentence and an exit code. */
 async function explaining<T>(kind: Failure['kind'], work: () => T | Promise<T>): Promise<T> {
   try {
     return await work();
@@ -66,7 +66,7 @@ const run = new Command('run')
   .addHelpText('after', exampleHelp('verbatim counter run --home .verbatim/counter1'))
   .action(async ({ home, socket }) => {
     const args = [counterProgram, '--home', home, ...(socket ? ['--socket', socket] : [])];
-    // The counter runs only as its owner.
+    // A counter must run as the user that owns its folder, so root changes to that user.
     const owner = process.geteuid?.() === 0 && hasCounter(home) ? statSync(home) : undefined;
     await runInForeground(args, owner ? { uid: owner.uid, gid: owner.gid } : {});
   });

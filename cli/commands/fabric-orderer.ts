@@ -223,7 +223,7 @@ const replace = changeCommand('replace')
     }),
   );
 
-/** The command `name`, which switches a setting. `title`: how sentences call the setting. */
+/** The command `name`, which switches a setting. `title`: the name of the setting in messages. */
 const switchCommand = (name: string, setting: Switch, title: string) =>
   changeCommand(name)
     .description(`switch the ${title} of the channel on or off`)

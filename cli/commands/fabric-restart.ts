@@ -96,7 +96,7 @@ async function restartChannels(flags: Flags): Promise<void> {
       isNeeded ||= result !== undefined;
       console.log(result ?? `Channel "${channel}" is ordering, and needs no restart.`);
     } catch (error) {
-      // The other channels are restarted all the same.
+      // A failure in one channel does not keep the others from being restarted.
       if (!(error instanceof Failure)) throw error;
       failures.push(error);
     }

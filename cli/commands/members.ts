@@ -124,7 +124,7 @@ const restart = changeCommand('restart')
       acceptedLosses: toAcceptedLosses(acceptLoss),
       counters: flags.counter,
     };
-    // After a restore, only the config tells who is a member.
+    // `--replace` is checked against the config later: after a restore, network.json may list other members.
     return runChange(flags, [], (orderers) => restartNetwork(orderers, options));
   });
 

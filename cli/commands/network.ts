@@ -229,7 +229,7 @@ const access = accessCommands({
   command: 'verbatim network',
   open: () => openNetwork(networkHome()),
   setAccess,
-  // The folders of a network on several machines are only models: its orderers report their rules.
+  // The folders of a network on several machines are only templates, so the running orderers are asked.
   fetchAccess: async (network) =>
     network.hosts === undefined
       ? readAccess(network)

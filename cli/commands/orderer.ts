@@ -11,7 +11,7 @@ import { Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
 import { scrubCommand } from './scrub.ts';
 
-/** True for a folder that stayed with the administrator as a model, without its key and its ledger. */
+/** True for a folder that stayed with the administrator as a template, without its key and its ledger. */
 const isModel = (folder: string): boolean =>
   existsSync(join(folder, 'orderer.json')) &&
   !['key.pem', 'ledger'].some((name) => existsSync(join(folder, name))) &&

@@ -20,7 +20,7 @@ export type NetworkKind = {
   fetchRows(): Promise<readonly Pick<OrdererState, 'state' | 'why' | 'providers'>[]>;
   /** Lines below the table of `status`. */
   fetchNotes?(): Promise<readonly string[]>;
-  /** What does the work of a command on the machine of an orderer. */
+  /** Advice on how to do the same by hand on the machine of an orderer. */
   adviseElsewhere?(name: 'down' | 'kill' | 'logs', id: number | '<i>'): string;
 };
 

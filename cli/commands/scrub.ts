@@ -67,7 +67,7 @@ function localTarget(network: Network, id: number): Target {
   };
 }
 
-/** The folders here are only models, so each member is checked through its API. */
+/** The folders here are only templates, so each member is checked through its API. */
 async function remoteTargets(urls: readonly string[]): Promise<Target[]> {
   const { config, responders } = await fetchMembers(urls);
   return config.consenters.map(({ id }) => ({
@@ -91,7 +91,7 @@ export const scrubCommand = new Command('scrub')
   )
   .action(async ({ home }) => {
     const failures: Failure[] = [];
-    /** The others are checked all the same. */
+    /** Records a failure, so that the other orderers and channels are still checked. */
     const noteFailure = (subject: string) => (error: unknown) => {
       const { message } = requestFailure(error) as Error;
       failures.push(new Failure('failed', `${subject} was not checked: ${message}`));

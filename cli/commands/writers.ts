@@ -97,7 +97,7 @@ async function addWriter(file: string, flags: AddFlags): Promise<void> {
   };
   await withAccess(flags, async (access) => {
     if (created !== undefined) {
-      // The key is on disk before it is listed, and is not created for a change that must fail.
+      // The order matters: a new key is created only if the change can succeed, and is on disk before a config lists it.
       await checkChange(access, createChange);
       await writeDurably(file, created.privateKeyPem, { mode: 0o600, isNew: true });
       console.log(`The new private key is in ${file}.`);

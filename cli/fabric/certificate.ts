@@ -28,7 +28,7 @@ export type Purpose =
 
 const dayMs = 86_400_000;
 const validityDays = 3650;
-/** Clocks of other machines may be slow. */
+/** A certificate is valid from this long before its creation, because the clocks of other machines may be slow. */
 const backdatedMs = 5 * 60_000;
 
 const { digitalSignature, keyEncipherment, keyCertSign, cRLSign } = x509.KeyUsageFlags;

@@ -199,7 +199,7 @@ function hasSameCertificates(
 
 type Place = Pick<FabricConsenter, 'host' | 'port' | 'mspId'>;
 
-/** The endpoints without the address of one orderer, and with that of another. */
+/** The endpoints without the address of `removed`, and with that of `added`. */
 function changeEndpoints(
   { ordererEndpoints }: FabricConfig,
   removed: Place | undefined,

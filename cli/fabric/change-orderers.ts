@@ -66,7 +66,7 @@ type Channel = MemberChannel<FabricConsenter> & {
 /** Creates another orderer and adds it to the channels. Returns its number. */
 export async function addOrderer(network: FabricNetwork, host?: string): Promise<number> {
   const { id, extended } = nextOrderer(network, host);
-  // Its folder can be copied to its machine while no orderer is ready.
+  // The folder is created first, so that the operator can copy it to its machine even while no orderer is ready.
   await prepareOrderer(extended, id);
   if (network.faultModel === 'hybrid')
     await prepareCounter(counterFolder(network.home, id), network.channel, network);
@@ -140,7 +140,7 @@ export async function changeSwitch(
   isOn: boolean,
 ): Promise<void> {
   if (isOn && network.hosts === undefined) {
-    // An orderer of this version checks the others. One of an earlier version accepts the update.
+    // An orderer of this version rejects the update if another one is too old. An earlier version would accept it.
     const reports = network.orderers.map((id) =>
       fetchCluster(`http://${restUrl(network, id)}`).catch(() => []),
     );

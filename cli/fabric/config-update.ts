@@ -42,7 +42,7 @@ import { Failure } from '../terminal/failure.ts';
 const maintenanceState = 1;
 
 export type ConsenterChange = {
-  /** Those that stay are the objects of the config in force. */
+  /** An unchanged consenter must be the same object as in the config in force, so that its bytes are copied. */
   readonly consenters: readonly FabricConsenter[];
   /** The addresses for clients and peers, of each organisation with orderers. */
   readonly endpoints: FabricConfig['ordererEndpoints'];
@@ -111,7 +111,7 @@ function changedPolicies(
   const changed = [...policies].flatMap(([name, policy]) => {
     const previous = orderer.policies.get(name);
     if (equalBytes(previous?.policy?.value ?? empty, policy.value)) return [];
-    // Whoever may change the consensus type may also change Verbatim's policies.
+    // A new policy of Verbatim gets the same modification policy as the consensus type.
     const { modPolicy } = previous ?? orderer.values.get('ConsensusType') ?? orderer;
     return [[name, { version: previous ? previous.version + 1 : 0, policy, modPolicy }] as const];
   });

@@ -10,7 +10,7 @@ import { stopCounter } from '../supervisor/counters.ts';
 import { Failure } from '../terminal/failure.ts';
 import { counterFolder, type FabricNetwork, ordererFolder } from './home.ts';
 
-/** Has the public `<key>:<instance>` of a counter that a command created or was given. It stays when the folder is moved. */
+/** The file with the `<key>:<instance>` of a counter that a command created or was given. It stays here when the counter is moved. */
 const entryFile = (folder: string): string => `${folder}.entry`;
 
 const writeEntry = (folder: string, counter: CounterEntry): Promise<void> =>

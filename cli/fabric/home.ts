@@ -24,7 +24,7 @@ export type FabricNetwork = NetworkBase & {
   readonly peers: ChannelOptions['peers'];
   /** Undefined if the settings of the orderers name none: they use tcp then. */
   readonly provider?: Provider;
-  /** Undefined if they name no rule: anyone has access then. */
+  /** Undefined if the settings name no rule, which means `anyone`. */
   readonly access?: Access;
   /** The organisations whose peers and clients use the channel. */
   readonly organisations: readonly (PeerOrganisation | ExistingOrganisation)[];

@@ -41,7 +41,7 @@ export function superviseFabric(network: FabricNetwork): Supervisor {
     replaceCommand: 'verbatim fabric orderer replace',
     restartCommand: 'verbatim fabric network restart',
     hasMovablePorts: false,
-    // The others may have a long chain to fetch.
+    // The start does not wait longer for a lagging orderer, which may have a long chain to fetch.
     allReadyTimeoutMs: 15_000,
     folder: (id) => ordererFolder(network.home, id),
     counters: {
@@ -93,7 +93,7 @@ function ordererEnvironment(network: FabricNetwork, id: number, base: NodeJS.Pro
     // Fabric's own orderers refuse a file with these two settings.
     ORDERER_VERBATIM_LISTENADDRESS: `127.0.0.1:${restPort(network, id)}`,
     ORDERER_VERBATIM_CLIENTSFILE: clientsFile(network.home),
-    // `exitReasonIn` tells log entries from errors by their first character.
+    // `exitReasonIn` distinguishes log entries from errors by their first character.
     FABRIC_LOGGING_FORMAT: 'json',
   };
 }

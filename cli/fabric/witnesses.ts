@@ -12,7 +12,7 @@ import { equalBytes } from '../../ledger/protobuf.ts';
 import { Failure } from '../terminal/failure.ts';
 import { type FabricNetwork, ordererAddress } from './home.ts';
 
-/** Other orderers, of which `needed` must have the same config. Neither may come from an orderer. */
+/** Other orderers, of which `needed` must have the same config. Both values come from the operator, never from an orderer. */
 export type Witnesses = { readonly addresses: readonly string[]; readonly needed: number };
 
 type Source = { readonly address: string; readonly witnesses?: Witnesses };
@@ -20,8 +20,8 @@ type Source = { readonly address: string; readonly witnesses?: Witnesses };
 const pollIntervalMs = 200;
 
 /**
- * The witnesses for orderer `id`. Only the config names the fault model, so this assumes the one with the
- * most liars. One orderer more than those is at most a quorum in any model, and an update needs that anyway.
+ * The witnesses for orderer `id`. The fault model is not known before the config is, so this assumes the model
+ * with the most liars. The source and its witnesses are then at most a quorum, which an update needs anyway.
  */
 export function witnessesOf(network: FabricNetwork, id: number): Witnesses {
   const others = network.orderers.filter((other) => other !== id);

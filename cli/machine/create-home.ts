@@ -38,7 +38,7 @@ export function createHome(
       await rename(unfinished, home);
       await syncEntry(dirname(home));
     } catch (error) {
-      await rm(unfinished, { recursive: true, force: true }).catch(() => {}); // `error` says more
+      await rm(unfinished, { recursive: true, force: true }).catch(() => {}); // `error` is the one to report
       throw describe(home, error);
     }
   });

@@ -137,7 +137,7 @@ function readKind(card: string, port: string): NicKind {
   if (nodeType !== '' && !nodeType.endsWith('CA')) return 'other';
   if (read(port, 'link_layer') === 'InfiniBand') return 'InfiniBand';
   const types = list(join(port, 'gids')).map((index) => readGidType(port, index));
-  // The table of a port that is down may be empty.
+  // The GID table of a port that is down may be empty.
   return types.includes('RoCE v1') && !types.includes('RoCE v2') ? 'RoCE v1' : 'RoCE v2';
 }
 

@@ -56,7 +56,7 @@ export async function stopProcess(
   while (findRunningPid(file) !== undefined && performance.now() < deadline) await sleep(20);
   const wasKilled = signalProcess(file, 'SIGKILL');
   while (findRunningPid(file) !== undefined) await sleep(20);
-  // It fails on a read-only disk. The file holds the start time, so it names no other process later.
+  // The removal fails on a read-only disk. That is harmless: with its start time, the file matches no later process.
   attempt(() => rmSync(file, { force: true }));
   return wasKilled;
 }

@@ -66,7 +66,7 @@ function withAddresses(
 
 /**
  * Sets the addresses at the administrator of a network on several machines: for its commands, and in
- * the models for later orderers.
+ * the templates for later orderers.
  */
 export async function recordAddresses(
   home: string,

@@ -60,7 +60,7 @@ function createChange(id: number, entry: ConsenterEntry | undefined): CreateChan
   };
 }
 
-/** The orderers that stay must be the quorum after a change. One or two are too few for most changes. */
+/** Throws a Failure unless the unchanged orderers alone are a quorum of the new config. */
 function requireStayingQuorum({ consenters, faultModel }: ChannelConfig, id: number): void {
   const staying = consenters.filter((consenter) => consenter.id !== id).length;
   const { quorum } = faultModelOf(faultModel.name, staying + 1);

@@ -89,7 +89,8 @@ export async function joinOrderer(
     async record(orderer) {
       if (orderer.hasNewAddress !== false) await recordAddresses(home, id, orderer.addresses);
       await recordMembers(survey);
-      // `replace` can then replace it again. On other machines, `add` would create another one.
+      // Once the orderer counts as joined, the same command creates another one. For `add` on other machines,
+      // that must wait until it is ready.
       if (local || command === 'replace') endJoining(orderer);
     },
   });

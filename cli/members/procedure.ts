@@ -31,13 +31,13 @@ export type Place<Orderer extends { readonly member: unknown }> = {
   start(orderer: Orderer): Promise<void>;
   fetchState(orderer: Orderer, channel: string | undefined): Promise<OrdererState>;
   fetchTip(orderer: Orderer, channel: string | undefined): Promise<Tip>;
-  /** Puts an orderer with another chain out of the way, if it runs here. Returns what the operator has to do. */
+  /** Stops an orderer with another chain and renames its folder, if it runs here. Returns what the operator has to do. */
   setAside(orderer: Orderer): Promise<string>;
   /** Writes the new members into the files of the network. */
   record(orderer: Orderer): Promise<void>;
 };
 
-/** An orderer that reaches the others' height within this time keeps up with them. */
+/** A new orderer counts as caught up once it has reached the height of the others within this time. */
 const keepsUpMs = 10_000;
 
 /** The orderer copies all chains first, so that it can vote as soon as a config lists it. */
@@ -81,7 +81,7 @@ async function waitForCopy<Orderer extends { readonly member: unknown }>(
     );
   };
   await waitForHeight(1);
-  // With another chain, it would never reach the height of the members.
+  // The first comparison comes early, because an orderer with another chain would never reach the height of the members.
   await requireSameChain(false);
   for (let begin = 0; begin === 0 || performance.now() - begin > keepsUpMs; ) {
     begin = performance.now();
@@ -123,8 +123,8 @@ export async function inEach<Channel extends { readonly name: string | undefined
 }
 
 /**
- * Renames the folder of an orderer to `.old`, and an earlier one of that name to `.1.old`, `.2.old` and so on. A folder
- * without a ledger takes such a number itself: an interrupted command has left it after it had renamed the first.
+ * Renames the folder of an orderer to `.old`, and an earlier one of that name to `.1.old`, `.2.old` and so on. If the
+ * folder has no ledger, it gets the number instead: it is from an interrupted command, and `.old` has the blocks.
  */
 export function keepOldFolder(folder: string): void {
   const oldFolder = `${folder}.old`;

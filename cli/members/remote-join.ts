@@ -66,7 +66,7 @@ function findWithoutAddress(
   { installations }: Survey,
   { member: { id }, addresses, hasNewAddress }: JoiningOrderer,
 ): InstallationJson[] {
-  // If its address stays, each may have a name of its own for it.
+  // An unchanged address is not compared, because each orderer may use another name for the same machine.
   const isWrong = (list: InstallationJson['addresses'], address: string | undefined): boolean =>
     list[id] === undefined || (hasNewAddress === true && list[id] !== address);
   return installations.filter(

@@ -20,7 +20,7 @@ const answerTimeoutMs = 10_000;
 
 /**
  * Returns how the chain of orderer `id` differs; undefined if it does not. Where that is unknown, as when the members
- * have pruned its newest block, `isCertain` decides between a Failure and undefined.
+ * have pruned its newest block, it throws a Failure if `isCertain`, and otherwise returns undefined.
  */
 export async function findOtherChain(
   id: number,

@@ -123,7 +123,7 @@ async function createFiles(folder: string, home: string, options: NetworkOptions
   await writeFile(genesisFile(folder), block);
   const { access = hosts === undefined ? 'owner' : 'clients' } = options;
   if (access === 'clients') await createOwnClients(folder, { ownRoles: roles });
-  // Not for all hosts that reach the API.
+  // Otherwise the orderers would sign data for every host that reaches the API.
   const api = { access, signForClients: hosts === undefined || access === 'clients' };
   const settings = { api, transport: { provider }, durability };
   await Promise.all(

@@ -111,7 +111,7 @@ export async function prepareNetwork(home: string, options: NetworkOptions): Pro
   );
 }
 
-/** Commands find the URLs of the orderers in `network.json`, and would wait for these in vain. */
+/** Commands take the URLs from `network.json`, so they cannot reach an orderer that uses TLS unless that file says so. */
 function requireSameTls(network: Network): void {
   const id = network.orderers.find((id) => findSettings(network, id)?.tls?.certificateFile);
   if (id === undefined || network.tls !== undefined) return;

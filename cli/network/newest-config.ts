@@ -1,6 +1,6 @@
 /**
  * Keeps the newest config block that a command on this machine has put in force. No backup has it, so after a
- * restore of all orderers it shows which changes they have forgotten.
+ * restore of all orderers it shows which changes the restore has undone.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

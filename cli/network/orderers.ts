@@ -65,7 +65,7 @@ async function findLaunchFailure(network: Network, id: number): Promise<Failure 
   }
   const address = await findOtherMachine(network, id);
   if (address === undefined) return undefined;
-  // Started here, too, the orderer would begin a second chain with its key.
+  // If the orderer were started here as well, it would begin a second chain with its key.
   return new Failure(
     'configuration',
     `Orderer ${id} runs on another machine, ${address}, as an orderer.json in ${home} says. Move ${ordererHome(home, id)} out of that folder, and keep it until the orderer works there. \`VERBATIM_API=<its API> verbatim status\` shows it from here.`,
@@ -110,7 +110,7 @@ function unreachableState(url: string, id: number, reason: string): OrdererState
     reason === 'bad port'
       ? `Orderer ${id} has port ${new URL(url).port}, to which browsers and Node.js send no HTTP requests. Stop the network, and start it with another VERBATIM_BASE_PORT.`
       : undefined;
-  // The error for a body that is not JSON quotes it.
+  // The error for a body that is not JSON quotes that body, which may contain control characters.
   return { state: 'unreachable', why: `no response: ${reason.replace(/\p{Cc}/gu, '?')}`, deadEnd };
 }
 

@@ -8,7 +8,7 @@ import { channelUrl } from './home.ts';
 
 type Opening = Required<Pick<OrdererState, 'isOpening' | 'tasks'>>;
 
-/** Limits the requests of one poll. The others count when they are open. */
+/** Limits the requests of one poll. Further channels show progress only once they are open. */
 const askedChannelsMax = 16;
 
 /** `name`: of the channel that has this health; undefined for the first one. */
@@ -38,7 +38,7 @@ export async function fetchOpening(
 
 /**
  * Returns a function for each round of a wait, which takes base URLs of a channel. It resolves to true if an orderer is
- * opening the channel there, unless nothing has come further for a minute. It shows the progress.
+ * opening the channel there, unless no start has made progress for a minute. It shows the progress.
  */
 export function watchStarts(): (urls: readonly string[]) => Promise<boolean> {
   const starts = new StartProgress();

@@ -27,7 +27,7 @@ export const withReplacedLedgers = (folders: readonly string[]): string[] =>
     return [folder, ...replaced.map((name) => join(folder, name))];
   });
 
-/** The longest of the ledgers in these folders, if one goes on after `point`. One that cannot be read is passed over. */
+/** The longest of the ledgers in these folders, if one goes on after `point`. One that cannot be read is skipped. */
 export async function findLaterLedger(
   folders: readonly string[],
   point: RestartPoint,

@@ -138,7 +138,7 @@ async function fetchNewestBlock(urls: readonly string[], end: ChainEnd, configBl
   );
 }
 
-/** What an approval for this process of the orderer covers; undefined if it does not report that. */
+/** The random value that an approval must cover, so that it is valid only for this process of the orderer; undefined if it does not report that. */
 export async function fetchChallenge({ url }: Survivor): Promise<Uint8Array | undefined> {
   const report = await fetchReport(url);
   const text = report.kind === 'reported' ? report.installation.restartChallenge : undefined;

@@ -69,7 +69,7 @@ export type Goal = {
 
 /**
  * Returns a function that takes each new state of an orderer, and returns true if the goal is reached.
- * It throws a Failure if it is of no use to wait longer. `starts` may be shared with the waits for others.
+ * It throws a Failure if waiting longer cannot help. `starts` may be shared with the waits for others.
  */
 export function watchState(
   id: number,
@@ -97,7 +97,10 @@ export function watchState(
     awaitedConfig = current.needsConfig
       ? (awaitedConfig ?? new Progress(configTimeoutMs))
       : undefined;
-    awaitedConfig?.update(height, `Orderer ${id} looks for a later config`);
+    awaitedConfig?.update(
+      height,
+      `Orderer ${id} is fetching blocks, which may contain a config that lets it vote`,
+    );
     const cause = (why || state).replace(/\.$/, '');
     if (awaitedConfig?.hasTimedOut)
       throw new Failure('failed', `Orderer ${id} cannot vote: ${cause}.`);

@@ -11,7 +11,7 @@ export type StartTask = Pick<ProgressJson, 'task' | 'done'> & Partial<Pick<Progr
 
 /** Shared by the waits for several orderers: none is ready while too many others are still starting. */
 export class StartProgress {
-  /** Grows whenever a task of an orderer comes further. */
+  /** Grows whenever a task of an orderer makes progress. */
   steps = 0;
   /** A channel that fails and is opened again repeats its tasks, and that is no progress. */
   readonly #furthest = new Map<string, number>();
@@ -44,7 +44,7 @@ export function tasksIn(
 /** In the ticks of `/proc`, of 10 ms. The limit ends the wait for a process that computes and never responds. */
 const cpuTicks = { step: 25, max: 1_000 };
 
-/** An orderer can report nothing until it listens. So long, the CPU time of its process counts as its progress. */
+/** An orderer can report nothing until it listens. Until then, the CPU time of its process counts as its progress. */
 export function findLoadingTask(pid: number | undefined): StartTask[] {
   const fields = pid === undefined ? undefined : attempt(() => readProcessStat(pid));
   if (fields === undefined) return [];

@@ -89,7 +89,7 @@ export class Supervisor {
   pid = (id: number): number | undefined => findRunningPid(pidFileIn(this.folder(id)));
   isRunning = (id: number): boolean => this.pid(id) !== undefined;
 
-  /** True if the orderers `ids` are a quorum of themselves without the failed ones. */
+  /** True if those of `ids` that have not failed are a quorum in a network of that size. */
   hasQuorum = (ids: readonly number[], failures: StartResult['failures']): boolean =>
     ids.length - failures.size >= faultModelIn(this.network, ids.length).quorum;
 
@@ -148,10 +148,10 @@ export class Supervisor {
 
   /**
    * Returns the ids of those that had to be killed. By default it also stops orderers that are not
-   * members yet, or no more.
+   * members yet, or no longer.
    */
   async stop(ids: readonly number[] = idsUpTo(orderersMax)): Promise<number[]> {
-    // After SIGTERM, an orderer would serve on for `drainSeconds`.
+    // After SIGTERM, an orderer would keep serving for `drainSeconds`.
     const stop = (id: number) => stopProcess(pidFileIn(this.folder(id)), stopTimeoutMs, 'SIGINT');
     const wereKilled = await Promise.all(ids.map(stop));
     const { counters } = this.network;

@@ -1,4 +1,4 @@
-/** Waits that last as long as something grows, or for a fixed time, and show it. */
+/** Waits that print their progress. They time out after a fixed time, or after a time without progress. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Failure } from './failure.ts';
 
@@ -26,7 +26,7 @@ export class Progress {
     if (hasGrown) this.advance(report);
   }
 
-  /** For progress that is no number. */
+  /** Restarts the timeout, for progress that has no number. */
   advance(report?: string): void {
     this.#lastGrowth = performance.now();
     if (report !== undefined) this.#print(report, reportIntervalMs);
@@ -52,7 +52,7 @@ export class Progress {
 export type WaitOptions = {
   /** True if each new problem is printed while the wait goes on. */
   readonly isShown?: boolean;
-  /** Called after each problem. While it resolves to true, the time begins anew. */
+  /** Called after each problem. Whenever it resolves to true, the timeout starts again. */
   readonly isStarting?: () => Promise<boolean>;
 };
 

@@ -70,7 +70,7 @@ function createConfigMap(
   const configMap = {
     apiVersion: 'v1',
     kind: 'ConfigMap',
-    // Without the label of a release: tools that prune a release must not delete it.
+    // It has no label of a Helm release, so that tools that prune a release do not delete it.
     metadata: { name, labels: { 'app.kubernetes.io/component': 'verbatim-seed-record' } },
     immutable: true,
     data: {

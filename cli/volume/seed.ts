@@ -48,7 +48,7 @@ export async function seedOrderer(options: SeedOptions): Promise<SeedResult> {
 
   let kind: SeedResult['kind'] = 'kept';
   if (existsSync(home) && readdirSync(home).length > 0) {
-    // The folder may come from another place, which has its record. Its start needs none.
+    // A missing record is only a warning here: the folder may have been moved from elsewhere, and starts without one.
     await addRecord(record).catch(({ message }: Error) => onWarning(message));
   } else {
     kind = await createFolder(config, genesis, settings, () => addRecord(record));
