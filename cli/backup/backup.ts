@@ -124,7 +124,8 @@ export async function writeBackup(source: BackupSource, output: Output) {
       const tree = new TreeCheck(channel);
       await copyBlocks(folders[index]!, ledgers[index]!, channel, archive, tree);
       const gap = tree.findGap(findGatewayFolder(source, channel));
-      const remedy = 'Start or upgrade a gateway that has the tree, and back up again.';
+      const remedy =
+        'Start or upgrade a gateway that has the tree, and back up again. If none has it any more, see docs/backup.md.';
       if (gap !== undefined)
         gaps.push(gap.isCertain ? { ...gap, text: `${gap.text} ${remedy}` } : gap);
     }
