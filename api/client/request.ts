@@ -48,10 +48,20 @@ export type FetchInit = {
 export type Fetch = (url: string, init: FetchInit) => Promise<Response>;
 
 /** Looks `fetch` up for each request, and calls it as a browser requires: not as a method. */
-const globalFetch: Fetch = (url, init) => fetch(url, init as RequestInit);
+export const globalFetch: Fetch = (url, init) => fetch(url, init as RequestInit);
+
+let chosenFetch = globalFetch;
+
+/** Sends the requests whose caller names no `fetch`. */
+export const defaultFetch: Fetch = (url, init) => chosenFetch(url, init);
+
+/** For the command line, all of whose requests have the same credentials. The package does not export it. */
+export function setDefaultFetch(send: Fetch): void {
+  chosenFetch = send;
+}
 
 /** Returns `send` with the header `Authorization`, if there is a token. */
-export function withToken(token: string | undefined, send: Fetch = globalFetch): Fetch {
+export function withToken(token: string | undefined, send: Fetch = defaultFetch): Fetch {
   if (token === undefined) return send;
   const authorization = `Bearer ${token}`;
   return (url, init) => send(url, { ...init, headers: { ...init.headers, authorization } });
@@ -74,7 +84,14 @@ export type RequestOptions = {
  */
 export async function request(
   url: string,
-  { fetch = globalFetch, accept = 'application/json', type, body, headers, signal }: RequestOptions,
+  {
+    fetch = defaultFetch,
+    accept = 'application/json',
+    type,
+    body,
+    headers,
+    signal,
+  }: RequestOptions,
 ): Promise<Response> {
   const response = await fetch(url, {
     method: type === undefined ? 'GET' : 'POST',

@@ -1,7 +1,7 @@
 /** The token and the certificates with which commands use orderers. */
 import { existsSync } from 'node:fs';
 import { type Credentials, createFetch } from '../../api/client/credentials.ts';
-import { withToken } from '../../api/client/request.ts';
+import { globalFetch, setDefaultFetch, withToken } from '../../api/client/request.ts';
 import {
   isToken,
   readCertificates,
@@ -68,9 +68,7 @@ function readIfValid(file: string | undefined, read: (file: string) => string): 
   }
 }
 
-const plainFetch = globalThis.fetch;
-
-/** Gives the credentials to every `fetch` of this process. The command line sends requests only to orderers. */
+/** Gives the credentials to every request of this process to an orderer. */
 export const useCredentials = (): void => setCredentials(readCredentials());
 
 /** The same, with the credentials of an orderer on this machine. */
@@ -80,6 +78,5 @@ export const useCredentialsOf = (config: OrdererConfig): void =>
 function setCredentials({ token, ...tls }: Credentials): void {
   const hasTls = tls.ca !== undefined || tls.certificate !== undefined;
   if (token === undefined && !hasTls) return;
-  const send = withToken(token, hasTls ? createFetch(tls) : (plainFetch as never));
-  globalThis.fetch = send as typeof fetch;
+  setDefaultFetch(withToken(token, hasTls ? createFetch(tls) : globalFetch));
 }

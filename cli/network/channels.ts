@@ -1,6 +1,6 @@
 /** Lists, joins and leaves the channels of one REST orderer. */
 
-import { type FetchInit, readProblem } from '../../api/client/request.ts';
+import { defaultFetch, type FetchInit, readProblem } from '../../api/client/request.ts';
 import type { ChannelJson } from '../../api/json-types.ts';
 import { channelNameError } from '../../ledger/fabric/config-map.ts';
 import { Failure } from '../terminal/failure.ts';
@@ -33,7 +33,7 @@ export function leaveChannel(url: string, id: number, name: string): Promise<voi
 
 async function changeChannels(id: number, url: string, init: FetchInit): Promise<void> {
   const signal = AbortSignal.timeout(changeTimeoutMs);
-  const response = await fetch(url, { ...init, signal } as RequestInit).catch(() => {
+  const response = await defaultFetch(url, { ...init, signal }).catch(() => {
     throw new Failure('unreachable', `Orderer ${id} does not respond at ${new URL(url).origin}.`);
   });
   if (response.ok || (init.method === 'DELETE' && response.status === 404))

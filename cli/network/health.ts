@@ -1,5 +1,5 @@
 /** Queries the status and readiness of orderers, as they report it themselves. */
-import { readBody, request } from '../../api/client/request.ts';
+import { defaultFetch, readBody, request } from '../../api/client/request.ts';
 import type {
   ChainJson,
   ClusterJson,
@@ -150,7 +150,7 @@ export async function fetchReadiness<T>(
   headers: Record<string, string> = {},
 ): Promise<T> {
   const signal = AbortSignal.timeout(requestTimeoutMs);
-  return readJson(await fetch(`${url}/readyz`, { headers, signal }));
+  return readJson(await defaultFetch(`${url}/readyz`, { headers, signal }));
 }
 
 /** Rejects with the cause if the orderer does not respond. */
