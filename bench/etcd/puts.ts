@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { encodeFrameHeader, frameFlags, frameTypes } from '../../fabric/grpc/http2/frames.ts';
 import { encodeHeaders } from '../../fabric/grpc/http2/headers.ts';
 import { bytesField } from '../../ledger/protobuf.ts';
-import { encodeMessage } from '../fabric/grpc-connection.ts';
+import { encodeMessage } from '../harness/grpc-connection.ts';
 import type { Load, Results } from '../harness/load.ts';
 import { createRequestLoad, type Schedule } from '../harness/request-load.ts';
 import { type PreparedRequest, RequestSender } from '../harness/request-sender.ts';

@@ -6,7 +6,7 @@ import { headerTypes } from '../../ledger/envelope.ts';
 import { fromUtf8, getBytes, getRepeatedBytes, getUint } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import type { Envelopes } from './envelopes.ts';
-import { encodeMessage, type GrpcConnection } from './grpc-connection.ts';
+import { encodeMessage, type GrpcConnection } from '../harness/grpc-connection.ts';
 
 /** Transactions of a stream without a response. Fabric's orderers process one after the other. */
 const streamWindow = 512;

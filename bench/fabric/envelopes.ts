@@ -7,7 +7,7 @@ import type { LocalIdentity } from '../../fabric/settings/local-msp.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { headerTypes, serializedIdentity } from '../../ledger/envelope.ts';
 import { sum } from '../harness/usage.ts';
-import { encodeMessage } from './grpc-connection.ts';
+import { encodeMessage } from '../harness/grpc-connection.ts';
 
 export type EnvelopeOptions = {
   readonly channel: string;

@@ -11,7 +11,7 @@ import { formatCount, showProgress } from '../harness/report.ts';
 import { waitUntil } from '../harness/servers.ts';
 import { broadcast, broadcastStream, deliver } from './calls.ts';
 import { Envelopes } from './envelopes.ts';
-import { GrpcConnection } from './grpc-connection.ts';
+import { GrpcConnection } from '../harness/grpc-connection.ts';
 import { clientIdentity, isRaftNetwork } from './network.ts';
 
 const loadKinds = ['stream', 'gateway', 'gateway-one', 'single'] as const;
