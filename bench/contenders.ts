@@ -1,8 +1,7 @@
 /** The services that the options of a comparison name: our orderers, their variants, and others. */
-import { Failure } from '../cli/terminal/failure.ts';
-import { setDataBytesMax, setDataModule } from './coordination/set-data.ts';
+import { setDataModule } from './coordination/set-data.ts';
 import { findZooKeeper, startZooKeeper } from './coordination/zookeeper.ts';
-import { putBytesMax, putsModule } from './etcd/puts.ts';
+import { putsModule } from './etcd/puts.ts';
 import { findEtcd, startEtcd } from './etcd/servers.ts';
 import type { Service } from './harness/contest.ts';
 import { planRequests } from './harness/request-load.ts';
@@ -41,19 +40,14 @@ export async function findServices(run: Run, options: ContenderOptions): Promise
     const counters = other.faultModel === 'hybrid' ? ' with our counters' : '';
     services.push(orderers([{ name: build.folder + difference + counters, run: other }], build));
   }
-  const requireSize = (option: string, bytesMax: number): string => {
-    if (run.envelopeBytes <= bytesMax) return option;
-    throw new Failure('usage', `With ${option}, --size is at most ${bytesMax}.`);
-  };
   if (compareEtcd !== undefined) {
-    const etcd = await findEtcd(requireSize('--compare-etcd', putBytesMax), compareEtcd);
+    const etcd = await findEtcd('--compare-etcd', compareEtcd);
     services.push(
       servers({ name: `etcd ${etcd.version}`, run }, () => startEtcd(etcd), putsModule),
     );
   }
   if (compareZookeeper !== undefined) {
-    const option = requireSize('--compare-zookeeper', setDataBytesMax);
-    const program = await findZooKeeper(option, compareZookeeper);
+    const program = await findZooKeeper('--compare-zookeeper', compareZookeeper);
     const start = () => startZooKeeper(program, { servers: 3 });
     services.push(servers({ name: `ZooKeeper ${program.version}`, run }, start, setDataModule));
   }

@@ -3,9 +3,6 @@ import type { Load, Results } from '../harness/load.ts';
 import { createRequestLoad, type Schedule } from '../harness/request-load.ts';
 import { openClients } from './loads.ts';
 
-/** Largest data of a setData: with its path, it is one frame of the size that ZooKeeper accepts. */
-export const setDataBytesMax = 1_000_000;
-
 export const setDataModule = import.meta.url;
 
 /**

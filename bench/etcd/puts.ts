@@ -1,30 +1,19 @@
 /** Puts of single keys to etcd, and their responses. */
 
 import { randomBytes } from 'node:crypto';
-import { encodeFrameHeader, frameFlags, frameTypes } from '../../fabric/grpc/http2/frames.ts';
-import { encodeHeaders } from '../../fabric/grpc/http2/headers.ts';
 import { bytesField } from '../../ledger/protobuf.ts';
-import { encodeMessage } from '../harness/grpc-connection.ts';
+import { encodeMessage, GrpcConnection } from '../harness/grpc-connection.ts';
 import type { Load, Results } from '../harness/load.ts';
 import { createRequestLoad, type Schedule } from '../harness/request-load.ts';
-import { type PreparedRequest, RequestSender } from '../harness/request-sender.ts';
-import { UnaryConnection } from './unary-connection.ts';
+import { type Connection, defaultRetryDelayMs, type Outcome, type PreparedRequest, RequestSender } from '../harness/request-sender.ts';
 
-/** Largest key and value together: a put is one frame of HTTP/2. */
-export const putBytesMax = 16_000;
-
+const putPath = '/etcdserverpb.KV/Put';
 const putFields = { key: 1, value: 2 };
 const keyBytes = 16;
 const numberBytes = 6;
 
-const headers = encodeHeaders({
-  ':method': 'POST',
-  ':scheme': 'http',
-  ':path': '/etcdserverpb.KV/Put',
-  ':authority': '127.0.0.1',
-  'content-type': 'application/grpc',
-  te: 'trailers',
-});
+/** gRPC status of a server that has no leader at the moment. */
+const unavailable = 14;
 
 export const putsModule = import.meta.url;
 
@@ -47,17 +36,32 @@ export function preparePut(key: Uint8Array, value: Uint8Array): PreparedRequest 
     bytesField(putFields.key, key),
     bytesField(putFields.value, value),
   ];
-  const message = encodeMessage(Buffer.concat([keyField, valueField]));
-  const bytes = Buffer.concat([
-    encodeFrameHeader(frameTypes.headers, frameFlags.endHeaders, 0, headers.length),
-    headers,
-    encodeFrameHeader(frameTypes.data, frameFlags.endStream, 0, message.length),
-    message,
-  ]);
+  const bytes = encodeMessage(Buffer.concat([keyField, valueField]));
   const keyEnd = bytes.length - valueField.length;
   return { bytes, body: bytes.subarray(keyEnd - key.length, keyEnd) };
 }
 
 /** Sends puts to the servers with these client ports. */
 export const createPutSender = (ports: readonly number[]): RequestSender =>
-  new RequestSender(ports, (onOutcome, close) => new UnaryConnection(onOutcome, close));
+  new RequestSender(ports, connect);
+
+function connect(port: number): Connection {
+  const connection = new GrpcConnection(port);
+  return {
+    get isOpen() {
+      return connection.isOpen;
+    },
+    send: (request) =>
+      new Promise((resolve) => {
+        const onEnd = (reason: string, status?: number) => resolve(outcomeOf(reason, status));
+        connection.call(putPath, () => {}, onEnd).end(request);
+      }),
+    close: () => connection.close(),
+  };
+}
+
+function outcomeOf(reason: string, status: number | undefined): Outcome {
+  if (status === 0) return 'confirmed';
+  if (status === undefined || status === unavailable) return defaultRetryDelayMs;
+  return new Error(`etcd rejected a put: ${reason}`);
+}

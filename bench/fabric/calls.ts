@@ -8,6 +8,9 @@ import { proto } from '../../ledger/protobuf-fields.ts';
 import type { Envelopes } from './envelopes.ts';
 import { encodeMessage, type GrpcConnection } from '../harness/grpc-connection.ts';
 
+const broadcastPath = '/orderer.AtomicBroadcast/Broadcast';
+const deliverPath = '/orderer.AtomicBroadcast/Deliver';
+
 /** Transactions of a stream without a response. Fabric's orderers process one after the other. */
 const streamWindow = 512;
 
@@ -29,7 +32,7 @@ export function broadcast(
       call.cancel();
       resolve(refusalIn(response));
     };
-    const call = connection.call('Broadcast', onResponse, resolve);
+    const call = connection.call(broadcastPath, onResponse, resolve);
     call.write(message);
   });
 }
@@ -42,7 +45,7 @@ export function broadcastStream(
 ): Promise<void> {
   return new Promise((resolve) => {
     let unanswered = streamWindow;
-    const call = connection.call('Broadcast', (response) => {
+    const call = connection.call(broadcastPath, (response) => {
       const refusal = refusalIn(response);
       if (refusal !== undefined) throw new Error(refusal);
       const free = streamWindow - --unanswered;
@@ -68,7 +71,7 @@ export function deliver(
 ): Promise<boolean> {
   return new Promise((resolve) => {
     let isOpen = false;
-    const call = connection.call('Deliver', (response) => {
+    const call = connection.call(deliverPath, (response) => {
       const block = getBytes(response, proto.DeliverResponse.block);
       const status = getUint(response, proto.DeliverResponse.status);
       if (status === 503 && !isOpen) {

@@ -2,7 +2,9 @@
 
 import { type HttpResponse, headerIn, ResponseReader } from '../../api/client/http-response.ts';
 import type { ItemJson } from '../../api/json-types.ts';
+import { openSocket } from '../harness/load.ts';
 import {
+  type Connection,
   defaultRetryDelayMs,
   type Outcome,
   type PreparedRequest,
@@ -29,17 +31,32 @@ export function prepareSubmission(list: Uint8Array, wait: Wait = 'certified'): P
 
 /** Submits to the orderers with these API ports. A list is confirmed only as a whole. */
 export const createSubmissionSender = (ports: readonly number[]): RequestSender =>
-  new RequestSender(ports, (onOutcome, close) => {
-    const reader = new ResponseReader(responseBytesMax);
-    return {
-      read(bytes) {
-        const response = reader.read(bytes);
-        if (response === undefined) return;
-        if (response === 'malformed' || headerIn(response.head, 'connection') === 'close') close();
-        onOutcome(outcomeOf(response));
-      },
-    };
-  });
+  new RequestSender(ports, connect);
+
+function connect(port: number): Connection {
+  const reader = new ResponseReader(responseBytesMax);
+  let onOutcome = (_: Outcome): void => {};
+  const onData = (bytes: Buffer): void => {
+    const response = reader.read(bytes);
+    if (response === undefined) return;
+    if (response === 'malformed' || headerIn(response.head, 'connection') === 'close')
+      socket.destroy();
+    onOutcome(outcomeOf(response));
+  };
+  const socket = openSocket(port, onData, () => onOutcome(defaultRetryDelayMs));
+  return {
+    get isOpen() {
+      return socket.writable;
+    },
+    send(request) {
+      socket.write(request);
+      return new Promise((resolve) => {
+        onOutcome = resolve;
+      });
+    },
+    close: () => socket.destroy(),
+  };
+}
 
 function outcomeOf(response: HttpResponse | 'malformed'): Outcome {
   if (response === 'malformed' || !response.isExact)

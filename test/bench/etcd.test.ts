@@ -51,6 +51,15 @@ t.test('etcd load: sends puts with changed keys on one connection', async (t) =>
   t.equal(received.connections, 1);
 });
 
+t.test('etcd load: sends a put that is larger than the windows of HTTP/2', async (t) => {
+  const { port, received } = await startFakeEtcd(t);
+  const sender = createPutSender([port]);
+  const value = 'v'.repeat(200_000);
+  await sender.sendUntilConfirmed(preparePut(Buffer.from('key'), Buffer.from(value)));
+  sender.stop();
+  t.ok(received.puts[0]?.value === value);
+});
+
 t.test('etcd load: repeats a put without a leader or a connection', async (t) => {
   const { port, received } = await startFakeEtcd(t, [14, -1]);
   const sender = createPutSender([port]);
@@ -65,5 +74,5 @@ t.test('etcd load: ends on another status', async (t) => {
   const sender = createPutSender([port]);
   t.teardown(() => sender.stop());
   const sent = sender.sendUntilConfirmed(preparePut(Buffer.from('key'), Buffer.from('value')));
-  await t.rejects(sent, /etcd rejected a put: gRPC status 8 a reason/);
+  await t.rejects(sent, /etcd rejected a put: .* gRPC status 8 a reason/);
 });

@@ -137,7 +137,6 @@ t.test('bench: wrong options of a comparison start nothing', async (t) => {
     [['--rounds', '2', '--keep'], /--keep needs --fabric/],
     [['--compare-etcd', '/missing/etcd'], /--compare-etcd \/missing\/etcd: there is no such file/],
     [['--compare-etcd', process.execPath], /this is not etcd/],
-    [['--compare-etcd', process.execPath, '--size', '20000'], /--size is at most 16000/],
     [['--compare-etcd', process.execPath, '--per-request', '2'], /cannot be used with/],
   ] as const) {
     const { code, stderr } = await verbatim(['bench', ...args], { TMPDIR: folder });
