@@ -1,5 +1,5 @@
 /** `verbatim bench --compare…` and `--beside`: several services under one load, in turns. */
-import { findServices, type Run } from './contenders.ts';
+import { findContenders, type Run } from './contenders.ts';
 import { measureContest } from './harness/contest.ts';
 import type { Timing } from './harness/measure.ts';
 import { compareServices, type Row, type Text } from './harness/report.ts';
@@ -8,13 +8,7 @@ import { describeRun } from './rest/conditions.ts';
 
 export async function measureComparison(run: Run, timing: Timing, options: BenchOptions) {
   const { rounds = 3 } = options;
-  const services = await findServices(run, options);
-  const contest = await measureContest(services, { ...timing, clients: [run.connections], rounds });
-  const results = contest.map(({ service, points, firstSecond }) => ({
-    service,
-    ...points[0]!,
-    firstSecond,
-  }));
+  const results = await measureContest(await findContenders(run, options), timing, rounds);
   return { mode: 'comparison', ...run, seconds: timing.seconds, rounds, results };
 }
 
@@ -26,6 +20,7 @@ const rows: readonly Row<Report['results'][number]>[] = [
   ['the same, load generator', (figures) => figures.loadCpuMicrosPerTransaction],
   ['the same, busiest thread', (figures) => figures.busiestThreadMicrosPerTransaction],
   ['confirmed, p50, ms', (figures) => figures.p50Ms],
+  ['confirmed, mean, ms', (figures) => figures.meanMs],
   ['confirmed, p99, ms', (figures) => figures.p99Ms],
   ['the others at rest, % of a core', (figures) => figures.restingPercentOfCore],
   ['first second: transactions/s', ({ firstSecond }) => firstSecond?.transactionsPerSecond],

@@ -3,8 +3,9 @@ import { setDataModule } from './coordination/set-data.ts';
 import { findZooKeeper, startZooKeeper } from './coordination/zookeeper.ts';
 import { putsModule } from './etcd/puts.ts';
 import { findEtcd, startEtcd } from './etcd/servers.ts';
-import type { Service } from './harness/contest.ts';
-import { planRequests } from './harness/request-load.ts';
+import type { Contender } from './harness/contest.ts';
+import type { Service } from './harness/services.ts';
+import { planRequests, type Turn } from './harness/request-load.ts';
 import type { RunningService } from './harness/servers.ts';
 import type { ContenderOptions, VariantOptions } from './options.ts';
 import { type Build, findBuild, hasFaultModels } from './rest/build.ts';
@@ -18,7 +19,7 @@ export type Run = RestRun & BenchNetworkOptions & { readonly fault: Fault };
 type NamedRun = { readonly name: string; readonly run: Run };
 
 /** Our orderers come first. Throws a Failure before anything has started if an option is wrong. */
-export async function findServices(run: Run, options: ContenderOptions): Promise<Service[]> {
+export async function findContenders(run: Run, options: ContenderOptions): Promise<Contender[]> {
   const { beside = [], compare, compareEtcd, compareZookeeper } = options;
   /** Unless the number of orderers is given, it follows the fault model. */
   const vary = (settings: Partial<VariantOptions>): Run => {
@@ -29,69 +30,65 @@ export async function findServices(run: Run, options: ContenderOptions): Promise
     name: `verbatim ${text}`,
     run: vary(settings),
   }));
-  const services = groupByNetwork([{ name: 'verbatim', run }, ...variants]).map((runs) =>
-    orderers(runs),
-  );
+  const contenders = orderers([{ name: 'verbatim', run }, ...variants]);
   if (compare !== undefined) {
     const build = findBuild(compare);
     const isAlike = run.faultModel === 'byzantine' || (await hasFaultModels(build));
     const other = isAlike ? run : vary({ faultModel: 'byzantine' });
     const difference = isAlike ? '' : ` fault-model=byzantine,orderers=${other.orderers}`;
     const counters = other.faultModel === 'hybrid' ? ' with our counters' : '';
-    services.push(orderers([{ name: build.folder + difference + counters, run: other }], build));
+    contenders.push(...orderers([{ name: build.folder + difference + counters, run: other }], build));
   }
   if (compareEtcd !== undefined) {
     const etcd = await findEtcd('--compare-etcd', compareEtcd);
-    services.push(
+    contenders.push(
       servers({ name: `etcd ${etcd.version}`, run }, () => startEtcd(etcd), putsModule),
     );
   }
   if (compareZookeeper !== undefined) {
     const program = await findZooKeeper('--compare-zookeeper', compareZookeeper);
     const start = () => startZooKeeper(program, { servers: 3 });
-    services.push(servers({ name: `ZooKeeper ${program.version}`, run }, start, setDataModule));
+    contenders.push(servers({ name: `ZooKeeper ${program.version}`, run }, start, setDataModule));
   }
-  return services;
+  return contenders;
 }
 
-/** Runs that differ only in their load share a network. */
-function groupByNetwork(runs: readonly NamedRun[]): NamedRun[][] {
-  const groups = new Map<string, NamedRun[]>();
-  for (const each of runs) {
-    const network = JSON.stringify({ ...each.run, wait: undefined });
-    groups.set(network, [...(groups.get(network) ?? []), each]);
-  }
-  return [...groups.values()];
+/** Runs that differ only in `wait` share a network. */
+function orderers(runs: readonly NamedRun[], build?: Build): Contender[] {
+  const services = new Map<string, Service>();
+  return runs.map(({ name, run }) => {
+    const network = JSON.stringify({ ...run, wait: undefined });
+    const service = services.get(network) ?? { name, start: () => startOrderers(run, build) };
+    services.set(network, service);
+    return { name, service, turn: { clients: run.connections, wait: run.wait } };
+  });
 }
 
-function orderers(runs: readonly NamedRun[], build?: Build): Service {
-  const { name, run } = runs[0]!;
-  return {
-    name,
-    async start() {
-      const { network, close } = await startBenchNetwork({ ...run, build });
-      try {
-        const { healthy, ...processes } = await applyFault(network, run.fault);
-        const loads = runs.map(({ name, run }) => ({ name, plans: planSubmissions(healthy, run) }));
-        return { ...processes, loads, close };
-      } catch (error) {
-        await close();
-        throw error;
-      }
-    },
-  };
+async function startOrderers(run: Run, build?: Build) {
+  const { network, close } = await startBenchNetwork({ ...run, build });
+  try {
+    const { healthy, ...processes } = await applyFault(network, run.fault);
+    return { ...processes, plans: planSubmissions(healthy, run), close };
+  } catch (error) {
+    await close();
+    throw error;
+  }
 }
 
 function servers(
   { name, run }: NamedRun,
-  start: () => Promise<RunningService>,
+  startServers: () => Promise<RunningService>,
   loadModule: string,
-): Service {
-  return {
-    name,
-    async start() {
-      const { ports, pids, close } = await start();
-      return { pids, loads: [{ name, plans: planRequests(loadModule, run, ports) }], close };
-    },
+): Contender {
+  const start = async () => {
+    const { ports, pids, close } = await startServers();
+    return { pids, plans: planRequests(loadModule, run, ports), close };
   };
+  return { name, service: { name, start }, turn: { clients: run.connections } };
 }
+
+/** The same contender under another load. */
+export const withTurn = (contender: Contender, turn: Turn): Contender => ({
+  ...contender,
+  turn: { ...contender.turn, ...turn },
+});

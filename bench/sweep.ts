@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { Option } from 'commander';
 import { Failure } from '../cli/terminal/failure.ts';
 import { integerParser } from '../cli/terminal/output.ts';
-import { findServices } from './contenders.ts';
+import { findContenders, withTurn } from './contenders.ts';
 import { sizeOption } from './harness/common-options.ts';
 import { type Figures, measureContest } from './harness/contest.ts';
 import { drawPlot } from './harness/plot.ts';
@@ -42,9 +42,20 @@ async function measureSweep(options: SweepOptions) {
   if (plot !== undefined) requireWritableFolder(plot);
   const load = { envelopeBytes: options.size, perRequest: 1, rate: null, wait };
   const run = { ...conditionsOf(options), fault, ...load };
-  const services = await findServices({ ...run, connections: clients.at(-1)! }, options);
-  const timing = { warmupSeconds: options.warmup, seconds };
-  const results = await measureContest(services, { ...timing, clients, rounds });
+  const contenders = await findContenders({ ...run, connections: clients.at(-1)! }, options);
+  // A round has all numbers of clients, so that a slow minute of the machine bends no curve.
+  const all = await measureContest(
+    clients.flatMap((count) => contenders.map((each) => withTurn(each, { clients: count }))),
+    { warmupSeconds: options.warmup, seconds },
+    rounds,
+  );
+  const results = contenders.map(({ name }, index) => ({
+    service: name,
+    firstSecond: all[index]!.firstSecond,
+    points: all
+      .filter((_, entry) => entry % contenders.length === index)
+      .map(({ service, firstSecond, ...point }) => point),
+  }));
   return { mode: 'sweep', ...run, clients, seconds, rounds, results };
 }
 
@@ -62,6 +73,7 @@ type Report = Awaited<ReturnType<typeof measureSweep>>;
 const columns = [
   ['tx/s', 'tx/s', 'transactionsPerSecond'],
   ['p50, ms', 'p50', 'p50Ms'],
+  ['mean, ms', 'mean', 'meanMs'],
   ['p99, ms', 'p99', 'p99Ms'],
   ['CPU, µs per tx', 'CPU', 'cpuMicrosPerTransaction'],
 ] as const;

@@ -2,7 +2,6 @@
  * `verbatim bench coordination`: measures a gateway with its orderers, and ZooKeeper in turns with
  * it under the same loads.
  */
-import type { CommandUnknownOpts } from 'commander';
 import { Failure } from '../../cli/terminal/failure.ts';
 import { faultModelOption, integerParser } from '../../cli/terminal/output.ts';
 import { defaultWarmupSeconds, sizeOption, writersOption } from '../harness/common-options.ts';
@@ -14,7 +13,7 @@ import {
   showProgress,
   type Text,
 } from '../harness/report.ts';
-import { givenOptions, subcommand } from '../harness/subcommand.ts';
+import { rejectOtherOptions, subcommand } from '../harness/subcommand.ts';
 import { warnIfInMemory } from '../harness/temporary-home.ts';
 import { ordererCountOf } from '../rest/network.ts';
 import { nodeData } from './frames.ts';
@@ -44,33 +43,39 @@ const heapMebibytesFor = (nodes: number): number => Math.max(1000, Math.ceil((1.
 /** Thousands of writes are in flight, and must fit into that heap. */
 const dataBytesMax = 65_536;
 
+/** Ours comes first. Throws a Failure before anything has started if the path is wrong. */
+export async function findServices(
+  options: OrdererOptions & Pick<Options, 'compareZookeeper'>,
+): Promise<Service[]> {
+  const ours = { name: 'verbatim', start: () => startWithGateway(options) };
+  if (options.compareZookeeper === undefined) return [ours];
+  const program = await findZooKeeper('--compare-zookeeper', options.compareZookeeper);
+  const start = (nodes: number) =>
+    startZooKeeper(program, { servers: 3, heapMebibytesMax: heapMebibytesFor(nodes) });
+  return [ours, { name: `ZooKeeper ${program.version}`, start }];
+}
+
 async function measure(options: Options) {
-  const { faultModel, writers, size: dataBytes, compareZookeeper, rounds, nodes } = options;
+  const { faultModel, writers, size: dataBytes, rounds, nodes } = options;
   if (dataBytes > dataBytesMax)
     throw new Failure('usage', `With \`bench coordination\`, --size is at most ${dataBytesMax}.`);
   const timing = { warmupSeconds: options.warmup, seconds: options.duration };
-  const services: Service[] = [{ name: 'verbatim', start: () => startWithGateway(options) }];
-  if (compareZookeeper !== undefined) {
-    const program = await findZooKeeper('--compare-zookeeper', compareZookeeper);
-    services.push({
-      name: `ZooKeeper ${program.version}`,
-      start: (size) =>
-        startZooKeeper(program, { servers: 3, heapMebibytesMax: heapMebibytesFor(size) }),
-    });
-  }
+  const services = await findServices(options);
   warnIfInMemory();
   const run = { faultModel, writers, dataBytes, ...timing, rounds };
   if (options.writes)
-    return { ...run, results: await measureRounds(services, ['writes'], run, async () => ({})) };
+    return { ...run, results: await measureRounds(services, ['writes'], run, {}) };
   const results = await measureAll(services, run, nodes);
   const zooKeeperHeapMiB = services.length > 1 ? heapMebibytesFor(nodes) : undefined;
   return { ...run, nodes, zooKeeperHeapMiB, results };
 }
 
 async function measureAll(services: readonly Service[], run: Run, nodes: number) {
-  const turns = await measureRounds(services, loadNames, run, async ({ ports }) => {
-    showProgress('Lock hand-over …');
-    return { handOver: await measureHandOver(ports) };
+  const turns = await measureRounds(services, loadNames, run, {
+    handOver: ({ name, ports }) => ({
+      name: `${name}, lock hand-over`,
+      measure: () => measureHandOver(ports),
+    }),
   });
   const results = [];
   for (const [index, { name, start }] of services.entries()) {
@@ -96,12 +101,14 @@ function loadRows<Name extends LoadName>(name: Name): Row<Record<Name, LoadFigur
     ['  CPU, µs per operation', (report) => report[name].cpuMicros],
     ['  the same, load generator', (report) => report[name].loadCpuMicros],
     ['  p50, ms', (report) => report[name].p50Ms],
+    ['  mean, ms', (report) => report[name].meanMs],
     ['  p99, ms', (report) => report[name].p99Ms],
   ];
 }
 
 const loneWriteRows: Row<Pick<AllFigures, 'loneWrite'>>[] = [
   ['one setData alone, p50, ms', ({ loneWrite }) => loneWrite.p50Ms],
+  ['  mean, ms', ({ loneWrite }) => loneWrite.meanMs],
   ['  p99, ms', ({ loneWrite }) => loneWrite.p99Ms],
   ['  one transaction at the orderers, p50, ms', ({ loneWrite }) => loneWrite.orderingP50Ms],
   ['  at the fastest orderer, p50, ms', ({ loneWrite }) => loneWrite.fastestOrdererP50Ms],
@@ -147,14 +154,6 @@ function describe(report: Report): Text {
     lines.push(['ZooKeeper', `3 servers, with at most ${heap} MiB of heap for the large tree`]);
   const rows = allRows(nodes, results[0]?.tree.secondGateway?.hasSnapshot === true);
   return { lines, table: compareServices(rows, results) };
-}
-
-/** Most options of the parent command `bench` have no meaning here. */
-function rejectOtherOptions({ parent, options }: CommandUnknownOpts): void {
-  const given = parent!.options.filter((option) => option.attributeName() in givenOptions(parent!));
-  const other = given.find((option) => !options.some(({ long }) => long === option.long));
-  if (other)
-    throw new Failure('usage', `${other.long} is not an option of \`bench coordination\`.`);
 }
 
 export const coordinationCommand = subcommand('coordination', {

@@ -33,7 +33,7 @@ export function openLoad({ ports, dataBytes }: Plan, results: Results): Load {
   let clients: Client[] = [];
   let drained: Promise<unknown>;
   return {
-    async start(name: LoadName) {
+    async start({ name }: { readonly name: LoadName }) {
       const { operation, clients: count, outstanding } = loads[name];
       clients = await openClients(ports, count, name, { operation, dataBytes });
       state.isStopping = false;

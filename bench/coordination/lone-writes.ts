@@ -14,6 +14,7 @@ import { openClients } from './loads.ts';
 
 export type LoneWriteFigures = {
   readonly p50Ms: number;
+  readonly meanMs: number;
   readonly p99Ms: number;
   /** Until a transaction is certified, with all orderers in turn, as in `--one-in-flight`. */
   readonly orderingP50Ms?: number;
@@ -57,7 +58,7 @@ export async function measureLoneWrites(
   await writeInTurns(groups, seconds);
   await Promise.all(groups.flat().map((writer) => writer.close()));
   const writes = combineLatencies(clients);
-  const figures = { p50Ms: writes.percentile(0.5), p99Ms: writes.percentile(0.99) };
+  const figures = { p50Ms: writes.percentile(0.5), meanMs: writes.mean(), p99Ms: writes.percentile(0.99) };
   if (network === undefined) return figures;
   const orderingP50Ms = combineLatencies(submitters).percentile(0.5);
   const mediansMs = submitters.map(({ latencies }) => latencies.percentile(0.5));

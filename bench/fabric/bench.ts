@@ -8,17 +8,12 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { type ChannelHost, measureIdleChannels } from '../harness/idle.ts';
-import { type LoadProcesses, withLoad } from '../harness/load-processes.ts';
-import {
-  figuresOf,
-  type LoadFigures,
-  measureLoad,
-  runLoad,
-  type Timing,
-} from '../harness/measure.ts';
+import { withLoad } from '../harness/load-processes.ts';
+import type { LoadFigures, Timing } from '../harness/measure.ts';
 import { compareServices, formatCount, type Line, type Row, type Text } from '../harness/report.ts';
-import { measureInTurns, medianOf } from '../harness/rounds.ts';
+import { measureInTurns } from '../harness/rounds.ts';
 import { findExecutable } from '../harness/servers.ts';
+import { loadEntry, type Target } from '../harness/services.ts';
 import { withHome } from '../harness/temporary-home.ts';
 import { sum } from '../harness/usage.ts';
 import { ordererCountOf } from '../rest/network.ts';
@@ -36,10 +31,10 @@ export type FabricOptions = {
   readonly rounds?: number;
   readonly channels?: number;
   readonly keep?: true;
+  /** Default: all loads that the channel's type allows. */
+  readonly kinds?: readonly LoadKind[];
 };
 
-/** Load before each measurement: connections open, and queues fill. */
-const leadInSeconds = 1;
 /** The loads are compared with each other, so a longer measurement is divided into turns. */
 const turnSecondsMax = 2;
 
@@ -52,7 +47,7 @@ export async function measureFabric(options: FabricOptions, timing: Timing) {
     programs.push({ name: compare, executable: findExecutable('--compare', compare) });
   return withHome(async (home) => {
     const network = await createNetwork(home.path, orderers, faultModel);
-    const kinds = loadKindsOf(network);
+    const kinds = options.kinds ?? loadKindsOf(network);
     let starts = 0;
     const withOrderers = async <T>(
       executable: string | undefined,
@@ -68,23 +63,28 @@ export async function measureFabric(options: FabricOptions, timing: Timing) {
       return result;
     };
     // One load process for all rounds, because signing its transactions takes long.
-    const turns = await withLoad(
-      planBroadcasts(network, size, timing, options.connections),
-      (load) =>
-        measureInTurns(programs, rounds, ({ name, executable }) =>
-          withOrderers(executable, (host) => measureLoads(load, kinds, name, host.pids(), timing)),
-        ),
-    );
+    const turns = await withLoad(planBroadcasts(network, size, timing, options.connections), (load) => {
+      const entries = programs.map(({ name, executable }) => ({
+        name,
+        measure: () =>
+          withOrderers(executable, (host) =>
+            measureLoads({ name, pids: host.pids(), load }, kinds, starts, timing),
+          ),
+      }));
+      return measureInTurns(entries, rounds);
+    });
     const results = [];
     // Idle channels are measured once: their cost changes little, and the measurement takes minutes.
     for (const [index, figures] of turns.entries()) {
+      const { name, executable } = programs[index]!;
       const measure = (host: ChannelHost) => measureIdleChannels(host, channels, timing);
       const idle =
-        channels > 0 ? await withOrderers(programs[index]!.executable, measure) : undefined;
+        channels > 0 ? await withOrderers(executable, measure) : undefined;
       // A median would hide a single round that had to sign.
       const signedLate = sum(figures.rounds.map((round) => round.signedLate));
       results.push({
-        orderer: figures.service,
+        orderer: name,
+        service: name,
         ...figures,
         signedLate,
         idleChannel: idle?.idleChannel,
@@ -95,36 +95,22 @@ export async function measureFabric(options: FabricOptions, timing: Timing) {
   }, keep);
 }
 
+type FiguresByKind = Record<Exclude<LoadKind, 'gateway'>, LoadFigures> & { gateway?: LoadFigures };
+
+/** The warm-up is that of each load. */
 async function measureLoads(
-  load: LoadProcesses,
+  target: Target,
   kinds: readonly LoadKind[],
-  name: string,
-  pids: readonly number[],
+  chain: number,
   timing: Timing,
 ) {
-  const figures = {} as Record<Exclude<LoadKind, 'gateway'>, LoadFigures> & {
-    gateway?: LoadFigures;
-  };
-  // All loads warm up first. Otherwise the earlier ones would pay for compiling the code that all use.
-  for (const [index, kind] of kinds.entries()) {
-    const turn: Turn = { kind, seconds: timing.warmupSeconds, isNewChain: index === 0 };
-    await runLoad(load, turn, timing.warmupSeconds, `${name}, ${kind}: warming up`);
-  }
-  const warmupSeconds = Math.min(leadInSeconds, timing.warmupSeconds);
   const turnCount = Math.ceil(timing.seconds / turnSecondsMax);
-  const seconds = timing.seconds / turnCount;
-  const loads = kinds.map((kind) => ({
-    name: `${name}, ${kind}`,
-    variant: { kind, seconds: warmupSeconds + seconds } satisfies Turn,
-  }));
-  let signedLate = 0;
-  const results = await measureInTurns(loads, turnCount, async (each) => {
-    const measurement = await measureLoad(load, { ...each, warmupSeconds, seconds, pids });
-    signedLate += measurement.signedLate;
-    return figuresOf(measurement);
-  });
-  for (const [index, kind] of kinds.entries()) figures[kind] = medianOf(results[index]!.rounds);
-  return { ...figures, signedLate };
+  const ofTurn = { ...timing, seconds: timing.seconds / turnCount };
+  const entries = kinds.map((kind) => loadEntry(target, kind, { kind, chain } satisfies Turn, ofTurn));
+  const results = await measureInTurns(entries, turnCount);
+  const medians = results.map(({ rounds, ...figures }, index) => [kinds[index], figures]);
+  const signedLate = sum(results.flatMap(({ rounds }) => rounds.map((each) => each.signedLate)));
+  return { ...(Object.fromEntries(medians) as FiguresByKind), signedLate };
 }
 
 type Report = Awaited<ReturnType<typeof measureFabric>>;

@@ -23,10 +23,10 @@ export const loadKindsOf = (network: FabricNetwork): readonly LoadKind[] =>
 
 export type Turn = {
   readonly kind: LoadKind;
-  /** The time for which transactions are signed in advance. */
-  readonly seconds: number;
-  /** True if the orderers have just started, with empty ledgers. */
-  readonly isNewChain?: boolean;
+  /** The time for which transactions are signed in advance. Default: no further ones are. */
+  readonly seconds?: number;
+  /** Changes whenever the orderers start with empty ledgers. */
+  readonly chain: number;
 };
 
 type Plan = {
@@ -52,9 +52,9 @@ export function planBroadcasts(
   timing: Timing,
   connectionCount = 1,
 ): LoadPlans {
-  // The lead-ins of the turns add about half to the measured time.
+  // The lead-ins of the turns add a quarter to the measured time.
   const presignedCount = Math.ceil(
-    presignedPerSecond * (timing.warmupSeconds + 1.5 * timing.seconds),
+    presignedPerSecond * (timing.warmupSeconds + 1.25 * timing.seconds),
   );
   showProgress(`Signing ${formatCount(presignedCount)} envelopes …`);
   return {
@@ -81,6 +81,7 @@ export function openLoad(
   let clients: Promise<void>[] = [];
   let isStopping = false;
   let delivered = 0;
+  let lastChain: number | undefined;
   let onBlock = (): void => {};
   const waitForDelivery = (count: number) =>
     waitUntil('Accepted transactions are not delivered', () => delivered >= count, orderTimeoutMs);
@@ -112,7 +113,9 @@ export function openLoad(
   };
 
   return {
-    async start({ kind, seconds, isNewChain }: Turn) {
+    async start({ kind, seconds = 0, chain }: Turn) {
+      const isNewChain = chain !== lastChain;
+      lastChain = chain;
       if (isNewChain) envelopes.restart();
       envelopes.presign(Math.ceil(presignedReserve * perSecondMax[kind] * seconds));
       const peers = Array.from({ length: connectionCount }, () => network.orderers.map(connect));

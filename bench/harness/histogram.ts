@@ -59,6 +59,12 @@ export class Histogram {
     return bucket < 0 ? 0 : microsOf(bucket) / 1000;
   }
 
+  /** The mean duration in ms; 0 if there are none. */
+  mean(): number {
+    const micros = this.counts.reduce((sum, count, bucket) => sum + count * microsOf(bucket), 0);
+    return micros / 1000 / Math.max(1, this.count);
+  }
+
   summary(): Summary {
     return { p50: this.percentile(0.5), p99: this.percentile(0.99), max: this.percentile(1) };
   }

@@ -121,6 +121,10 @@ export function figuresOf({ transactions, latencies, ...usage }: Measurement) {
     loadCpuMicros: usage.loadCpuMicros / transactions,
     busiestThreadMicros: (usage.busiestThreadMicros ?? 0) / transactions,
     p50Ms: latencies.percentile(0.5),
+    meanMs: latencies.mean(),
     p99Ms: latencies.percentile(0.99),
+    /** Of the largest process of the service. */
+    residentMiB: usage.residentBytes / 2 ** 20,
+    signedLate: usage.signedLate,
   };
 }

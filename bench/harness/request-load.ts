@@ -25,10 +25,13 @@ export type Schedule = LoadOptions & {
   readonly ports: readonly number[];
 };
 
-/** The variant with which a load is started. It can be started again after it has stopped. */
-export type Turn = {
-  /** Concurrent requests of all processes together, at most those of the plans. Default: those. */
-  readonly clients?: number;
+/**
+ * The variant with which a load is started. It can be started again after it has stopped. Members other
+ * than `clients` and `seconds` replace those of the plan, for this turn.
+ */
+export type Turn = Partial<Pick<LoadOptions, 'perRequest' | 'rate'>> & {
+  /** Concurrent requests of all processes together, at most those of the plans. */
+  readonly clients: number;
   /** The time for which requests are prepared in advance. Default: none are. */
   readonly seconds?: number;
 };
@@ -55,11 +58,12 @@ export function planRequests(
   return { module, plans };
 }
 
-export type Requests<Request> = {
+/** `plan` has the values of the current turn. */
+export type Requests<Plan, Request> = {
   /** Allocates the request that one of the connections sends again and again. */
-  create(index: number): Request;
-  /** Does the work of `renew` in advance, for the given number of connections and seconds. */
-  prepare?(connections: number, seconds: number): void;
+  create(plan: Plan): Request;
+  /** Does the work of `renew` in advance, for this time. */
+  prepare?(plan: Plan, seconds: number): void;
   /** Gives a request new transactions. */
   renew?(request: Request): void;
   /** Resolves when the request is confirmed, or with undefined if it was given up. */
@@ -69,23 +73,28 @@ export type Requests<Request> = {
   report?(): unknown;
 };
 
-export function createRequestLoad<Request>(
-  { rate, perRequest, connections, index, processes }: Schedule,
+export function createRequestLoad<Plan extends Schedule, Request>(
+  plan: Plan,
   results: Results,
-  requests: Requests<Request>,
+  requests: Requests<Plan, Request>,
 ): Load {
-  const intervalMs = rate === null ? 0 : (1000 * perRequest * processes) / rate;
+  const { index, processes } = plan;
+  let intervalMs = 0;
   let nextDueMs = 0;
   let isStopping = false;
   let isDrained = true;
   let drained: Promise<void>;
 
-  const sendRequests = async (request: Request): Promise<void> => {
+  const sendRequests = async (request: Request, { rate, perRequest }: Plan): Promise<void> => {
     while (!isStopping) {
       const startMs = performance.now();
-      const dueMs = rate === null ? startMs : nextDueMs;
+      let dueMs = rate === null ? startMs : nextDueMs;
       nextDueMs += intervalMs;
-      if (dueMs > startMs) await sleep(dueMs - startMs);
+      if (dueMs > startMs) {
+        await sleep(dueMs - startMs);
+        // Timers count whole milliseconds. One that ends early must not shorten the latency.
+        dueMs = Math.min(dueMs, performance.now());
+      }
       requests.renew?.(request);
       const attempts = await requests.send(request);
       if (attempts === undefined) return;
@@ -102,13 +111,15 @@ export function createRequestLoad<Request>(
   return {
     start(variant) {
       if (!isDrained) throw new Error('requests of the previous measurement are still unconfirmed');
-      const { clients, seconds = 0 } = (variant ?? {}) as Turn;
-      const length = clients === undefined ? connections : shareOf(clients, index, processes);
-      requests.prepare?.(length, seconds);
+      const { clients, seconds = 0, ...changes } = (variant ?? {}) as Partial<Turn>;
+      const length = clients === undefined ? plan.connections : shareOf(clients, index, processes);
+      const turn = { ...plan, ...changes, connections: length };
+      requests.prepare?.(turn, seconds);
+      intervalMs = turn.rate === null ? 0 : (1000 * turn.perRequest * processes) / turn.rate;
       [isStopping, isDrained] = [false, false];
       // The offset keeps several processes from sending at the same time.
       nextDueMs = performance.now() + (index * intervalMs) / processes;
-      const loops = Array.from({ length }, (_, i) => sendRequests(requests.create(i)));
+      const loops = Array.from({ length }, () => sendRequests(requests.create(turn), turn));
       drained = Promise.all(loops).then(() => {
         isDrained = true;
       });

@@ -1,28 +1,37 @@
 /** Measures services in turns, because the speed of a machine changes from minute to minute. */
 import { showProgress } from './report.ts';
 
+/** One of the measurements that make a round. */
+export type Entry<Figures> = {
+  readonly name: string;
+  warmUp?(): Promise<void>;
+  measure(): Promise<Figures>;
+};
+
 /**
- * Returns the medians and the rounds of each service. One service has load at a time. Every second round
- * runs backwards, so that a steady change of the machine's speed affects all services alike.
+ * Returns the medians and the rounds of each entry. All entries warm up before the first is measured,
+ * because otherwise the earlier ones would pay for compiling the code that all use. Every second round
+ * runs backwards, so that a steady change of the machine's speed affects all entries alike.
  */
-export async function measureInTurns<Service extends { readonly name: string }, Figures>(
-  services: readonly Service[],
+export async function measureInTurns<Figures>(
+  entries: readonly Entry<Figures>[],
   roundCount: number,
-  measure: (service: Service) => Promise<Figures>,
 ) {
-  const results = services.map((service) => ({ service, rounds: [] as Figures[] }));
+  for (const entry of entries.toReversed()) await entry.warmUp?.();
+  const results = entries.map((entry) => ({ entry, rounds: [] as Figures[] }));
   for (let round = 1; round <= roundCount; round++) {
-    for (const { service, rounds } of round % 2 === 1 ? results : results.toReversed()) {
-      showProgress(`Round ${round} of ${roundCount}: ${service.name} …`);
-      rounds.push(await measure(service));
+    for (const { entry, rounds } of round % 2 === 1 ? results : results.toReversed()) {
+      showProgress(`Round ${round} of ${roundCount}: ${entry.name} …`);
+      rounds.push(await entry.measure());
     }
   }
-  return results.map(({ service, rounds }) => ({
-    service: service.name,
-    ...medianOf(rounds),
-    rounds,
-  }));
+  return results.map(({ rounds }) => ({ ...medianOf(rounds), rounds }));
 }
+
+/** For each member of the figures, the entry that measures it at a service. */
+export type Parts<Service, Figures> = {
+  readonly [Name in keyof Figures]: (service: Service) => Entry<Figures[Name]>;
+};
 
 /**
  * As `measureInTurns`, for figures that take several measurements. All services have their turn with one part
@@ -31,18 +40,17 @@ export async function measureInTurns<Service extends { readonly name: string }, 
 export async function measurePartsInTurns<Service extends { readonly name: string }, Figures>(
   services: readonly Service[],
   roundCount: number,
-  parts: readonly ((service: Service) => Promise<object>)[],
+  parts: Parts<Service, Figures>,
 ) {
-  const turns = parts.flatMap((part) =>
-    services.map((service) => ({ name: service.name, service, part })),
-  );
-  const results = await measureInTurns(turns, roundCount, ({ service, part }) => part(service));
-  return services.map((service) => {
-    const own = results.filter((_, index) => turns[index]!.service === service);
-    const rounds = Array.from(
-      { length: roundCount },
-      (_, round): Figures => Object.assign({}, ...own.map((result) => result.rounds[round])),
-    );
+  const names = Object.keys(parts) as (keyof Figures)[];
+  const entries = names.flatMap((name) => services.map((service) => parts[name](service)));
+  const results = await measureInTurns(entries, roundCount);
+  return services.map((service, index) => {
+    const own = results.filter((_, entry) => entry % services.length === index);
+    const rounds = Array.from({ length: roundCount }, (_, round) => {
+      const members = names.map((name, part) => [name, own[part]!.rounds[round]]);
+      return Object.fromEntries(members) as Figures;
+    });
     return { service: service.name, ...medianOf(rounds), rounds };
   });
 }

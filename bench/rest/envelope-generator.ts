@@ -68,8 +68,8 @@ export class EnvelopeGenerator {
   }
 
   /** Allocates a list. `renewList` must be called before each use. */
-  createList(): Buffer {
-    return Buffer.concat(Array.from({ length: this.#options.perList }, () => this.#template));
+  createList(length = this.#options.perList): Buffer {
+    return Buffer.concat(Array.from({ length }, () => this.#template));
   }
 
   /** Gives all envelopes of a list new nonces and signatures. */

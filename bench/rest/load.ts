@@ -61,11 +61,11 @@ export function openLoad(plan: Plan, results: Results): Load {
   const sender = createSubmissionSender(plan.ports);
   const confirmedIds: string[][] = [];
   return createRequestLoad(plan, results, {
-    create: () => prepareSubmission(envelopes.createList(), plan.wait),
-    prepare(connections, seconds) {
+    create: ({ perRequest, wait }) => prepareSubmission(envelopes.createList(perRequest), wait),
+    prepare({ connections, perRequest }, seconds) {
       const perSecond = Math.min(
         plan.signaturesPerSecond / plan.processes,
-        connections * plan.perRequest * answersPerSecondMax,
+        connections * perRequest * answersPerSecondMax,
       );
       envelopes.presign(Math.ceil(perSecond * seconds));
     },

@@ -37,6 +37,7 @@ t.test('histogram: percentiles are accurate for durations of any size', async (t
     t.equal(histogram.count, 1000);
     assertClose(t, histogram.percentile(0), unit, 'least');
     assertClose(t, histogram.percentile(0.5), 500 * unit, 'p50');
+    assertClose(t, histogram.mean(), 500.5 * unit - 1e-9, 'mean');
     assertClose(t, histogram.percentile(0.999), 999 * unit, 'p99.9');
     assertClose(t, histogram.percentile(1), 1000 * unit, 'largest');
   }
@@ -223,14 +224,19 @@ t.test('comparison: has a column for each service, and ratios to the others', as
   ]);
 });
 
-t.test('comparison: services take turns, and each figure is a median', async (t) => {
+t.test('comparison: services warm up and take turns, and each figure is a median', async (t) => {
   const order: string[] = [];
-  const [first] = await measureInTurns([{ name: 'a' }, { name: 'b' }], 3, async ({ name }) => {
-    return { load: { rate: order.push(name) } };
-  });
-  t.equal(order.join(''), 'abbaab');
-  const rounds = [1, 4, 5].map((rate) => ({ load: { rate } }));
-  t.strictSame(first, { service: 'a', load: { rate: 4 }, rounds });
+  const [first] = await measureInTurns(
+    ['a', 'b'].map((name) => ({
+      name,
+      warmUp: async () => void order.push(name.toUpperCase()),
+      measure: async () => ({ load: { rate: order.push(name) } }),
+    })),
+    3,
+  );
+  t.equal(order.join(''), 'BAabbaab');
+  const rounds = [3, 6, 7].map((rate) => ({ load: { rate } }));
+  t.strictSame(first, { load: { rate: 6 }, rounds });
   t.equal(medianOf([5, 1]), 3);
 });
 
@@ -270,7 +276,7 @@ t.test(
 
 t.test('sweep: has a row for each number of clients and service, with ratios', async (t) => {
   const figures = (transactionsPerSecond: number, p50Ms: number) => ({
-    ...{ transactionsPerSecond, p50Ms, p99Ms: 10, restingPercentOfCore: p50Ms },
+    ...{ transactionsPerSecond, p50Ms, meanMs: 3, p99Ms: 10, residentMiB: 1, restingPercentOfCore: p50Ms },
     ...{
       cpuMicrosPerTransaction: 100,
       busiestThreadMicrosPerTransaction: 1,
@@ -292,11 +298,11 @@ t.test('sweep: has a row for each number of clients and service, with ratios', a
   t.strictSame(
     text.table?.map((row) => Object.values(row).join('|')),
     [
-      '1|verbatim|500|2|10|100||||',
-      '1|etcd|1,000|1|10|100|0.5|2|1|1',
-      '16|verbatim|8,000|2|10|100||||',
-      '16|etcd|2,000|8|10|100|4|0.25|1|1',
-      '1, first second|verbatim|250|4|10|100||||',
+      '1|verbatim|500|2|3|10|100|||||',
+      '1|etcd|1,000|1|3|10|100|0.5|2|1|1|1',
+      '16|verbatim|8,000|2|3|10|100|||||',
+      '16|etcd|2,000|8|3|10|100|4|0.25|1|1|1',
+      '1, first second|verbatim|250|4|3|10|100|||||',
     ],
   );
 });
@@ -321,7 +327,8 @@ t.test('plot: has logarithmic axes, and escapes the names of its curves', async 
 
 t.test('rounds: all services have their turn with a part before the next part', async (t) => {
   let turns = 0;
-  const parts = [async () => ({ rate: ++turns }), async () => ({ latency: ++turns })];
+  const part = () => ({ name: '', measure: async () => ++turns });
+  const parts = { rate: part, latency: part };
   const [first, second] = await measurePartsInTurns([{ name: 'a' }, { name: 'b' }], 3, parts);
   const rounds = [
     { rate: 1, latency: 3 },

@@ -4,12 +4,14 @@ import { syncBuiltinESMExports } from 'node:module';
 import { dirname, join } from 'node:path';
 import timers from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { findServices, type Run } from '../../bench/contenders.ts';
+import { findContenders, type Run } from '../../bench/contenders.ts';
 import { openLoad } from '../../bench/coordination/loads.ts';
 import { writeInTurns } from '../../bench/coordination/lone-writes.ts';
 import { SessionConnection } from '../../bench/coordination/session-connection.ts';
 import { openLoad as openSetData } from '../../bench/coordination/set-data.ts';
-import { measureContest, type Service } from '../../bench/harness/contest.ts';
+import { measureContest } from '../../bench/harness/contest.ts';
+import { createRequestLoad } from '../../bench/harness/request-load.ts';
+import type { Service } from '../../bench/harness/services.ts';
 import { Histogram } from '../../bench/harness/histogram.ts';
 import { Results } from '../../bench/harness/load.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
@@ -21,11 +23,11 @@ const run: Run = {
 };
 
 /** During this test only sleeping advances the clock, and it returns at once. */
-function simulateClock(t: Test): void {
+function simulateClock(t: Test, round = (ms: number) => ms): void {
   const [{ now }, { setTimeout }] = [performance, timers];
   let nowMs = 0;
   performance.now = () => nowMs;
-  Object.assign(timers, { setTimeout: async (ms: number) => (nowMs += ms) });
+  Object.assign(timers, { setTimeout: async (ms: number) => (nowMs += round(ms)) });
   syncBuiltinESMExports();
   t.teardown(() => {
     performance.now = now;
@@ -50,12 +52,12 @@ t.test('contest: contenders that share a service divide its warm-up', async (t) 
     'export const openLoad = (_, r) => ({ start() {}, settle() { r.transactions++ } })';
   const plans = { module: `data:text/javascript,${source}`, plans: [{}] };
   const loadedMs = [0, 0];
-  const services = [['a', 'b'], ['c']].map(
-    (names, index): Service => ({
-      name: names[0]!,
+  const services = ['shared', 'alone'].map(
+    (name, index): Service => ({
+      name,
       start: async () => ({
         pids: [],
-        loads: names.map((name) => ({ name, plans })),
+        plans,
         async runTurn(turn) {
           const startMs = performance.now();
           const result = await turn();
@@ -66,8 +68,31 @@ t.test('contest: contenders that share a service divide its warm-up', async (t) 
       }),
     }),
   );
-  await measureContest(services, { warmupSeconds: 8, seconds: 1, clients: [1, 4], rounds: 0 });
+  const contenders = [0, 1, 0].map((index) => ({ name: '', service: services[index]!, turn: { clients: 1 } }));
+  await measureContest(contenders, { warmupSeconds: 8, seconds: 1 }, 0);
   t.strictSame(loadedMs, [9000, 9000], 'the first second and the warm-up');
+});
+
+t.test('request load: a turn may have a fixed rate, and an early timer shortens no latency', async (t) => {
+  simulateClock(t, Math.floor);
+  const results = new Results();
+  const schedule = { ...run, index: 0, processes: 1, ports: [] };
+  const sentMs: number[] = [];
+  const load = createRequestLoad(schedule, results, {
+    create: () => ({}),
+    async send() {
+      sentMs.push(performance.now());
+      await timers.setTimeout(1);
+      if (sentMs.length === 5) void load.stop?.();
+      return { rejected: 0, lastSentMs: 0 };
+    },
+  });
+  // The requests are due every 2.5 ms.
+  load.start({ clients: 1, rate: 800, perRequest: 2 });
+  await timers.setImmediate();
+  t.equal(results.transactions, 10);
+  t.strictSame(sentMs, [0, 2, 5, 7, 10]);
+  t.ok(results.latencies.percentile(0) >= 1);
 });
 
 t.test('lone writes: each group writes for the whole time', async (t) => {
@@ -83,7 +108,7 @@ t.test('lone writes: each group writes for the whole time', async (t) => {
 
 t.test('coordination load: creates and writes nodes of the given size', async (t) => {
   const requests = simulateSessions(t);
-  await openLoad({ ports: [1], dataBytes: 2000 }, new Results()).start('writes');
+  await openLoad({ ports: [1], dataBytes: 2000 }, new Results()).start({ name: 'writes' });
   t.equal(requests.filter(({ bytes }) => bytes > 2000 && bytes < 2100).length, 2 * 64);
 });
 
@@ -112,8 +137,8 @@ t.test('--compare: a build gets our fault model, or its name has the difference'
       mkdirSync(dirname(join(compare, file)), { recursive: true });
       writeFileSync(join(compare, file), source);
     }
-    const [, other] = await findServices(run, { compare });
+    const [, other] = await findContenders(run, { compare });
     t.equal(other!.name, compare + suffix);
-    await t.rejects(other!.start(), args);
+    await t.rejects(other!.service.start(), args);
   }
 });
