@@ -12,8 +12,9 @@ import { lookupsCommand } from './ledger/lookups.ts';
 import { type BenchOptions, benchOptions, conditionsOf } from './options.ts';
 import { lanesCommand } from './rdma/lanes.ts';
 import { linesCommand } from './rdma/lines.ts';
+import { reportCommand } from './report.ts';
 import type { Conditions, Submissions } from './rest/conditions.ts';
-import { describeFailovers, measureFailovers } from './rest/failover.ts';
+import { describeFailovers, failoverLoad, measureFailovers } from './rest/failover.ts';
 import { describeIdle, measureIdleNetwork } from './rest/idle.ts';
 import { type BenchNetwork, clientOf, startBenchNetwork } from './rest/network.ts';
 import { describeOverload, measureOverload } from './rest/overload.ts';
@@ -95,9 +96,7 @@ function chooseLoad(options: BenchOptions): Submissions {
 }
 
 function defaultLoad(options: BenchOptions): Omit<Submissions, 'envelopeBytes' | 'wait'> {
-  // During failovers, requests are always in flight, and none waits for long.
-  if (options.killPrimary ?? options.stopPrimary)
-    return { perRequest: 20, connections: 32, rate: 2_000 };
+  if (options.killPrimary ?? options.stopPrimary) return failoverLoad;
   if (options.oneInFlight) return { perRequest: 1, connections: 1, rate: null };
   // etcd and ZooKeeper get single writes.
   if (hasOtherService(options)) return { perRequest: 1, connections: 512, rate: null };
@@ -131,6 +130,7 @@ const command = new Command('bench')
     ),
   )
   .action((options) => bench(options as BenchOptions))
+  .addCommand(reportCommand)
   .addCommand(sweepCommand)
   .addCommand(timelineCommand)
   .addCommand(catchUpCommand)

@@ -4,9 +4,9 @@ import { findZooKeeper, startZooKeeper } from './coordination/zookeeper.ts';
 import { putsModule } from './etcd/puts.ts';
 import { findEtcd, startEtcd } from './etcd/servers.ts';
 import type { Contender } from './harness/contest.ts';
-import type { Service } from './harness/services.ts';
 import { planRequests, type Turn } from './harness/request-load.ts';
 import type { RunningService } from './harness/servers.ts';
+import type { Service } from './harness/services.ts';
 import type { ContenderOptions, VariantOptions } from './options.ts';
 import { type Build, findBuild, hasFaultModels } from './rest/build.ts';
 import type { Run as RestRun } from './rest/conditions.ts';
@@ -37,7 +37,9 @@ export async function findContenders(run: Run, options: ContenderOptions): Promi
     const other = isAlike ? run : vary({ faultModel: 'byzantine' });
     const difference = isAlike ? '' : ` fault-model=byzantine,orderers=${other.orderers}`;
     const counters = other.faultModel === 'hybrid' ? ' with our counters' : '';
-    contenders.push(...orderers([{ name: build.folder + difference + counters, run: other }], build));
+    contenders.push(
+      ...orderers([{ name: build.folder + difference + counters, run: other }], build),
+    );
   }
   if (compareEtcd !== undefined) {
     const etcd = await findEtcd('--compare-etcd', compareEtcd);

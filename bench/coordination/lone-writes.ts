@@ -58,7 +58,11 @@ export async function measureLoneWrites(
   await writeInTurns(groups, seconds);
   await Promise.all(groups.flat().map((writer) => writer.close()));
   const writes = combineLatencies(clients);
-  const figures = { p50Ms: writes.percentile(0.5), meanMs: writes.mean(), p99Ms: writes.percentile(0.99) };
+  const figures = {
+    p50Ms: writes.percentile(0.5),
+    meanMs: writes.mean(),
+    p99Ms: writes.percentile(0.99),
+  };
   if (network === undefined) return figures;
   const orderingP50Ms = combineLatencies(submitters).percentile(0.5);
   const mediansMs = submitters.map(({ latencies }) => latencies.percentile(0.5));

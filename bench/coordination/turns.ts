@@ -26,7 +26,10 @@ export function measureRounds<Name extends LoadName, More>(
       return { ...running, plans: planLoads(running.ports, run.dataBytes) };
     },
   }));
-  const loads = names.map((name) => [name, (each: Running) => loadEntry(each, name, { name }, run)]);
+  const loads = names.map((name) => [
+    name,
+    (each: Running) => loadEntry(each, name, { name }, run),
+  ]);
   type Figures = Record<Name, LoadFigures> & { loneWrite: LoneWriteFigures } & More;
   const parts: Parts<Running, Figures> = {
     ...Object.fromEntries(loads),

@@ -5,7 +5,13 @@ import { bytesField } from '../../ledger/protobuf.ts';
 import { encodeMessage, GrpcConnection } from '../harness/grpc-connection.ts';
 import type { Load, Results } from '../harness/load.ts';
 import { createRequestLoad, type Schedule } from '../harness/request-load.ts';
-import { type Connection, defaultRetryDelayMs, type Outcome, type PreparedRequest, RequestSender } from '../harness/request-sender.ts';
+import {
+  type Connection,
+  defaultRetryDelayMs,
+  type Outcome,
+  type PreparedRequest,
+  RequestSender,
+} from '../harness/request-sender.ts';
 
 const putPath = '/etcdserverpb.KV/Put';
 const putFields = { key: 1, value: 2 };

@@ -63,23 +63,25 @@ export async function measureFabric(options: FabricOptions, timing: Timing) {
       return result;
     };
     // One load process for all rounds, because signing its transactions takes long.
-    const turns = await withLoad(planBroadcasts(network, size, timing, options.connections), (load) => {
-      const entries = programs.map(({ name, executable }) => ({
-        name,
-        measure: () =>
-          withOrderers(executable, (host) =>
-            measureLoads({ name, pids: host.pids(), load }, kinds, starts, timing),
-          ),
-      }));
-      return measureInTurns(entries, rounds);
-    });
+    const turns = await withLoad(
+      planBroadcasts(network, size, timing, options.connections),
+      (load) => {
+        const entries = programs.map(({ name, executable }) => ({
+          name,
+          measure: () =>
+            withOrderers(executable, (host) =>
+              measureLoads({ name, pids: host.pids(), load }, kinds, starts, timing),
+            ),
+        }));
+        return measureInTurns(entries, rounds);
+      },
+    );
     const results = [];
     // Idle channels are measured once: their cost changes little, and the measurement takes minutes.
     for (const [index, figures] of turns.entries()) {
       const { name, executable } = programs[index]!;
       const measure = (host: ChannelHost) => measureIdleChannels(host, channels, timing);
-      const idle =
-        channels > 0 ? await withOrderers(executable, measure) : undefined;
+      const idle = channels > 0 ? await withOrderers(executable, measure) : undefined;
       // A median would hide a single round that had to sign.
       const signedLate = sum(figures.rounds.map((round) => round.signedLate));
       results.push({
@@ -106,7 +108,9 @@ async function measureLoads(
 ) {
   const turnCount = Math.ceil(timing.seconds / turnSecondsMax);
   const ofTurn = { ...timing, seconds: timing.seconds / turnCount };
-  const entries = kinds.map((kind) => loadEntry(target, kind, { kind, chain } satisfies Turn, ofTurn));
+  const entries = kinds.map((kind) =>
+    loadEntry(target, kind, { kind, chain } satisfies Turn, ofTurn),
+  );
   const results = await measureInTurns(entries, turnCount);
   const medians = results.map(({ rounds, ...figures }, index) => [kinds[index], figures]);
   const signedLate = sum(results.flatMap(({ rounds }) => rounds.map((each) => each.signedLate)));

@@ -5,8 +5,8 @@ import { encodeSeekRange } from '../../fabric/channels/seek-info.ts';
 import { headerTypes } from '../../ledger/envelope.ts';
 import { fromUtf8, getBytes, getRepeatedBytes, getUint } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
-import type { Envelopes } from './envelopes.ts';
 import { encodeMessage, type GrpcConnection } from '../harness/grpc-connection.ts';
+import type { Envelopes } from './envelopes.ts';
 
 const broadcastPath = '/orderer.AtomicBroadcast/Broadcast';
 const deliverPath = '/orderer.AtomicBroadcast/Deliver';

@@ -6,8 +6,8 @@ import { signEnvelope } from '../../fabric/channels/own-envelope.ts';
 import type { LocalIdentity } from '../../fabric/settings/local-msp.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { headerTypes, serializedIdentity } from '../../ledger/envelope.ts';
-import { sum } from '../harness/usage.ts';
 import { encodeMessage } from '../harness/grpc-connection.ts';
+import { sum } from '../harness/usage.ts';
 
 export type EnvelopeOptions = {
   readonly channel: string;

@@ -4,6 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { type FabricNetwork, ordererPort, ordererTlsRoot } from '../../cli/fabric/home.ts';
+import { GrpcConnection } from '../harness/grpc-connection.ts';
 import type { Load, Results } from '../harness/load.ts';
 import type { LoadPlans } from '../harness/load-processes.ts';
 import type { Timing } from '../harness/measure.ts';
@@ -11,7 +12,6 @@ import { formatCount, showProgress } from '../harness/report.ts';
 import { waitUntil } from '../harness/servers.ts';
 import { broadcast, broadcastStream, deliver } from './calls.ts';
 import { Envelopes } from './envelopes.ts';
-import { GrpcConnection } from '../harness/grpc-connection.ts';
 import { clientIdentity, isRaftNetwork } from './network.ts';
 
 const loadKinds = ['stream', 'gateway', 'gateway-one', 'single'] as const;

@@ -22,7 +22,13 @@ export function measureContest(contenders: readonly Contender[], timing: Timing,
   const measureFirstSecond = async (targets: readonly Target[]): Promise<void> => {
     const target = targets.at(-1)!;
     const first = contendersOf(services[targets.length - 1]!)[0]!;
-    const entry = loadEntry(target, 'first second', first.turn, { warmupSeconds: 0, seconds: 1 }, 0);
+    const entry = loadEntry(
+      target,
+      'first second',
+      first.turn,
+      { warmupSeconds: 0, seconds: 1 },
+      0,
+    );
     firstSeconds.set(first, await measureTurn(entry, target, targets));
   };
 

@@ -111,7 +111,11 @@ export class GrpcConnection {
   }
 
   /** Calls the method with this path. `onEnd`: the call ended without `cancel` or `close`. */
-  call(path: string, onMessage: (message: Uint8Array) => void, onEnd: OnEnd = throwError): GrpcCall {
+  call(
+    path: string,
+    onMessage: (message: Uint8Array) => void,
+    onEnd: OnEnd = throwError,
+  ): GrpcCall {
     this.#lastId += 2;
     const id = this.#lastId;
     const stream: Stream = {

@@ -26,6 +26,9 @@ const heightDifferenceMax = 16;
 /** Maximum random delay before a fault, so that faults occur at any moment of periodic work. */
 const faultDelayMsMax = 500;
 
+/** During failovers, requests are always in flight, and none waits for long. */
+export const failoverLoad = { perRequest: 20, connections: 32, rate: 2_000 };
+
 const signals = { 'kill-primary': 'SIGKILL', 'stop-primary': 'SIGSTOP' } as const;
 type Fault = {
   readonly mode: keyof typeof signals;

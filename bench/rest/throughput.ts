@@ -47,7 +47,10 @@ export async function measureThroughput(
     counterMicros.push(readCounters().cpuMicros);
     clocks.push(readThreadClocks(isProfiled ? pids : []));
   };
-  const variant: Turn = { clients: run.connections, seconds: timing.warmupSeconds + timing.seconds };
+  const variant: Turn = {
+    clients: run.connections,
+    seconds: timing.warmupSeconds + timing.seconds,
+  };
   const options = { ...timing, name: 'verbatim', pids: serverPids(network), variant, onBoundary };
   const measurement = await measurePlans(planSubmissions(network, run), options);
   showProgress('Counting the ordered transactions …');

@@ -276,7 +276,14 @@ t.test(
 
 t.test('sweep: has a row for each number of clients and service, with ratios', async (t) => {
   const figures = (transactionsPerSecond: number, p50Ms: number) => ({
-    ...{ transactionsPerSecond, p50Ms, meanMs: 3, p99Ms: 10, residentMiB: 1, restingPercentOfCore: p50Ms },
+    ...{
+      transactionsPerSecond,
+      p50Ms,
+      meanMs: 3,
+      p99Ms: 10,
+      residentMiB: 1,
+      restingPercentOfCore: p50Ms,
+    },
     ...{
       cpuMicrosPerTransaction: 100,
       busiestThreadMicrosPerTransaction: 1,

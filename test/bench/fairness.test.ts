@@ -10,10 +10,10 @@ import { writeInTurns } from '../../bench/coordination/lone-writes.ts';
 import { SessionConnection } from '../../bench/coordination/session-connection.ts';
 import { openLoad as openSetData } from '../../bench/coordination/set-data.ts';
 import { measureContest } from '../../bench/harness/contest.ts';
-import { createRequestLoad } from '../../bench/harness/request-load.ts';
-import type { Service } from '../../bench/harness/services.ts';
 import { Histogram } from '../../bench/harness/histogram.ts';
 import { Results } from '../../bench/harness/load.ts';
+import { createRequestLoad } from '../../bench/harness/request-load.ts';
+import type { Service } from '../../bench/harness/services.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 const run: Run = {
@@ -68,32 +68,39 @@ t.test('contest: contenders that share a service divide its warm-up', async (t) 
       }),
     }),
   );
-  const contenders = [0, 1, 0].map((index) => ({ name: '', service: services[index]!, turn: { clients: 1 } }));
+  const contenders = [0, 1, 0].map((index) => ({
+    name: '',
+    service: services[index]!,
+    turn: { clients: 1 },
+  }));
   await measureContest(contenders, { warmupSeconds: 8, seconds: 1 }, 0);
   t.strictSame(loadedMs, [9000, 9000], 'the first second and the warm-up');
 });
 
-t.test('request load: a turn may have a fixed rate, and an early timer shortens no latency', async (t) => {
-  simulateClock(t, Math.floor);
-  const results = new Results();
-  const schedule = { ...run, index: 0, processes: 1, ports: [] };
-  const sentMs: number[] = [];
-  const load = createRequestLoad(schedule, results, {
-    create: () => ({}),
-    async send() {
-      sentMs.push(performance.now());
-      await timers.setTimeout(1);
-      if (sentMs.length === 5) void load.stop?.();
-      return { rejected: 0, lastSentMs: 0 };
-    },
-  });
-  // The requests are due every 2.5 ms.
-  load.start({ clients: 1, rate: 800, perRequest: 2 });
-  await timers.setImmediate();
-  t.equal(results.transactions, 10);
-  t.strictSame(sentMs, [0, 2, 5, 7, 10]);
-  t.ok(results.latencies.percentile(0) >= 1);
-});
+t.test(
+  'request load: a turn may have a fixed rate, and an early timer shortens no latency',
+  async (t) => {
+    simulateClock(t, Math.floor);
+    const results = new Results();
+    const schedule = { ...run, index: 0, processes: 1, ports: [] };
+    const sentMs: number[] = [];
+    const load = createRequestLoad(schedule, results, {
+      create: () => ({}),
+      async send() {
+        sentMs.push(performance.now());
+        await timers.setTimeout(1);
+        if (sentMs.length === 5) void load.stop?.();
+        return { rejected: 0, lastSentMs: 0 };
+      },
+    });
+    // The requests are due every 2.5 ms.
+    load.start({ clients: 1, rate: 800, perRequest: 2 });
+    await timers.setImmediate();
+    t.equal(results.transactions, 10);
+    t.strictSame(sentMs, [0, 2, 5, 7, 10]);
+    t.ok(results.latencies.percentile(0) >= 1);
+  },
+);
 
 t.test('lone writes: each group writes for the whole time', async (t) => {
   simulateClock(t);

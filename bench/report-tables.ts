@@ -1,0 +1,243 @@
+/** The tables of `verbatim bench report`. Each starts its own services, and closes them. */
+import { isFastPathDefault } from '../cli/network/fast-path.ts';
+import { findContenders, type Run, withTurn } from './contenders.ts';
+import { findServices } from './coordination/bench.ts';
+import { nodeData } from './coordination/frames.ts';
+import type { Service } from './coordination/gateways.ts';
+import { measureRounds } from './coordination/turns.ts';
+import { type Contender, type Figures, measureContest } from './harness/contest.ts';
+import type { LoadFigures } from './harness/measure.ts';
+import { formatNumber, formatRatio } from './harness/report.ts';
+import type { Turn } from './harness/request-load.ts';
+import { findProgram, type Program } from './harness/servers.ts';
+import { conditionsOf, type TimingOptions, type VariantOptions } from './options.ts';
+import { describeNetwork } from './rest/conditions.ts';
+import { failoverLoad, measureFailovers } from './rest/failover.ts';
+import { ordererCountOf, startBenchNetwork } from './rest/network.ts';
+
+/** The warm-up is that of each service. Its loads divide it. */
+export type ReportOptions = TimingOptions & {
+  readonly rounds: number;
+  readonly compareEtcd?: string;
+  readonly compareFabric?: string;
+  readonly compareZookeeper?: string;
+};
+
+export const tableNames = ['default', 'settings', 'fabric', 'coordination'] as const;
+
+type Row = readonly string[];
+type Content = { readonly header: Row; readonly rows: readonly Row[]; readonly note?: string };
+
+export type Table = {
+  readonly name: (typeof tableNames)[number];
+  readonly title: string;
+  measure(): Promise<Content>;
+};
+
+const defaults = { faultModel: 'byzantine', writers: 'listed', durability: 'sync' } as const;
+
+/** Throws a Failure before anything has started if a path is wrong. */
+export async function prepareTables(options: ReportOptions) {
+  const conditions = conditionsOf({ ...defaults, fastPath: isFastPathDefault });
+  const load = { envelopeBytes: 300, perRequest: 1, connections: 256, rate: null };
+  const run: Run = { ...conditions, ...load, wait: 'certified', fault: 'none' };
+  const { compareEtcd, compareFabric } = options;
+  const contenders = await findContenders(run, compareEtcd === undefined ? {} : { compareEtcd });
+  const fabric = compareFabric === undefined ? undefined : await findFabric(compareFabric);
+  const coordination = await findServices({ ...options, ...defaults });
+  const tables: Table[] = [
+    {
+      name: 'default',
+      title: 'The default network',
+      measure: () => measureDefault(contenders, options),
+    },
+    { name: 'settings', title: 'Other settings', measure: () => measureSettings(run, options) },
+    {
+      name: 'fabric',
+      title: 'As orderers of Hyperledger Fabric',
+      measure: () => measureAsFabric(fabric, options),
+    },
+    {
+      name: 'coordination',
+      title: 'As a coordination service',
+      measure: () => measureCoordination(coordination, options),
+    },
+  ];
+  const network = `${describeNetwork(run)}; transactions of ${run.envelopeBytes} bytes, until ${run.wait}`;
+  return { tables, network };
+}
+
+function findFabric(path: string): Promise<Program> {
+  const expected = {
+    name: 'an `orderer` of Fabric',
+    argument: 'version',
+    environment: process.env,
+  };
+  return findProgram('--compare-fabric', path, { ...expected, pattern: /^ Version: (\S+)/m });
+}
+
+const loadHeader = ['load', 'service', 'per second', 'p50, ms', 'mean, ms', 'p99, ms', 'CPU, µs'];
+
+/** The rows of one load: one for each service. Missing figures stay empty. */
+function loadRows<Result extends { readonly service: string }>(
+  label: string,
+  results: readonly Result[],
+  read: (result: Result) => Partial<LoadFigures>,
+): Row[] {
+  return results.map((result, index) => {
+    const { perSecond, p50Ms, meanMs, p99Ms, cpuMicros } = read(result);
+    const cells = [perSecond, p50Ms, meanMs, p99Ms, cpuMicros].map((each) => formatNumber(each, 3));
+    return [index === 0 ? label : '', result.service, ...cells];
+  });
+}
+
+const oneClient: Turn = { clients: 1 };
+const lists: Turn = { clients: 32, perRequest: 100 };
+
+const singleLoads: readonly (readonly [label: string, turn: Turn])[] = [
+  ['one client', oneClient],
+  ['50 per second, at fixed times', { clients: 4, rate: 50 }],
+  ['16 clients', { clients: 16 }],
+  ['256 clients', { clients: 256 }],
+];
+
+async function measureDefault(
+  contenders: readonly Contender[],
+  options: ReportOptions,
+): Promise<Content> {
+  const entries = [
+    ...singleLoads.flatMap(([, turn]) => contenders.map((each) => withTurn(each, turn))),
+    withTurn(contenders[0]!, lists),
+  ];
+  // This table has twice as many loads as the others.
+  const timing = { warmupSeconds: 2 * options.warmup, seconds: options.duration };
+  const results = await measureContest(entries, timing, options.rounds);
+  const resultsOf = (load: number) =>
+    results.slice(load * contenders.length, (load + 1) * contenders.length);
+  const read = (figures: Figures) => ({
+    ...figures,
+    perSecond: figures.transactionsPerSecond,
+    cpuMicros: figures.cpuMicrosPerTransaction,
+  });
+  const ofLists = results.at(-1)!;
+  const rows = [
+    ...loadRows('one client, in the first second', resultsOf(0), (each) => read(each.firstSecond!)),
+    ...singleLoads.flatMap(([label], load) => loadRows(label, resultsOf(load), read)),
+    ...loadRows(`${lists.clients} clients with lists of ${lists.perRequest}`, [ofLists], read),
+  ];
+  const note = `With lists, the largest orderer used ${Math.round(ofLists.residentMiB)} MiB of memory.`;
+  return { header: loadHeader, rows, note };
+}
+
+const variants: readonly { readonly text: string; readonly settings: Partial<VariantOptions> }[] = [
+  { text: '`writers`: `anyone`', settings: { writers: 'anyone' } },
+  { text: '`wait`: `decided`', settings: { wait: 'decided' } },
+  { text: '`faultModel`: `crash`', settings: { faultModel: 'crash' } },
+  { text: '`faultModel`: `hybrid`', settings: { faultModel: 'hybrid' } },
+  { text: 'provider `tcp`', settings: { provider: 'tcp' } },
+  { text: '`bindToCore`: `true`', settings: { bindToCore: true } },
+];
+
+/** It has ratios to a default network of its own, so that the report has only one figure for each load. */
+async function measureSettings(run: Run, options: ReportOptions): Promise<Content> {
+  const contenders = await findContenders(
+    { ...run, connections: lists.clients },
+    { beside: variants },
+  );
+  const results = await measureContest(
+    [oneClient, lists].flatMap((turn) => contenders.map((each) => withTurn(each, turn))),
+    { warmupSeconds: options.warmup, seconds: options.duration },
+    options.rounds,
+  );
+  const [ofOne, ofLists] = [results.slice(0, contenders.length), results.slice(contenders.length)];
+  const rows: Row[] = [];
+  const unchanged = { text: 'default', settings: { faultModel: run.faultModel } };
+  for (const [index, { text, settings }] of [unchanged, ...variants].entries()) {
+    const ratio = (all: readonly Figures[], name: keyof Figures) =>
+      formatRatio(all[index]![name], all[0]![name]);
+    const { faultModel } = settings;
+    const failoverMs =
+      faultModel && (await measureFailoverMs({ ...run, faultModel }, options.rounds));
+    rows.push([
+      text,
+      ratio(ofOne, 'p50Ms'),
+      ratio(ofOne, 'cpuMicrosPerTransaction'),
+      ratio(ofLists, 'transactionsPerSecond'),
+      formatNumber(failoverMs, 2),
+    ]);
+  }
+  const header = [
+    'setting',
+    'one client, p50',
+    'one client, CPU',
+    'lists, per second',
+    'failover, ms',
+  ];
+  return {
+    header,
+    rows,
+    note: 'All figures except failover are multiples of those of the default network.',
+  };
+}
+
+/** The median of these kills of the primary, in a new network. */
+async function measureFailoverMs(base: Run, times: number): Promise<number> {
+  const run = {
+    ...base,
+    ...failoverLoad,
+    orderers: ordererCountOf({ faultModel: base.faultModel }),
+  };
+  const network = await startBenchNetwork(run);
+  const fault = { mode: 'kill-primary', times, warmupSeconds: 0 } as const;
+  return (await measureFailovers(network, run, fault).finally(network.close)).failoverMs.p50;
+}
+
+async function measureAsFabric(
+  fabric: Program | undefined,
+  options: ReportOptions,
+): Promise<Content> {
+  const { measureFabric } = await import('./fabric/bench.ts');
+  const kinds = ['single', 'gateway', 'stream'] as const;
+  const { results } = await measureFabric(
+    {
+      faultModel: defaults.faultModel,
+      channels: 0,
+      kinds,
+      ...(fabric && { compare: fabric.file }),
+    },
+    { warmupSeconds: options.warmup / kinds.length, seconds: options.rounds * options.duration },
+  );
+  const named = results.map((each, index) =>
+    index === 0 ? each : { ...each, service: `Fabric ${fabric?.version}` },
+  );
+  // Fabric's orderers answer a broadcast before they order it, so only the time until delivery is comparable.
+  const withoutLatency = ({ perSecond, cpuMicros }: LoadFigures) => ({ perSecond, cpuMicros });
+  const rows = [
+    ...loadRows('one client, until delivery', named, ({ single }) => single),
+    ...loadRows('64 clients that send to all orderers', named, ({ gateway }) =>
+      withoutLatency(gateway!),
+    ),
+    ...loadRows('one stream with 512 unanswered', named, ({ stream }) => withoutLatency(stream)),
+  ];
+  const hasSignedLate = results.some(({ signedLate }) => signedLate > 0);
+  const note =
+    'The load had to sign during a measurement, which lowered its rate. Use a longer `--warmup`.';
+  return { header: loadHeader, rows, ...(hasSignedLate && { note }) };
+}
+
+async function measureCoordination(
+  services: readonly Service[],
+  options: ReportOptions,
+): Promise<Content> {
+  const loads = ['writes', 'reads'] as const;
+  // Lone writes are a further load.
+  const timing = { warmupSeconds: options.warmup / (loads.length + 1), seconds: options.duration };
+  const run = { ...timing, rounds: options.rounds, dataBytes: nodeData.length };
+  const results = await measureRounds(services, loads, run, {});
+  const rows = [
+    ...loadRows('`setData`, one client', results, ({ loneWrite }) => loneWrite),
+    ...loadRows('`setData`, 64 clients', results, ({ writes }) => writes),
+    ...loadRows('`getData`, 64 clients', results, ({ reads }) => reads),
+  ];
+  return { header: loadHeader, rows };
+}
