@@ -16,6 +16,7 @@ import {
 import type { FaultModelName } from '../ledger/fault-model.ts';
 import {
   defaultWarmupSeconds,
+  durationSeconds,
   positiveInteger,
   sizeOption,
   writersOption,
@@ -74,14 +75,6 @@ export type BenchOptions = TimingOptions &
     readonly keep?: true;
     readonly json?: true;
   };
-
-const [secondsMin, secondsMax] = [0.1, 24 * 3600];
-
-function durationSeconds(text: string): number {
-  const seconds = /^\d+(\.\d+)?$/.test(text) ? Number(text) : Number.NaN;
-  if (seconds >= secondsMin && seconds <= secondsMax) return seconds;
-  throw new InvalidArgumentError(`It must be a number from ${secondsMin} to ${secondsMax}.`);
-}
 
 const faultOptions = ['killPrimary', 'stopPrimary', 'overload', 'idle'];
 const loadOptions = ['perRequest', 'rate', 'oneInFlight'];

@@ -4,7 +4,12 @@
  */
 import { Failure } from '../../cli/terminal/failure.ts';
 import { faultModelOption, integerParser } from '../../cli/terminal/output.ts';
-import { defaultWarmupSeconds, sizeOption, writersOption } from '../harness/common-options.ts';
+import {
+  defaultWarmupSeconds,
+  durationSeconds,
+  sizeOption,
+  writersOption,
+} from '../harness/common-options.ts';
 import type { LoadFigures } from '../harness/measure.ts';
 import {
   compareServices,
@@ -170,7 +175,7 @@ export const coordinationCommand = subcommand('coordination', {
     '--compare-zookeeper <path>',
     'measure three servers of this `zkServer.sh` in turns with the gateway and its orderers',
   )
-  .option('--duration <seconds>', 'length of each measurement', integerParser(1, 3600), 5)
+  .option('--duration <seconds>', 'length of each measurement', durationSeconds, 5)
   .option(
     '--warmup <seconds>',
     'length of each load before the first round',

@@ -1,13 +1,23 @@
 /**
  * `verbatim bench lanes`: sends the messages of the protocol by one-sided writes, by messages in
- * one queue, and with payload that the receivers read. docs/rdma.md explains which way the orderer
- * uses, and why. The passive followers of DARE and APUS are measured as a reference.
+ * one queue, and with payload that the receivers read. The passive followers of DARE and APUS are
+ * measured as a reference.
+ *
+ * Orderers use one-sided writes because of these µs of CPU per decision, with batches of 66 kB
+ * (`--replicas 4,16`, on two cores of an AMD EPYC):
+ *
+ *     provider  replicas  writes  messages  reads  passive
+ *     shm              4     283       408    422       11
+ *     shm             16   2,393     3,451  4,124       92
+ *     tcp              4     726       736    965      311
+ *     tcp             16   4,578     6,398  8,830    1,827
  */
 import { join } from 'node:path';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { type Provider, transportHost } from '../../cli/network/home.ts';
 import { integerParser, providerOption } from '../../cli/terminal/output.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
+import { durationSeconds } from '../harness/common-options.ts';
 import { withLoad } from '../harness/load-processes.ts';
 import { figuresOf, type LoadFigures, measureLoad } from '../harness/measure.ts';
 import { subcommand } from '../harness/subcommand.ts';
@@ -96,7 +106,7 @@ export const lanesCommand = subcommand('lanes', {
     table: results.map((each) => ({ ...each, lanes: each.lanes.replace('ours', 'writes') })),
   }),
 })
-  .option('--duration <seconds>', 'length of each measurement', integerParser(1, 3600), 2)
+  .option('--duration <seconds>', 'length of each measurement', durationSeconds, 2)
   .option(
     '--replicas <n,…>',
     'numbers of replicas',

@@ -6,6 +6,7 @@
 import { join } from 'node:path';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { integerParser } from '../../cli/terminal/output.ts';
+import { durationSeconds } from '../harness/common-options.ts';
 import { Histogram } from '../harness/histogram.ts';
 import { type LoadProcesses, withLoad } from '../harness/load-processes.ts';
 import { formatCount, type Line, showProgress } from '../harness/report.ts';
@@ -170,7 +171,7 @@ export const linesCommand = subcommand('lines', {
     })),
   describe: ({ results }) => ({ lines: results.flatMap(describeProvider) }),
 })
-  .option('--duration <seconds>', 'length of each measurement', integerParser(1, 3600), 5)
+  .option('--duration <seconds>', 'length of each measurement', durationSeconds, 5)
   .option(
     '--poll-us <microseconds>',
     'poll for this time before sleeping; needs two free cores',

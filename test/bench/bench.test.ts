@@ -6,6 +6,7 @@ import { drawPlot } from '../../bench/harness/plot.ts';
 import { compareServices, roundNumbers, type Text } from '../../bench/harness/report.ts';
 import { createRequestLoad } from '../../bench/harness/request-load.ts';
 import { measureInTurns, measurePartsInTurns, medianOf } from '../../bench/harness/rounds.ts';
+import { printTables } from '../../bench/report.ts';
 import { EnvelopeGenerator, transactionIdsOf } from '../../bench/rest/envelope-generator.ts';
 import { comparePhases, describeOverload } from '../../bench/rest/overload.ts';
 import { createThroughputReport, describeThroughput } from '../../bench/rest/throughput.ts';
@@ -312,6 +313,20 @@ t.test('sweep: has a row for each number of clients and service, with ratios', a
       '1, first second|verbatim|250|4|3|10|100|||||',
     ],
   );
+});
+
+t.test('bench report: prints the other tables if one fails, and then fails', async (t) => {
+  const printed: string[] = [];
+  const content = { header: ['a', 'b'], rows: [['1', '2']], note: 'A note.' };
+  const tables = [
+    { name: 'default', title: 'First', measure: () => Promise.reject(new Error('no server')) },
+    { name: 'fabric', title: 'Second', measure: async () => content },
+  ] as const;
+  await t.rejects(
+    printTables(tables, (text) => printed.push(text)),
+    /The table `default` was not measured: no server/,
+  );
+  t.strictSame(printed, ['\n### Second\n\n| a | b |\n|---|---|\n| 1 | 2 |\n\nA note.']);
 });
 
 t.test('plot: has logarithmic axes, and escapes the names of its curves', async (t) => {

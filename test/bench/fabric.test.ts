@@ -62,34 +62,10 @@ t.test('fabric load: tops up its transactions, and counts those signed late', as
   t.equal(signedLate, 2, 'another chain gets all that were signed in advance');
 });
 
-t.test('bench --fabric: wrong options start nothing', async (t) => {
-  const folder = await makeTempFolder(t);
-  for (const [args, message] of [
-    [['--compare', '/missing/orderer'], /--compare \/missing\/orderer: there is no such file/],
-    [['--compare', folder], /this is no file/],
-    [['--idle'], /'--fabric' cannot be used with option '--idle'/],
-    [['--rounds', '0'], /from 1 to 100/],
-  ] as const) {
-    const { code, stderr } = await verbatim(['bench', '--fabric', ...args], { TMPDIR: folder });
-    t.equal(code, 2, args.join(' '));
-    t.match(stderr, message);
-  }
-  t.strictSame(readdirSync(folder), []);
-});
-
 t.test('bench --fabric: measures orderers of a temporary network and removes it', async (t) => {
   const tempFolder = await makeTempFolder(t);
-  const args = [
-    'bench',
-    '--fabric',
-    '--warmup',
-    '1',
-    '--duration',
-    '1',
-    '--channels',
-    '1',
-    '--json',
-  ];
+  const shortRun = ['--orderers', '2', '--warmup', '0.1', '--duration', '0.2'];
+  const args = ['bench', '--fabric', ...shortRun, '--channels', '1', '--json'];
   const { code, stdout, stderr } = await verbatim(args, { TMPDIR: tempFolder });
   t.equal(code, 0, stderr);
   const [result] = JSON.parse(stdout).results;

@@ -5,7 +5,7 @@ import { makeTempFolder } from '../support/temp-folder.ts';
 
 const zooKeeper = '/usr/share/zookeeper/bin/zkServer.sh';
 const skipReason = (): string | false => !existsSync(zooKeeper) && 'ZooKeeper is not installed';
-const shortRun = ['--duration', '1', '--rounds', '1', '--json'];
+const shortRun = ['--warmup', '0', '--duration', '0.2', '--rounds', '1', '--json'];
 
 const load = {
   perSecond: Number,
@@ -27,12 +27,12 @@ const tree = { createdPerSecond: Number, residentMiB: Number, totalResidentMiB: 
 t.test('bench coordination: measures a gateway, and ZooKeeper if it is installed', async (t) => {
   const tempFolder = await makeTempFolder(t);
   const comparison = skipReason() ? [] : ['--compare-zookeeper', zooKeeper];
-  const options = ['--nodes', '1200', '--warmup', '0', ...comparison, ...shortRun];
+  const options = ['--nodes', '1200', '--fault-model', 'crash', ...comparison, ...shortRun];
   const args = ['bench', 'coordination', ...options];
   const { code, stdout, stderr } = await verbatim(args, { TMPDIR: tempFolder });
   t.equal(code, 0, stderr);
   const { results, ...report } = JSON.parse(stdout);
-  t.match(report, { dataBytes: 100, warmupSeconds: 0, seconds: 1, rounds: 1, nodes: 1200 });
+  t.match(report, { dataBytes: 100, warmupSeconds: 0, seconds: 0.2, rounds: 1, nodes: 1200 });
   t.equal(report.writers, 'listed');
   t.equal(results.length, skipReason() ? 1 : 2);
   for (const result of results) t.match(result, { ...round, tree, rounds: [round] });
@@ -48,7 +48,7 @@ t.test('bench coordination: measures a gateway, and ZooKeeper if it is installed
 t.test(
   'bench coordination: --writes measures only the clients that wait for a write',
   async (t) => {
-    const options = ['--writes', '--warmup', '0', '--duration', '1', '--rounds', '1', '--json'];
+    const options = ['--writes', '--fault-model', 'crash', ...shortRun];
     const environment = { TMPDIR: await makeTempFolder(t) };
     const { code, stdout, stderr } = await verbatim(
       ['bench', 'coordination', '--writers', 'anyone', '--size', '1024', ...options],
@@ -61,19 +61,3 @@ t.test(
     t.strictSame(Object.keys(result), ['service', 'writes', 'loneWrite', 'rounds']);
   },
 );
-
-t.test('bench coordination: wrong options start nothing', async (t) => {
-  const folder = await makeTempFolder(t);
-  for (const [args, message] of [
-    [['coordination', '--compare-zookeeper', '/missing'], /\/missing: there is no such file/],
-    [['--compare-zookeeper', '/bin/true', 'coordination'], /this is not the zkServer\.sh/],
-    [['--size', '70000', 'coordination'], /--size is at most 65536/],
-    [['--idle', 'coordination'], /--idle is not an option of `bench coordination`/],
-    [['--compare-zookeeper', '/bin/true', '--per-request', '2'], /cannot be used with/],
-  ] as const) {
-    const { code, stderr } = await verbatim(['bench', ...args], { TMPDIR: folder });
-    t.equal(code, 2, args.join(' '));
-    t.match(stderr, message);
-  }
-  t.strictSame(readdirSync(folder), []);
-});

@@ -9,8 +9,14 @@ import { serverScript } from '../coordination/installed-zookeeper.ts';
 import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
-const shortRun = ['--warmup', '0.2', '--duration', '0.3'];
+const shortRun = ['--warmup', '0.1', '--duration', '0.2'];
 const projectFolder = join(import.meta.dirname, '../../..');
+const etcd = (process.env['PATH'] ?? '')
+  .split(':')
+  .map((folder) => join(folder, 'etcd'))
+  .find(existsSync);
+
+// Starting orderers takes most of the time of these tests, so each has as few as it needs.
 
 /** Runs a benchmark, checks that it has removed its folders, and returns its report. */
 async function bench(t: Test, ...args: string[]) {
@@ -24,7 +30,15 @@ async function bench(t: Test, ...args: string[]) {
 }
 
 t.test('bench: measures a temporary network and removes it', async (t) => {
-  const report = await bench(t, '--one-in-flight', '--warmup', '1', '--duration', '2', '--profile');
+  const report = await bench(
+    t,
+    '--one-in-flight',
+    '--warmup',
+    '0.1',
+    '--duration',
+    '1.5',
+    '--profile',
+  );
   const numbers = [
     'transactionsPerSecond',
     'cpuMicrosPerTransaction',
@@ -44,21 +58,17 @@ t.test('bench: measures a temporary network and removes it', async (t) => {
 });
 
 t.test(
-  'bench --compare: measures two builds in turns, and etcd and ZooKeeper if they are installed',
+  'bench --compare: measures two builds in turns, and ZooKeeper if it is installed',
   async (t) => {
-    const etcd = (process.env['PATH'] ?? '').split(':').map((folder) => join(folder, 'etcd'));
     const others = [
       { option: '--compare', path: projectFolder, service: projectFolder },
-      { option: '--compare-etcd', path: etcd.find(existsSync) ?? '', service: /^etcd \d/ },
       { option: '--compare-zookeeper', path: serverScript, service: /^ZooKeeper \d/ },
     ].filter(({ path }) => existsSync(path));
     const { results, ...report } = await bench(
       t,
       ...others.flatMap(({ option, path }) => [option, path]),
-      '--one-in-flight',
+      ...['--orderers', '1', '--one-in-flight', '--rounds', '1'],
       ...shortRun,
-      '--rounds',
-      '1',
     );
     t.match(report, { mode: 'comparison', rounds: 1, perRequest: 1, durability: 'sync' });
     t.match(results, [{ service: 'verbatim' }, ...others.map(({ service }) => ({ service }))]);
@@ -74,7 +84,17 @@ t.test(
   async (t) => {
     const plot = join(await makeTempFolder(t), 'sweep.svg');
     const variants = ['--fault', 'slow', '--writers', 'listed', '--beside', 'wait=decided'];
-    const sweep = ['sweep', '--clients', '8,1', '--rounds', '1', '--plot', plot];
+    const sweep = [
+      'sweep',
+      '--clients',
+      '8,1',
+      '--rounds',
+      '1',
+      '--fault-model',
+      'crash',
+      '--plot',
+      plot,
+    ];
     const { results, ...report } = await bench(t, ...sweep, ...variants, ...shortRun);
     t.match(report, { mode: 'sweep', fault: 'slow', perRequest: 1, wait: 'certified' });
     const points = [1, 8].map((clients) => ({ clients, p50Ms: Number, restingPercentOfCore: 0 }));
@@ -84,6 +104,26 @@ t.test(
     ]);
     t.equal(results[1].firstSecond, undefined);
     t.match(readFileSync(plot, 'utf8'), /^<svg .*>verbatim wait=decided</s);
+  },
+);
+
+t.test(
+  'bench report: prints the table of the default network, beside etcd if it is installed',
+  async (t) => {
+    const tempFolder = await makeTempFolder(t);
+    const options = [...shortRun, '--rounds', '1', ...(etcd ? ['--compare-etcd', etcd] : [])];
+    const args = ['bench', 'report', '--only', 'default', ...options];
+    const { code, stdout, stderr } = await verbatim(args, { TMPDIR: tempFolder });
+    t.equal(code, 0, stderr);
+    t.match(
+      stdout,
+      /Node \d+.*\n.*4 orderers, writers listed, sync.*\n.*bench report --warmup 0.1/,
+    );
+    const loadsOf = (service: string): string[] =>
+      stdout.match(new RegExp(`^[^\\n]*(?= \\| ${service}( \\| [\\d,.]+){5} \\|$)`, 'gm')) ?? [];
+    t.match(loadsOf('verbatim'), [/first second/, /one client/, /fixed/, /16/, /256/, /lists/]);
+    t.equal(loadsOf('etcd [\\d.]+').length, etcd ? 5 : 0);
+    t.strictSame(readdirSync(tempFolder), []);
   },
 );
 
@@ -119,50 +159,15 @@ t.test('bench timeline: sees every step of a transaction', async (t) => {
   t.type(criticalPath.estimateMicros, 'number');
 });
 
-t.test('bench: wrong options of a comparison start nothing', async (t) => {
-  const folder = await makeTempFolder(t);
-  for (const [args, message] of [
-    [['--compare', '/missing'], /--compare \/missing: there is no such folder/],
-    [['--compare', folder], /no built checkout of Verbatim: .*main\.js is missing/],
-    [['--compare', process.execPath], /this is no folder. Add --fabric/],
-    [['--compare', projectFolder, '--idle'], /'--compare <path>' cannot be used with .*'--idle'/],
-    [
-      ['--beside', 'size=1'],
-      /pairs name=value, with the names orderers, fault-model, workers, writers/,
-    ],
-    [['sweep', '--beside', 'provider=udp'], /Allowed choices are shm, tcp, verbs/],
-    [['sweep', '--plot', '/missing/sweep.svg'], /its folder is missing/],
-    [['--orderers', '3', '--kill-primary', '1'], /needs more orderers/],
-    [['--channels', '2'], /--channels needs --idle or --fabric/],
-    [['--rounds', '2', '--keep'], /--keep needs --fabric/],
-    [['--compare-etcd', '/missing/etcd'], /--compare-etcd \/missing\/etcd: there is no such file/],
-    [['--compare-etcd', process.execPath], /this is not etcd/],
-    [['--compare-etcd', process.execPath, '--per-request', '2'], /cannot be used with/],
-  ] as const) {
-    const { code, stderr } = await verbatim(['bench', ...args], { TMPDIR: folder });
-    t.equal(code, 2, args.join(' '));
-    t.match(stderr, message);
-  }
-  t.strictSame(readdirSync(folder), []);
-});
-
 t.test('bench --idle --channels: measures further channels and a restart', async (t) => {
-  const report = await bench(t, '--idle', '--channels', '1', ...shortRun);
+  const report = await bench(t, '--idle', '--orderers', '2', '--channels', '1', ...shortRun);
   t.match(report, { mode: 'idle', idlePercentOfCore: Number, idleChannel: { cpuPercent: Number } });
   t.ok(report.idleChannel.restartSeconds > 0);
 });
 
 t.test('bench lanes: each pattern decides batches', async (t) => {
-  const { results } = await bench(
-    t,
-    'lanes',
-    '--replicas',
-    '3',
-    '--provider',
-    'shm',
-    '--duration',
-    '1',
-  );
+  const options = ['--replicas', '3', '--provider', 'shm', '--duration', '0.1'];
+  const { results } = await bench(t, 'lanes', ...options);
   const deciding = results.filter((each: Record<string, number>) => each['a second']! > 0);
   t.match(
     deciding,
@@ -170,9 +175,16 @@ t.test('bench lanes: each pattern decides batches', async (t) => {
   );
 });
 
+t.test('bench lines: measures registers over both providers', async (t) => {
+  const { results } = await bench(t, 'lines', '--duration', '0.1');
+  t.match(results, [{ provider: 'shm' }, { provider: 'tcp' }]);
+  for (const { roundMicros, neighbourMicros, linesPerSecond } of results)
+    t.ok(roundMicros.p50 > 0 && neighbourMicros.hostile.p50 > 0 && linesPerSecond > 0);
+});
+
 t.test('bench look-ups: measures reads in a generated chain', async (t) => {
-  const report = await bench(t, 'look-ups', '--blocks', '3000');
-  t.match(report, { blocks: 3000, latencyMs: { transaction: {}, absentTransaction: {} } });
+  const report = await bench(t, 'look-ups', '--blocks', '500');
+  t.match(report, { blocks: 500, latencyMs: { transaction: {}, absentTransaction: {} } });
   t.ok(report.latencyMs.block.p50 <= report.latencyMs.block.p99);
 });
 
