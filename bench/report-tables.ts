@@ -129,21 +129,28 @@ async function measureDefault(
   return { header: loadHeader, rows, note };
 }
 
-const variants: readonly { readonly text: string; readonly settings: Partial<VariantOptions> }[] = [
-  { text: '`writers`: `anyone`', settings: { writers: 'anyone' } },
-  { text: '`wait`: `decided`', settings: { wait: 'decided' } },
-  { text: '`faultModel`: `crash`', settings: { faultModel: 'crash' } },
-  { text: '`faultModel`: `hybrid`', settings: { faultModel: 'hybrid' } },
-  { text: 'provider `tcp`', settings: { provider: 'tcp' } },
-  { text: '`bindToCore`: `true`', settings: { bindToCore: true } },
+/** A variant that names a fault model also gets a time of failover. */
+const variants: readonly (readonly [label: string, settings: Partial<VariantOptions>])[] = [
+  ['default', { faultModel: defaults.faultModel }],
+  ['`writers`: `anyone`', { writers: 'anyone' }],
+  ['`wait`: `decided`', { wait: 'decided' }],
+  ['`faultModel`: `crash`', { faultModel: 'crash' }],
+  ['`faultModel`: `hybrid`', { faultModel: 'hybrid' }],
+  ['provider `tcp`', { provider: 'tcp' }],
+  ['`bindToCore`: `true`', { bindToCore: true }],
 ];
 
-/** It has ratios to a default network of its own, so that the report has only one figure for each load. */
-async function measureSettings(run: Run, options: ReportOptions): Promise<Content> {
-  const contenders = await findContenders(
-    { ...run, connections: lists.clients },
-    { beside: variants },
-  );
+/**
+ * The table has ratios, so that the report has only one figure for each load of the default network.
+ * Each variant gets a network of its own, because a shared one would get more load, and be warmer.
+ */
+async function measureSettings(base: Run, options: ReportOptions): Promise<Content> {
+  const runs = variants.map(([, settings]) => ({
+    ...base,
+    ...settings,
+    orderers: ordererCountOf(settings),
+  }));
+  const contenders = (await Promise.all(runs.map((run) => findContenders(run, {})))).flat();
   const results = await measureContest(
     [oneClient, lists].flatMap((turn) => contenders.map((each) => withTurn(each, turn))),
     { warmupSeconds: options.warmup, seconds: options.duration },
@@ -151,15 +158,13 @@ async function measureSettings(run: Run, options: ReportOptions): Promise<Conten
   );
   const [ofOne, ofLists] = [results.slice(0, contenders.length), results.slice(contenders.length)];
   const rows: Row[] = [];
-  const unchanged = { text: 'default', settings: { faultModel: run.faultModel } };
-  for (const [index, { text, settings }] of [unchanged, ...variants].entries()) {
+  for (const [index, [label, settings]] of variants.entries()) {
     const ratio = (all: readonly Figures[], name: keyof Figures) =>
       formatRatio(all[index]![name], all[0]![name]);
-    const { faultModel } = settings;
     const failoverMs =
-      faultModel && (await measureFailoverMs({ ...run, faultModel }, options.rounds));
+      settings.faultModel && (await measureFailoverMs(runs[index]!, options.rounds));
     rows.push([
-      text,
+      label,
       ratio(ofOne, 'p50Ms'),
       ratio(ofOne, 'cpuMicrosPerTransaction'),
       ratio(ofLists, 'transactionsPerSecond'),
@@ -182,11 +187,7 @@ async function measureSettings(run: Run, options: ReportOptions): Promise<Conten
 
 /** The median of these kills of the primary, in a new network. */
 async function measureFailoverMs(base: Run, times: number): Promise<number> {
-  const run = {
-    ...base,
-    ...failoverLoad,
-    orderers: ordererCountOf({ faultModel: base.faultModel }),
-  };
+  const run = { ...base, ...failoverLoad };
   const network = await startBenchNetwork(run);
   const fault = { mode: 'kill-primary', times, warmupSeconds: 0 } as const;
   return (await measureFailovers(network, run, fault).finally(network.close)).failoverMs.p50;

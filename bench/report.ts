@@ -70,7 +70,7 @@ export const reportCommand = new Command('report')
   .action((_, command) => report(optionsOf(command) as Options));
 
 for (const option of [
-  ...timingOptions({ duration: 1.5, warmup: 12 }),
+  ...timingOptions({ duration: 1, warmup: 10 }),
   roundsOption('measure this often, and report medians').default(3),
 ])
   reportCommand.addOption(option);

@@ -8,6 +8,8 @@ import { startClock } from './usage.ts';
 /** One load at one service. Several contenders may share a service. */
 export type Contender = { readonly name: string; readonly service: Service; readonly turn: Turn };
 
+const coldSecond: Timing = { warmupSeconds: 0, seconds: 1 };
+
 export type Figures = Awaited<ReturnType<typeof measureTurn>>;
 
 /**
@@ -22,13 +24,7 @@ export function measureContest(contenders: readonly Contender[], timing: Timing,
   const measureFirstSecond = async (targets: readonly Target[]): Promise<void> => {
     const target = targets.at(-1)!;
     const first = contendersOf(services[targets.length - 1]!)[0]!;
-    const entry = loadEntry(
-      target,
-      'first second',
-      first.turn,
-      { warmupSeconds: 0, seconds: 1 },
-      0,
-    );
+    const entry = loadEntry(target, 'first second', first.turn, coldSecond, 0);
     firstSeconds.set(first, await measureTurn(entry, target, targets));
   };
 

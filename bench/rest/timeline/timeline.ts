@@ -1,6 +1,7 @@
 /**
  * `verbatim bench timeline`: when each step of a lone transaction happens at three orderers, and how
- * long they work for it. `probe.ts` records that inside the orderers.
+ * long they work for it. `probe.ts` records that inside the orderers. The probe and the pauses
+ * between the transactions make the latency higher than that of `--one-in-flight`.
  */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
