@@ -1,4 +1,4 @@
-/** `npm run costs`: prints the table of `docs/performance.md` with the costs for 4 to 64 orderers. */
+/** `npm run costs`: prints a table of the costs for 4 to 64 orderers. */
 import { Command, Option } from 'commander';
 import { integerParser } from '../../cli/terminal/output.ts';
 import { consentersMax } from '../../ledger/config/membership.ts';
