@@ -232,13 +232,10 @@ export function varint(value: number): Uint8Array {
   return bytes;
 }
 
-export function concat(
-  parts: readonly Uint8Array[],
-  allocate = (length: number): Uint8Array => new Uint8Array(length),
-): Uint8Array {
+export function concat(parts: readonly Uint8Array[]): Uint8Array {
   let length = 0;
   for (const part of parts) length += part.length;
-  const bytes = allocate(length);
+  const bytes = new Uint8Array(length);
   let at = 0;
   for (const part of parts) {
     bytes.set(part, at);
@@ -366,16 +363,8 @@ export function fromUtf8(bytes: Uint8Array): string {
   return utf8Decoder.decode(bytes);
 }
 
-type Compare = (a: Uint8Array, b: Uint8Array) => number;
-/** Undefined in a browser. It compares a certificate in a fraction of the time of a loop. */
-const compareNatively = (globalThis as { Buffer?: { compare: Compare } }).Buffer?.compare;
-const nativeCompareBytesMin = 128;
-
 export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
-  if (a.length !== b.length) return false;
-  return a.length >= nativeCompareBytesMin && compareNatively
-    ? compareNatively(a, b) === 0
-    : hasBytesAt(a, 0, b);
+  return a.length === b.length && hasBytesAt(a, 0, b);
 }
 
 /** True if `bytes` has `part` at this offset. */

@@ -17,7 +17,6 @@
  */
 
 import { crc32 } from '../../base/io/crc32.ts';
-import { allocateBytes } from '../allocate-bytes.ts';
 import { equalBytes } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
 
@@ -60,7 +59,7 @@ export function encodeEntries(marker: Uint8Array, entries: readonly Entry[]): Ui
 }
 
 function encodeHeader(marker: Uint8Array, entry: Entry, position: number): Uint8Array {
-  const header = allocateBytes(entryHeaderBytes);
+  const header = new Uint8Array(entryHeaderBytes);
   header.set(marker);
   setWord(header, 8, entry.number % 2 ** 32);
   setWord(header, 12, Math.floor(entry.number / 2 ** 32));
@@ -110,7 +109,7 @@ export function encodeSummary(
   block: Uint8Array,
   envelopeIds: Uint8Array,
 ): Uint8Array {
-  const summary = allocateBytes(shortIdsOffset + envelopeIds.length / 4 + checksumBytes);
+  const summary = new Uint8Array(shortIdsOffset + envelopeIds.length / 4 + checksumBytes);
   summary.set(headerHash);
   const ids = new DataView(envelopeIds.buffer, envelopeIds.byteOffset, envelopeIds.length);
   const shortIds = new DataView(summary.buffer, summary.byteOffset + shortIdsOffset);

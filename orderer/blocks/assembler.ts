@@ -4,7 +4,6 @@
  * that follow. All correct replicas assemble the same blocks. Next step: `certification.ts`.
  */
 
-import { allocateBytes } from '../../ledger/allocate-bytes.ts';
 import { headerDer } from '../../ledger/block.ts';
 import type { AssembledBlock } from '../../ledger/bulk/bulk.ts';
 import { consenterMetadata, metadataValue } from '../../ledger/certificate.ts';
@@ -147,7 +146,7 @@ export class Assembler {
     }
     this.#duplicates.addNewest(assembled.envelopeIds);
     const header = { number, previousHash: fromHex(state.chain.tip), dataHash: assembled.dataHash };
-    const der = headerDer(header, allocateBytes);
+    const der = headerDer(header);
     const headerHash = bulk.sha256(der);
     state.chain.height = number + 1;
     state.chain.tip = readDigest(headerHash, 0);

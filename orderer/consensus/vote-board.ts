@@ -7,7 +7,6 @@
  *   8 number u64 · 16 digest, 32 bytes · zeros, if the protocol has longer registers
  */
 
-import { allocateBytes } from '../../ledger/allocate-bytes.ts';
 import {
   readDigest,
   readU32,
@@ -52,7 +51,7 @@ export class VoteBoard {
   }
 
   encodeAttestation({ incarnation, number, digest }: Attestation): Uint8Array {
-    const bytes = allocateBytes(this.#registerBytes);
+    const bytes = new Uint8Array(this.#registerBytes);
     bytes[offsets.phase] = attestationPhase;
     writeU32(bytes, offsets.incarnation, incarnation);
     writeU64(bytes, offsets.number, number);

@@ -4,8 +4,6 @@
  * u64 must be a safe integer. Layouts with fixed offsets use the functions beneath both directly.
  */
 
-import { allocateBytes } from '../../ledger/allocate-bytes.ts';
-
 /** A view of the same memory as a Buffer: its hex conversion is native. */
 function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -72,7 +70,7 @@ export class ByteWriter {
 
   /** With the exact capacity, `finish` needs no further view. */
   constructor(capacity = 256) {
-    this.#bytes = allocateBytes(capacity);
+    this.#bytes = new Uint8Array(capacity);
   }
 
   /** Returns the offset of the next `count` bytes. It may replace `#bytes`. */
@@ -80,7 +78,7 @@ export class ByteWriter {
     const offset = this.#offset;
     this.#offset = offset + count;
     if (this.#offset > this.#bytes.length) {
-      const larger = allocateBytes(Math.max(2 * this.#bytes.length, this.#offset));
+      const larger = new Uint8Array(Math.max(2 * this.#bytes.length, this.#offset));
       larger.set(this.#bytes);
       this.#bytes = larger;
     }

@@ -16,7 +16,6 @@
  */
 
 import { strict as assert } from 'node:assert';
-import { allocateBytes, copyBytes } from '../../ledger/allocate-bytes.ts';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { hasBytesAt } from '../../ledger/protobuf.ts';
 import type { BatchNumber, Digest, Reference } from '../consensus/types.ts';
@@ -112,10 +111,10 @@ export function encodeBatch(
   writeU32(bytes, 56, count);
   // Typed arrays are little-endian on all supported processors.
   bytes.set(new Uint8Array(lengths.buffer, lengths.byteOffset, 4 * count), headerBytes);
-  const envelopeIds = copyBytes(unsealed.envelopeIds.subarray(0, 32 * count));
+  const envelopeIds = new Uint8Array(unsealed.envelopeIds.subarray(0, 32 * count));
   const trailerOffset = split - trailerBytes;
   bytes.fill(0, trailerOffset, split);
-  const envelopesHash = copyBytes(bulk.sha256(envelopes));
+  const envelopesHash = bulk.sha256(envelopes);
   const digest = batchDigest(bulk, envelopesHash, bytes.subarray(0, trailerOffset));
   const { origin, incarnation, number } = header;
   return {
@@ -190,7 +189,7 @@ export function readBatch(
   if (envelopeBytes < 1 || envelopeBytes > limits.batchBytesMax) return undefined;
   const trailerOffset = split - trailerBytes;
   if (signatureLength(bytes, split) > signatureBytesMax) return undefined;
-  const hash = copyBytes(envelopesHash ?? bulk.sha256(bytes.subarray(split)));
+  const hash = new Uint8Array(envelopesHash ?? bulk.sha256(bytes.subarray(split)));
   const digest = batchDigest(bulk, hash, bytes.subarray(0, trailerOffset));
   return {
     reference: { origin, incarnation, number, digest, count, bytes: envelopeBytes },
@@ -209,7 +208,7 @@ export function batchIn(
   buffer: Uint8Array,
   { reference, configSequence, split, envelopesHash }: ReceivedBatch,
 ): Batch {
-  const envelopeIds = allocateBytes(32 * reference.count);
+  const envelopeIds = new Uint8Array(32 * reference.count);
   const bytes = buffer.subarray(0, split + reference.bytes);
   const lengths = bytes.subarray(headerBytes, split - trailerBytes);
   const envelopes = bytes.subarray(split);

@@ -5,7 +5,6 @@
  *   8 sequence u64 · 16 digest, 32 bytes
  */
 
-import { allocateBytes } from '../../../../ledger/allocate-bytes.ts';
 import {
   readDigest,
   readU32,
@@ -29,7 +28,7 @@ export const voteCodec: VoteCodec<Prepare | Commit> = {
   indexOf: (window, { kind, sequence }) => (kind === 'prepare' ? 0 : window) + (sequence % window),
 
   encode({ kind, view, sequence, digest }) {
-    const bytes = allocateBytes(registerBytes);
+    const bytes = new Uint8Array(registerBytes);
     bytes[offsets.phase] = phaseOf(kind);
     writeU32(bytes, offsets.view, view);
     writeU64(bytes, offsets.sequence, sequence);
