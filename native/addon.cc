@@ -1,9 +1,6 @@
 // The Node addon: the classes and functions that JavaScript can call. Each worker thread
-// can load the addon: the only global state is that of the allocator and a signal handler.
+// can load the addon: the only global state is a signal handler.
 #include <vector>
-#ifdef __GLIBC__
-#include <malloc.h>
-#endif
 
 #include "../rdma-binding/native/addon/binding.h"
 #include "../rdma-binding/native/addon/sha256.h"
@@ -192,19 +189,7 @@ bool envelopeIds(Call& call, Bytes data, std::span<uint8_t> into) {
   return readEnvelopeIds(data, into.data());
 }
 
-/// Keeps freed memory in the process, up to a limit, instead of returning it to the system. Blocks
-/// and batches allocate megabytes at a time, and a page fault on fresh memory takes ten times as
-/// long as writing to the page. The limit holds for the free end of each thread's heap: that of V8's
-/// compiler would otherwise keep 30 MiB.
-void keepPages() {
-#ifdef __GLIBC__
-  mallopt(M_MMAP_THRESHOLD, 32 << 20);
-  mallopt(M_TRIM_THRESHOLD, 8 << 20);
-#endif
-}
-
 Napi::Object start(Napi::Env env, Napi::Object exports) {
-  keepPages();
   readUnreadablePagesAsZeros();
   if (!addon::Sha256::available()) {
     Napi::Error::New(env, "this Node does not export SHA-256").ThrowAsJavaScriptException();

@@ -1,4 +1,4 @@
-/** The addon's threads and system calls (`system/`), and its checksum. */
+/** The addon's threads and system calls (`system/`). */
 import { attempt } from '../base/attempt.ts';
 import { loadAddon } from './addon.ts';
 
@@ -28,8 +28,6 @@ type Cores = {
 type Addon = {
   readonly cores: Cores;
   readonly WriteThread: new () => WriteThread;
-  /** `crc32` is missing if the processor lacks the instructions. */
-  readonly storage: { readonly crc32?: (bytes: Uint8Array, crc: number) => number };
 };
 
 /** Undefined if the addon cannot be loaded. */

@@ -5,7 +5,7 @@
  *
  *     slot: magic u32 · 0 u32 · generation u64 · height u64 · hash 32 · CRC-32, little-endian
  */
-import { crc32 } from './crc32.ts';
+import { crc32 } from 'node:zlib';
 import { type DiskFile, type Folder, ignoreUnreadable, readUnlessDamaged } from './disk.ts';
 
 const slotBytes = 60;

@@ -34,7 +34,7 @@ type NativeTable = EnvelopeIdTable & {
 
 /**
  * Loops of the store and the journal. Their callers have a reference implementation of each:
- * `store/index-operations.ts`, `block-creators.ts`, `crc32.ts` and `orderer/journal/group.ts`.
+ * `store/index-operations.ts`, `block-creators.ts` and `orderer/journal/group.ts`.
  */
 export type NativeStorage = {
   writeEntries(
@@ -65,8 +65,6 @@ export type NativeStorage = {
     sectorBytes: number,
     stampBytes: number,
   ): number;
-  /** Missing if the processor lacks the instructions. */
-  readonly crc32?: (bytes: Uint8Array, crc: number) => number;
 };
 
 type Addon = {

@@ -9,7 +9,7 @@
  *
  * Everything except the pages is kept in memory, so a look-up reads one page, rarely two.
  */
-import { crc32 } from '../../base/io/crc32.ts';
+import { crc32 } from 'node:zlib';
 import { type DiskFile, type Folder, isDamageError } from '../../base/io/disk.ts';
 import type { BlockNumber } from '../types.ts';
 import { BloomFilter } from './bloom-filter.ts';

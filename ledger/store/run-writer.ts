@@ -2,7 +2,7 @@
  * Writes a run to a file in the format of `file-run.ts`. The file has a temporary name until it is
  * complete and durable, so a crash cannot leave a partial run.
  */
-import { crc32 } from '../../base/io/crc32.ts';
+import { crc32 } from 'node:zlib';
 import type { DiskFile, Folder } from '../../base/io/disk.ts';
 import type { BloomFilter } from './bloom-filter.ts';
 import {

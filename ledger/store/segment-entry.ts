@@ -16,7 +16,7 @@
  * entry begins after a damaged one. Clients cannot know it, so no envelope can contain a forged entry.
  */
 
-import { crc32 } from '../../base/io/crc32.ts';
+import { crc32 } from 'node:zlib';
 import { equalBytes } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
 

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <bit>
-#include <numeric>
 #include <vector>
 
 namespace bulk {
@@ -51,28 +50,7 @@ void writeEntries(Bytes envelopeIds, size_t stride, uint32_t blockOffset,
   for (size_t i = 0; i < into.size(); i++) into[i] = entryOf(&envelopeIds[i * stride]) | blockOffset;
 }
 
-// Hashes are spread evenly, so one pass into as many buckets as entries nearly sorts them. Clients can
-// choose IDs that share a bucket; these take the usual time.
-void sortEntries(std::span<uint64_t> entries) {
-  if (entries.size() < 2) return;
-  const auto extremes = std::minmax_element(entries.begin(), entries.end());
-  const uint64_t least = *extremes.first, greatest = *extremes.second;
-  const int bits = static_cast<int>(std::bit_width(entries.size()));
-  const int shift = std::max(0, static_cast<int>(std::bit_width(greatest - least)) - bits);
-  std::vector<uint32_t> ends((size_t{1} << bits) + 1);
-  for (const uint64_t entry : entries) ends[((entry - least) >> shift) + 1]++;
-  const uint32_t largestBucket = *std::max_element(ends.begin(), ends.end());
-  if (largestBucket > 64) return std::sort(entries.begin(), entries.end());
-  std::partial_sum(ends.begin(), ends.end(), ends.begin());
-  const std::vector<uint64_t> unsorted(entries.begin(), entries.end());
-  for (const uint64_t entry : unsorted) entries[ends[(entry - least) >> shift]++] = entry;
-  for (size_t i = 1; i < entries.size(); i++) {
-    const uint64_t entry = entries[i];
-    size_t at = i;
-    for (; at > 0 && entries[at - 1] > entry; at--) entries[at] = entries[at - 1];
-    entries[at] = entry;
-  }
-}
+void sortEntries(std::span<uint64_t> entries) { std::sort(entries.begin(), entries.end()); }
 
 void addToFilter(std::span<uint32_t> filter, std::span<const uint64_t> entries) {
   for (const uint64_t entry : entries) {

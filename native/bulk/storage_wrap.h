@@ -7,7 +7,6 @@
 
 #include "../../rdma-binding/native/addon/binding.h"
 #include "block_data.h"
-#include "crc32.h"
 #include "index.h"
 
 namespace bulk::storage {
@@ -102,7 +101,6 @@ inline Napi::Object define(Napi::Env env) {
   addon::setFunction<searchFilters>(exports, "searchFilters");
   addon::setFunction<findCreators>(exports, "findCreators");
   addon::setFunction<copyIntoSectors>(exports, "copyIntoSectors");
-  if (hasFastCrc32()) addon::setFunction<crc32>(exports, "crc32");
   return exports;
 }
 

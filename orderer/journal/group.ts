@@ -13,7 +13,7 @@
  * numbers are little-endian.
  */
 
-import { crc32 } from '../../base/io/crc32.ts';
+import { crc32 } from 'node:zlib';
 import { pageBytes, wholePages } from '../../base/io/direct-io.ts';
 import { type NativeStorage, nativeStorage } from '../../ledger/bulk/native.ts';
 import { type Arena, type Chunk, chunkBytes } from './arena.ts';

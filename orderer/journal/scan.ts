@@ -4,7 +4,7 @@
  * Only one group is written at a time, so a crash can tear only the last one. It was never reported
  * durable and can be removed. Any other inconsistency is damage: votes may be lost.
  */
-import { crc32 } from '../../base/io/crc32.ts';
+import { crc32 } from 'node:zlib';
 import {
   decodeHeader,
   type GroupHeader,

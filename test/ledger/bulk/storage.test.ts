@@ -1,7 +1,5 @@
 /** Compares the addon's loops for the store and the journal with their references. */
-import { crc32 as zlibCrc32 } from 'node:zlib';
 import t from 'tap';
-import { crc32 } from '../../../base/io/crc32.ts';
 import { nativeStorage } from '../../../ledger/bulk/native.ts';
 import { referenceIndexOperations } from '../../../ledger/store/index-operations.ts';
 import { referenceCopyIntoSectors } from '../../../orderer/journal/group.ts';
@@ -13,19 +11,6 @@ const isSame = (a: ArrayBufferView, b: ArrayBufferView): boolean =>
   Buffer.from(a.buffer, a.byteOffset, a.byteLength).equals(
     Buffer.from(b.buffer, b.byteOffset, b.byteLength),
   );
-
-t.test('storage: the checksum is that of zlib, for every length and alignment', async (t) => {
-  const bytes = random.bytes(100_000);
-  const lengths = [...Array(400).keys(), 1_023, 1_024, 1_025, 65_536, 99_000];
-  lengths.push(...Array.from({ length: 300 }, (_, i) => 4_090 + i));
-  const wrong = lengths.filter((length) => {
-    const part = bytes.subarray(length % 17, (length % 17) + length);
-    const before = length % 2 === 0 ? 0 : zlibCrc32(bytes.subarray(0, length));
-    const expected = zlibCrc32(part, before);
-    return crc32(part, before) !== expected || (native.crc32 ?? crc32)(part, before) !== expected;
-  });
-  t.strictSame(wrong, []);
-});
 
 t.test('storage: bytes are copied into sectors as by the reference', async (t) => {
   for (let run = 0; run < 50; run++) {
