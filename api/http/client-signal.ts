@@ -1,6 +1,6 @@
 /**
- * Aborts when the client of a request disconnects, or the orderer stops. An AbortController for each
- * request would take a tenth of the CPU of submitting a transaction.
+ * Aborts when the client of a request disconnects, or the orderer stops. With an AbortController for each
+ * request, 128 clients in the default network get a rate that is 7 % lower.
  */
 import type { CancelSignal } from '../port.ts';
 

@@ -1,8 +1,8 @@
 /**
  * Writes that the event loop waits for: those of the journal, on which the next vote depends. An
  * orderer that sleeps in its event loop during such a write is woken by each vote of a peer, and
- * cannot answer any. One that waits for the write reads all votes in one turn afterwards, which
- * makes a lone transaction 10 % faster.
+ * cannot answer any. One that waits for the write reads all votes in one turn afterwards. Without that, a
+ * lone transaction in the default network takes 6 % longer.
  *
  * A native thread does the write, so that the wait can end before it: a disk that hangs delays the
  * event loop once, by `waitMsMax`. Slow disks and busy event loops write in libuv's pool.

@@ -6,14 +6,14 @@
  * Most code of a server runs once for each block, so that by default it would stay unoptimised for minutes
  * under light load. These flags let V8 optimise a function after about a hundred calls. With one client on
  * Node 22 and 24, an orderer then takes 17 to 28 % less CPU time once it is warm, and 40 to 60 % more in the
- * first seconds.
+ * first seconds. On Node 20 it takes 5 % less after a quarter of a minute.
  */
 import { setFlagsFromString } from 'node:v8';
 
 /** V8 prints an error for a flag that it does not know, so each flag names the versions of Node that have it. */
 const flags: readonly { readonly flag: string; readonly nodeVersions?: readonly number[] }[] = [
   // A full garbage collection runs only when the heap has grown to three times the live size. By default,
-  // the buffers of blocks trigger it so often that it takes a quarter of the CPU time of fetching a chain.
+  // the buffers of blocks trigger it so often that lists in the default network take 12 % more CPU time.
   { flag: '--heap-growing-percent=200' },
   // A function is optimised when it has executed this many bytes of bytecode three times.
   { flag: '--interrupt-budget=1500', nodeVersions: [20] },
