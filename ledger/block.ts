@@ -4,6 +4,7 @@
  * store different, equally valid certificates for the same block.
  */
 
+import { allocateBytes } from './allocate-bytes.ts';
 import type { Crypto } from './crypto-interface.ts';
 import { tags } from './der.ts';
 import {
@@ -41,13 +42,16 @@ export type RawDataBlock = Omit<Block, 'data'> & { readonly data: Uint8Array };
  * The header in the form that Fabric signs and hashes: DER SEQUENCE { INTEGER number, OCTET STRING
  * previous hash, OCTET STRING data hash }.
  */
-export function headerDer({ number, previousHash, dataHash }: BlockHeader): Uint8Array {
+export function headerDer(
+  { number, previousHash, dataHash }: BlockHeader,
+  allocate = (length: number): Uint8Array => new Uint8Array(length),
+): Uint8Array {
   // Zero has one digit, and a top bit would be a sign.
   let digits = 1;
   for (let rest = number; rest >= 0x80; rest = Math.floor(rest / 256)) digits++;
   const previousHashAt = 4 + digits + 2;
   const dataHashAt = previousHashAt + previousHash.length + 2;
-  const der = new Uint8Array(dataHashAt + dataHash.length);
+  const der = allocate(dataHashAt + dataHash.length);
   writeHead(der, 0, tags.sequence, der.length - 2);
   writeHead(der, 2, tags.integer, digits);
   for (let at = 3 + digits, rest = number; rest > 0; rest = Math.floor(rest / 256))
@@ -67,7 +71,7 @@ function writeHead(der: Uint8Array, at: number, tag: number, length: number): vo
 
 /** The hash that identifies a block; the next block has it as `previousHash`. */
 export function headerHash(sha256: Crypto['sha256'], header: BlockHeader): Uint8Array {
-  return sha256(headerDer(header));
+  return sha256(headerDer(header, allocateBytes));
 }
 
 /** The value of `header.dataHash`: SHA-256 of the concatenated envelopes, without lengths. */
@@ -135,9 +139,7 @@ export function encodeBlockPrefix(header: BlockHeader, dataBytes: number): Uint8
     bytesFieldLength(proto.BlockHeader.previousHash, header.previousHash) +
     bytesFieldLength(proto.BlockHeader.dataHash, header.dataHash);
   const dataHeadBytes = messageFieldLength(proto.Block.data, dataBytes) - dataBytes;
-  const prefix = new Uint8Array(
-    messageFieldLength(proto.Block.header, headerBytes) + dataHeadBytes,
-  );
+  const prefix = allocateBytes(messageFieldLength(proto.Block.header, headerBytes) + dataHeadBytes);
   return new FieldWriter(prefix)
     .begin(proto.Block.header, headerBytes)
     .uint(proto.BlockHeader.number, header.number)
@@ -152,7 +154,7 @@ export function encodeBlockSuffix(metadata: readonly Uint8Array[]): Uint8Array {
   let length = 0;
   for (const slot of metadata)
     length += messageFieldLength(proto.BlockMetadata.metadata, slot.length);
-  const writer = new FieldWriter(new Uint8Array(messageFieldLength(proto.Block.metadata, length)));
+  const writer = new FieldWriter(allocateBytes(messageFieldLength(proto.Block.metadata, length)));
   writer.begin(proto.Block.metadata, length);
   for (const slot of metadata)
     writer.begin(proto.BlockMetadata.metadata, slot.length).content(slot);

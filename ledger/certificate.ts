@@ -6,6 +6,7 @@
  * explains how a signature names its epoch.
  */
 
+import { allocateBytes, joinBytes } from './allocate-bytes.ts';
 import type { Signer } from './crypto-interface.ts';
 import {
   bytesField,
@@ -131,13 +132,14 @@ export function isSignerHeader({ id, creator }: SignerName, header: Uint8Array):
     : equalBytes(reader.bytes(proto.SignatureHeader.creator), creator);
 }
 
-/** The bytes that a consenter signs for a block. */
+/** The bytes that a consenter signs for a block. `join` allocates the result. */
 export function signedBytes(
   value: Uint8Array,
   identifierHeader: Uint8Array,
   headerDer: Uint8Array,
+  join = concat,
 ): Uint8Array {
-  return concat([value, identifierHeader, headerDer]);
+  return join([value, identifierHeader, headerDer]);
 }
 
 /** Signs a block as a consenter. The signature also covers the identifier header. */
@@ -148,7 +150,7 @@ export function signBlock(
   headerDer: Uint8Array,
 ): BlockSignature {
   const header = signerHeader(consenter, nonce24);
-  const signature = consenter.signer.sign(signedBytes(value, header, headerDer));
+  const signature = consenter.signer.sign(signedBytes(value, header, headerDer, joinBytes));
   return {
     consenter: namesIdentity(header) ? 0 : consenter.id,
     identifierHeader: header,
@@ -165,7 +167,7 @@ export function certificateMetadata(
   let length = bytesFieldLength(proto.Metadata.value, value);
   for (const signature of signatures)
     length += messageFieldLength(proto.Metadata.signatures, signatureLength(signature));
-  const writer = new FieldWriter(new Uint8Array(length)).bytes(proto.Metadata.value, value);
+  const writer = new FieldWriter(allocateBytes(length)).bytes(proto.Metadata.value, value);
   for (const signature of signatures) writeSignature(writer, signature);
   return [writer.finish(), ...unsignedSlots(lastConfig)];
 }

@@ -232,10 +232,13 @@ export function varint(value: number): Uint8Array {
   return bytes;
 }
 
-export function concat(parts: readonly Uint8Array[]): Uint8Array {
+export function concat(
+  parts: readonly Uint8Array[],
+  allocate = (length: number): Uint8Array => new Uint8Array(length),
+): Uint8Array {
   let length = 0;
   for (const part of parts) length += part.length;
-  const bytes = new Uint8Array(length);
+  const bytes = allocate(length);
   let at = 0;
   for (const part of parts) {
     bytes.set(part, at);

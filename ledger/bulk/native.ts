@@ -5,6 +5,7 @@
 
 import { attempt } from '../../base/attempt.ts';
 import { loadAddon } from '../../native/addon.ts';
+import { allocateBytes } from '../allocate-bytes.ts';
 import type { EnvelopeRule } from '../envelope-rule.ts';
 import {
   type BulkOperations,
@@ -103,8 +104,8 @@ export function nativeBulk(): BulkOperations | string {
       }
       const memory = allocate(blockDataBytesMax(batches));
       const rowsMax = batches.reduce((sum, batch) => sum + batch.lengths.length / 4, 0);
-      const envelopeIds = new Uint8Array(32 * rowsMax);
-      const dataHash = new Uint8Array(32);
+      const envelopeIds = allocateBytes(32 * rowsMax);
+      const dataHash = allocateBytes(32);
       const parts: Uint8Array[] = [];
       for (const batch of batches)
         parts.push(batch.lengths, batch.envelopes, batch.envelopeIds, batch.envelopesHash);

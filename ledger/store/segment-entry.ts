@@ -17,6 +17,7 @@
  */
 
 import { crc32 } from 'node:zlib';
+import { allocateBytes } from '../allocate-bytes.ts';
 import { equalBytes } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
 
@@ -59,7 +60,7 @@ export function encodeEntries(marker: Uint8Array, entries: readonly Entry[]): Ui
 }
 
 function encodeHeader(marker: Uint8Array, entry: Entry, position: number): Uint8Array {
-  const header = new Uint8Array(entryHeaderBytes);
+  const header = allocateBytes(entryHeaderBytes);
   header.set(marker);
   setWord(header, 8, entry.number % 2 ** 32);
   setWord(header, 12, Math.floor(entry.number / 2 ** 32));
@@ -109,7 +110,7 @@ export function encodeSummary(
   block: Uint8Array,
   envelopeIds: Uint8Array,
 ): Uint8Array {
-  const summary = new Uint8Array(shortIdsOffset + envelopeIds.length / 4 + checksumBytes);
+  const summary = allocateBytes(shortIdsOffset + envelopeIds.length / 4 + checksumBytes);
   summary.set(headerHash);
   const ids = new DataView(envelopeIds.buffer, envelopeIds.byteOffset, envelopeIds.length);
   const shortIds = new DataView(summary.buffer, summary.byteOffset + shortIdsOffset);

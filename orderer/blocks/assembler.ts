@@ -4,13 +4,15 @@
  * that follow. All correct replicas assemble the same blocks. Next step: `certification.ts`.
  */
 
+import { allocateBytes } from '../../ledger/allocate-bytes.ts';
 import { headerDer } from '../../ledger/block.ts';
 import type { AssembledBlock } from '../../ledger/bulk/bulk.ts';
 import { consenterMetadata, metadataValue } from '../../ledger/certificate.ts';
 import type { ConfigRejection } from '../../ledger/config/config.ts';
 import type { BlockHeader } from '../../ledger/types.ts';
 import type { Decision, Digest, Reference } from '../consensus/types.ts';
-import { fromHex, readDigest } from '../encoding/bytes.ts';
+import { fromHex } from '../encoding/bytes.ts';
+import { readDigest } from '../encoding/hex.ts';
 import type { Batch } from '../payload/batch.ts';
 import type { Services } from '../services/services.ts';
 import type { ChannelState } from './channel-state.ts';
@@ -146,7 +148,7 @@ export class Assembler {
     }
     this.#duplicates.addNewest(assembled.envelopeIds);
     const header = { number, previousHash: fromHex(state.chain.tip), dataHash: assembled.dataHash };
-    const der = headerDer(header);
+    const der = headerDer(header, allocateBytes);
     const headerHash = bulk.sha256(der);
     state.chain.height = number + 1;
     state.chain.tip = readDigest(headerHash, 0);

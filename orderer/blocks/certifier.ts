@@ -4,6 +4,7 @@
  * of its block or of one shortly before it is asked for, and only while the block lacks a quorum.
  */
 
+import { joinBytes } from '../../ledger/allocate-bytes.ts';
 import { type SignerName, signedBytes, signerHeader } from '../../ledger/certificate.ts';
 import { type PublicKey, verifyEach } from '../../ledger/crypto-interface.ts';
 import { epochNonce, nonceBytes } from '../../ledger/epoch-nonce.ts';
@@ -75,7 +76,7 @@ export type AddressedFrame = {
 
 /** The bytes that the sender of a frame claims were signed. */
 function signedIn({ metadataValue, identifierHeader, headerDer }: SignatureFrame): Uint8Array {
-  return signedBytes(metadataValue, identifierHeader, headerDer);
+  return signedBytes(metadataValue, identifierHeader, headerDer, joinBytes);
 }
 
 function countSignature(block: UncertifiedBlock, signer: ReplicaId, added: BlockSignature): void {

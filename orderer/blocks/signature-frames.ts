@@ -6,6 +6,7 @@
  * first block that it cannot certify. The answer holds the signatures of that block and of many
  * after it.
  */
+import { copyBytes } from '../../ledger/allocate-bytes.ts';
 import { headerDer, parseBlock } from '../../ledger/block.ts';
 import { isSignerHeader, parseCertificate, type SignerName } from '../../ledger/certificate.ts';
 import { nonceBytes, nonceOf } from '../../ledger/epoch-nonce.ts';
@@ -68,7 +69,7 @@ export function readSignatureFrame(
   headerBytesMax: number,
 ): SignatureFrame | undefined {
   if (bytes.length > frameBytesMax + headerBytesMax) return undefined;
-  const reader = new ByteReader(new Uint8Array(bytes));
+  const reader = new ByteReader(copyBytes(bytes));
   const frame = {
     number: reader.u64(),
     isRequest: reader.u8() === 1,

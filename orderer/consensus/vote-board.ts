@@ -7,14 +7,9 @@
  *   8 number u64 · 16 digest, 32 bytes · zeros, if the protocol has longer registers
  */
 
-import {
-  readDigest,
-  readU32,
-  readU64,
-  writeDigest,
-  writeU32,
-  writeU64,
-} from '../encoding/bytes.ts';
+import { allocateBytes } from '../../ledger/allocate-bytes.ts';
+import { readU32, readU64, writeU32, writeU64 } from '../encoding/bytes.ts';
+import { digestBytes, readDigest, writeHex } from '../encoding/hex.ts';
 import type { VoteCodec } from './interface.ts';
 import type { Attestation } from './types.ts';
 
@@ -51,11 +46,11 @@ export class VoteBoard {
   }
 
   encodeAttestation({ incarnation, number, digest }: Attestation): Uint8Array {
-    const bytes = new Uint8Array(this.#registerBytes);
+    const bytes = allocateBytes(this.#registerBytes);
     bytes[offsets.phase] = attestationPhase;
     writeU32(bytes, offsets.incarnation, incarnation);
     writeU64(bytes, offsets.number, number);
-    writeDigest(bytes, offsets.digest, digest);
+    writeHex(bytes, offsets.digest, digestBytes, digest);
     return bytes;
   }
 

@@ -4,31 +4,29 @@
  * u64 must be a safe integer. Layouts with fixed offsets use the functions beneath both directly.
  */
 
+import { allocateBytes } from '../../ledger/allocate-bytes.ts';
+import { digestBytes, readDigest, writeHex } from './hex.ts';
+
 /** A view of the same memory as a Buffer: its hex conversion is native. */
 function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
-/** A digest is bytes in messages, and lowercase hex in the protocol. */
-export const digestBytes = 32;
+/** V8 keeps arrays of this size in its heap, and moves one out when its `buffer` is used. */
+const shortBytes = Buffer.alloc(64);
 
-/** Lowercase hex. */
+/** Lowercase hex. For a digest that messages carry, `readDigest` is faster. */
 export function toHex(bytes: Uint8Array): string {
-  return asBuffer(bytes).toString('hex');
+  if (bytes.length > shortBytes.length) return asBuffer(bytes).toString('hex');
+  shortBytes.set(bytes);
+  return shortBytes.toString('hex', 0, bytes.length);
 }
 
 /** Decodes valid hex. Use `parseDigest` for text from clients or peers. */
 export function fromHex(hex: string): Uint8Array {
-  return new Uint8Array(Buffer.from(hex, 'hex'));
-}
-
-/** The caller has checked that the bytes exist. */
-export function readDigest(bytes: Uint8Array, at: number): string {
-  return toHex(bytes.subarray(at, at + digestBytes));
-}
-
-export function writeDigest(bytes: Uint8Array, at: number, digest: string): void {
-  asBuffer(bytes).write(digest, at, digestBytes, 'hex');
+  const bytes = new Uint8Array(hex.length >> 1);
+  const count = writeHex(bytes, 0, bytes.length, hex);
+  return count === bytes.length ? bytes : bytes.slice(0, count);
 }
 
 /** Decodes 64 lowercase hex digits; undefined for any other text. */
@@ -70,7 +68,7 @@ export class ByteWriter {
 
   /** With the exact capacity, `finish` needs no further view. */
   constructor(capacity = 256) {
-    this.#bytes = new Uint8Array(capacity);
+    this.#bytes = allocateBytes(capacity);
   }
 
   /** Returns the offset of the next `count` bytes. It may replace `#bytes`. */
@@ -78,7 +76,7 @@ export class ByteWriter {
     const offset = this.#offset;
     this.#offset = offset + count;
     if (this.#offset > this.#bytes.length) {
-      const larger = new Uint8Array(Math.max(2 * this.#bytes.length, this.#offset));
+      const larger = allocateBytes(Math.max(2 * this.#bytes.length, this.#offset));
       larger.set(this.#bytes);
       this.#bytes = larger;
     }
@@ -117,7 +115,7 @@ export class ByteWriter {
   /** Writes the 32 bytes of a digest in hex. */
   digest(hex: string): this {
     const at = this.#advance(digestBytes);
-    writeDigest(this.#bytes, at, hex);
+    writeHex(this.#bytes, at, digestBytes, hex);
     return this;
   }
 

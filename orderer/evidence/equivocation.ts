@@ -19,7 +19,7 @@ import {
 import type { Protocol } from '../consensus/interface.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
-import { haveSameContent, RecentStatements, type Statement } from './recent-statements.ts';
+import { RecentStatements, type Statement } from './recent-statements.ts';
 
 /** Statements to keep for each orderer, of the kinds that the stages sign. */
 const stageStatementsMax = { batch: 256, block: 64 };
@@ -46,11 +46,6 @@ export interface EquivocationPort {
   /** Sends a statement frame to all other orderers. */
   broadcast(frame: Uint8Array): void;
 }
-
-const withoutLayout = ({ signed, signature }: Statement): SignedStatement => ({
-  signed,
-  signature,
-});
 
 export class EquivocationDetector {
   readonly #keys: readonly PublicKey[];
@@ -100,22 +95,23 @@ export class EquivocationDetector {
     const known = this.#known[signer]?.[kind];
     if (known === undefined || this.#reported.has(known)) return;
     const statement = { signed, signature, layout };
-    const previous = known.find(statement);
-    if (previous === undefined) {
-      known.store(statement);
+    const index = known.indexOf(statement);
+    if (index < 0) {
+      known.add(statement);
       if (kind === 'block' || kind === 'checkpoint' || kind === 'report')
         this.#compare(signer, statement);
       return;
     }
-    if (haveSameContent(previous, statement) || !this.#isAuthentic(signer, statement)) return;
+    if (known.hasSameContent(index, statement) || !this.#isAuthentic(signer, statement)) return;
+    const previous = known.get(index);
     // The previous statement may be a forgery: its signature has not been verified yet.
-    const current = known.store(statement);
+    known.set(index, statement);
     if (!this.#isAuthentic(signer, previous)) return;
     if (!this.#port.areOfEpoch([parseStatement(previous.signed)!, parseStatement(signed)!])) return;
     this.#reported.add(known);
     this.#broadcast(signer, previous);
     this.#broadcast(signer, statement);
-    const statements = [withoutLayout(previous), withoutLayout(current)] as const;
+    const statements = [previous, known.get(index)] as const;
     this.#port.onEquivocation({ orderer: signer, kind, statements });
   }
 
@@ -128,11 +124,11 @@ export class EquivocationDetector {
     for (let other = 0; other < this.#keys.length; other++) {
       const known = this.#known[other]?.[statement.layout.kind];
       if (known === undefined || other === signer) continue;
-      const ofOther = known.find(statement);
-      if (ofOther === undefined || haveSameContent(ofOther, statement)) continue;
+      const index = known.indexOf(statement);
+      if (index < 0 || known.hasSameContent(index, statement)) continue;
       // Do not broadcast the others' statements because of a forged one.
       if (!this.#broadcastContested(signer, statement)) return;
-      this.#broadcastContested(other, ofOther);
+      this.#broadcastContested(other, known.get(index));
     }
   }
 

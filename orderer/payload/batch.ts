@@ -16,10 +16,12 @@
  */
 
 import { strict as assert } from 'node:assert';
+import { allocateBytes, copyBytes } from '../../ledger/allocate-bytes.ts';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { hasBytesAt } from '../../ledger/protobuf.ts';
 import type { BatchNumber, Digest, Reference } from '../consensus/types.ts';
-import { ByteWriter, readU32, readU64, toHex, writeU32, writeU64 } from '../encoding/bytes.ts';
+import { ByteWriter, readU32, readU64, writeU32, writeU64 } from '../encoding/bytes.ts';
+import { readDigest } from '../encoding/hex.ts';
 
 /** The admitted envelopes of a batch that is not sealed yet, concatenated. */
 export type UnsealedBatch = {
@@ -86,7 +88,7 @@ export function encodeBatchId(epoch: Uint8Array, reference: Reference): Uint8Arr
 }
 
 function batchDigest(bulk: BulkOperations, envelopesHash: Uint8Array, head: Uint8Array): Digest {
-  return toHex(bulk.sha256(envelopesHash, bulk.sha256(head)));
+  return readDigest(bulk.sha256(envelopesHash, bulk.sha256(head)), 0);
 }
 
 export type BatchHeader = BatchNumber & { readonly configSequence: number };
@@ -111,10 +113,10 @@ export function encodeBatch(
   writeU32(bytes, 56, count);
   // Typed arrays are little-endian on all supported processors.
   bytes.set(new Uint8Array(lengths.buffer, lengths.byteOffset, 4 * count), headerBytes);
-  const envelopeIds = new Uint8Array(unsealed.envelopeIds.subarray(0, 32 * count));
+  const envelopeIds = copyBytes(unsealed.envelopeIds.subarray(0, 32 * count));
   const trailerOffset = split - trailerBytes;
   bytes.fill(0, trailerOffset, split);
-  const envelopesHash = bulk.sha256(envelopes);
+  const envelopesHash = copyBytes(bulk.sha256(envelopes));
   const digest = batchDigest(bulk, envelopesHash, bytes.subarray(0, trailerOffset));
   const { origin, incarnation, number } = header;
   return {
@@ -189,7 +191,7 @@ export function readBatch(
   if (envelopeBytes < 1 || envelopeBytes > limits.batchBytesMax) return undefined;
   const trailerOffset = split - trailerBytes;
   if (signatureLength(bytes, split) > signatureBytesMax) return undefined;
-  const hash = new Uint8Array(envelopesHash ?? bulk.sha256(bytes.subarray(split)));
+  const hash = copyBytes(envelopesHash ?? bulk.sha256(bytes.subarray(split)));
   const digest = batchDigest(bulk, hash, bytes.subarray(0, trailerOffset));
   return {
     reference: { origin, incarnation, number, digest, count, bytes: envelopeBytes },
@@ -208,7 +210,7 @@ export function batchIn(
   buffer: Uint8Array,
   { reference, configSequence, split, envelopesHash }: ReceivedBatch,
 ): Batch {
-  const envelopeIds = new Uint8Array(32 * reference.count);
+  const envelopeIds = allocateBytes(32 * reference.count);
   const bytes = buffer.subarray(0, split + reference.bytes);
   const lengths = bytes.subarray(headerBytes, split - trailerBytes);
   const envelopes = bytes.subarray(split);

@@ -8,6 +8,7 @@ import type { MessagePort } from 'node:worker_threads';
 import type { ChannelPort, ListResult, SubmitOptions } from '../../../api/port.ts';
 import type { Signer } from '../../../ledger/crypto-interface.ts';
 import { countExactItems } from '../../../ledger/envelope.ts';
+import { concat } from '../../../ledger/protobuf.ts';
 import type { ChannelState, MirroredPort } from '../../api-adapter/api-adapter.ts';
 import { signAs } from '../../api-adapter/client-signer.ts';
 import { findSigner } from '../../files/identity.ts';
@@ -238,15 +239,10 @@ export class ChannelProxy implements MirroredPort {
   }
 
   readonly #sendLists = (): void => {
-    const { heads, lists: parts, bytes } = this.#unsent;
+    const { heads, lists: parts } = this.#unsent;
     if (heads.length === 0) return;
     this.#unsent = { heads: [], lists: [], bytes: 0 };
-    const lists = allocateList(bytes);
-    let at = 0;
-    for (const part of parts) {
-      lists.set(part, at);
-      at += part.length;
-    }
+    const lists = concat(parts, allocateList);
     this.#options.beforeCall?.();
     this.#send({ kind: 'submit', heads, lists }, [lists.buffer as ArrayBuffer]);
   };

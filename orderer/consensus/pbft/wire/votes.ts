@@ -5,14 +5,9 @@
  *   8 sequence u64 · 16 digest, 32 bytes
  */
 
-import {
-  readDigest,
-  readU32,
-  readU64,
-  writeDigest,
-  writeU32,
-  writeU64,
-} from '../../../encoding/bytes.ts';
+import { allocateBytes } from '../../../../ledger/allocate-bytes.ts';
+import { readU32, readU64, writeU32, writeU64 } from '../../../encoding/bytes.ts';
+import { digestBytes, readDigest, writeHex } from '../../../encoding/hex.ts';
 import type { VoteCodec } from '../../interface.ts';
 import type { Commit, Prepare } from '../message.ts';
 
@@ -28,11 +23,11 @@ export const voteCodec: VoteCodec<Prepare | Commit> = {
   indexOf: (window, { kind, sequence }) => (kind === 'prepare' ? 0 : window) + (sequence % window),
 
   encode({ kind, view, sequence, digest }) {
-    const bytes = new Uint8Array(registerBytes);
+    const bytes = allocateBytes(registerBytes);
     bytes[offsets.phase] = phaseOf(kind);
     writeU32(bytes, offsets.view, view);
     writeU64(bytes, offsets.sequence, sequence);
-    writeDigest(bytes, offsets.digest, digest);
+    writeHex(bytes, offsets.digest, digestBytes, digest);
     return bytes;
   },
 

@@ -1,6 +1,7 @@
 /** The encoding of a proposal, and its digest (pbft/protocol.md §16). */
 
-import { type ByteReader, ByteWriter, readDigest } from '../../../encoding/bytes.ts';
+import { type ByteReader, ByteWriter } from '../../../encoding/bytes.ts';
+import { readDigest } from '../../../encoding/hex.ts';
 import type { CodecContext } from '../../interface.ts';
 import type { Digest, Proposal, Reference } from '../../types.ts';
 

@@ -5,13 +5,8 @@
 
 import { type Report, signatureBytes } from '../../../../counter/interface.ts';
 import { nextHead } from '../../../../counter/report.ts';
-import {
-  type ByteReader,
-  type ByteWriter,
-  digestBytes,
-  fromHex,
-  toHex,
-} from '../../../encoding/bytes.ts';
+import { type ByteReader, type ByteWriter, fromHex, toHex } from '../../../encoding/bytes.ts';
+import { digestBytes } from '../../../encoding/hex.ts';
 import type { CodecContext } from '../../interface.ts';
 import {
   digestOf,
