@@ -6,7 +6,7 @@
  * Most code of a server runs once for each block, so that by default it would stay unoptimised for minutes
  * under light load. These flags let V8 optimise a function after about a hundred calls. With one client on
  * Node 22 and 24, an orderer then takes 17 to 28 % less CPU time once it is warm, and 40 to 60 % more in the
- * first seconds. On Node 20 it takes 5 % less after a quarter of a minute.
+ * first seconds. Node 20 gains less than 5 % by such flags, so it has none.
  */
 import { setFlagsFromString } from 'node:v8';
 
@@ -15,12 +15,7 @@ const flags: readonly { readonly flag: string; readonly nodeVersions?: readonly 
   // A full garbage collection runs only when the heap has grown to three times the live size. By default,
   // the buffers of blocks trigger it so often that lists in the default network take 12 % more CPU time.
   { flag: '--heap-growing-percent=200' },
-  // A function is optimised when it has executed this many bytes of bytecode three times.
-  { flag: '--interrupt-budget=1500', nodeVersions: [20] },
-  { flag: '--ticks-before-optimization=3', nodeVersions: [20] },
-  // Otherwise the first pass of each loop is compiled once more.
-  { flag: '--no-turbo-loop-peeling', nodeVersions: [20] },
-  // Later versions count calls, and have two optimising compilers.
+  // Later versions than Node 20 count calls, and have two optimising compilers.
   { flag: '--invocation-count-for-maglev=100', nodeVersions: [22, 23, 24] },
   { flag: '--invocation-count-for-turbofan=300', nodeVersions: [22, 23, 24] },
   { flag: '--minimum-invocations-after-ic-update=50', nodeVersions: [22, 23, 24] },
