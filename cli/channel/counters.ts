@@ -74,7 +74,7 @@ export function withNamedCounters<Member extends CounterHolder>(
   const options = missing.map(({ id }) => `--counter ${id}=<key>:<instance>`);
   throw new Failure(
     'usage',
-    `The fault model hybrid needs a counter for each orderer. Create and start one on the machines of the orderers ${orderers.join(', ')}, as docs/counter.md shows. Then add what \`verbatim counter create\` has printed: ${options.join(' ')}`,
+    `The fault model hybrid needs a counter for each orderer. Create and start one on the machines of the orderers ${orderers.join(', ')}, as docs/fault-models.md shows. Then add what \`verbatim counter create\` has printed: ${options.join(' ')}`,
   );
 }
 
@@ -111,7 +111,7 @@ export async function requireRunningCounter(
   if (typeof running === 'string')
     throw new Failure(
       'failed',
-      `${subject} cannot use its counter: ${running}. The channel was not changed. Start the counter. If it is lost, create and start a new one on its machine (docs/counter.md), and add ${option}<key>:<instance>.`,
+      `${subject} cannot use its counter: ${running}. The channel was not changed. Start the counter. If it is lost, create and start a new one on its machine (docs/fault-models.md), and add ${option}<key>:<instance>.`,
     );
   if (hasSameKey(running, expected)) return running;
   throw new Failure(

@@ -78,5 +78,5 @@ function readFolder(folder: string, channel?: string): CounterEntry {
 /** For orderers on other machines: a line that follows the advice to start them, if they have counters. */
 export function counterAdvice({ home, orderers }: FabricNetwork, ids = orderers): string {
   if (!ids.some((id) => hasCounter(counterFolder(home, id)))) return '';
-  return '\nThe subfolder `counter` of an orderer has its trusted counter. Move it to that machine, so that no copy stays here, and start it there with `verbatim counter run --home`, as another user (docs/counter.md). Never start a second copy of it.';
+  return '\nThe subfolder `counter` of an orderer has its trusted counter. Move it to that machine, so that no copy stays here, and start it there with `verbatim counter run --home`, as another user (docs/fault-models.md). Never start a second copy of it.';
 }

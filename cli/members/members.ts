@@ -124,7 +124,7 @@ async function chooseCounter(
   if (counter !== undefined) return counter;
   throw new Failure(
     'usage',
-    `Orderer ${id} needs a counter for channel "${hybrid.channel}". Create and start one on its machine, as docs/counter.md shows. Then add what \`verbatim counter create\` has printed: --counter <key>:<instance>`,
+    `Orderer ${id} needs a counter for channel "${hybrid.channel}". Create and start one on its machine, as docs/fault-models.md shows. Then add what \`verbatim counter create\` has printed: --counter <key>:<instance>`,
   );
 }
 

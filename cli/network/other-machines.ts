@@ -27,7 +27,7 @@ import { findSettings, type OrdererSettings, writeNetwork } from './orderer-sett
 export function describeInstallation(home: string): string {
   const files = sharedFiles(home).map((file) => basename(file));
   const counter = existsSync(counterHome(home, 1))
-    ? ' It also needs counter<i>/, which runs under another user than the orderer, as docs/counter.md shows.'
+    ? ' It also needs counter<i>/, which runs under another user than the orderer, as docs/fault-models.md shows.'
     : '';
   return `Machine i needs ${files.join(', ')} and orderer<i>/.${counter} Start the orderer there with \`systemctl start ${unitName('<i>')}\` if it is installed as in docs/operations.md, or else with \`verbatim start --home <folder>/orderer<i>\`.`;
 }

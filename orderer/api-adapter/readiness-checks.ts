@@ -48,7 +48,7 @@ export function readinessChecks({ epochs, readinessMonitor, journal }: ApiDepend
     name: 'history',
     pass: false,
     observed: `another block ${conflict}`,
-    hint: `the others have certified another block ${conflict}, because old copies of folders were started: see docs/operations.md`,
+    hint: `the others have certified another block ${conflict}, because old copies of folders were started: see docs/backup.md, "Two chains"`,
   };
   // Otherwise a rolling restart would stop the next orderer before this one can take its place.
   const isStarting = (consensus.isAwaitingPeerHistory || backlog.isStarting) && voters >= quorum;
