@@ -17,3 +17,12 @@ export function loadAddon(): unknown {
     }
   }
 }
+
+/** Undefined if the addon cannot be loaded. */
+export function tryLoadAddon(): unknown {
+  try {
+    return loadAddon();
+  } catch {
+    return undefined;
+  }
+}

@@ -1,6 +1,5 @@
 /** The addon's tables for verifying signatures (`crypto/`). */
-import { attempt } from '../base/attempt.ts';
-import { loadAddon } from './addon.ts';
+import { tryLoadAddon } from './addon.ts';
 
 /**
  * Multiples of P-256 keys in numbered slots, with which signatures are verified in a quarter of the
@@ -51,7 +50,7 @@ type Addon = {
   readonly ed25519Tables?: Ed25519Tables;
 };
 
-const addon = attempt(() => loadAddon() as Addon);
+const addon = tryLoadAddon() as Addon | undefined;
 const P256TablesClass = addon?.P256Tables;
 
 /** Undefined without the addon, and if Node does not export the functions of OpenSSL that it needs. */

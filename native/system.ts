@@ -1,6 +1,5 @@
 /** The addon's threads and system calls (`system/`). */
-import { attempt } from '../base/attempt.ts';
-import { loadAddon } from './addon.ts';
+import { tryLoadAddon } from './addon.ts';
 
 /** A thread for the writes of `urgent-writes.ts`. */
 export type WriteThread = {
@@ -31,9 +30,13 @@ type Addon = {
 };
 
 /** Undefined if the addon cannot be loaded. */
-export const nativeSystem: Addon | undefined = attempt(() => loadAddon() as Addon);
+export const nativeSystem = tryLoadAddon() as Addon | undefined;
 
-/** Starts a thread. Undefined if the addon cannot be loaded. */
+/** Starts a thread. Undefined if the addon cannot be loaded, or the process may have no further thread. */
 export function nativeWriteThread(): WriteThread | undefined {
-  return nativeSystem && attempt(() => new nativeSystem.WriteThread());
+  try {
+    return nativeSystem && new nativeSystem.WriteThread();
+  } catch {
+    return undefined;
+  }
 }

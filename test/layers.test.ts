@@ -237,8 +237,8 @@ const layers: Readonly<Record<string, Rule>> = {
   'base/io/': { imports: ['native', 'node:'] },
   'base/limits/': { imports: ['node:'] },
   'base/metrics/': { imports: [] },
-  native: { imports: ['node:module'] },
   base: { imports: ['node:'] },
+  native: { imports: ['node:module'] },
   'rdma-binding/': { imports: ['node:'] },
 };
 
