@@ -58,12 +58,14 @@ export const notAnEnvelope = badRequest(malformedMessage.details);
 /** Returns a result at once if the envelope does not reach the channel, and otherwise passes it to `onResult`. */
 export function submit(
   dependencies: SubmissionDependencies,
-  bytes: Uint8Array,
+  message: Uint8Array,
   client: CallPort,
   onResult: (result: BroadcastResult) => void,
 ): Result {
   const { registrar, metrics } = dependencies;
   const startedAt = performance.now();
+  // A plain array instead of a Buffer, whose many views would be slow to make.
+  const bytes = new Uint8Array(message.buffer, message.byteOffset, message.length);
   const envelope = readEnvelope(bytes);
   if (envelope === undefined) return notAnEnvelope;
   const headers = readHeaders(envelope.payload);

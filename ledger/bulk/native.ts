@@ -84,6 +84,9 @@ type Addon = {
   envelopeIds(data: Uint8Array, into: Uint8Array): boolean;
 };
 
+/** A new short array is slow to pass to an addon (`allocate-bytes.ts`). */
+const lastDigest = new Uint8Array(32);
+
 /** Loads the native implementation. Returns the reason as a string if that fails. */
 export function nativeBulk(): BulkOperations | string {
   let addon: Addon;
@@ -121,9 +124,8 @@ export function nativeBulk(): BulkOperations | string {
     },
 
     sha256(...parts) {
-      const digest = new Uint8Array(32);
-      addon.sha256(digest, ...parts);
-      return digest;
+      addon.sha256(lastDigest, ...parts);
+      return lastDigest.slice();
     },
 
     dataHash(data) {

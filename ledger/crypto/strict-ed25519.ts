@@ -32,25 +32,28 @@ const smallOrderPoints = [
 export function isStrictSignature(signature: Uint8Array): boolean {
   return (
     signature.length === 64 &&
-    isStrictPoint(signature.subarray(0, 32)) &&
-    compare(signature.subarray(32), order, 0xff) < 0
+    beginsWithStrictPoint(signature) &&
+    compare(signature, 32, order, 0xff) < 0
   );
 }
 
 /** True if the encoded point satisfies rules 2 and 3. Rule 4 fails if it is not on the curve. */
 export function isStrictPoint(point: Uint8Array): boolean {
-  if (point.length !== 32) return false;
-  const isDifferent = (small: Uint8Array) => compare(point, small, 0x7f) !== 0;
-  return compare(point, prime, 0x7f) < 0 && smallOrderPoints.every(isDifferent);
+  return point.length === 32 && beginsWithStrictPoint(point);
+}
+
+function beginsWithStrictPoint(bytes: Uint8Array): boolean {
+  for (const small of smallOrderPoints) if (compare(bytes, 0, small, 0x7f) === 0) return false;
+  return compare(bytes, 0, prime, 0x7f) < 0;
 }
 
 /**
- * Compares two little-endian 32-byte numbers. `topMask` selects the bits of a's top byte that
- * count.
+ * Compares two little-endian 32-byte numbers, of which the first begins at `start`. `topMask` selects
+ * the bits of its top byte that count.
  */
-function compare(a: Uint8Array, b: Uint8Array, topMask: number): number {
+function compare(a: Uint8Array, start: number, b: Uint8Array, topMask: number): number {
   for (let index = 31; index >= 0; index--) {
-    const difference = ((a[index] ?? 0) & (index === 31 ? topMask : 0xff)) - (b[index] ?? 0);
+    const difference = (a[start + index]! & (index === 31 ? topMask : 0xff)) - b[index]!;
     if (difference !== 0) return difference;
   }
   return 0;
