@@ -34,7 +34,10 @@ t.test('gathering: the open batch waits for the smaller of the last two groups',
 
 t.test('gathering: a single client causes no wait', async (t) => {
   const { gathering, timers } = afterSequences([1, 1], { primary: 1 });
-  t.strictSame([timers.size, gathering.expectsMore(1), gathering.isPrimaryWaiting], [0, false, false]);
+  t.strictSame(
+    [timers.size, gathering.expectsMore(1), gathering.isPrimaryWaiting],
+    [0, false, false],
+  );
 });
 
 t.test('gathering: a wait lasts three sequences, within its bounds', async (t) => {
