@@ -83,22 +83,16 @@ export class BlocksStage {
    * one.
    */
   #rebuiltFor: ChannelState | undefined;
-  /** True if the stage of the next epoch has taken over the duplicate window. */
-  #isReplaced = false;
   #hasConflict = false;
   /** Chain heights after the newest sequences, by sequence mod 2W. */
   readonly #heights: Float64Array;
 
-  /**
-   * `states`: by sequence, the encoded channel states of the checkpoints that the journal has.
-   * `previous`: the stage of the previous epoch, which has ended.
-   */
+  /** `states`: by sequence, the encoded channel states of the checkpoints that the journal has. */
   constructor(
     options: BlocksOptions,
     dependencies: BlocksDependencies,
     state: ChannelState,
     states: ReadonlyMap<Sequence, Uint8Array> = new Map(),
-    previous?: BlocksStage,
   ) {
     this.#options = options;
     this.#dependencies = dependencies;
@@ -106,9 +100,8 @@ export class BlocksStage {
     // After a restart, peers can request these states.
     this.#states = new Map(states).set(state.sequence, state.encode());
     this.#heights = new Float64Array(2 * options.window);
-    this.duplicates =
-      this.#takeDuplicates(previous) ??
-      new DuplicateWindow(dependencies.bulk, options.duplicateWindow, options.blockEnvelopesMax);
+    const { bulk } = dependencies;
+    this.duplicates = new DuplicateWindow(bulk, options.duplicateWindow, options.blockEnvelopesMax);
     this.#staleBatches = options.strictBlocks
       ? new StaleBatches(options, dependencies, this.duplicates)
       : undefined;
@@ -119,24 +112,6 @@ export class BlocksStage {
       this.#staleBatches,
     );
     this.certification = new Certification(options, dependencies);
-  }
-
-  /**
-   * Takes over the duplicate window of the previous epoch, if that has the same size and ends with the same
-   * block. A rebuild reads all its transactions from the ledger, which can be many gigabytes.
-   */
-  #takeDuplicates(previous: BlocksStage | undefined): DuplicateWindow | undefined {
-    if (previous === undefined || previous.#rebuiltFor !== previous.#state) return undefined;
-    const [before, now, state] = [previous.#options, this.#options, this.#state];
-    const hasSameSize =
-      before.duplicateWindow === now.duplicateWindow &&
-      before.blockEnvelopesMax === now.blockEnvelopesMax;
-    if (!hasSameSize || previous.#state.chain.tip !== state.chain.tip) return undefined;
-    previous.#isReplaced = true;
-    previous.#rebuiltFor = undefined;
-    this.#rebuiltFor = state;
-    this.#rebuild = { state, done: Promise.resolve() };
-    return previous.duplicates;
   }
 
   /** Rebuilds the duplicate window from the ledger. Must complete before the first decision. */
@@ -154,7 +129,7 @@ export class BlocksStage {
     const waitForRepair = (number: number) => port.waitForRepair(number);
     const newest = await readNewestEnvelopeIds(range, store, bulk, waitForRepair, onProgress);
     // State transfer may have installed a newer state meanwhile, which has a rebuild of its own.
-    if (state !== this.#state || this.#isReplaced) return;
+    if (state !== this.#state) return;
     // The duplicate window of this state was pruned. State transfer installs a newer state.
     if (newest === undefined) return;
     const isContinuous = (newest[0]?.number ?? range.to) === knownHeight;

@@ -137,7 +137,7 @@ export class Stages {
     this.ownBatches = this.#makeOwnBatches();
     this.payload = this.#makePayload();
     this.replica = this.#makeReplica(restored);
-    this.blocks = this.#makeBlocks(restored.channelState, recovered.states, previous?.blocks);
+    this.blocks = this.#makeBlocks(restored.channelState, recovered.states);
     this.deliver = previous?.deliver ?? new DeliverService(store);
     this.deliver.onReader = () => this.blocks.certification.demand.demandAllBlocks();
     if (this.deliver.hasReaders) this.blocks.certification.demand.demandAllBlocks();
@@ -295,11 +295,7 @@ export class Stages {
     });
   }
 
-  #makeBlocks(
-    state: ChannelState,
-    states: RecoveredState['states'],
-    previous: BlocksStage | undefined,
-  ): BlocksStage {
+  #makeBlocks(state: ChannelState, states: RecoveredState['states']): BlocksStage {
     const { crypto, epoch, journal } = this.#dependencies;
     const { settings, consenters, faultModel } = epoch.config;
     const outcomes = new Outcomes(this, this.#batchTimer, this.#dependencies);
@@ -338,7 +334,6 @@ export class Stages {
       },
       state,
       states,
-      previous,
     );
   }
 

@@ -61,11 +61,7 @@ function checkpointAt(sequence: number, height: number) {
   return [certificate, state.encode()] as const;
 }
 
-function createBlocks(
-  store: Store,
-  port: Partial<BlocksPort> = {},
-  { height = 1, duplicateWindow = 10, previous = undefined as BlocksStage | undefined } = {},
-): BlocksStage {
+function createBlocks(store: Store, port: Partial<BlocksPort> = {}): BlocksStage {
   return new BlocksStage(
     {
       self: 0,
@@ -76,7 +72,7 @@ function createBlocks(
       ...byzantineFaultModel(n),
       window,
       checkpointInterval: 4,
-      duplicateWindow,
+      duplicateWindow: 10,
       blockEnvelopesMax: 10,
     },
     {
@@ -92,9 +88,7 @@ function createBlocks(
       validateConfig: () => undefined,
       port: port as BlocksPort,
     },
-    new ChannelState(n, window, { height, tip: hashOf(height - 1), lastConfigBlock: 0 }),
-    undefined,
-    previous,
+    new ChannelState(n, window, { height: 1, tip: hashOf(0), lastConfigBlock: 0 }),
   );
 }
 
@@ -112,27 +106,6 @@ t.test('blocks: a newer state transfer replaces one whose duplicates are still r
   );
   t.strictSame(found, [1, 2, 3, 4], 'the duplicate window belongs to the newer state');
   t.equal(blocks.state.sequence, 8);
-});
-
-t.test('blocks: a new epoch takes over the duplicate window if that still fits', async (t) => {
-  const { store, read, release } = slowLedger(6);
-  const releaseTimer = setInterval(release, 0);
-  t.teardown(() => clearInterval(releaseTimer));
-  const beginEpoch = async (next: { height: number; duplicateWindow?: number }) => {
-    const previous = createBlocks(store, {}, { height: 5 });
-    await previous.start();
-    read.length = 0;
-    const blocks = createBlocks(store, {}, { ...next, previous });
-    await blocks.start();
-    const readCount = read.length;
-    // A state transfer of the previous epoch may still end.
-    await previous.installState(...checkpointAt(8, 7));
-    const isFound = (number: number) => blocks.duplicates.table.find(envelopeId(number));
-    return { readCount, found: [1, 2, 3, 4, 5, 6].filter(isFound) };
-  };
-  t.strictSame(await beginEpoch({ height: 5 }), { readCount: 0, found: [1, 2, 3, 4] });
-  t.strictSame((await beginEpoch({ height: 6 })).found, [1, 2, 3, 4, 5]);
-  t.strictSame((await beginEpoch({ height: 5, duplicateWindow: 2 })).found, [3, 4]);
 });
 
 t.test('blocks: a state transfer reads envelope IDs only of blocks that it skipped', async (t) => {
