@@ -106,10 +106,9 @@ export class EnvelopePool {
    * certified in time.
    */
   isFull(incomingEnvelopes = 0, incomingBytes = 0): boolean {
-    return (
-      this.#sizeInBatches(this.envelopes + incomingEnvelopes, this.bytes + incomingBytes) >=
-      this.#queuedBatchesMax
-    );
+    const bytes = this.bytes + incomingBytes;
+    const batches = this.#sizeInBatches(this.envelopes + incomingEnvelopes, bytes);
+    return batches >= this.#queuedBatchesMax || bytes >= this.#limits.poolBytesMax();
   }
 
   /** Size in large batches, or full ones if these are smaller, as a fraction. */
@@ -121,11 +120,14 @@ export class EnvelopePool {
     );
   }
 
-  /** True if the pool's limits allow these envelopes. An empty pool takes one envelope of any size. */
+  /**
+   * True if the pool's limits allow these envelopes. The last envelope may exceed the limit on bytes. Otherwise a large
+   * one would find room only in a nearly empty pool, and never under load.
+   */
   hasRoom(bytes: number, count: number): boolean {
     const { poolBytesMax, poolEnvelopesMax } = this.#limits;
-    if (this.envelopes + count === 1) return true;
-    return this.bytes + bytes <= poolBytesMax() && this.envelopes + count <= poolEnvelopesMax;
+    const fits = count === 1 ? this.bytes < poolBytesMax() : this.bytes + bytes <= poolBytesMax();
+    return fits && this.envelopes + count <= poolEnvelopesMax;
   }
 
   /** How many of the rows [from, to) fit into the open batch. 0 if it must be sealed first. */

@@ -9,3 +9,14 @@ t.test('envelope pool: a batch has no more envelopes than other orderers can sca
   await admission.submit(list, { wait: 'admitted', timeoutMs: 0 });
   t.equal(pool.countFitting(allocateColumns(5), 0, 5), 2);
 });
+
+t.test('envelope pool: a large envelope gets in beside small ones, and fills it', async (t) => {
+  const [small, large] = [envelope('small'), envelope('large', 'data'.repeat(100))];
+  const { admission, pool } = createAdmission({ pool: large.length });
+  const admitted = { wait: 'admitted', timeoutMs: 0 } as const;
+  await admission.submit(encodeList([small]), admitted);
+  t.notOk(pool.isFull());
+  const result = await admission.submit(encodeList([large, envelope('late')]), admitted);
+  t.match([result?.item(0), result?.item(1)], [{ kind: 'admitted' }, { code: 'pool-full' }]);
+  t.ok(pool.isFull(), 'so further requests are rejected before they are read');
+});
