@@ -260,9 +260,9 @@ export const benchOptions: readonly Option[] = [
     'with --idle or --fabric: add this many channels, and measure the cost of each and a restart (default: 4 with --fabric, which takes two minutes for each executable)',
   ).argParser(integerParser(0, 1000)),
   ...contenderOptions,
-  roundsOption('measure this often, and report medians (default: 3; 1 with --fabric)').conflicts(
-    faultOptions,
-  ),
+  roundsOption(
+    'measure this often, and report medians (default: 3 in a comparison or with --fault; 1 otherwise, and with --fabric)',
+  ).conflicts(faultOptions),
   new Option('--profile', 'print on what the orderers spend their CPU time, by stage').conflicts([
     ...faultOptions,
     ...namesOf(contenderOptions),

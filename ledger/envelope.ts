@@ -183,7 +183,7 @@ export function computeEnvelopeId(sha256: Crypto['sha256'], envelopeBytes: Uint8
 }
 
 /**
- * True if the envelope carries a config. `config/update.ts` validates these, and each has a block
+ * True if the envelope carries a config. `updates/update.ts` validates these, and each has a block
  * of its own.
  */
 export function isConfigEnvelope(envelopeBytes: Uint8Array): boolean {

@@ -1,5 +1,5 @@
 /**
- * Exchange of blocks and channel states between orderers (consensus/protocol.md §9):
+ * Exchange of blocks and channel states between orderers (pbft/protocol.md §9):
  *
  * - state-transfer.ts fetches what this orderer missed
  * - block-repair.ts replaces damaged blocks

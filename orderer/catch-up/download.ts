@@ -1,6 +1,6 @@
 /**
  * Downloads blocks from several sources in parallel and appends them to the ledger in order
- * (consensus/protocol.md §9).
+ * (pbft/protocol.md §9).
  *
  * The missing blocks are divided into pieces, and each source works on one piece at a time. The source
  * that has been idle for longest gets the first open piece. A late piece is requested from a second

@@ -1,6 +1,6 @@
 /**
  * Brings the ledger and the channel state up to a checkpoint that other orderers reached
- * (consensus/protocol.md §9). The state comes from any of them and is checked by its digest; the
+ * (pbft/protocol.md §9). The state comes from any of them and is checked by its digest; the
  * blocks come from all of them at once (download.ts). A newer checkpoint moves the target; blocks
  * that were already fetched are kept.
  */

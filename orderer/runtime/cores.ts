@@ -3,7 +3,7 @@
  * cores. They wake each other several times for a decision, and Linux runs each on whichever core is free at
  * that moment. So every core's cache has to hold all orderers, instead of its share of them.
  *
- * With four orderers on two cores, one client waits 9 % less, and sixteen get 1.3 times the rate. The setting
+ * With four orderers on two cores, one client waits a third less, but lists get half the rate. The setting
  * is off by default, because a bound orderer is four times slower if another program occupies its core.
  *
  * The journal's thread gets the same core, because the main thread waits for it. A new thread would inherit

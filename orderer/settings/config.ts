@@ -111,7 +111,7 @@ export function loadConfig(sources: ConfigSources) {
       /** Of 10⁹ bytes, for all that the orderer stores in all channels. */
       keepGigabytes: settings.read('ledger.keepGigabytes', decimal(1e6), 0),
     }),
-    /** False: the main thread may use all cores, also where `runtime/cores.ts` would choose one. */
+    /** True: the main thread keeps to one core if the orderers outnumber the cores (`runtime/cores.ts`). */
     bindToCore: settings.read('bindToCore', parseBoolean, false),
     logLevel: settings.read('logLevel', oneOf('error', 'warn', 'info', 'debug'), 'info'),
   });
