@@ -70,11 +70,16 @@ const nextChanges: readonly Change[] = [
   ],
   [
     'channel/channel',
-    'case frameKinds.payloadRequest:',
-    `case frameKinds.greeting:
-       this.#dependencies.log({ level: 'info', message: '${greetingText}', orderer: peer + 1 });
-       return true;
-     case frameKinds.payloadRequest:`,
+    'import { Stages }',
+    `import { frameKinds } from '../encoding/frame-kinds.js';
+     import { Stages }`,
+  ],
+  [
+    'channel/channel',
+    'const isWellFormed =',
+    `if (kind === frameKinds.greeting)
+       return this.#dependencies.log({ level: 'info', message: '${greetingText}', orderer: peer + 1 });
+     const isWellFormed =`,
   ],
 ];
 
