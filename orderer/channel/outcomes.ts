@@ -64,6 +64,8 @@ export class Outcomes {
   /** The block has its certificate, and may not be in the ledger yet. This answers the clients with `wait=certified`. */
   onCertified({ effective }: Assembly): void {
     this.#stages.ownBatches.onCertified(effective);
+    // Otherwise the latency could count for a second that has passed.
+    this.#stages.advanceStatistics();
     this.#batchTimer.onAnswered(effective);
   }
 
