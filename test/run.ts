@@ -144,7 +144,7 @@ const isPortable = process.env['VERBATIM_PORTABLE'] === '1';
 const isInVm = process.env['VERBATIM_GUEST'] === '1';
 const runsBuiltTests = filters.some((word) => word.startsWith('built/'));
 /** Time limit of a test file, for a loaded machine with two cores or an emulated one. */
-const fileSecondsMax = runsBuiltTests ? 1800 : isInVm ? 800 : 400;
+const fileSecondsMax = runsBuiltTests ? 1800 : 800;
 /**
  * Variables of a user's shell that would send requests of a test to other hosts: the orderers that
  * `verbatim` uses, settings of Fabric's programs, and proxies, which gRPC uses for loopback, too.

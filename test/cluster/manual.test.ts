@@ -214,7 +214,7 @@ async function backUpAndRestore(t: Test, site: Site): Promise<void> {
     machine.run(`until systemctl is-active verbatim-orderer@${id}; do sleep 0.2; done`),
   ).then(() => site.paste('Restart'));
   const [{ stderr }] = await Promise.all([restarted, restored]);
-  t.match(stderr, /their transactions are lost/);
+  t.match(stderr, /Their transactions are lost/);
   await requireOrdering(t, site, 'after all were restored');
 }
 
