@@ -96,7 +96,7 @@ t.test('fabric orderer: signs an update of a channel that other tools made', asy
 
   for (const [args, message] of [
     [['remove', '1', ...offline], /Fewer than 4 orderers/],
-    [['fault-model', 'hybrid', ...offline], /Name the counter of the orderer at/],
+    [['fault-model', 'hybrid', ...offline], /needs a counter for each orderer.* --counter 1=<key>/],
     [['add', ...offline], /address of the new orderer/],
     [['remove', '1', ...signer], /--channel, --orderer and --tls-root/],
     [['remove', '1', '--admin', 'OrdererMSP=/missing', '--output', output], /\/missing/],
