@@ -24,6 +24,7 @@ function createStore(written: string[]): ChainStore {
     },
     index: { close, height: 0, add: none, markDurable: none },
     setTimer: () => none,
+    recentBytes: () => 1 << 20,
   } as unknown as ChainStoreDependencies);
 }
 
