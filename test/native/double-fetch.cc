@@ -13,6 +13,8 @@ using namespace rdma;
 namespace {
 
 constexpr uint32_t registerIndex = 3;
+constexpr long long changesMin = 200'000;
+constexpr long long readsMax = 400'000'000;
 using Words = std::array<uint64_t, registerBytes / sizeof(uint64_t)>;
 
 std::byte* bytesOf(Words& words) noexcept { return reinterpret_cast<std::byte*>(words.data()); }
@@ -48,7 +50,8 @@ int main(int count, char** arguments) {
   long long changed = 0;
   long long invalid = 0;
   long long wrong = 0;
-  for (long long i = 0; i < reads; ++i) {
+  // On a busy machine the threads may share a core for a while, so the reads go on until they have raced enough.
+  for (long long i = 0; i < reads || (changed < changesMin && i < readsMax); ++i) {
     Words words;
     const BoardReader::ReadResult result = reader.read(registerIndex, bytesOf(words));
     if (result == BoardReader::ReadResult::invalid) ++invalid;
