@@ -35,10 +35,11 @@ function sizeOf(folder: string): number {
   }, 0);
 }
 
+/** Each transaction is decided before the next one is sent, so each has a block of its own. */
 async function write(base: string, bytes: number): Promise<void> {
   const body = 'x'.repeat(600_000);
   for (let left = bytes; left > 0; ) {
-    const response = await fetch(`${base}/v1/transactions`, { method: 'POST', body });
+    const response = await fetch(`${base}/v1/transactions?wait=decided`, { method: 'POST', body });
     const text = await response.text();
     if (response.ok) left -= body.length;
     else if (response.status === 503) await sleep(20);
