@@ -122,6 +122,9 @@ async function upgradeOrderers(t: Test, cluster: Cluster): Promise<void> {
     rejected,
     'also without the StatefulSet',
   );
+  // For a new StatefulSet, `rollout status` does not wait for adopted pods of an older template. So it gets their template.
+  await shell(`${upgrade} --set updateStrategy=OnDelete
+    kubectl wait --for 'jsonpath={.status.currentReplicas}=4' statefulset/verbatim`);
   await paste('Upgrade', 2);
   const limits = (await pods()).map(({ spec }) => spec.containers[0].resources.limits.memory);
   t.strictSame(limits, Array(4).fill('4Gi'));
