@@ -920,6 +920,10 @@ type ReceiptVerdict = {
      * forged.
      */
     readonly writers: ChannelConfig['settings']['writers'];
+    /** The agreed time of the block in ms since 1970; 0 if it has none. */
+    readonly timeMs: number;
+    /** The keys of the orderers, in PEM. If one is the creator, it has signed for a client. */
+    readonly ordererKeys: readonly string[];
 } | {
     readonly ok: false;
     readonly why: string;

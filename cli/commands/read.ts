@@ -112,10 +112,21 @@ function printBytes(bytes: Uint8Array): Promise<void> {
 }
 
 const getReceipt = new Command('receipt')
-  .description('print the proof that a transaction is in the chain')
+  .description(
+    'print the whole block of a transaction with its certificate, which proves its place',
+  )
   .argument('<id>')
   .addHelpText('after', exampleHelp('verbatim get receipt 5f0c… | verbatim verify receipt'))
-  .action(async (id) => printJson(await createClient().receipt(id)));
+  .action(async (id) => {
+    const receipt = await createClient().receipt(id);
+    printJson(receipt);
+    // Without block 0 the receipt is not verified, and may lack any member.
+    const others = (receipt?.inclusion?.envelopes?.length ?? 1) - 1;
+    const disclosed = `${others === 0 ? 'no' : others} other transaction${others === 1 ? '' : 's'}`;
+    console.error(
+      `A receipt holds the whole block: this one discloses ${disclosed}. \`verbatim get proof ${id}\` proves the transaction without any other.`,
+    );
+  });
 
 const getEvidence = new Command('evidence')
   .description('print proof of orderers that signed contradictory messages; usually none')

@@ -12,13 +12,14 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
 import { auditBlock, readGenesis } from '../../ledger/verify/audit.ts';
 import { verifyEvidence } from '../../ledger/verify/evidence.ts';
-import { verifyReceipt } from '../../ledger/verify/receipt.ts';
+import { type Receipt, verifyReceipt } from '../../ledger/verify/receipt.ts';
 import { decodeText } from '../../orderer/files/text-file.ts';
 import { verificationFailure, verifyChain } from '../client/block-source.ts';
 import { channelOption, readTrustedGenesis } from '../client/connection.ts';
 import { openInput } from '../client/envelopes.ts';
+import { provenTransactionJson, provenTransactionLines } from '../client/proven-transaction.ts';
 import { Failure } from '../terminal/failure.ts';
-import { describeFaultModel, exampleHelp } from '../terminal/output.ts';
+import { describeFaultModel, exampleHelp, printJson } from '../terminal/output.ts';
 
 function verifyCommand(name: string) {
   return new Command(name)
@@ -34,20 +35,22 @@ function describeModel({ faultModel }: ChannelConfig, after: ChannelConfig): str
 }
 
 const receipt = verifyCommand('receipt')
-  .description('verify a receipt: the transaction is in the block, and a quorum signed the block')
+  .description(
+    'verify that a quorum signed the block of a receipt, and print the transaction that it proves',
+  )
   .argument('[file]', 'receipt in JSON (default: standard input)')
+  .option('--json', 'print JSON')
   .addHelpText('after', exampleHelp('verbatim get receipt 5f0c… | verbatim verify receipt'))
-  .action(async (file, { genesis }) => {
-    const verdict = verifyReceipt(nodeCrypto, await readJson(file), readTrustedGenesis(genesis));
+  .action(async (file, { genesis, json }) => {
+    const input = await readJson(file);
+    const verdict = verifyReceipt(nodeCrypto, input, readTrustedGenesis(genesis));
     if (!verdict.ok) throw verificationFailure(verdict.why);
-    const { signatures, n, block, index, writers } = verdict;
+    const { signatures, n, block, index, faultModel } = verdict;
+    const proven = { ...verdict, envelope: Buffer.from((input as Receipt).envelope, 'base64') };
+    if (json) return printJson({ ...provenTransactionJson(proven), signatures, faultModel });
     console.log(`block ${block}, index ${index}: ${signatures} of ${n} signatures valid`);
-    console.log(describeFaultModel(verdict.faultModel));
-    if (writers === 'anyone') {
-      console.log(
-        'The author is not proven: the channel accepts transactions of anyone, unverified.',
-      );
-    }
+    console.log(describeFaultModel(faultModel));
+    console.log(provenTransactionLines(proven).join('\n'));
   });
 
 async function readJson(file: string | undefined): Promise<unknown> {

@@ -6,7 +6,7 @@
 
 import { fromBase64, fromHex, toBase64, toHex } from '../../base/text.ts';
 import { encodeBlock, parseBlock } from '../block.ts';
-import { certificateMetadata, parseCertificate } from '../certificate.ts';
+import { certificateMetadata, parseCertificate, readAgreedTime } from '../certificate.ts';
 import type { ChannelConfig } from '../config/config.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { computeEnvelopeId } from '../envelope.ts';
@@ -115,6 +115,10 @@ export type ReceiptVerdict =
        * forged.
        */
       readonly writers: ChannelConfig['settings']['writers'];
+      /** The agreed time of the block in ms since 1970; 0 if it has none. */
+      readonly timeMs: number;
+      /** The keys of the orderers, in PEM. If one is the creator, it has signed for a client. */
+      readonly ordererKeys: readonly string[];
     }
   | { readonly ok: false; readonly why: string };
 
@@ -154,6 +158,7 @@ export function verifyReceipt(
     const signatures = expected.signatures.length;
     const block = Number(expected.header.number);
     const { writers } = before.config.settings;
+    const signedValue = decodeBytes(expected.metadataValue);
     return {
       ok: true,
       signatures,
@@ -163,6 +168,8 @@ export function verifyReceipt(
       block,
       index: expected.index,
       writers,
+      timeMs: readAgreedTime(getBytes(signedValue, proto.OrdererBlockMetadata.consenterMetadata)),
+      ordererKeys: before.config.consenters.map(({ identity }) => identity),
     };
   } catch (error) {
     return { ok: false, why: (error as Error).message };

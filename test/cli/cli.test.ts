@@ -70,6 +70,16 @@ t.test('submit, get, verify: from data to a receipt that is verified offline', a
   const receipt = await run(`get receipt ${id}`);
   const verified = await run('verify receipt', receipt.stdout);
   t.match(verified, { code: 0, stdout: 'block 1, index 0: 3 of 4 signatures valid\n' });
+  t.match(verified.stdout, new RegExp(`\\nid: +${id}\\n.*\\ntime: +2026-01-05T10:00:01.000Z\\n`));
+  t.match(verified.stdout, /The author is not proven.*\n {2}\| hello\n$/s);
+  t.hasStrict(JSON.parse((await run('verify receipt --json', receipt.stdout)).stdout), {
+    id,
+    block: { number: '1', index: 0, time: '2026-01-05T10:00:01.000Z' },
+    creatorProof: 'none',
+    data: 'aGVsbG8=',
+    signatures: 3,
+  });
+  t.match(receipt.stderr, `discloses no other transactions. \`verbatim get proof ${id}\``);
   const edited = Buffer.from(`\uFEFF${receipt.stdout}`, 'utf16le');
   t.match(await run('verify receipt', edited), { code: 0 }, 'saved by an editor');
   const forged = receipt.stdout.replace('"index":0', '"index":1');
@@ -87,6 +97,10 @@ t.test('submit --lines: one transaction per line, with a result for each', async
       .map((line) => JSON.parse(line).block),
     [0, 1, 2].map((index) => ({ number: '1', index })),
   );
+  t.match(await run(`get receipt ${three.stdout.slice(7, 71)}`), {
+    code: 0,
+    stderr: /whole block: this one discloses 2 other transactions/,
+  });
   t.match(await run('submit --channel main --lines', 'd\r\n\r\n\r\n'), {
     code: 0,
     stdout: /^\S+ {2}block 2, index 0\n$/,

@@ -89,6 +89,8 @@ const expectedVerdict = {
   block: 1,
   index: 1,
   writers: 'anyone',
+  timeMs: 1_700_000_000_001,
+  ordererKeys: consenters.map(({ member }) => member.identity),
 };
 
 t.test('receipt: verifies with each crypto implementation', async (t) => {
