@@ -16,7 +16,13 @@ import { countExactItems, countItems } from '../../ledger/envelope.ts';
 import { validationCodes } from '../../ledger/envelope-rule.ts';
 import { admitConfig, admitRows, admitRun, hasValidRow, scanList } from './admit-rows.ts';
 import { Answers } from './answers.ts';
-import { type ChainLookup, type ChainView, findConflicts, findPlaces } from './chain-lookup.ts';
+import {
+  type ChainLookup,
+  type ChainView,
+  findConflicts,
+  findPlaces,
+  selectSuspectedRows,
+} from './chain-lookup.ts';
 import type { AdmissionDependencies } from './dependencies.ts';
 import { Resubmitter } from './resubmission.ts';
 import { type Submission, SubmissionQueue } from './submission-queue.ts';
@@ -190,7 +196,7 @@ export class Admission {
     if (typeof outcome === 'string') {
       for (let row = 0; row < count; row++) result.reject(row, outcome);
     } else {
-      admitRows(this.#dependencies, list, count, outcome, result);
+      admitRows(this.#dependencies, list, count, submissions, outcome, result);
       // The clients begin to wait only after this turn. That misses nothing: a batch remembers its stage.
       this.#dependencies.runTurn();
     }
@@ -222,7 +228,10 @@ export class Admission {
     const dependencies = this.#dependencies;
     const { chain, rows } = dependencies;
     const searchedHeight = chain.storedHeight();
-    const { places, newRows } = await findPlaces(chain, [...defects.keys()], result);
+    const suspected = selectSuspectedRows(chain, [...defects.keys()], result);
+    const { places } = await findPlaces(chain, suspected, result);
+    const orderedRows = new Set(places.map(([row]) => row));
+    const newRows = [...defects.keys()].filter((row) => !orderedRows.has(row));
     for (const [row, place] of places) result.markOrdered(row, place);
     const conflicts = await findConflicts(chain, list, places, options.timeoutMs);
     for (const { row, place, code } of conflicts) {
@@ -234,14 +243,19 @@ export class Admission {
     // Other lists have overwritten `rows` meanwhile.
     scanList(this.#dependencies, list);
     const isOutdated = dependencies !== this.#dependencies || this.#pause !== undefined;
-    for (const row of newRows) {
+    const isValid = (row: number): boolean =>
+      defects.get(row) === undefined && rows.code[row] === validationCodes.valid;
+    for (let at = 0; at < newRows.length; at++) {
+      const row = newRows[at]!;
       const defect = defects.get(row);
       // Its verdicts belong to another config: the client has to submit it again.
       if (isOutdated) result.reject(row, 'pool-full');
       else if (defect !== undefined) result.reject(row, defect);
-      else if (rows.code[row] === validationCodes.valid)
-        admitRun(this.#dependencies, list, row, row + 1, result, searchedHeight);
-      else admitConfig(this.#dependencies, list, row, result, true);
+      else if (isValid(row)) {
+        let end = row + 1;
+        for (; newRows[at + 1] === end && isValid(end); at++) end++;
+        admitRun(this.#dependencies, list, row, end, result, searchedHeight);
+      } else admitConfig(this.#dependencies, list, row, result, true);
     }
     this.#dependencies.runTurn();
   }

@@ -54,12 +54,15 @@ export function hasValidRow({ code }: Columns, count: number): boolean {
 
 /**
  * Admits valid rows and rejects invalid ones. The rest stays unresolved: only the ledger can tell
- * if the chain has their ID already.
+ * if the chain has their ID already. The filter of the ledger also suspects about one in 25,000 new
+ * rows. The valid rows that follow such a row in its client's list stay unresolved with it, because they
+ * would otherwise overtake it. `parts`: the lists of the clients, which `list` joins.
  */
 export function admitRows(
   dependencies: AdmissionDependencies,
   list: Uint8Array,
   count: number,
+  parts: readonly { readonly count: number }[],
   verdicts: Uint8Array | undefined,
   result: SubmissionResult,
 ): void {
@@ -71,23 +74,33 @@ export function admitRows(
   // The rows from `runStart` on are valid and new. They are added together, before the next row that is not.
   let runStart = 0;
   let configCount = 0;
+  let heldUntil = 0;
   for (let row = 0; row < count; row++) {
     const code = rows.code[row] as ValidationCode;
     const defect = findDefect(code, verdicts === undefined || verdicts[row] === 1);
     const hasId = code === validationCodes.valid || mayBeInChain(code);
     const mayBeDuplicate = hasId && (mayBeInLedger[row] === 1 || isRecent[row] === 1);
     const isValidAndNew = code === validationCodes.valid && defect === undefined && !mayBeDuplicate;
-    if (isValidAndNew) continue;
+    if (isValidAndNew && row >= heldUntil) continue;
+    if (mayBeDuplicate && isRecent[row] === 0 && row >= heldUntil)
+      heldUntil = endOfPart(parts, row);
 
     admitRun(dependencies, list, runStart, row, result);
     runStart = row + 1;
     // An envelope that is in the chain gets its place, even if the config in force would reject it.
-    if (mayBeDuplicate) result.markUnresolved(row, defect);
+    if (mayBeDuplicate || isValidAndNew) result.markUnresolved(row, defect);
     else if (defect !== undefined) result.reject(row, defect);
     else if (admitConfig(dependencies, list, row, result, configCount < configsPerListMax))
       configCount++;
   }
   admitRun(dependencies, list, runStart, count, result);
+}
+
+/** The row after the last one of the part that has this row. */
+function endOfPart(parts: readonly { readonly count: number }[], row: number): number {
+  let end = 0;
+  for (const { count } of parts) if (end <= row) end += count;
+  return end;
 }
 
 /** Undefined if the envelope is valid, or may be a config: the scanner reports those as `wrongType`. */

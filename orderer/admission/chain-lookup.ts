@@ -67,6 +67,18 @@ export async function findConflicts(
   return conflicts;
 }
 
+/** Those of the rows whose envelope ID the chain may have. It reads memory only. */
+export function selectSuspectedRows(
+  chain: ChainLookup,
+  rows: readonly number[],
+  { envelopeIds, count }: { readonly envelopeIds: Uint8Array; readonly count: number },
+): number[] {
+  const [mayBeInLedger, isRecent] = [new Uint8Array(count), new Uint8Array(count)];
+  chain.mayHave(envelopeIds, count, mayBeInLedger);
+  chain.recentEnvelopeIds.has(envelopeIds, 0, count, isRecent);
+  return rows.filter((row) => mayBeInLedger[row] === 1 || isRecent[row] === 1);
+}
+
 /** Ledger lookups of one list that run at a time. Sequential ones would each wait for the disk. */
 const concurrentLookupsMax = 16;
 

@@ -41,7 +41,10 @@ type Exception =
   | { readonly kind: 'placed'; readonly place: Place }
   /** It was added to a batch, and whether the chain has it cannot be told yet. */
   | { readonly kind: 'unconfirmed'; readonly duplicate: boolean }
-  /** Only the ledger can tell if the chain has this envelope already. If not, `defect` rejects it. */
+  /**
+   * Only the ledger can tell if the chain has this envelope already, or one that comes before it in its list.
+   * If the chain lacks it, `defect` rejects it.
+   */
   | { readonly kind: 'unresolved'; readonly defect: RejectionCode | undefined };
 
 /** Another config may allow an envelope that is rejected with one of these codes. */
@@ -96,6 +99,11 @@ export class SubmissionResult {
 
   get admittedCount(): number {
     return this.count - this.rejectedCount;
+  }
+
+  /** 32 bytes for each row. */
+  get envelopeIds(): Uint8Array {
+    return this.#envelopeIds.subarray(32 * this.#firstId, 32 * (this.#firstId + this.count));
   }
 
   envelopeId(row: number): Uint8Array {
