@@ -102,13 +102,14 @@ export type ItemJson = ValueOf<typeof item> & {
 export const item = object(
   {
     index: uint,
+    line: described(uint, 'For lines of JSON: the number of the line, from 1.'),
     status: uint,
     id: digest,
     duplicate: bool,
     block: place,
     problem: object({ code: text, detail: text, outcome }, ['outcome']),
   },
-  ['id', 'duplicate', 'block', 'problem'],
+  ['line', 'id', 'duplicate', 'block', 'problem'],
 );
 
 export type SignatureJson = ValueOf<typeof signature>;

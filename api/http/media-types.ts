@@ -2,6 +2,9 @@
 import type { IncomingHttpHeaders } from 'node:http';
 
 export const jsonType = 'application/json';
+/** Lines of JSON, each the data of one transaction. The format has two common names. */
+export const ndjsonType = 'application/x-ndjson';
+export const jsonlType = 'application/jsonl';
 /** One Envelope or one Block, in protobuf. */
 export const octetStreamType = 'application/octet-stream';
 /** A list of envelopes, each preceded by its length as a varint. The fastest way to submit. */

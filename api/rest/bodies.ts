@@ -1,7 +1,14 @@
 /** Reads request bodies for fastify: as bytes, and within the memory limits of `body-reader.ts`. */
 import type { FastifyRequest } from 'fastify';
 import { isProblem, type Problem } from '../http/errors.ts';
-import { envelopesType, jsonType, octetStreamType, textType } from '../http/media-types.ts';
+import {
+  envelopesType,
+  jsonlType,
+  jsonType,
+  ndjsonType,
+  octetStreamType,
+  textType,
+} from '../http/media-types.ts';
 import { BodyReader } from './body-reader.ts';
 import type { App } from './context.ts';
 import { rejectIf } from './hooks.ts';
@@ -10,7 +17,7 @@ import { bodyTypesOf } from './schemas/operations.ts';
 
 export function addBodyParser(app: App): void {
   const reader = new BodyReader(app.api.limits);
-  const types = [jsonType, octetStreamType, envelopesType, textType];
+  const types = [jsonType, octetStreamType, envelopesType, textType, ndjsonType, jsonlType];
   app.addContentTypeParser(types, (request, _payload, done) => {
     // A problem takes the place of the body: after the error of a parser, fastify would close the
     // connection, and a client that is still sending would not see the response.

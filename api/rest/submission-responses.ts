@@ -50,12 +50,13 @@ function httpStatus({ status }: AdmittedItem, wait: TransactionStage): number {
 
 /**
  * `invalidItems`: the items of the request that never reached the channel, by their index in the request.
- * `list` has the results of the others, in the same order.
+ * `list` has the results of the others, in the same order. `lineNumbers`: by that index, if the body had lines.
  */
 export function listResponse(
   list: ListResult,
   invalidItems: ReadonlyMap<number, Problem>,
   { wait, results }: SubmitQuery,
+  lineNumbers?: readonly number[],
 ): HttpResponse {
   const items: ItemJson[] = [];
   const rejectedCount = list.rejectedCount + invalidItems.size;
@@ -77,7 +78,10 @@ export function listResponse(
     'verbatim-rejected': String(rejectedCount),
     ...noStore,
   };
-  return jsonResponse(items, headers, list.isComplete ? 200 : 202);
+  const body = lineNumbers
+    ? items.map((item) => ({ ...item, line: lineNumbers[item.index] }))
+    : items;
+  return jsonResponse(body, headers, list.isComplete ? 200 : 202);
 }
 
 function admittedItemJson(index: number, result: AdmittedItem, wait: TransactionStage): ItemJson {

@@ -1,6 +1,5 @@
 /** What the envelope of a transaction says, as JSON: type, creator, time, and its data. */
 import { isUtf8 } from 'node:buffer';
-import { succeeds } from '../../base/attempt.ts';
 import { describeCreator } from '../../ledger/creator.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
@@ -8,6 +7,7 @@ import { empty } from '../../ledger/protobuf.ts';
 import { type EnvelopeContent, readContent } from '../envelope-content.ts';
 import type { ListedTransactionJson } from '../json-types.ts';
 import type { ParsedBlock } from './block-cache.ts';
+import { checkJsonData } from './json-data.ts';
 import { enumParameter } from './schemas/parameters.ts';
 import { base64, hex, toBuffer } from './text.ts';
 
@@ -31,38 +31,18 @@ export type DecodedData =
   | { readonly kind: 'decoded'; readonly json: string }
   | { readonly kind: 'undecodable'; readonly why: string };
 
-/** Many parsers reject deeper values, and would lose the whole list because of one transaction. */
-const jsonDepthMax = 64;
-
 export function decodeData(data: Uint8Array, decoding: Decoding): DecodedData {
   if (decoding === 'base64') return { kind: 'decoded', json: `"${base64(data)}"` };
-  if (!isUtf8(data)) return { kind: 'undecodable', why: 'The data is not UTF-8.' };
-  const text = toBuffer(data).toString();
-  if (decoding === 'text') return { kind: 'decoded', json: JSON.stringify(text) };
-  if (isDeeperThan(text, jsonDepthMax)) {
-    return {
-      kind: 'undecodable',
-      why: `The data is nested more than ${jsonDepthMax} levels deep.`,
-    };
+  if (decoding === 'text') {
+    return isUtf8(data)
+      ? { kind: 'decoded', json: JSON.stringify(toBuffer(data).toString()) }
+      : { kind: 'undecodable', why: 'The data is not UTF-8.' };
   }
-  const json = text.replace(/^\ufeff/, '');
-  if (!succeeds(() => JSON.parse(json)))
-    return { kind: 'undecodable', why: 'The data is not JSON.' };
+  const checked = checkJsonData(data);
+  if (checked.kind === 'invalid')
+    return { kind: 'undecodable', why: `The data ${checked.defect}.` };
   // The text itself, since the parsed value has rounded numbers. Its line breaks are outside strings.
-  return { kind: 'decoded', json: json.replace(/[\r\n]+/g, '') };
-}
-
-function isDeeperThan(json: string, depthMax: number): boolean {
-  let depth = 0;
-  let isInString = false;
-  for (let at = 0; at < json.length && depth <= depthMax; at++) {
-    const character = json[at];
-    if (character === '"') isInString = !isInString;
-    else if (isInString) at += character === '\\' ? 1 : 0;
-    else if (character === '[' || character === '{') depth++;
-    else if (character === ']' || character === '}') depth--;
-  }
-  return depth > depthMax;
+  return { kind: 'decoded', json: checked.text.replace(/[\r\n]+/g, '') };
 }
 
 /** The JSON of an object that has members, with `data` as its last one. */

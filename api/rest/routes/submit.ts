@@ -9,13 +9,15 @@ import { keepConnection } from '../../../base/limits/connection-limit.ts';
 import { isProblem, type Problem, problem, schemaProblem } from '../../http/errors.ts';
 import {
   envelopesType,
+  jsonlType,
   jsonType,
   mediaTypeOf,
+  ndjsonType,
   octetStreamType,
   textType,
 } from '../../http/media-types.ts';
 import type { HttpResponse } from '../../http/responses.ts';
-import { arrayOf, binary, text, type ValueOf } from '../../json-schema.ts';
+import { arrayOf, binary, described, text, type ValueOf } from '../../json-schema.ts';
 import type { Api, App } from '../context.ts';
 import { parseIdempotencyKey, submitWithKey } from '../idempotency.ts';
 import { waitForCertifiedBlocks } from '../read-waits.ts';
@@ -25,6 +27,11 @@ import { schemaRef } from '../schemas.ts';
 import { readSubmission, type Submission } from '../submission.ts';
 import { listResponse, singleResponse } from '../submission-responses.ts';
 
+const jsonLines = described(
+  text,
+  'Each line that is not blank is a JSON value, and the data of one transaction that this orderer signs',
+);
+
 export const submitSchema = {
   operationId: 'submitTransactions',
   summary: 'Submit one transaction or a list; `Idempotency-Key` makes it safe to repeat data',
@@ -32,7 +39,7 @@ export const submitSchema = {
     wait: enumParameter('Stage to wait for', ['admitted', 'decided', 'certified'], 'admitted'),
     timeout: timeoutParameter,
     sign: enumParameter(
-      'The octet-stream is data that this orderer wraps in an envelope and signs',
+      'The octet-stream or the JSON document is data that this orderer wraps in an envelope and signs',
       ['orderer'],
       undefined,
     ),
@@ -40,10 +47,16 @@ export const submitSchema = {
   }),
   headers: idempotencyKeyHeader,
   body: bodyOf({
-    [jsonType]: { oneOf: [schemaRef('Submission'), arrayOf(schemaRef('Submission'))] },
+    [jsonType]: {
+      description:
+        'With `sign=orderer`, any JSON document is the data of one transaction, byte for byte. `decode=json` reads it back',
+      anyOf: [schemaRef('Submission'), arrayOf(schemaRef('Submission')), {}],
+    },
     [octetStreamType]: binary,
     [envelopesType]: binary,
     [textType]: text,
+    [ndjsonType]: jsonLines,
+    [jsonlType]: jsonLines,
   }),
   response: responses(
     { [jsonType]: { oneOf: [schemaRef('Transaction'), arrayOf(schemaRef('Item'))] } },
@@ -83,8 +96,8 @@ export async function handleSubmit(
   const { query, headers } = head;
   const { channel, client, body, getSignal } = request;
   const contentType = mediaTypeOf(headers['content-type']);
-  if (query.sign !== undefined && contentType !== octetStreamType)
-    return schemaProblem('sign', `requires the content type ${octetStreamType}`);
+  if (query.sign !== undefined && contentType === envelopesType)
+    return schemaProblem('sign', `does not apply to ${envelopesType}, which are signed`);
   const key = parseIdempotencyKey(headers['idempotency-key']);
   if (typeof key === 'object') return key;
   // A duplicate is compared with the envelope in its block, and the ledger may get that block a moment after
@@ -109,7 +122,7 @@ export async function handleSubmit(
 function submit(
   { location, query }: SubmitHead,
   { channel, socket, getSignal }: SubmitRequest,
-  { list, isSingle, invalidItems = new Map() }: Submission,
+  { list, isSingle, invalidItems = new Map(), lineNumbers }: Submission,
 ): Promise<HttpResponse | Problem> {
   const { wait, timeout, results } = query;
   const submitted = channel.port.submit(list, {
@@ -126,7 +139,7 @@ function submit(
     if (result.admittedCount > 0) keepConnection(socket);
     return isSingle
       ? singleResponse(result.item(0), { channel, getSignal }, location.basePath, wait)
-      : listResponse(result, invalidItems, query);
+      : listResponse(result, invalidItems, query, lineNumbers);
   });
 }
 
@@ -143,6 +156,7 @@ async function submitOnce(
   const options = { wait, timeoutMs: 1000 * timeout, signal: request.getSignal() };
   const context = { api, channel, client };
   const { result, refusedItems } = await submitWithKey(context, key, submission, options);
-  if (!submission.isSingle) return listResponse(result, refusedItems, query);
+  if (!submission.isSingle)
+    return listResponse(result, refusedItems, query, submission.lineNumbers);
   return refusedItems.get(0) ?? singleResponse(result.item(0), request, location.basePath, wait);
 }

@@ -30,6 +30,7 @@ const extensionMembers = {
     arrayOf(object({ pointer: text, detail: text })),
     '`pointer` is a JSON pointer into the body, or the name of a parameter or header.',
   ),
+  line: described(uint, 'The number of the line of JSON that is rejected, from 1.'),
   limit: described(uint, 'The limit that the request exceeds.'),
   size: described(uint, 'The size that exceeds it.'),
   height: described(uint64, 'The number of blocks on this orderer.'),
