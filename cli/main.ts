@@ -4,6 +4,7 @@ import { version } from '../base/version.ts';
 import { useCredentials } from './client/credentials.ts';
 import type { CommandGroups } from './commands/command-groups.ts';
 import { errorCode, exitCodes, Failure, fileFailure } from './terminal/failure.ts';
+import { flushOutput } from './terminal/flush.ts';
 
 const exitHelp = `
 Exit codes: 0 success · 1 failed, not found or not running · 2 usage · 3 configuration · 4 unreachable ·
@@ -64,7 +65,13 @@ export function main(commandGroups: CommandGroups): void {
   process.on('SIGUSR1', () => {});
 
   run(process.argv.slice(2), commandGroups).then(
-    () => process.exit(),
-    async (error) => process.exit(await reportError(error)),
+    () => exitAfterOutput(),
+    async (error) => exitAfterOutput(await reportError(error)),
   );
+}
+
+/** Without a code, the process has the one that the command has set. */
+async function exitAfterOutput(code = process.exitCode): Promise<never> {
+  await flushOutput();
+  process.exit(code);
 }

@@ -257,6 +257,8 @@ type CreatorJson = {
 /** Result of one item of a list. `status` is the HTTP status that a single submission would have had. */
 type ItemJson = {
     readonly index: number;
+    /** For lines of JSON: the number of the line, from 1. */
+    readonly line?: number;
     readonly status: number;
     readonly id?: string;
     readonly duplicate?: boolean;
@@ -559,6 +561,8 @@ type EnvelopeOptions = {
     readonly certificate?: string;
     readonly signer: Signer;
     readonly data: Uint8Array;
+    /** Default: 24 random bytes. Of the envelopes with one creator and one nonce, only the first is ordered. */
+    readonly nonce?: Uint8Array | undefined;
 };
 
 /** A signing key. */
@@ -571,10 +575,10 @@ interface Signer {
 }
 
 /**
- * Returns a signed envelope (common.Envelope) for `Client.submit`. Each has a new nonce, so the same
+ * Returns a signed envelope (common.Envelope) for `Client.submit`. By default each has a new nonce, so the same
  * data twice is two transactions. To repeat a submission, send the same envelope again.
  */
-declare function createEnvelope({ channel, msp, signer, certificate, data, }: EnvelopeOptions): Uint8Array;
+declare function createEnvelope({ channel, msp, signer, certificate, data, nonce, }: EnvelopeOptions): Uint8Array;
 
 /** Certificates and keys are in PEM format. */
 type Credentials = {

@@ -14,10 +14,12 @@ export type EnvelopeOptions = {
   readonly certificate?: string;
   readonly signer: Signer;
   readonly data: Uint8Array;
+  /** Default: 24 random bytes. Of the envelopes with one creator and one nonce, only the first is ordered. */
+  readonly nonce?: Uint8Array | undefined;
 };
 
 /**
- * Returns a signed envelope (common.Envelope) for `Client.submit`. Each has a new nonce, so the same
+ * Returns a signed envelope (common.Envelope) for `Client.submit`. By default each has a new nonce, so the same
  * data twice is two transactions. To repeat a submission, send the same envelope again.
  */
 export function createEnvelope({
@@ -26,6 +28,7 @@ export function createEnvelope({
   signer,
   certificate = signer.publicKeyPem,
   data,
+  nonce = crypto.getRandomValues(new Uint8Array(24)),
 }: EnvelopeOptions): Uint8Array {
   requireBytes(data);
   return signedEnvelope(signer, {
@@ -33,7 +36,7 @@ export function createEnvelope({
     channel,
     timestampMs: Date.now(),
     creator: serializedIdentity(msp, certificate),
-    nonce: crypto.getRandomValues(new Uint8Array(24)),
+    nonce,
     data,
   });
 }

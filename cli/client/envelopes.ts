@@ -3,6 +3,7 @@
  */
 import { accessSync, constants, createReadStream, existsSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createEnvelope, type EnvelopeOptions } from '../../api/client/create-envelope.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { utf16Encoding } from '../../orderer/files/text-file.ts';
@@ -30,16 +31,16 @@ export type SignOptions = {
   readonly channel?: string;
 };
 
-/**
- * Returns a function that creates envelopes of type MESSAGE. Each has a new nonce, so the same data
- * twice is two transactions.
- */
+/** Without a nonce, each envelope gets a new one, so the same data twice is two transactions. */
+export type SignData = (data: Uint8Array, nonce?: Uint8Array) => Uint8Array;
+
+/** Returns a function that creates envelopes of type MESSAGE. */
 export function createEnvelopeSigner({
   key,
   identity,
   msp = clientMsp,
   channel,
-}: SignOptions): (data: Uint8Array) => Uint8Array {
+}: SignOptions): SignData {
   const home = networkHome();
   const name = channel ?? channelInUrls() ?? findNetwork(home)?.channel;
   if (name === undefined) {
@@ -56,7 +57,7 @@ export function createEnvelopeSigner({
     );
   }
   const signing = identity ?? { msp, signer: loadIdentity(key ?? keyFile(home, 'client')) };
-  return (data) => createEnvelope({ channel: name, ...signing, data });
+  return (data, nonce) => createEnvelope({ channel: name, ...signing, data, nonce });
 }
 
 export type InputOptions = {
@@ -66,6 +67,20 @@ export type InputOptions = {
   readonly allowEmpty?: boolean | undefined;
 };
 
+/** The data of one transaction, and where it comes from. */
+export type Input = {
+  readonly data: Uint8Array;
+  /** The name of the file, or `standard input`. */
+  readonly name: string;
+  /** The position of the file among those of the command, from 0. */
+  readonly fileIndex: number;
+  /** From 1, with the empty lines counted. Undefined if the data is the whole file. */
+  readonly line: number | undefined;
+};
+
+export const describeInput = ({ name, line }: Input): string =>
+  line === undefined ? name : `line ${line} of ${name}`;
+
 /**
  * Yields the data of each transaction: a whole file, or each of its lines. Without files, reads
  * standard input. Says on standard error what it skips. Throws a Failure if files have no data at
@@ -74,21 +89,23 @@ export type InputOptions = {
 export async function* readInputs(
   files: readonly string[],
   { lines = false, allowEmpty = false }: InputOptions = {},
-): AsyncGenerator<Uint8Array> {
+): AsyncGenerator<Input> {
   if (files.length === 0 && process.stdin.isTTY)
     console.error('Reading from the terminal; Ctrl-D ends the input.');
   // All of them first, so that a wrong name does not leave some submitted and others not.
   for (const file of files) accessSync(file, constants.R_OK);
   let count = 0;
-  for (const file of files.length === 0 ? [undefined] : files) {
+  for (const [fileIndex, file] of (files.length === 0 ? [undefined] : files).entries()) {
     const source = openInput(file);
     const name = file ?? 'standard input';
     let skipped = 0;
+    let line = 0;
     for await (const data of lines ? readLines(source, name) : [await buffer(source)]) {
+      line++;
       const isSkipped = data.length === 0 && !allowEmpty;
       if (isSkipped) skipped++;
       else count++;
-      if (!isSkipped) yield data;
+      if (!isSkipped) yield { data, name, fileIndex, line: lines ? line : undefined };
     }
     if (skipped > 0 && lines) {
       console.error(`${name}: ${skipped} empty line${skipped === 1 ? '' : 's'} skipped.`);
@@ -156,21 +173,50 @@ function byteOrderMarkLength(line: Uint8Array, name: string): number {
   return line[0] === 0xef && line[1] === 0xbb && line[2] === 0xbf ? 3 : 0;
 }
 
-/** Groups envelopes into requests. An envelope above the limit is alone in its group. */
-export async function* groupEnvelopes(
-  envelopes: AsyncIterable<Uint8Array>,
-): AsyncGenerator<readonly Uint8Array[]> {
-  let group: Uint8Array[] = [];
+/**
+ * Groups envelopes into requests, in their order. An envelope above the limit is alone in its group.
+ * While the caller works on a group, the next one is read, and nothing beyond it. With `isEager`, a
+ * group has what has arrived so far, and does not wait for more. An error of `items` is thrown after
+ * all that came before it.
+ */
+export async function* groupEnvelopes<Item extends { readonly envelope: Uint8Array }>(
+  items: AsyncIterable<Item>,
+  { isEager }: { readonly isEager: boolean },
+): AsyncGenerator<readonly Item[]> {
+  let group: Item[] = [];
   let bytes = 0;
-  for await (const envelope of envelopes) {
-    const isFull = group.length === groupItemsMax || bytes + envelope.length > groupBytesMax;
-    if (isFull && group.length > 0) {
-      yield group;
-      group = [];
-      bytes = 0;
+  let isFull = false;
+  let hasEnded = false;
+  let onChange = (): void => {};
+  let onTaken = (): void => {};
+  async function read(): Promise<void> {
+    for await (const item of items) {
+      const { length } = item.envelope;
+      isFull =
+        group.length === groupItemsMax || (group.length > 0 && bytes + length > groupBytesMax);
+      onChange();
+      if (isFull) await new Promise<void>((resolve) => (onTaken = resolve));
+      group.push(item);
+      bytes += length;
+      onChange();
     }
-    group.push(envelope);
-    bytes += envelope.length;
   }
-  if (group.length > 0) yield group;
+  const reading = read();
+  const end = (): void => {
+    hasEnded = true;
+    onChange();
+  };
+  reading.then(end, end);
+  for (;;) {
+    while (!hasEnded && !isFull && !(isEager && group.length > 0))
+      await new Promise<void>((resolve) => (onChange = resolve));
+    // The lines of one chunk of input arrive in one turn of the event loop.
+    await nextTurn();
+    if (group.length === 0) return await reading;
+    const taken = group;
+    [group, bytes, isFull] = [[], 0, false];
+    // Reading goes on when the caller has sent its request, which signing would otherwise delay.
+    setImmediate(onTaken);
+    yield taken;
+  }
 }

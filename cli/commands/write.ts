@@ -1,16 +1,21 @@
 /** `verbatim keygen | sign | submit`: create keys, sign transactions, and submit them. */
-import { Command, Option } from 'commander';
-import type { Client } from '../../api/client/client.ts';
-import { hasUnknownOutcome } from '../../api/client/request.ts';
-import type { ItemJson } from '../../api/json-types.ts';
-import { toBase64, toHex } from '../../base/text.ts';
-import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
-import { computeEnvelopeId } from '../../ledger/envelope.ts';
-import { channelOption, createClient, findProblem, requestFailure } from '../client/connection.ts';
-import { createEnvelopeSigner, groupEnvelopes, readInputs } from '../client/envelopes.ts';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { toBase64 } from '../../base/text.ts';
+import { generateSigner } from '../../ledger/crypto/node.ts';
+import { channelOption, createClient } from '../client/connection.ts';
+import {
+  createEnvelopeSigner,
+  describeInput,
+  type Input,
+  readInputs,
+  type SignData,
+} from '../client/envelopes.ts';
+import type { Result } from '../client/repeated-inputs.ts';
+import { submitInputs } from '../client/submit-inputs.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { clientMsp } from '../network/home.ts';
 import { errorCode, exitCodes, Failure, readingSettings } from '../terminal/failure.ts';
+import { flushOutput } from '../terminal/flush.ts';
 import { exampleHelp, type FlagsOf, integerParser, printJson } from '../terminal/output.ts';
 
 const keygen = new Command('keygen')
@@ -46,9 +51,7 @@ function signingCommand(name: string) {
     .option('--allow-empty', 'create transactions without data from empty files and lines');
 }
 
-async function createSigner(
-  flags: FlagsOf<typeof signingCommand>,
-): Promise<(data: Uint8Array) => Uint8Array> {
+async function createSigner(flags: FlagsOf<typeof signingCommand>): Promise<SignData> {
   const { mspFolder, key, msp } = flags;
   if (mspFolder === undefined) return createEnvelopeSigner(flags);
   if (key !== undefined)
@@ -76,7 +79,7 @@ const sign = signingCommand('sign')
   )
   .action(async (file, options) => {
     const signEnvelope = await createSigner(options);
-    for await (const data of readInputs(file === undefined ? [] : [file], options)) {
+    for await (const { data } of readInputs(file === undefined ? [] : [file], options)) {
       console.log(JSON.stringify({ envelope: toBase64(signEnvelope(data)) }));
     }
   });
@@ -87,7 +90,15 @@ const submit = signingCommand('submit')
     '-f, --file <files...>',
     'files to submit, one transaction each (default: standard input)',
   )
-  .option('--lines', 'submit each line as a transaction; empty lines are skipped')
+  .option(
+    '--lines',
+    'submit each line as a transaction, as soon as it arrives; empty lines are skipped',
+  )
+  .option(
+    '--idempotency-key <name>',
+    'a name for this input: a repeat with the same name and signer submits only the lines or files that the chain lacks',
+    parseIdempotencyKey,
+  )
   .addOption(
     new Option('--wait <state>', 'stage to wait for')
       .choices(['admitted', 'decided', 'certified'])
@@ -99,71 +110,39 @@ const submit = signingCommand('submit')
     'after',
     exampleHelp(
       'echo hello | verbatim submit',
-      'verbatim submit --lines -f orders.txt',
+      'tail -f app.log | verbatim submit --lines',
+      'verbatim submit --lines -f orders.txt --idempotency-key orders-2026-01-05',
       'verbatim submit --msp-folder users/User1/msp --msp Org1MSP -f order.json',
     ),
   )
   .action(async (flags) => {
     const signEnvelope = await createSigner(flags);
-    const client = createClient();
-    for await (const envelopes of groupEnvelopes(
-      signAll(readInputs(flags.file ?? [], flags), signEnvelope),
-    )) {
-      const items = await submitGroup(client, envelopes, flags).catch((error) => {
-        throw submissionFailure(error, envelopes);
-      });
-      for (const item of items) printResult(item, flags);
+    const inputs = readInputs(flags.file ?? [], flags);
+    let repeated = 0;
+    for await (const [input, result] of submitInputs(createClient(), inputs, signEnvelope, flags)) {
+      printResult(input, result, flags);
+      if (result.duplicate && flags.idempotencyKey !== undefined) repeated++;
+      await flushOutput();
     }
+    if (repeated > 0) console.error(`Submitted before, and not doubled: ${repeated}.`);
   });
 
-type SubmitFlags = FlagsOf<typeof submit>;
-
-function submissionFailure(error: unknown, envelopes: readonly Uint8Array[]): unknown {
-  const failure = requestFailure(error);
-  if (!(failure instanceof Failure)) return failure;
-  if (hasUnknownOutcome(error)) {
-    // The same command would sign the data again, and so make another transaction.
-    const ids = envelopes.map((envelope) => toHex(computeEnvelopeId(nodeCrypto.sha256, envelope)));
-    const advice = 'Before you submit the data again, look for it with `verbatim get tx`:';
-    return new Failure(failure.kind, [failure.message, advice, ...ids].join('\n'));
-  }
-  // Other commands report an unknown channel as not found. For a transaction it is a rejection.
-  const isChannelUnknown = findProblem(error)?.code === 'no-such-channel';
-  return isChannelUnknown ? new Failure('rejected', failure.message) : failure;
-}
-
-async function* signAll(
-  data: AsyncIterable<Uint8Array>,
-  signEnvelope: (data: Uint8Array) => Uint8Array,
-): AsyncGenerator<Uint8Array> {
-  for await (const item of data) yield signEnvelope(item);
-}
-
-/**
- * A single envelope is submitted on its own: if one orderer rejects it, the client tries others.
- */
-async function submitGroup(
-  client: Client,
-  envelopes: readonly Uint8Array[],
-  { wait, timeout: timeoutSeconds }: SubmitFlags,
-): Promise<readonly Omit<ItemJson, 'index'>[]> {
-  const [first] = envelopes;
-  if (first === undefined || envelopes.length > 1) {
-    return client.submitList(envelopes, { wait, timeoutSeconds });
-  }
-  const { status, ...answer } = await client.submit(first, { wait, timeoutSeconds });
-  const isReached = status === 'certified' || status === wait;
-  return [{ ...answer, status: isReached ? 200 : 202 }];
+/** An empty name mostly comes from a variable that is not set, and would be shared by unrelated inputs. */
+function parseIdempotencyKey(text: string): string {
+  if (text === '') throw new InvalidArgumentError('It must not be empty.');
+  return text;
 }
 
 function printResult(
-  { id, status, duplicate, block, problem }: Omit<ItemJson, 'index'>,
-  { wait, json }: SubmitFlags,
+  input: Input,
+  { id, status, duplicate, block, problem }: Result,
+  { wait, json }: FlagsOf<typeof submit>,
 ): void {
   const isUnknown = problem?.outcome === 'unknown';
-  if (json) printJson({ id, duplicate, block, problem });
-  else if (isUnknown) console.error(`${id}  ${problem?.detail}`);
-  else if (problem) console.error(`Rejected: ${problem.detail} (${problem.code})`);
+  const where = describeInput(input);
+  if (json) printJson({ id, duplicate, block, problem, line: input.line });
+  else if (isUnknown) console.error(`${id}  ${problem?.detail} (${where})`);
+  else if (problem) console.error(`Rejected: ${problem.detail} (${problem.code}) in ${where}`);
   else console.log(`${id}  ${block ? `block ${block.number}, index ${block.index}` : 'admitted'}`);
   if (problem && !isUnknown) process.exitCode = exitCodes.rejected;
   else if (isUnknown || (status === 202 && wait !== 'admitted'))

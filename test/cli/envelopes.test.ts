@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
 import { toHex } from '../../base/text.ts';
 import {
@@ -23,6 +24,9 @@ async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
   for await (const item of items) all.push(item);
   return all;
 }
+
+const readAll = async (files: readonly string[], options: InputOptions = {}) =>
+  (await collect(readInputs(files, options))).map(({ data }) => data);
 
 t.test('envelopes: signed by their creator, with a new nonce each', async (t) => {
   const key = join(await makeTempFolder(t), 'key.pem');
@@ -55,8 +59,7 @@ t.test('envelopes: signed by their creator, with a new nonce each', async (t) =>
 t.test('input: a file is one transaction, or one per line', async (t) => {
   const file = join(await makeTempFolder(t), 'data');
   writeFileSync(file, 'one\ntwo\r\n\nthree');
-  const read = async (options: InputOptions) =>
-    (await collect(readInputs([file], options))).map(String);
+  const read = async (options: InputOptions) => (await readAll([file], options)).map(String);
   t.strictSame(await read({}), ['one\ntwo\r\n\nthree']);
   t.strictSame(await read({ lines: true }), ['one', 'two', 'three']);
   t.strictSame(await read({ lines: true, allowEmpty: true }), ['one', 'two', '', 'three']);
@@ -64,14 +67,14 @@ t.test('input: a file is one transaction, or one per line', async (t) => {
 
 t.test('input: a line keeps its bytes, without line ends and byte order mark', async (t) => {
   const file = join(await makeTempFolder(t), 'data');
-  const read = async () => (await collect(readInputs([file], { lines: true }))).map(String);
+  const read = async () => (await readAll([file], { lines: true })).map(String);
   writeFileSync(file, '\uFEFFa\u2028b\r\n\r\nc\rd\r\n\r\n');
   t.strictSame(await read(), ['a\u2028b', 'c\rd']);
   const long = 'x'.repeat(200_000);
   writeFileSync(file, `\n${long}\r\n${long}`);
   t.strictSame(await read(), [long, long]);
   writeFileSync(file, Buffer.from([0xe9, 0x0a]));
-  t.strictSame(await collect(readInputs([file], { lines: true })), [Buffer.from([0xe9])]);
+  t.strictSame(await readAll([file], { lines: true }), [Buffer.from([0xe9])]);
   writeFileSync(file, Buffer.from('\uFEFFa\n', 'utf16le'));
   await t.rejects(read(), { name: 'Failure', message: /UTF-16 text.*iconv/ });
 });
@@ -83,7 +86,7 @@ t.test('input: without data, no transaction is created unless asked for', async 
   writeFileSync(full, 'x');
   await t.rejects(collect(readInputs([empty])), { name: 'Failure', message: /--allow-empty/ });
   t.equal((await collect(readInputs([empty], { allowEmpty: true }))).length, 1);
-  t.strictSame((await collect(readInputs([empty, full]))).map(String), ['x']);
+  t.strictSame((await readAll([empty, full])).map(String), ['x']);
   t.strictSame(await collect(readInputs([empty], { lines: true })), []);
   const inputs = readInputs([full, join(folder, 'missing')]);
   await t.rejects(inputs.next(), { code: 'ENOENT' }, 'before the first file is submitted');
@@ -92,9 +95,9 @@ t.test('input: without data, no transaction is created unless asked for', async 
 t.test('envelopes: grouped into requests by number and size, in order', async (t) => {
   const sizes = async (items: readonly Uint8Array[]) => {
     async function* each() {
-      yield* items;
+      yield* items.map((envelope) => ({ envelope }));
     }
-    return (await collect(groupEnvelopes(each()))).map((group) => group.length);
+    return (await collect(groupEnvelopes(each(), { isEager: false }))).map((group) => group.length);
   };
   const small = new Uint8Array(1);
   const large = new Uint8Array(5 << 20);
@@ -107,3 +110,26 @@ t.test('envelopes: grouped into requests by number and size, in order', async (t
     'an oversized envelope is alone in its group',
   );
 });
+
+t.test(
+  'envelopes: only one group is read ahead, and an error follows what came before it',
+  async (t) => {
+    let count = 0;
+    async function* each() {
+      while (++count <= 3_500) yield { envelope: new Uint8Array(1) };
+      throw new Error('the input has failed');
+    }
+    const groups = groupEnvelopes(each(), { isEager: true });
+    const sizes = [(await groups.next()).value?.length];
+    for (let turn = 0; turn < 10; turn++) await nextTurn();
+    t.equal(count, 2_001);
+    const readRest = async () => {
+      for await (const { length } of groups) sizes.push(length);
+    };
+    await t.rejects(readRest(), /the input has failed/);
+    t.equal(
+      sizes.reduce((sum, size) => sum + size),
+      3_500,
+    );
+  },
+);

@@ -1,0 +1,132 @@
+/**
+ * Signs and submits the inputs of `verbatim submit`. One request is under way at a time, so the chain
+ * has them in their order. The next inputs are read and signed meanwhile.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Client } from '../../api/client/client.ts';
+import { hasUnknownOutcome } from '../../api/client/request.ts';
+import type { TransactionStage } from '../../api/json-types.ts';
+import { toHex } from '../../base/text.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { computeEnvelopeId } from '../../ledger/envelope.ts';
+import { Failure } from '../terminal/failure.ts';
+import { findProblem, requestFailure } from './connection.ts';
+import { describeInput, groupEnvelopes, type Input, type SignData } from './envelopes.ts';
+import { nonceOf, RepeatCheck, type Result } from './repeated-inputs.ts';
+
+export type SubmitSettings = {
+  readonly wait: TransactionStage;
+  /** In seconds, for each request. */
+  readonly timeout: number;
+  readonly lines?: boolean | undefined;
+  readonly idempotencyKey?: string | undefined;
+};
+
+type SignedInput = { readonly input: Input; readonly envelope: Uint8Array };
+
+/** The pause before a repeat asks again whether the transaction of an earlier run is in a block. */
+const repeatPauseMs = 200;
+
+/** Yields a result for each input, in their order. Throws a Failure if a request fails as a whole. */
+export async function* submitInputs(
+  client: Client,
+  inputs: AsyncIterable<Input>,
+  signData: SignData,
+  settings: SubmitSettings,
+): AsyncGenerator<readonly [Input, Result]> {
+  const key = settings.idempotencyKey;
+  async function* signAll(): AsyncGenerator<SignedInput> {
+    for await (const input of inputs) {
+      const nonce = key === undefined ? undefined : nonceOf(key, input);
+      yield { input, envelope: signData(input.data, nonce) };
+    }
+  }
+  const repeats = new RepeatCheck(client);
+  for await (const group of groupEnvelopes(signAll(), { isEager: settings.lines === true })) {
+    const results = await submitGroup(client, group, settings).catch((error) => {
+      throw submissionFailure(error, group, settings);
+    });
+    for (const [at, { input }] of group.entries()) {
+      const result = results[at]!;
+      yield [input, key === undefined ? result : await repeats.resolve(result, input.data)];
+    }
+  }
+}
+
+/**
+ * An interrupted run may have left transactions that are in no block yet. Their data cannot be compared
+ * before they are, so their repeats are sent again until the timeout.
+ */
+async function submitGroup(
+  client: Client,
+  group: readonly SignedInput[],
+  settings: SubmitSettings,
+): Promise<readonly Result[]> {
+  const deadlineMs = performance.now() + 1000 * settings.timeout;
+  const results = [...(await send(client, group, settings))];
+  if (settings.idempotencyKey === undefined) return results;
+  for (;;) {
+    const open = results.flatMap(({ problem, block }, at) =>
+      problem?.code === 'identity-conflict' && block === undefined ? [at] : [],
+    );
+    if (open.length === 0 || performance.now() >= deadlineMs) return results;
+    await sleep(repeatPauseMs);
+    const repeated = open.map((at) => group[at]!);
+    for (const [position, result] of (await send(client, repeated, settings)).entries())
+      results[open[position]!] = result;
+  }
+}
+
+/** A single envelope is submitted on its own, because its result then has the hash and the time of its block. */
+async function send(
+  client: Client,
+  group: readonly SignedInput[],
+  { wait, timeout: timeoutSeconds, lines, idempotencyKey }: SubmitSettings,
+): Promise<readonly Result[]> {
+  const envelopes = group.map(({ envelope }) => envelope);
+  if (envelopes.length > 1) return client.submitList(envelopes, { wait, timeoutSeconds });
+  try {
+    const { status, ...answer } = await client.submit(envelopes[0]!, { wait, timeoutSeconds });
+    const isReached = status === 'certified' || status === wait;
+    return [{ ...answer, status: isReached ? 200 : 202 }];
+  } catch (error) {
+    const result = rejectionOf(error);
+    const isRepeat = idempotencyKey !== undefined && result?.problem?.code === 'identity-conflict';
+    // Whether a line is alone in its request depends on timing, and must not decide whether the command goes on.
+    if (result !== undefined && (lines || isRepeat)) return [result];
+    throw error;
+  }
+}
+
+/** The result that the envelope would have had in a list; undefined if a list would have failed, too. */
+function rejectionOf(error: unknown): Result | undefined {
+  const problem = hasUnknownOutcome(error) ? undefined : findProblem(error)?.problem;
+  if (problem === undefined) return undefined;
+  const { status, code, detail, id, block } = problem;
+  if (id === undefined && code !== 'too-large') return undefined;
+  return { status, id, block, problem: { code, detail } } as Result;
+}
+
+function submissionFailure(
+  error: unknown,
+  group: readonly SignedInput[],
+  { lines, idempotencyKey }: SubmitSettings,
+): unknown {
+  const failure = requestFailure(error);
+  if (!(failure instanceof Failure)) return failure;
+  const message = [failure.message];
+  if (lines) message.push(`The submission stopped at ${describeInput(group[0]!.input)}.`);
+  if (!hasUnknownOutcome(error)) {
+    // Other commands report an unknown channel as not found. For a transaction it is a rejection.
+    const isChannelUnknown = findProblem(error)?.code === 'no-such-channel';
+    return new Failure(isChannelUnknown ? 'rejected' : failure.kind, message.join('\n'));
+  }
+  if (idempotencyKey === undefined) {
+    // The same command would sign the data again, and so make another transaction.
+    message.push(
+      'Before you submit the data again, look for it with `verbatim get tx`:',
+      ...group.map(({ envelope }) => toHex(computeEnvelopeId(nodeCrypto.sha256, envelope))),
+    );
+  } else message.push('It is safe to submit the same input again with the same idempotency key.');
+  return new Failure(failure.kind, message.join('\n'));
+}

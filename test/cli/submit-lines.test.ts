@@ -1,0 +1,127 @@
+/** `verbatim submit --lines`: lines as they arrive, their numbers, and repeats. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import t, { type Test } from 'tap';
+import { toHex } from '../../base/text.ts';
+import { nonceOf, RepeatCheck } from '../../cli/client/repeated-inputs.ts';
+import { generateSigner } from '../../ledger/crypto/node.ts';
+import { commandLine, verbatim } from '../support/command-line.ts';
+import { FakeChannel, type FakeOptions, transactionIdOf, Writer } from '../support/fake-port.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
+import { startTestApi, until } from '../support/test-api.ts';
+
+async function startOrderer(t: Test, options: FakeOptions = {}) {
+  const { app, port, url } = await startTestApi(t, options);
+  const home = await makeTempFolder(t);
+  mkdirSync(join(home, 'client'));
+  writeFileSync(join(home, 'client/key.pem'), generateSigner('ed25519').privateKeyPem, {
+    mode: 0o600,
+  });
+  const environment = { VERBATIM_HOME: home, VERBATIM_API: url };
+  const words = ['submit', '--channel', 'main', '--lines'];
+  return {
+    home,
+    environment,
+    channel: port.main,
+    run: (input: string, ...flags: string[]) => verbatim([...words, ...flags], environment, input),
+    start(...flags: string[]) {
+      const env = { ...process.env, ...environment };
+      const child = spawn(process.execPath, [commandLine, ...words, ...flags], { env });
+      t.teardown(() => child.kill());
+      return child;
+    },
+    async stored(): Promise<string[]> {
+      const response = await app.inject('/v1/transactions?from=1&decode=text');
+      return response.json().map(({ data }: { data: string }) => data);
+    },
+  };
+}
+
+t.test('submit --lines: submits each line as it arrives, and names a rejected one', async (t) => {
+  const { start, stored } = await startOrderer(t, { envelopeBytesMax: 1000 });
+  const child = start();
+  const closed = once(child, 'close');
+  const tooLarge = 'x'.repeat(2000);
+  child.stdin.write('one\n\nincom');
+  t.match(String(await once(child.stdout, 'data')), /^[0-9a-f]{64} {2}block 1, index 0\n$/);
+  child.stdin.write(`plete\n`);
+  await once(child.stdout, 'data');
+  child.stdin.write(`${tooLarge}\n`);
+  t.match(
+    String(await once(child.stderr, 'data')),
+    /^Rejected: .*\(too-large\) in line 4 of standard input\n/,
+  );
+  child.stdin.end(`${tooLarge}\nlast`);
+  t.match(await text(child.stderr), /line 5 of standard input/);
+  t.strictSame(await closed, [7, null]);
+  t.strictSame(await stored(), ['one', 'incomplete', 'last']);
+});
+
+t.test('submit --lines: a repeat with a key adds only what the chain lacks', async (t) => {
+  const { run, stored, home } = await startOrderer(t);
+  const ownKey = join(home, 'own.pem');
+  writeFileSync(ownKey, generateSigner('p256').privateKeyPem, { mode: 0o600 });
+  for (const signer of [[], ['--key', ownKey]]) {
+    const flags = ['--idempotency-key', 'monday', ...signer];
+    const first = await run('a\na\n', ...flags);
+    const grown = await run('\ufeffa\r\na\r\nb', ...flags);
+    t.match(grown, { code: 0, stderr: 'Submitted before, and not doubled: 2.\n' });
+    t.ok(grown.stdout.startsWith(first.stdout), 'with the ids and places of the first run');
+  }
+  const changed = await run('\nother\n', '--idempotency-key', 'monday', '--json');
+  t.equal(changed.code, 7);
+  t.match(JSON.parse(changed.stdout), { line: 2, problem: { code: 'idempotency-conflict' } });
+  await run('a\n');
+  t.strictSame(await stored(), ['a', 'a', 'b', 'a', 'a', 'b', 'a']);
+});
+
+t.test('submit --lines: a repeat waits for what an interrupted run has left', async (t) => {
+  const { start, run, stored, channel } = await startOrderer(t, { sealing: 'by hand' });
+  const child = start('--idempotency-key', 'k');
+  child.stdin.write('a\nb\n');
+  await until(() => channel.waitingSubmissions === 1);
+  child.kill('SIGKILL');
+  await until(() => channel.waitingSubmissions === 0);
+  const repeat = run('a\nb\nc\n', '--idempotency-key', 'k');
+  await until(() => channel.waitingSubmissions === 1);
+  channel.seal();
+  t.match(await repeat, { code: 0, stdout: /index 0\n.*index 1\n.*index 2\n$/ });
+  t.strictSame(await stored(), ['a', 'b', 'c']);
+});
+
+t.test('get receipt: a receipt that is larger than a pipe arrives whole', async (t) => {
+  const { channel, environment } = await startOrderer(t);
+  const envelope = new Writer().envelope('x'.repeat(300_000));
+  channel.extend(envelope);
+  // The reader begins only after the warning, which the command prints last.
+  const words = [commandLine, 'get', 'receipt', transactionIdOf(envelope)];
+  const child = spawn(process.execPath, words, { env: { ...process.env, ...environment } });
+  await once(child.stderr, 'data');
+  t.equal(JSON.parse(await text(child.stdout)).id, transactionIdOf(envelope));
+});
+
+t.test('repeat: the nonce of a line is the same in every version', async (t) => {
+  const input = { data: new Uint8Array(), name: 'any', fileIndex: 0, line: 17 };
+  t.equal(toHex(nonceOf('monday', input)), '34d14fc0d4973df4ac0e25e5a843bc8b51ebe242f6b130b6');
+  t.not(toHex(nonceOf('monday', { ...input, fileIndex: 1 })), toHex(nonceOf('monday', input)));
+});
+
+t.test('repeat: is no duplicate unless its data was compared', async (t) => {
+  const channel = new FakeChannel({});
+  const [first, other] = [new Writer().envelope('a'), new Writer().envelope('a')];
+  channel.extend(first, other);
+  const blockBytes = async (number: unknown) =>
+    (await channel.blocks(Number(number), 1, 1))[0] ?? Promise.reject(new Error('No access.'));
+  const check = new RepeatCheck({ blockBytes });
+  const resolve = (block?: { number: string; index: number }) => {
+    const problem = { code: 'identity-conflict', detail: '' } as const;
+    const conflict = { status: 409, id: transactionIdOf(first), problem, ...(block && { block }) };
+    return check.resolve(conflict, Buffer.from('a'));
+  };
+  t.match(await resolve({ number: '1', index: 0 }), { status: 200, duplicate: true });
+  for (const block of [undefined, { number: '1', index: 1 }, { number: '2', index: 0 }])
+    t.match(await resolve(block), { problem: { outcome: 'unknown' } });
+});
