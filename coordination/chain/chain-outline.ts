@@ -23,6 +23,8 @@ export type ChainOutline = {
 export type OrdererOutline = ChainOutline & { readonly oldest: number };
 
 const outlineTimeoutMs = 60_000;
+/** A faulty orderer can invent any number of config blocks, because they are verified only at the end. */
+const configBlocksMax = 10_000;
 
 /**
  * Rejects unless the config blocks and the newest block verify from block 0 on. So a Byzantine orderer can
@@ -40,7 +42,9 @@ export async function fetchOutline(
     // Only numbers are collected on the way back, because no block can be verified yet. Each block names
     // the config block in force, and the block before each config block is never pruned either.
     const numbers = new Set<number>();
-    for (let number = height - 1; number > 0; ) {
+    for (let number = height - 1, count = 0; number > 0; count++) {
+      if (count > configBlocksMax)
+        throw new Error(`the orderer names more than ${configBlocksMax} config blocks`);
       const lastConfig = lastConfigOf(await fetchBlock(number));
       if (lastConfig === undefined || lastConfig > number)
         throw new Error(`block ${number} names no valid config block`);

@@ -3,6 +3,8 @@ import { readdir } from 'node:fs/promises';
 import t, { type Test } from 'tap';
 import { fetchOutline } from '../../coordination/chain/chain-outline.ts';
 import type { OrdererConnection } from '../../coordination/chain/orderer-selector.ts';
+import { encodeBlock, parseBlock } from '../../ledger/block.ts';
+import { certificateMetadata, metadataValue } from '../../ledger/certificate.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { until } from '../support/test-api.ts';
@@ -137,4 +139,28 @@ t.test('restored chain: an orderer cannot invent one, or leave a config block ou
   // An ordinary block in the place of a config block would look like a fork.
   await t.rejects(outlineWith({ 4: 2 }), /block 4 has another number/);
   await t.rejects(outlineWith({ 7: 3 }), /^block 8 /);
+});
+
+t.test('restored chain: an orderer cannot name config blocks without end', async (t) => {
+  const chain = new MemoryChain();
+  const block = parseBlock(chain.blocks[0]!)!;
+  let requests = 0;
+  const liar = {
+    ...chain.connect(),
+    state: async () => ({ ...(await chain.connect().state(signal)), height: 30_000 }),
+    async blocks(number: number) {
+      requests++;
+      const metadata = certificateMetadata(metadataValue(number, Uint8Array.of(1)), [], number);
+      return [
+        encodeBlock({
+          header: { ...block.header, number, previousHash: new Uint8Array(32) },
+          data: block.data,
+          metadata,
+        }),
+      ];
+    },
+  };
+  const { signal } = new AbortController();
+  await t.rejects(fetchOutline(liar, chain.credentials, signal), /more than 10000 config blocks/);
+  t.equal(requests, 10_001);
 });
