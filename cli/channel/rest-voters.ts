@@ -42,7 +42,7 @@ async function countVoters(
   { config, next, stopping, isRemote }: PlannedChange,
 ): Promise<VoterCount> {
   const { consenters: current, faultModel } = config;
-  const view = bestView(responders);
+  const view = witnessedView(responders, config);
   const members = view.filter(({ id }) => id !== stopping);
   const voters = members.filter(isVoting).map(({ id }) => id);
   const absent = current
@@ -73,14 +73,15 @@ async function countVoters(
     return false;
   });
   const health = await Promise.all(responders.map(({ url }) => fetchHealth(url)));
-  const seesQuorum = health.some((state) => state?.checks['quorum']?.status === 'pass');
+  const withoutQuorum = health.filter((state) => state?.checks['quorum']?.status !== 'pass');
+  const seesQuorum = health.length - withoutQuorum.length >= witnessCount(responders, config);
   return {
     before: voters.length,
     after: nextVoters.length,
     remedies,
     problem: seesQuorum
       ? undefined
-      : `No quorum of the orderers is voting: ${notReadyReasons(health[0])}.`,
+      : `No quorum of the orderers is voting: ${notReadyReasons(withoutQuorum[0])}.`,
   };
 }
 
@@ -104,22 +105,51 @@ function isVoting({
 const mayHaveOtherChain = ({ notReady = [], notReadyCodes }: MemberJson): boolean =>
   notReadyCodes?.includes('history') ?? notReady.length > 0;
 
+type Membership = Pick<ChannelConfig, 'faultModel'> & {
+  readonly consenters: readonly Pick<ConsenterEntry, 'id'>[];
+};
+
+/** So many reports include a correct one. If fewer orderers can be reached from here, all of them must agree. */
+const witnessCount = (responders: readonly Responder[], { faultModel }: Membership): number =>
+  Math.max(1, Math.min(faultModel.b + 1, responders.length));
+
 /**
- * The members, as the orderer that sees the most voters reports them. Only a member itself can see that it has
- * another chain, so its own report counts in that case.
+ * The members, each as enough orderers report it that a correct one is among them. Only orderers that see a
+ * quorum are asked, because one that is cut off from the others still reports itself as voting. If too few see
+ * a quorum, the result has none either.
  */
-function bestView(responders: readonly Responder[]): readonly MemberJson[] {
+function witnessedView(
+  responders: readonly Responder[],
+  config: Membership,
+): readonly MemberJson[] {
+  const needed = witnessCount(responders, config);
+  const countVoting = (view: readonly MemberJson[]): number => view.filter(isVoting).length;
+  const views = listViews(responders, config).sort((a, b) => countVoting(b) - countVoting(a));
+  const withQuorum = views.filter((view) => countVoting(view) >= config.faultModel.quorum);
+  if (withQuorum.length < needed) return views[needed - 1] ?? [];
+  const rank = (member: MemberJson): number => (isVoting(member) ? 2 : member.connected ? 1 : 0);
+  return config.consenters.flatMap(({ id }) => {
+    const reports = withQuorum.flatMap((view) => view.find((member) => member.id === id) ?? []);
+    return reports.sort((a, b) => rank(b) - rank(a))[needed - 1] ?? [];
+  });
+}
+
+/**
+ * What each responder reports of each consenter. Only a member itself can see that it has another chain, so
+ * its own report replaces those of the others in that case.
+ */
+function listViews(responders: readonly Responder[], { consenters }: Membership): MemberJson[][] {
   const ownReports = responders.flatMap(({ id, cluster }) =>
     cluster.members.filter((member) => member.id === id && mayHaveOtherChain(member)),
   );
-  const views = responders.map(({ cluster }) =>
-    cluster.members.map((member) => ownReports.find(({ id }) => id === member.id) ?? member),
-  );
-  return views.sort((a, b) => b.filter(isVoting).length - a.filter(isVoting).length)[0] ?? [];
+  return responders.map(({ cluster }) => {
+    const reports = [...ownReports, ...cluster.members];
+    return consenters.flatMap(({ id }) => reports.find((member) => member.id === id) ?? []);
+  });
 }
 
 /** Ids of the members that vote. */
-export const findVoters = (responders: readonly Responder[]): number[] =>
-  bestView(responders)
+export const findVoters = (responders: readonly Responder[], config: Membership): number[] =>
+  witnessedView(responders, config)
     .filter(isVoting)
     .map(({ id }) => id);

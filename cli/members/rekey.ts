@@ -113,11 +113,11 @@ function readPublicKey(file: string): string {
 
 async function waitUntilVoting(
   urls: readonly string[],
-  { consenters }: ChannelConfig,
+  config: ChannelConfig,
   id: number,
 ): Promise<void> {
   const problem = await waitOut(readyTimeoutMs, async () =>
-    findVoters(await findResponders(urls, consenters)).includes(id)
+    findVoters(await findResponders(urls, config.consenters), config).includes(id)
       ? undefined
       : `The channel has the new key of orderer ${id}, but the orderer does not use it. Check that key.pem.next in its folder has this key and belongs to the orderer's user, and restart it.`,
   );

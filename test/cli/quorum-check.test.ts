@@ -2,8 +2,9 @@
 import t from 'tap';
 import type { ClusterJson, MemberJson } from '../../api/json-types.ts';
 import { requireQuorum } from '../../cli/channel/quorum-check.ts';
-import { findVoters } from '../../cli/channel/rest-voters.ts';
-import { faultModelOf } from '../../ledger/fault-model.ts';
+import { findVoters as findVotersIn } from '../../cli/channel/rest-voters.ts';
+import type { Responder } from '../../cli/client/installations.ts';
+import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 
 /** Orderer `id` reports four members, which vote except for the changes. */
 function responder(id: number, changes: Readonly<Record<number, Partial<MemberJson>>> = {}) {
@@ -16,6 +17,11 @@ function responder(id: number, changes: Readonly<Record<number, Partial<MemberJs
     ...changes[id],
   }));
   return { id, url: '', cluster: { members } as unknown as ClusterJson };
+}
+
+function findVoters(responders: readonly Responder[], model: FaultModelName = 'byzantine', n = 4) {
+  const consenters = [1, 2, 3, 4].slice(0, n).map((id) => ({ id }));
+  return findVotersIn(responders, { consenters, faultModel: faultModelOf(model, n) });
 }
 
 const failing = (code: string, text = 'A reason.') => ({ notReady: [text], notReadyCodes: [code] });
@@ -31,6 +37,28 @@ t.test('quorum check: a member that is connected but does not vote does not coun
   ];
   for (const cause of causes) t.strictSame(findVoters([responder(1, { 4: cause })]), [1, 2, 3]);
   t.strictSame(findVoters([responder(1), responder(4, { 4: failing('history') })]), [1, 2, 3]);
+});
+
+const down = { connected: false };
+
+t.test('quorum check: a liar can neither add a voter nor hide one', async (t) => {
+  const correct = (changes: Record<number, Partial<MemberJson>>) => [
+    responder(1, changes),
+    responder(3, changes),
+  ];
+  t.strictSame(findVoters([responder(2), ...correct({ 4: down })]), [1, 2, 3]);
+  t.strictSame(findVoters([responder(2, { 3: down }), ...correct({ 4: down })]), [1, 2, 3]);
+  t.strictSame(findVoters([responder(2), responder(1, { 3: down, 4: down })]), [1, 2]);
+  t.strictSame(findVoters([responder(2, { 3: { id: 1 }, 4: { id: 9 } })]), [1, 2]);
+  const denying = responder(2, { 1: down, 3: down });
+  t.strictSame(findVoters([denying, ...correct({})], 'hybrid', 3), [1, 2, 3]);
+});
+
+t.test('quorum check: an orderer that is cut off is no witness of itself', async (t) => {
+  const cutOff = responder(4, { 1: down, 2: down, 3: down });
+  const others = [1, 3].map((id) => responder(id, { 4: down }));
+  t.strictSame(findVoters([cutOff, responder(2), ...others]), [1, 2, 3]);
+  t.strictSame(findVoters([cutOff, ...others], 'crash'), [1, 2, 3]);
 });
 
 t.test('quorum check: the code of a reason decides, and not its sentence', async (t) => {
