@@ -77,8 +77,9 @@ export const findJoined = (lists: ChannelLists, name: string): (ChannelJson & { 
     .sort((a, b) => a.id - b.id);
 
 /**
- * The names of the channels beside the first: those that were added here, and those that so many
- * orderers report that at least one of them is correct.
+ * Returns the names of all channels except the first one. A channel counts if it was added on this
+ * machine, or if enough orderers list it. One orderer is not enough, because a faulty one can invent a
+ * channel: there must be more of them than may lie, or else all that have responded.
  */
 export function findFurtherChannels({ home, config }: Survey, lists: ChannelLists): string[] {
   const { faultModel } = config;
@@ -93,7 +94,10 @@ export function findFurtherChannels({ home, config }: Survey, lists: ChannelList
   return [...names].filter((name) => name !== config.channel).sort();
 }
 
-/** The same, for a change of the members. Throws a Failure if the orderers lack one of them. */
+/**
+ * Asks the orderers for their channels, and returns the names that `findFurtherChannels` finds. A change of
+ * the members must reach each of them, so this throws a Failure if no responding orderer has one of them.
+ */
 export async function fetchFurtherChannels(survey: Survey): Promise<string[]> {
   // A URL that names a channel is that of an orderer for Fabric, whose channels have their own members.
   if (channelInUrls() !== undefined) return [];

@@ -23,13 +23,16 @@ export function readBlockFile(file: string | undefined) {
   throw new Failure('configuration', `${file} has no blocks of a restart.`);
 }
 
-/** The height of the ledgers of the operator who has written the file; 0 if there is none. */
+/**
+ * Returns the number of the first block in the file, or 0 if the file is missing or empty. The operator who
+ * wrote the file had all blocks below that one, so this is also the height of that operator's ledgers.
+ */
 export function heightInBlockFile(file: string | undefined): number {
   const { restartBlock, voted } = readBlockFile(file);
   return parseBlock(voted[0] ?? restartBlock)?.header.number ?? 0;
 }
 
-/** The voted blocks in the file that the ledgers lack. */
+/** Returns the voted blocks of the file from `height` on. The ledgers here have the earlier ones. */
 export function readPassedOn(file: string | undefined, height: number): Uint8Array[] {
   return readBlockFile(file).voted.filter((block) => parseBlock(block)!.header.number >= height);
 }

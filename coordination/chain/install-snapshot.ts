@@ -28,13 +28,16 @@ export type InstalledSnapshot = {
 export type InstallRequest = {
   /** The digest that another gateway has logged for the same height. */
   readonly digest?: string | undefined;
-  /** True if a file whose next block is pruned is to continue at the end of the chain. */
+  /**
+   * Applies if the orderers have pruned the blocks that follow the snapshot. If it is true, the gateway
+   * keeps the tree of the snapshot, and continues at the end of the chain without the writes in between.
+   */
   readonly acceptLoss?: boolean | undefined;
 };
 
 /**
- * Throws an OperatorError unless a client of the channel has signed the file, and an orderer has the
- * blocks after it or their loss is accepted.
+ * Throws an OperatorError if no client of the channel has signed the file. It also throws one if no
+ * orderer has the blocks that follow the snapshot, unless the request accepts their loss.
  */
 export async function installSnapshot(
   source: string,
