@@ -26,3 +26,19 @@ export function readContent(
   };
   return { content, data: headers?.data ?? empty };
 }
+
+export const isFingerprint = (name: string): boolean => /^[0-9a-f]{64}$/i.test(name);
+
+/**
+ * Whether a transaction belongs to a list or stream. `creator` is a fingerprint or an MSP id. A fingerprint
+ * never matches an MSP id, which a creator could choose to pass for another one.
+ */
+export function matchesFilter(
+  content: Pick<ContentJson, 'type' | 'creator'>,
+  { type, creator }: { readonly type?: string | undefined; readonly creator?: string | undefined },
+): boolean {
+  if (type !== undefined && type !== content.type) return false;
+  if (creator === undefined) return true;
+  const { fingerprint, mspId } = content.creator;
+  return isFingerprint(creator) ? creator.toLowerCase() === fingerprint : creator === mspId;
+}

@@ -151,6 +151,12 @@ const entries = {
     title: 'The channel cannot be joined or removed in the present state of this orderer',
     remedy: '`GET /v1/channels` lists the channels. Use another name, or remove a channel first.',
   },
+  'history-replaced': {
+    status: 409,
+    title: 'The chain does not have the block that the position names',
+    remedy:
+      'Compare the hashes that you have stored with `/v1/blocks/{block}/header`, undo the blocks that differ, and continue after the last one that is equal.',
+  },
   pruned: {
     status: 410,
     title: 'This orderer no longer stores the block',

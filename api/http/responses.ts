@@ -1,7 +1,8 @@
 /** What a handler returns: a response, a long response in parts, a stream, or a problem. */
 import type { IncomingHttpHeaders } from 'node:http';
+import { parsePosition } from '../positions.ts';
 import { type Problem, problems } from './errors.ts';
-import { eventStreamHeaders, formatEvent, parsePosition, retryText } from './event-stream.ts';
+import { eventStreamHeaders, formatEvent, retryText } from './event-stream.ts';
 import { eventsType, jsonType, problemType } from './media-types.ts';
 
 export type ResponseHeaders = Readonly<Record<string, string>>;
@@ -69,11 +70,11 @@ export function problemResponse(
 ): HttpResponse {
   const { code, detail, extensions } = problem;
   const { status, title } = problems[code];
-  const position = parsePosition(String(requestHeaders['last-event-id']));
-  if (position !== undefined && (status >= 500 || code === 'rate-limited')) {
+  const cursor = parsePosition(String(requestHeaders['last-event-id']));
+  if (cursor !== undefined && (status >= 500 || code === 'rate-limited')) {
     // An EventSource that reconnects gives up for good when it gets an error. So it gets a stream
     // that ends at once, and connects again.
-    const resume = formatEvent('resume', { from: String(position + 1), reason: code });
+    const resume = formatEvent('resume', { from: String(cursor.block), reason: code });
     return httpResponse(eventsType, retryText + resume, eventStreamHeaders);
   }
   const maySucceedLater =

@@ -32,18 +32,44 @@ export async function resolveStart(
   if (start === 'latest') return Math.max(0, port.height - 1);
   if (start === 'oldest') return port.chain().oldest;
   if (!isTime(start)) return Number(start);
-  const timeMs = parseTime(start);
-  if (timeMs === undefined) return schemaProblem(parameterName, 'this date or time does not exist');
+  const timeMs = parseTime(start, parameterName);
+  return typeof timeMs === 'object' ? timeMs : findFirstBlock(port, timeMs, start);
+}
+
+/**
+ * The newest block of a range. `name`: valid for the schema `blockStart`. A time names the last block of
+ * that time or an earlier one. Infinity if new blocks may still belong to the range.
+ */
+export async function resolveNewest(
+  port: ChannelPort,
+  name: string,
+  parameterName: string,
+): Promise<BlockNumber | Problem> {
+  if (name === 'latest') return Infinity;
+  if (name === 'oldest') return port.chain().oldest;
+  if (!isTime(name)) return Number(name);
+  const timeMs = parseTime(name, parameterName);
+  if (typeof timeMs === 'object') return timeMs;
+  const later = await findFirstBlock(port, timeMs + 1, name);
+  return typeof later === 'object' ? later : (later ?? Infinity) - 1;
+}
+
+async function findFirstBlock(
+  port: ChannelPort,
+  timeMs: number,
+  name: string,
+): Promise<BlockNumber | Problem | undefined> {
   const number = await port.ledger.findBlockByTime(timeMs);
   const { oldest, height } = port.chain();
   if (number === undefined || number > oldest || oldest === 0) return number;
   // A client that reads from this time on would miss transactions without noticing it.
-  const detail = `The first block from ${start} on may have been pruned; the oldest block is ${oldest}.`;
+  const detail = `The first block from ${name} on may have been pruned; the oldest block is ${oldest}.`;
   return problem('pruned', detail, { height: String(height), oldest: String(oldest) });
 }
 
 /** `Date.parse` alone would take 30 February for a day in March. */
-function parseTime(text: string): number | undefined {
+function parseTime(text: string, parameterName: string): number | Problem {
   const [timeMs, day] = [Date.parse(text), text.slice(0, 10)];
-  return !Number.isNaN(timeMs) && new Date(day).toISOString().startsWith(day) ? timeMs : undefined;
+  if (!Number.isNaN(timeMs) && new Date(day).toISOString().startsWith(day)) return timeMs;
+  return schemaProblem(parameterName, 'this date or time does not exist');
 }

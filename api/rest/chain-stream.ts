@@ -8,20 +8,37 @@ import type { FastifyRequest } from 'fastify';
 import { pollUntil } from '../../base/waits.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import { isProblem, type Problem, schemaProblem } from '../http/errors.ts';
-import { formatEvent, formatPosition, parseCursor, retryText } from '../http/event-stream.ts';
+import { formatEvent, formatId, retryText } from '../http/event-stream.ts';
 import type { Limits } from '../http/limits.ts';
 import { type HandlerResult, noContent } from '../http/responses.ts';
 import type { CancelSignal, ChannelPort } from '../port.ts';
+import { type Cursor, formatPosition, type KnownBlock, parsePosition } from '../positions.ts';
 import type { BlockCache } from './block-cache.ts';
 import { isTime, resolveStart } from './block-names.ts';
 import type { ChannelContext } from './channel-contexts.ts';
+import { checkKnownBlock, readBlockHash } from './position-check.ts';
 
 /** `index`: of the first transaction in block `from`. `until`: the last block. */
 export type StreamRange = {
   readonly from: BlockNumber | 'latest';
   readonly index: number;
   readonly until: BlockNumber | undefined;
+  /** True if the ids have hashes. */
+  readonly hasHashes?: boolean;
+  /** The block of the client's position, if this orderer did not have that many at the request. */
+  readonly unchecked?: KnownBlock | undefined;
 };
+
+type StreamQuery = {
+  readonly from: string;
+  readonly index?: number;
+  readonly until: string | undefined;
+  readonly after: string | undefined;
+  readonly positions: 'plain' | 'hashed';
+};
+
+/** Returns the id for a whole block, or for its transaction with this index. */
+export type PositionOf = (block: KnownBlock, index?: number) => string;
 
 /** `next`: the index at which the block continues; absent if the chunk completes it. */
 export type Events = { readonly chunk: string | Uint8Array; readonly next?: number };
@@ -33,11 +50,11 @@ export type EventFormat<Read extends object> = {
   /** Returns the first block from `from` on that may have events, or the height. */
   readonly skipBlocks?: (from: BlockNumber) => Promise<BlockNumber>;
   readonly read: (blockCache: BlockCache, number: BlockNumber) => Promise<Read | Problem>;
-  /** The chunk that completes a block has the number of the block as its last id. */
-  readonly events: (block: Read, index: number) => Events | Promise<Events>;
+  /** The chunk that completes a block has the position of the whole block as its last id. */
+  readonly events: (block: Read, index: number, positionOf: PositionOf) => Events | Promise<Events>;
 };
 
-/** `Last-Event-ID` replaces the start of the range. */
+/** A position replaces the start of the range. */
 export async function openStream<Read extends object>(
   {
     server,
@@ -45,20 +62,19 @@ export async function openStream<Read extends object>(
     headers,
     getSignal,
   }: Pick<FastifyRequest, 'server' | 'channel' | 'headers' | 'getSignal'>,
-  query: { readonly from: string; readonly index?: number; readonly until: string | undefined },
+  query: StreamQuery,
   format: EventFormat<Read>,
 ): Promise<HandlerResult> {
   const { port } = channel;
-  // Some clients send an empty one at first.
-  const lastEventId = headers['last-event-id'] || undefined;
-  const cursor = typeof lastEventId === 'string' ? parseCursor(lastEventId) : undefined;
-  const isValid = cursor !== undefined && (format.hasIndexes || cursor.index === 0);
-  if (lastEventId !== undefined && !isValid) {
-    const expected = format.hasIndexes ? 'an id of this stream' : 'a block number';
-    return schemaProblem('Last-Event-ID', `must be ${expected}`);
-  }
+  const cursor = readCursor(headers['last-event-id'], query.after, format.hasIndexes);
+  if (isProblem(cursor)) return cursor;
+  const known = cursor?.known;
+  const check = known && (await checkKnownBlock(channel, known, getSignal()));
+  if (typeof check === 'object') return check;
+  const unchecked = check === 'unknown' ? known : undefined;
   const until = query.until === undefined ? undefined : Number(query.until);
-  if (cursor !== undefined && until !== undefined && cursor.block > until) return noContent;
+  const hasAll = cursor !== undefined && until !== undefined && cursor.block > until;
+  if (hasAll && unchecked === undefined) return noContent;
   const { height } = port;
   const start =
     cursor?.block ?? (query.from === 'latest' ? 'latest' : await resolveStart(port, query.from));
@@ -71,10 +87,31 @@ export async function openStream<Read extends object>(
     const head = await channel.blockCache.readHead(from);
     if (isProblem(head)) return head;
   }
-  const range: StreamRange = { from, index: cursor?.index ?? query.index ?? 0, until };
+  const index = cursor?.index ?? query.index ?? 0;
+  const hasHashes = query.positions === 'hashed' || known !== undefined;
+  const range: StreamRange = { from, index, until, hasHashes, unchecked };
   const timed = isTime(query.from) ? notBefore(port, Date.parse(query.from), format) : format;
   const chunks = streamChain(channel, range, timed, server.api.limits, getSignal());
   return { kind: 'stream', chunks };
+}
+
+/**
+ * What follows the client's position, if it has one. The header counts before the parameter, because an
+ * EventSource reconnects with its first URL. Some clients send an empty position at first.
+ */
+export function readCursor(
+  lastEventId: string | string[] | undefined,
+  after: string | undefined,
+  hasIndexes: boolean,
+): Cursor | Problem | undefined {
+  const position = lastEventId || after;
+  if (!position) return undefined;
+  const cursor = parsePosition(String(position));
+  if (cursor !== undefined && (hasIndexes || cursor.index === 0)) return cursor;
+  const expected = hasIndexes
+    ? 'an id of this stream'
+    : 'a block number, or a number, @ and a hash';
+  return schemaProblem(lastEventId ? 'Last-Event-ID' : 'after', `must be ${expected}`);
 }
 
 /** Skips the blocks before a time that the chain may not have reached yet. */
@@ -99,33 +136,48 @@ const heartbeat = ': heartbeat\n\n';
 
 /** Yields the events as text. Each `yield` returns true if the client read the chunk in time. */
 export async function* streamChain<Read extends object>(
-  { port, heightWaiters, blockCache }: ChannelContext,
-  { from, index: firstIndex, until }: StreamRange,
+  channel: ChannelContext,
+  { from, index: firstIndex, until, hasHashes = false, unchecked }: StreamRange,
   format: EventFormat<Read>,
   { heartbeatIntervalMs }: Limits,
   signal: CancelSignal,
 ): AsyncGenerator<string | Uint8Array, void, boolean> {
+  const { port, heightWaiters, blockCache } = channel;
+  const positionOf: PositionOf = ({ number, hash }, index) =>
+    formatPosition(number, hasHashes ? hash : undefined, index);
   let inTime = yield retryText;
   while (from === 'latest' && inTime && !signal.aborted) {
     if (await pollUntil(() => !port.isCatchingUp, heartbeatIntervalMs, signal)) break;
     inTime = yield heartbeat;
   }
   const first = from === 'latest' ? Math.max(0, port.height - 1) : from;
-  // `latest` will be another block when a client reconnects that has received none.
-  if (from === 'latest' && inTime) {
-    inTime = yield firstIndex === 0
-      ? formatPosition(first - 1)
-      : `id: ${first}:${firstIndex - 1}\n\n`;
-  }
   let [next, index] = [first, firstIndex];
+  // `latest` will be another block when a client reconnects that has received none. With hashes, such
+  // a client must also learn if the blocks before its first one were replaced meanwhile.
+  if ((from === 'latest' || hasHashes) && unchecked === undefined && inTime) {
+    const id = await idBefore(blockCache, next, index, hasHashes);
+    if (id !== undefined) inTime = yield id;
+  }
   const resume = (reason: string): string =>
     formatEvent('resume', { from: String(next), ...(index > 0 && { index }), reason });
   const heights = heightWaiters.watch(heartbeatIntervalMs, signal);
   try {
     while (inTime && !signal.aborted) {
+      if (unchecked !== undefined) {
+        await heights.waitFor(unchecked.number + 1);
+        const check = await checkKnownBlock(channel, unchecked, signal);
+        if (typeof check === 'object') {
+          yield resume(check.code);
+          return;
+        }
+        if (check === 'present') unchecked = undefined;
+        else if (!signal.aborted) inTime = yield heartbeat;
+        continue;
+      }
       if (until !== undefined && next > until) {
         // An EventSource reconnects after the end. With this position, that request gets 204.
-        yield (next === first ? formatPosition(next - 1) : '') + formatEvent('end', {});
+        const id = next === first ? await idBefore(blockCache, next, 0, hasHashes) : '';
+        yield (id ?? formatId(formatPosition(next - 1))) + formatEvent('end', {});
         return;
       }
       if (next >= port.height) {
@@ -136,7 +188,8 @@ export async function* streamChain<Read extends object>(
       const wanted = Math.min((await format.skipBlocks?.(next)) ?? next, (until ?? Infinity) + 1);
       if (wanted > next) {
         [next, index] = [wanted, 0];
-        inTime = yield formatPosition(next - 1);
+        const id = await idBefore(blockCache, next, 0, hasHashes);
+        if (id !== undefined) inTime = yield id;
         continue;
       }
       const block = await format.read(blockCache, next);
@@ -145,7 +198,7 @@ export async function* streamChain<Read extends object>(
         return;
       }
       do {
-        const events = await format.events(block, index);
+        const events = await format.events(block, index, positionOf);
         if (events.chunk.length > 0) inTime = yield events.chunk;
         index = events.next ?? 0;
       } while (index > 0 && inTime && !signal.aborted);
@@ -155,4 +208,20 @@ export async function* streamChain<Read extends object>(
     heights.close();
   }
   yield resume(inTime ? 'restart' : 'slow');
+}
+
+/**
+ * Sets the client's position to just before this transaction. Undefined if the hash for it cannot be
+ * read: the client then keeps its earlier position, which is safer than one without a hash.
+ */
+async function idBefore(
+  blockCache: BlockCache,
+  block: BlockNumber,
+  index: number,
+  hasHashes: boolean,
+): Promise<string | undefined> {
+  const number = index === 0 ? block - 1 : block;
+  const hash = hasHashes && number >= 0 ? await readBlockHash(blockCache, number) : undefined;
+  if (typeof hash === 'object') return undefined;
+  return formatId(formatPosition(number, hash, index === 0 ? undefined : index - 1));
 }

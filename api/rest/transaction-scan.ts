@@ -4,13 +4,15 @@
  * the slices.
  */
 
+import type { CreatorName } from '../../ledger/block-record.ts';
 import { headerTypeNames } from '../../ledger/creator.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
-import type { ContentJson } from '../json-types.ts';
+import { isFingerprint, matchesFilter } from '../envelope-content.ts';
 import type { ChannelPort } from '../port.ts';
 import type { ParsedBlock } from './block-cache.ts';
 import { placeIn } from './block-head.ts';
+import type { Step } from './list-range.ts';
 import { enumParameter, parameter } from './schemas/parameters.ts';
 import { contentAt, type Decoding, listedTransactionText } from './transaction-content.ts';
 import { createTurnQueue } from './turn-queue.ts';
@@ -31,12 +33,14 @@ export type ScanOptions = {
   readonly decode: Decoding | undefined;
   /** True if each transaction has the member `block`. */
   readonly hasPlace: boolean;
+  /** −1 reads from the newest transaction to the oldest. Default: 1. */
+  readonly step?: Step;
 };
 
 /** `text`: its JSON. */
 export type Match = { readonly index: number; readonly text: string };
 
-/** `next`: the index of the first transaction that was not examined. */
+/** `next`: the index of the next transaction to examine, which may lie outside the block. */
 export type Slice = { readonly matches: readonly Match[]; readonly next: number };
 
 /** Costs are in bytes of data. Parsing the headers of an envelope costs as much as this number. */
@@ -54,16 +58,12 @@ export class TransactionScan {
   readonly #options: ScanOptions;
   #cost = 0;
   #costAtLastTurn = 0;
-  /** The blocks of the creator that the last look-up has found, and the number at which it ended. */
-  #found: { readonly numbers: readonly BlockNumber[]; readonly end: BlockNumber } = {
-    numbers: [],
-    end: 0,
-  };
+  /** The blocks of the creator that the last look-up has found, and the first block that it has not covered. */
+  #found: { readonly numbers: readonly BlockNumber[]; readonly end: BlockNumber } | undefined;
 
   constructor(sha256: Crypto['sha256'], options: ScanOptions) {
     this.#sha256 = sha256;
-    const lowerCase = options.creator?.toLowerCase() ?? '';
-    this.#options = isFingerprint(lowerCase) ? { ...options, creator: lowerCase } : options;
+    this.#options = options;
   }
 
   /** The work so far, in bytes. */
@@ -79,9 +79,8 @@ export class TransactionScan {
     const { creator } = this.#options;
     const { height } = port;
     if (creator === undefined || from >= height) return from;
-    if (from >= this.#found.end) {
-      const name = isFingerprint(creator) ? { fingerprint: creator } : { mspId: creator };
-      const numbers = await port.ledger.findBlocksByCreator(name, from, blocksPerLookUp);
+    if (this.#found === undefined || from >= this.#found.end) {
+      const numbers = await port.ledger.findBlocksByCreator(nameOf(creator), from, blocksPerLookUp);
       // The reader of a pruned block must get its problem.
       if (from < port.chain().oldest) return from;
       const end = numbers.length < blocksPerLookUp ? height : (numbers.at(-1) as number) + 1;
@@ -91,17 +90,57 @@ export class TransactionScan {
     return Math.min(numbers.find((number) => number >= from) ?? end, end);
   }
 
+  /**
+   * As `skipBlocks`, towards older blocks, and at most to the one before `last`. The database lists blocks
+   * only in ascending order, so this searches a span below `from`. The span doubles while it has no block
+   * of the creator, and is short again when it has more than one look-up returns.
+   */
+  async skipBlocksDown(
+    port: ChannelPort,
+    from: BlockNumber,
+    last: BlockNumber,
+  ): Promise<BlockNumber> {
+    const { creator } = this.#options;
+    if (creator === undefined) return from;
+    let span = blocksPerLookUp;
+    for (let top = from; top >= last; ) {
+      if (this.#found === undefined || top <= this.#found.end) {
+        const start = Math.max(last, top + 1 - span);
+        const numbers = await port.ledger.findBlocksByCreator(
+          nameOf(creator),
+          start,
+          blocksPerLookUp,
+        );
+        this.#cost += blockCost;
+        if (numbers.length === blocksPerLookUp && (numbers.at(-1) as number) < top) {
+          span = blocksPerLookUp;
+          continue;
+        }
+        // The reader of a pruned block must get its problem.
+        const { oldest } = port.chain();
+        if (top < oldest) return top;
+        this.#found = { numbers, end: Math.max(start, oldest) - 1 };
+      }
+      const { numbers, end } = this.#found;
+      const wanted = numbers.findLast((number) => number <= top && number > end);
+      if (wanted !== undefined) return wanted;
+      top = end;
+      span *= 2;
+    }
+    return last - 1;
+  }
+
   /** Examines transactions from index `from` on: at least one if there is one, perhaps not all. */
   async nextSlice(block: ParsedBlock, from: number, matchesMax: number): Promise<Slice> {
-    if (from === 0) this.#cost += blockCost;
+    const { decode, hasPlace, step = 1 } = this.#options;
+    if (from === (step > 0 ? 0 : block.envelopes.length - 1)) this.#cost += blockCost;
     if (this.#isTurnOver) {
       await waitForTurn();
       this.#costAtLastTurn = this.#cost;
     }
-    const { decode, hasPlace } = this.#options;
     const matches: Match[] = [];
     let index = from;
-    for (; index < block.envelopes.length; index++) {
+    for (; index >= 0 && index < block.envelopes.length; index += step) {
       if (matches.length === matchesMax || this.#isTurnOver) break;
       this.#cost += envelopeCost + (block.envelopes[index] as Uint8Array).length;
       if (!this.#isMatch(block, index)) continue;
@@ -120,15 +159,9 @@ export class TransactionScan {
   #isMatch(block: ParsedBlock, index: number): boolean {
     const { creator, type } = this.#options;
     if (creator === undefined && type === undefined) return true;
-    const { content } = contentAt(this.#sha256, block, index);
-    return (type ?? content.type) === content.type && isBy(content, creator);
+    return matchesFilter(contentAt(this.#sha256, block, index).content, this.#options);
   }
 }
 
-const isFingerprint = (text: string): boolean => /^[0-9a-f]{64}$/.test(text);
-
-/** A fingerprint never matches an MSP id, which a creator could choose to pass for another one. */
-function isBy({ creator }: ContentJson, name: string | undefined): boolean {
-  if (name === undefined) return true;
-  return name === (isFingerprint(name) ? creator.fingerprint : creator.mspId);
-}
+const nameOf = (creator: string): CreatorName =>
+  isFingerprint(creator) ? { fingerprint: creator.toLowerCase() } : { mspId: creator };

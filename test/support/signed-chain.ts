@@ -24,7 +24,11 @@ export class SignedChain {
   /** Signers of the next block. They need not be the current consenters. */
   signers: readonly Signer[];
 
-  constructor(n: number) {
+  readonly #startMs: number;
+
+  /** Block k has the agreed time `startMs` + k. */
+  constructor(n: number, startMs = 0) {
+    this.#startMs = startMs;
     this.signers = newSigners(n);
     const genesis = firstBlock(this.signers);
     this.config = readGenesis(nodeCrypto, genesis).config;
@@ -57,7 +61,7 @@ export class SignedChain {
   #append(data: readonly Uint8Array[], lastConfig: number): void {
     const signers = this.signers.slice(0, byzantineFaultModel(this.signers.length).quorum);
     const consenting = signers.map((signer, i) => ({ id: i + 1, signer }));
-    const options = { lastConfig, timeMs: this.height, epoch: this.config.hash };
+    const options = { lastConfig, timeMs: this.#startMs + this.height, epoch: this.config.hash };
     this.blocks.push(certifiedBlock(this.blocks.at(-1)!, data, consenting, options));
   }
 }

@@ -16,7 +16,15 @@ import type { BlockHead } from '../block-head.ts';
 import { isHash, resolveBlock } from '../block-names.ts';
 import type { ChannelContext } from '../channel-contexts.ts';
 import type { App } from '../context.ts';
-import { atEndOfChain } from '../read-waits.ts';
+import {
+  beginsWithNewest,
+  isBeyond,
+  listParameters,
+  nextLink,
+  resolveLast,
+  stepOf,
+} from '../list-range.ts';
+import { atEndOfChain, unconfirmedProblem } from '../read-waits.ts';
 import { responses, returnsJson, returnsPage } from '../schemas/operations.ts';
 import {
   blockParams,
@@ -90,35 +98,31 @@ export async function blockRoutes(app: App): Promise<void> {
       summary: 'A range of blocks; the header `Link` has the URL of the next range',
       querystring: query({
         from: parameter(
-          'First block, by number or time. Default: `oldest`, or `latest` in descending order',
+          'First block, by number or time: in either order, the first block of that time or a later one. Default: `oldest`, or `latest` in descending order',
           blockStart,
           undefined,
         ),
+        ...listParameters,
         limit: integerParameter('Maximum number of blocks', 1, 1000, 20),
-        order: enumParameter('Ascending or descending block numbers', ['asc', 'desc'], 'asc'),
         transactions: detailParameter,
       }),
       response: returnsPage('Block'),
     },
-    config: {
-      isLarge: true,
-      readsNewest: ({ from, order }) =>
-        from === 'latest' || (from === undefined && order === 'desc'),
-    },
+    config: { isLarge: true, readsNewest: beginsWithNewest },
     async handler({ channel, location: { basePath }, query, hasNewestBlocks }) {
-      const { limit, order, transactions } = query;
-      const step = order === 'asc' ? 1 : -1;
-      const first = await resolveBlock(
-        channel.port,
-        query.from ?? (order === 'asc' ? 'oldest' : 'latest'),
-        'from',
-      );
+      const { until, limit, order, transactions } = query;
+      const step = stepOf(order);
+      const from = query.from ?? (order === 'asc' ? 'oldest' : 'latest');
+      const first = await resolveBlock(channel.port, from, 'from');
       if (typeof first === 'object') return first;
+      const last = await resolveLast(channel.port, query, first);
+      if (typeof last === 'object') return last;
       const { height, oldest } = channel.port.chain();
       const etags: string[] = [];
       let next = first;
       let length = 0;
       for (; etags.length < limit && length < rangeBytesMax; next += step) {
+        if (isBeyond(next, last, step)) break;
         if (etags.length > 0 && (next < oldest || next >= height)) break;
         const block = await channel.blockCache.readView(next, transactions);
         if (isProblem(block) && etags.length === 0) return block;
@@ -126,10 +130,14 @@ export async function blockRoutes(app: App): Promise<void> {
         etags.push(block.head.etagPrefix);
         length += block.textLength();
       }
-      const isUnconfirmedEnd = order === 'asc' && next >= height && !hasNewestBlocks;
-      const hasMore = isUnconfirmedEnd || (next >= oldest && next < height);
-      const nextQuery = `from=${next}&limit=${limit}&order=${order}&transactions=${transactions}`;
-      const link = hasMore ? `<${basePath}/blocks?${nextQuery}>; rel="next"` : undefined;
+      const isAtEnd = isBeyond(next, last, step) || (next >= height && hasNewestBlocks);
+      const nextQuery = { from: next, until, limit, order, transactions };
+      const link = isAtEnd ? undefined : nextLink(`${basePath}/blocks`, nextQuery).link;
+      // No later page of a descending list can add the blocks that this orderer may lack. A page of
+      // an unbounded list that has a link promises nothing, and so is served without a quorum, too.
+      const promisesNewest = step < 0 && from === 'latest' && (isAtEnd || until !== undefined);
+      if (promisesNewest && !hasNewestBlocks) return atEndOfChain(unconfirmedProblem(channel.port));
+      if (etags.length === 0) return jsonResponse([], noCache);
       // From the blocks and not from the body, which may have megabytes.
       const tag = hex(
         app.api.crypto.sha256(Buffer.from([transactions, link, ...etags].join())),
@@ -142,7 +150,7 @@ export async function blockRoutes(app: App): Promise<void> {
       };
       const parts = jsonParts(channel, transactions, first, step, etags);
       const page = { kind: 'parts' as const, type: jsonType, headers, parts };
-      return isUnconfirmedEnd ? atEndOfChain(page) : page;
+      return next >= height && !isAtEnd ? atEndOfChain(page) : page;
     },
   });
 }

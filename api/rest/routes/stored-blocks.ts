@@ -4,11 +4,14 @@ import type { BlockNumber } from '../../../ledger/types.ts';
 import { isProblem } from '../../http/errors.ts';
 import { blocksType } from '../../http/media-types.ts';
 import { type HandlerResult, httpResponse, noStore } from '../../http/responses.ts';
-import { binary } from '../../json-schema.ts';
+import { binary, text } from '../../json-schema.ts';
 import type { CancelSignal, ChannelPort } from '../../port.ts';
 import { resolveBlock } from '../block-names.ts';
+import { readCursor } from '../chain-stream.ts';
 import type { ChannelContext } from '../channel-contexts.ts';
 import type { App } from '../context.ts';
+import { checkKnownBlock } from '../position-check.ts';
+import { unconfirmedProblem } from '../read-waits.ts';
 import { responses } from '../schemas/operations.ts';
 import { blockStart, integerParameter, parameter, query } from '../schemas/parameters.ts';
 
@@ -48,12 +51,23 @@ export async function storedBlockRoutes(app: App): Promise<void> {
           blockStart,
           'oldest',
         ),
+        after: parameter(
+          'Replaces `from`: the number of the last block that the client has, `@`, and its hash. If the chain no longer has that block, the response is 409 `history-replaced`',
+          text,
+          undefined,
+        ),
       }),
       response: responses({ [blocksType]: binary }),
     },
     config: { readsNewest: ({ from }) => from === 'latest' },
     async handler({ channel, query, getSignal }) {
-      const from = await resolveBlock(channel.port, query.from, 'from');
+      const cursor = readCursor(undefined, query.after, false);
+      if (isProblem(cursor)) return cursor;
+      const check = cursor?.known && (await checkKnownBlock(channel, cursor.known, getSignal()));
+      if (typeof check === 'object') return check;
+      // This stream has no event with which it could report the problem later.
+      if (check === 'unknown') return unconfirmedProblem(channel.port);
+      const from = cursor?.block ?? (await resolveBlock(channel.port, query.from, 'from'));
       if (typeof from === 'object') return from;
       const first = from < channel.port.height ? await channel.blockCache.read(from) : undefined;
       if (first !== undefined && isProblem(first)) return first;

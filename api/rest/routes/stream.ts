@@ -1,23 +1,24 @@
 /** Routes that stream blocks, headers or transactions as server-sent events (`chain-stream.ts`). */
 
 import { isProblem } from '../../http/errors.ts';
-import { formatPosition } from '../../http/event-stream.ts';
+import { formatId } from '../../http/event-stream.ts';
 import { eventsType } from '../../http/media-types.ts';
 import { compactText } from '../../http/responses.ts';
 import { text } from '../../json-schema.ts';
-import type { HeaderEventJson } from '../../json-types.ts';
+import type { HeaderEventJson, HeaderJson } from '../../json-types.ts';
 import type { ChannelPort } from '../../port.ts';
+import type { KnownBlock } from '../../positions.ts';
 import type { BlockView, ParsedBlock, TransactionDetail } from '../block-cache.ts';
 import { type EventFormat, openStream } from '../chain-stream.ts';
 import type { App } from '../context.ts';
 import { lastEventIdHeader, responses } from '../schemas/operations.ts';
-import { blockStart, parameter, query, uint64Text } from '../schemas/parameters.ts';
+import { blockStart, enumParameter, parameter, query, uint64Text } from '../schemas/parameters.ts';
 import type { SchemaName } from '../schemas.ts';
 import { base64 } from '../text.ts';
 import { decodeParameter } from '../transaction-content.ts';
 import { filterParameters, TransactionScan } from '../transaction-scan.ts';
 import { detailParameter } from './blocks.ts';
-import { indexParameter } from './transaction-lists.ts';
+import { indexSchema } from './transaction-lists.ts';
 
 const rangeParameters = {
   from: parameter(
@@ -26,6 +27,16 @@ const rangeParameters = {
     'latest',
   ),
   until: parameter('Last block. Without it, the stream follows the chain', uint64Text, undefined),
+  positions: enumParameter(
+    '`hashed`: each id ends with `@` and the hash of its block, so that a client that continues after it gets 409 `history-replaced` if the chain no longer has that block. A position with a hash implies this',
+    ['plain', 'hashed'],
+    'plain',
+  ),
+  after: parameter(
+    'The last `id` that the client has stored. It replaces `from`, and `Last-Event-ID` replaces both',
+    text,
+    undefined,
+  ),
 };
 
 const statuses = {
@@ -40,13 +51,17 @@ const producesEvents = (name: string, schema: SchemaName) => ({
   },
 });
 
-const eventText = (id: number | string, name: string, json: string): string =>
+const eventText = (id: string, name: string, json: string): string =>
   `id: ${id}\nevent: ${name}\ndata: ${json}\n\n`;
+
+const knownBlock = ({ number, hash }: HeaderJson): KnownBlock => ({ number: Number(number), hash });
 
 export const blockEvents = (detail: TransactionDetail): EventFormat<BlockView> => ({
   hasIndexes: false,
   read: (blockCache, number) => blockCache.readView(number, detail),
-  events: ({ head, text }) => ({ chunk: compactText(eventText(head.number, 'block', text())) }),
+  events: ({ head, text }, _index, positionOf) => ({
+    chunk: compactText(eventText(positionOf(knownBlock(head.header)), 'block', text())),
+  }),
 });
 
 export async function streamRoutes(app: App): Promise<void> {
@@ -82,7 +97,7 @@ export async function streamRoutes(app: App): Promise<void> {
         'Certified transactions by creator or type as server-sent events; `Last-Event-ID` resumes',
       querystring: query({
         ...rangeParameters,
-        index: indexParameter,
+        index: parameter('Index of the first transaction in block `from`', indexSchema, 0),
         ...filterParameters,
         decode: decodeParameter,
       }),
@@ -108,24 +123,24 @@ const headerEvents: EventFormat<HeaderEventJson> = {
     const block = await blockCache.read(number);
     return isProblem(block) ? block : { ...block.head.header, configBlock: base64(block.bytes) };
   },
-  events: (event) => ({
-    chunk: compactText(eventText(event.number, 'header', JSON.stringify(event))),
+  events: (event, _index, positionOf) => ({
+    chunk: compactText(eventText(positionOf(knownBlock(event)), 'header', JSON.stringify(event))),
   }),
 };
 
-/** A block ends with its number as an id, so that a client without matches advances, too. */
+/** A block ends with its position as an id, so that a client without matches advances, too. */
 const transactionEvents = (port: ChannelPort, scan: TransactionScan): EventFormat<ParsedBlock> => ({
   hasIndexes: true,
   skipBlocks: (from) => scan.skipBlocks(port, from),
   read: (blockCache, number) => blockCache.read(number),
-  async events(block, from) {
-    const { number } = block.head;
+  async events(block, from, positionOf) {
+    const known = knownBlock(block.head.header);
     const { matches, next } = await scan.nextSlice(block, from, Number.POSITIVE_INFINITY);
     const text = matches
-      .map(({ index, text }) => eventText(`${number}:${index}`, 'transaction', text))
+      .map(({ index, text }) => eventText(positionOf(known, index), 'transaction', text))
       .join('');
     return next < block.envelopes.length
       ? { chunk: compactText(text), next }
-      : { chunk: compactText(text + formatPosition(number)) };
+      : { chunk: compactText(text + formatId(positionOf(known))) };
   },
 });

@@ -1,10 +1,23 @@
 /** Routes that list transactions in pages. */
 
-import { isProblem } from '../../http/errors.ts';
+import type { BlockNumber } from '../../../ledger/types.ts';
+import { isProblem, type Problem } from '../../http/errors.ts';
 import { jsonType } from '../../http/media-types.ts';
 import { httpResponse, noStore } from '../../http/responses.ts';
-import { isHash, resolveBlock, resolveStart } from '../block-names.ts';
+import type { Typed } from '../../json-schema.ts';
+import type { CancelSignal } from '../../port.ts';
+import { isHash, resolveBlock, resolveNewest, resolveStart } from '../block-names.ts';
+import type { ChannelContext } from '../channel-contexts.ts';
 import type { App } from '../context.ts';
+import {
+  beginsWithNewest,
+  isBeyond,
+  listParameters,
+  nextLink,
+  resolveLast,
+  type Step,
+  stepOf,
+} from '../list-range.ts';
 import { atEndOfChain, unconfirmedProblem } from '../read-waits.ts';
 import { returnsPage } from '../schemas/operations.ts';
 import {
@@ -23,23 +36,7 @@ const pageLengthMax = 4 << 20;
 
 const limitParameter = integerParameter('Maximum number of transactions', 1, 1000, 100);
 const indexMax = 999_999_999;
-export const indexParameter = integerParameter(
-  'Index of the first transaction in block `from`',
-  0,
-  indexMax,
-  0,
-);
-
-/** The header `Link` to the next page. Parameters without a value are left out. */
-function nextLink(
-  path: string,
-  parameters: Readonly<Record<string, string | number | undefined>>,
-): { readonly link: string } {
-  const pairs = Object.entries(parameters)
-    .filter(([, value]) => value !== undefined)
-    .map(([name, value]): [string, string] => [name, String(value)]);
-  return { link: `<${path}?${new URLSearchParams(pairs)}>; rel="next"` };
-}
+export const indexSchema: Typed<number> = { type: 'integer', minimum: 0, maximum: indexMax };
 
 export async function transactionListRoutes(app: App): Promise<void> {
   app.get('/blocks/:block/transactions', {
@@ -94,64 +91,118 @@ export async function transactionListRoutes(app: App): Promise<void> {
       summary:
         'Certified transactions by creator or type, in order; follow `Link` until there is none',
       querystring: query({
-        from: parameter('First block, by number or time', blockStart, 'oldest'),
-        index: indexParameter,
+        from: parameter(
+          'First block, by number or time. The list begins at that time. Default: `oldest`, or `latest` in descending order',
+          blockStart,
+          undefined,
+        ),
+        index: parameter(
+          'Index of the first transaction in block `from`. Default: 0, or the last one in descending order',
+          indexSchema,
+          undefined,
+        ),
+        ...listParameters,
         ...filterParameters,
         limit: limitParameter,
         decode: decodeParameter,
       }),
       response: returnsPage('ListedTransaction'),
     },
-    config: { isLarge: true, readsNewest: ({ from }) => from === 'latest' },
+    config: { isLarge: true, readsNewest: beginsWithNewest },
     async handler({ channel, location: { basePath }, query, getSignal, hasNewestBlocks }) {
-      const { creator, type, limit, decode } = query;
-      const scan = new TransactionScan(app.api.crypto.sha256, {
+      const { port } = channel;
+      const { until, order, creator, type, limit, decode } = query;
+      const step = stepOf(order);
+      const { height } = port;
+      const first =
+        step > 0
+          ? ((await resolveStart(port, query.from ?? 'oldest')) ?? height)
+          : await resolveNewest(port, query.from ?? 'latest', 'from');
+      if (typeof first === 'object') return first;
+      const last = await resolveLast(port, query, first);
+      if (typeof last === 'object') return last;
+      // No later page of a descending list can add the blocks that this orderer may lack.
+      if (step < 0 && first >= height && !hasNewestBlocks)
+        return atEndOfChain(unconfirmedProblem(port));
+      const isInChain = first < height || query.from === 'latest';
+      const range: PageRange =
+        step > 0
+          ? { from: first, index: query.index, last: Math.min(last, height - 1), step }
+          : {
+              from: Math.min(first, height - 1),
+              index: isInChain ? query.index : undefined,
+              last,
+              step,
+            };
+      const options = { creator, type, decode, hasPlace: true, step };
+      const scan = new TransactionScan(app.api.crypto.sha256, options);
+      const page = await readPage(channel, scan, range, limit, getSignal());
+      if (isProblem(page)) return page;
+      const { texts, from, index = step > 0 ? 0 : undefined } = page;
+      const isComplete = isBeyond(from, last, step) || (from >= height && hasNewestBlocks);
+      const next = {
+        from,
+        index,
+        until,
+        order: step > 0 ? undefined : order,
         creator,
         type,
+        limit,
         decode,
-        hasPlace: true,
-      });
-      const signal = getSignal();
-      const { height } = channel.port;
-      const texts: string[] = [];
-      let length = 0;
-      const isFull = (): boolean =>
-        texts.length === limit ||
-        length >= pageLengthMax ||
-        scan.cost >= pageCostMax ||
-        signal.aborted;
-      const first = (await resolveStart(channel.port, query.from)) ?? height;
-      if (typeof first === 'object') return first;
-      let [from, index] = [first, query.index];
-      while (from < height && !isFull()) {
-        const wanted = await scan.skipBlocks(channel.port, from);
-        if (wanted > from) [from, index] = [wanted, 0];
-        if (from >= height) break;
-        const block = await channel.blockCache.read(from);
-        if (isProblem(block) && from === first) return block;
-        // The next page begins with this block, and reports its problem.
-        if (isProblem(block)) break;
-        do {
-          const slice = await scan.nextSlice(block, index, limit - texts.length);
-          for (const { text } of slice.matches) {
-            texts.push(text);
-            length += text.length;
-          }
-          index = slice.next;
-        } while (index < block.envelopes.length && !isFull());
-        if (index >= block.envelopes.length) [from, index] = [from + 1, 0];
-      }
-      const next = { from, index, creator, type, limit, decode };
-      const isComplete = from >= height && hasNewestBlocks;
+      };
       // Not cached: the same transactions may have a next page later, which their ETag would not show.
-      const page = httpResponse(jsonType, `[${texts.join()}]`, {
+      const response = httpResponse(jsonType, `[${texts.join()}]`, {
         ...noStore,
         ...(!isComplete && nextLink(`${basePath}/transactions`, next)),
       });
-      if (isComplete || from < height) return page;
-      return atEndOfChain(first < height ? page : unconfirmedProblem(channel.port));
+      if (isComplete || from < height) return response;
+      return atEndOfChain(first < height ? response : unconfirmedProblem(port));
     },
   });
+}
+
+/** Where a page begins. Without `index`, it has all of block `from`. */
+type PageStart = { readonly from: BlockNumber; readonly index: number | undefined };
+/** `last`: the last block to read. */
+type PageRange = PageStart & { readonly last: BlockNumber; readonly step: Step };
+
+/** Returns the JSON of each transaction of a page, and where the next page begins. */
+async function readPage(
+  { port, blockCache }: ChannelContext,
+  scan: TransactionScan,
+  { from: first, index, last, step }: PageRange,
+  limit: number,
+  signal: CancelSignal,
+): Promise<(PageStart & { readonly texts: readonly string[] }) | Problem> {
+  const texts: string[] = [];
+  let length = 0;
+  const isFull = (): boolean =>
+    texts.length === limit || length >= pageLengthMax || scan.cost >= pageCostMax || signal.aborted;
+  let from = first;
+  while (!isBeyond(from, last, step) && !isFull()) {
+    const wanted = await (step > 0
+      ? scan.skipBlocks(port, from)
+      : scan.skipBlocksDown(port, from, last));
+    if (wanted !== from) [from, index] = [wanted, undefined];
+    if (isBeyond(from, last, step)) break;
+    const block = await blockCache.read(from);
+    if (isProblem(block) && from === first) return block;
+    // The next page begins with this block, and reports its problem.
+    if (isProblem(block)) break;
+    const count = block.envelopes.length;
+    const isInBlock = (each: number): boolean => each >= 0 && each < count;
+    let next: number = step > 0 ? (index ?? 0) : Math.min(index ?? count, count - 1);
+    do {
+      const slice = await scan.nextSlice(block, next, limit - texts.length);
+      for (const { text } of slice.matches) {
+        texts.push(text);
+        length += text.length;
+      }
+      next = slice.next;
+    } while (isInBlock(next) && !isFull());
+    [from, index] = isInBlock(next) ? [from, next] : [from + step, undefined];
+  }
+  return { texts, from, index };
 }
 
 /**

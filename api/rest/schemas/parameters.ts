@@ -57,15 +57,23 @@ const uint64Limit = { 'x-maximum': '18446744073709551615' };
 /** A block number or a height. `Number` rounds it above 2^53, far above every possible height. */
 export const uint64Text = { ...uint64, ...uint64Limit };
 
-/** RFC 3339. It names the first block whose time is this one or later. */
+/** RFC 3339. */
 const time =
   '[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]{1,9})?(Z|[+-][0-9]{2}:[0-9]{2})';
-const starts = `oldest|latest|0|[1-9][0-9]{0,19}|${time}`;
+const numberOrTime = `0|[1-9][0-9]{0,19}|${time}`;
+const starts = `oldest|latest|${numberOrTime}`;
 
 /** The first block of a range or stream. */
 export const blockStart = {
   title: 'block number, time in RFC 3339, `oldest` or `latest`',
   ...matching(`^(${starts})$`),
+  ...uint64Limit,
+};
+
+/** The last block of a list. */
+export const blockEnd = {
+  title: 'block number or time in RFC 3339',
+  ...matching(`^(${numberOrTime})$`),
   ...uint64Limit,
 };
 
