@@ -2,7 +2,8 @@
  * Verifies a chain offline, from block 0 and the blocks alone: block numbers, hash links, data
  * hashes, canonical encoding, and for each block a quorum of signatures by the consenters that were
  * configured before it, for this chain (`foreign-blocks.ts`). Blocks that Fabric's Raft orderers wrote have the signatures that its peers
- * require. `auditNextBlock` follows a chain; `auditBlock` checks a single block.
+ * require. `auditNextBlock` follows a chain; `auditBlock` checks a single block, and `auditHeader` one
+ * without its transactions.
  */
 import {
   type Block,
@@ -130,12 +131,45 @@ export function auditBlock(
   const envelopeIds = crypto.envelopeIds(data);
   if (envelopeIds === undefined)
     return `${name} contains an envelope that is not canonically encoded`;
-  const certificate = parseCertificate(metadata);
-  if (certificate === undefined) return `${name} has no canonically encoded certificate`;
   // A config envelope is always the only one in its block.
   const [envelope = empty] = (envelopeIds.length === 32 && splitBlockData(data)) || [];
-  const isConfig = isConfigEnvelope(envelope);
-  const block = { header, data: [envelope], metadata };
+  const certified = auditCertificate(crypto, config, { header, data: [envelope], metadata }, data);
+  if (typeof certified === 'string') return certified;
+  const { head, certificate } = certified;
+  const newBlock = {
+    number: header.number,
+    headerHash: head.tip,
+    parts: [blockBytes],
+    envelopeIds,
+  };
+  return { head, newBlock, data, certificate };
+}
+
+/**
+ * As `auditBlock`, for a block of which only the header and the metadata are known. A config block does
+ * not pass, because the config after it would be unknown.
+ */
+export function auditHeader(
+  crypto: Crypto,
+  config: ChannelConfig,
+  { header, metadata }: Pick<Block, 'header' | 'metadata'>,
+): ChainHead | string {
+  const certified = auditCertificate(crypto, config, { header, data: [empty], metadata }, empty);
+  return typeof certified === 'string' ? certified : certified.head;
+}
+
+/** `block` has only the envelope that may be a config. `data`: the encoded common.BlockData. */
+function auditCertificate(
+  crypto: Crypto,
+  config: ChannelConfig,
+  block: Block,
+  data: Uint8Array,
+): Pick<CertifiedBlock, 'head' | 'certificate'> | string {
+  const { header, metadata } = block;
+  const name = `block ${header.number}`;
+  const certificate = parseCertificate(metadata);
+  if (certificate === undefined) return `${name} has no canonically encoded certificate`;
+  const isConfig = isConfigEnvelope(block.data[0] ?? empty);
   const isRestart = isConfig && isOperatorRestart(crypto, config, block);
   const der = headerDer(header);
   const signerSet = isRestart ? restartSignerSet(crypto, config) : consenterSignerSet(config);
@@ -160,12 +194,7 @@ export function auditBlock(
   const isAccepting = next.acceptsRaftBlocks === true;
   const inForce = isRaftBlock === isAccepting ? next : { ...next, acceptsRaftBlocks: isRaftBlock };
   const tip = crypto.sha256(der);
-  return {
-    head: { height: header.number + 1, tip, config: inForce },
-    newBlock: { number: header.number, headerHash: tip, parts: [blockBytes], envelopeIds },
-    data,
-    certificate,
-  };
+  return { head: { height: header.number + 1, tip, config: inForce }, certificate };
 }
 
 function consenterSignerSet({ consenters, faultModel }: ChannelConfig): SignerSet {
