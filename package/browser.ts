@@ -2,6 +2,7 @@
 // biome-ignore-all lint/performance/noBarrelFile: the public interface of the package
 
 export { AbandonedBlockError } from '../api/client/abandoned-blocks.ts';
+export { ChainVerifier } from '../api/client/chain-verifier.ts';
 export { Client } from '../api/client/client.ts';
 export { createEnvelope } from '../api/client/create-envelope.ts';
 export { ProblemError } from '../api/client/request.ts';

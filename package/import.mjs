@@ -4,6 +4,7 @@ import { compileJavaScript } from '../deploy/first-use.mjs';
 compileJavaScript();
 export const {
   AbandonedBlockError,
+  ChainVerifier,
   Client,
   CoordinationClient,
   CoordinationError,

@@ -36,113 +36,17 @@ type StreamOptions = {
     readonly signal?: AbortSignal;
 };
 
-type DataOptions = SubmitOptions & {
-    /** With a key, such as a UUID, the data is sent again to the same orderer if there is no response. */
-    readonly idempotencyKey?: string;
+type ChainVerdict<Verified> = ({
+    readonly ok: true;
+} & Verified) | {
+    readonly ok: false;
+    readonly why: string;
 };
 
-type SubmitOptions = {
-    readonly wait?: TransactionStage;
-    /** 0 to 120, default 30. A timeout is not an error: `status` is the stage reached by then. */
-    readonly timeoutSeconds?: number;
-    readonly signal?: AbortSignal;
-};
-
-/** Stages of a transaction, in this order. A client chooses for which one to wait. */
-type TransactionStage = 'admitted' | 'decided' | 'certified';
-
-/**
- * All methods throw a ProblemError if the request is rejected, and an AggregateError if no orderer
- * returns a valid response. The error of a submission that may be ordered nevertheless has the member
- * `outcome: 'unknown'`.
- */
-declare class Client {
-    #private;
-    constructor({ orderers, channel, silenceMs, retryMs, firstRetryMs, token, fetch, trust, }: ClientOptions);
-    /** Submits one signed envelope (common.Envelope). Only its `receipt` proves the result. */
-    submit(envelope: Uint8Array, options?: SubmitOptions): Promise<TransactionJson>;
-    /**
-     * Submits signed envelopes in one request. The results are in the same order. Envelopes that an
-     * orderer refuses go to the next one, as with `submit`.
-     */
-    submitList(envelopes: readonly Uint8Array[], options?: SubmitOptions): Promise<readonly ItemJson[]>;
-    /**
-     * Submits data that the orderer wraps in an envelope and signs. Each orderer would create a
-     * different envelope, so the data goes to one that responds, and to the next one only if it was
-     * certainly not accepted. Without an idempotency key it throws after a timeout or a lost connection,
-     * because then the data may have been accepted.
-     */
-    submitData(data: Uint8Array, options?: DataOptions): Promise<TransactionJson>;
-    /** With `decode`, a certified transaction has its `data`, `type` and `creator`. */
-    transaction(id: string, decode?: 'base64' | 'text' | 'json'): Promise<TransactionJson>;
-    /**
-     * Yields the certified transactions that match, oldest first, up to the newest block. A faulty
-     * orderer can leave some out.
-     */
-    transactions(query?: TransactionQuery): AsyncGenerator<ListedTransactionJson, void, void>;
-    envelope(id: string): Promise<Uint8Array>;
-    /** With `trust`, an invalid receipt counts as a failed request, and the next orderer is tried. */
-    receipt(id: string): Promise<Receipt>;
-    /**
-     * Proof of orderers that signed contradictory messages, from all orderers that respond. A faulty
-     * one can add false items: check each with `verbatim verify evidence`.
-     */
-    evidence(): Promise<Evidence[]>;
-    /** With `none`, the orderer does not read the block. */
-    block(name: BlockName, transactions?: StreamOptions['transactions']): Promise<BlockJson>;
-    /** Header and certificate of a block. */
-    header(name: BlockName): Promise<HeaderJson>;
-    /** The block as stored: common.Block. `ledger/verify/audit.ts` verifies it. */
-    blockBytes(name: BlockName): Promise<Uint8Array>;
-    /** Stored blocks from a number on, as many as fit into one response (1,000, or about 4 MiB). */
-    storedBlocks(from: number): Promise<Uint8Array[]>;
-    /**
-     * Yields blocks in order without gaps, then new ones as they are certified. Continues at another
-     * orderer when a stream ends or stalls, and after a pause when none responds.
-     */
-    blocks(options?: StreamOptions): AsyncGenerator<BlockJson, void, void>;
-    /** Like `blocks`, with only headers and certificates, and the whole of each config block. */
-    headers(options?: Omit<StreamOptions, 'transactions'>): AsyncGenerator<HeaderEventJson, void, void>;
-    chain(): Promise<ChainJson>;
-    cluster(): Promise<ClusterJson>;
-}
-
-type ClientOptions = {
-    /** Base URLs, such as `http://127.0.0.1:8001`, tried in this order. */
-    readonly orderers: readonly string[];
-    /** Default: the orderers' default channel. */
-    readonly channel?: string;
-    /**
-     * Time without a response, in ms, after which the request is also sent to the next orderer. The
-     * first response wins, whichever orderer sends it. Default 2,000.
-     */
-    readonly silenceMs?: number;
-    /**
-     * Time, in ms, for which a request is repeated while all orderers are unreachable, restarting or
-     * overloaded. Default 30,000. With 0, each orderer is tried once.
-     */
-    readonly retryMs?: number;
-    /** The same until an orderer has responded for the first time. Default: `retryMs`. */
-    readonly firstRetryMs?: number;
-    /** A bearer token, for orderers with access control. Each of `orderers` gets it. */
-    readonly token?: string | undefined;
-    /** Replaces `fetch`. In Node, `createFetch` returns one with a private CA or a client certificate. */
-    readonly fetch?: Fetch | undefined;
-    /** The trusted block 0. With it, receipts are verified before they are returned. */
-    readonly trust?: {
-        readonly crypto: Crypto;
-        readonly genesis: Uint8Array;
-    };
-};
-
-/** The part of `fetch` that the client uses. */
-type Fetch = (url: string, init: FetchInit) => Promise<Response>;
-
-type FetchInit = {
-    readonly method?: string;
-    readonly headers?: Readonly<Record<string, string>>;
-    readonly body?: Uint8Array;
-    readonly signal?: AbortSignal;
+/** `genesis`: block 0 in stored form, from a source that the application trusts. */
+type Trust = {
+    readonly crypto: Crypto;
+    readonly genesis: Uint8Array;
 };
 
 interface Crypto extends BlockDataReader {
@@ -220,6 +124,225 @@ interface CertificateKey extends VerificationKey {
     verifyWith(hash: HashAlgorithm, message: Uint8Array, signature: Uint8Array): boolean;
 }
 
+type VerifiedBlock = VerifiedHeader & {
+    readonly transactions: readonly VerifiedTransaction[];
+};
+
+type VerifiedHeader = {
+    readonly number: number;
+    readonly hash: string;
+    /** The agreed time, as that of a transaction. */
+    readonly time: string | null;
+};
+
+/** A transaction of a verified block. */
+type VerifiedTransaction = {
+    readonly id: string;
+    /** A name of common.HeaderType, such as `MESSAGE` or `CONFIG`. */
+    readonly type: string;
+    /** In a channel with `writers=anyone`, nobody has verified that this creator has signed. */
+    readonly creator: CreatorJson;
+    /** The agreed time of the block, in RFC 3339. Null in block 0 and in blocks of Fabric's own orderers. */
+    readonly time: string | null;
+    readonly data: Uint8Array;
+    readonly block: number;
+    readonly index: number;
+    /** With this text, `transactionStream` continues after this transaction. */
+    readonly position: string;
+};
+
+type CreatorJson = {
+    readonly mspId: string;
+    /** SHA-256 of the public key in DER. */
+    readonly fingerprint: string;
+};
+
+/**
+ * Takes blocks or headers in ascending order. Blocks may be left out, except config blocks, because these
+ * name the signers of the following ones. The link of a block is verified if it directly follows the last
+ * valid one. Invalid input returns a reason, never throws, and changes nothing.
+ */
+declare class ChainVerifier {
+    #private;
+    /** Throws if `genesis` is not a block 0. */
+    constructor(trust: Trust);
+    /** `block`: common.Block, or the JSON of a block with `transactions=full`. */
+    verifyBlock(block: Uint8Array | BlockJson): ChainVerdict<VerifiedBlock>;
+    /** The header of a config block needs the member `configBlock`, as in the stream of headers. */
+    verifyHeader(json: HeaderEventJson): ChainVerdict<VerifiedHeader>;
+}
+
+/** `transactions`: ids, ids with envelopes, or absent, depending on `?transactions=`. */
+type BlockJson = HeaderJson & {
+    readonly bytes: string;
+    readonly count: number;
+    readonly transactions?: readonly string[] | readonly FullTransactionJson[];
+};
+
+/** All a light client needs of a block. The genesis block has no time, sequence or signatures. */
+type HeaderJson = {
+    readonly number: string;
+    readonly hash: string;
+    readonly previousHash: string;
+    readonly dataHash: string;
+    readonly time: string | null;
+    readonly sequence: string | null;
+    readonly kind: 'config' | 'transactions';
+    /** `listed`: the orderers verified the signature of each transaction. `anyone`: they did not, so its creator may be forged. Absent in version 0.1. */
+    readonly writers?: 'listed' | 'anyone';
+    readonly certificate: CertificateJson;
+};
+
+type CertificateJson = {
+    readonly lastConfig: string;
+    /** The last config block and the time of the block, in protobuf. All signers sign the same value. */
+    readonly metadataValue: string;
+    readonly signatures: readonly SignatureJson[];
+};
+
+type SignatureJson = {
+    /** A copy of the id in `identifierHeader`; 0 if that names the signer by its identity. */
+    readonly consenter: number;
+    /** The id of the signer and a nonce, in protobuf. */
+    readonly identifierHeader: string;
+    /** Over `metadataValue` ‖ `identifierHeader` ‖ the header in DER. */
+    readonly signature: string;
+};
+
+type FullTransactionJson = {
+    readonly id: string;
+    readonly envelope: string;
+};
+
+/** An event of the stream of headers. */
+type HeaderEventJson = {
+    readonly number: string;
+    readonly hash: string;
+    readonly previousHash: string;
+    readonly dataHash: string;
+    readonly time: string | null;
+    readonly sequence: string | null;
+    readonly kind: 'config' | 'transactions';
+    /** `listed`: the orderers verified the signature of each transaction. `anyone`: they did not, so its creator may be forged. Absent in version 0.1. */
+    readonly writers?: 'listed' | 'anyone';
+    readonly certificate: CertificateJson;
+    /** common.Block, if the kind is `config`. */
+    readonly configBlock?: string;
+};
+
+type DataOptions = SubmitOptions & {
+    /** With a key, such as a UUID, the data is sent again to the same orderer if there is no response. */
+    readonly idempotencyKey?: string;
+};
+
+type SubmitOptions = {
+    readonly wait?: TransactionStage;
+    /** 0 to 120, default 30. A timeout is not an error: `status` is the stage reached by then. */
+    readonly timeoutSeconds?: number;
+    readonly signal?: AbortSignal;
+};
+
+/** Stages of a transaction, in this order. A client chooses for which one to wait. */
+type TransactionStage = 'admitted' | 'decided' | 'certified';
+
+/**
+ * All methods throw a ProblemError if the request is rejected, and an AggregateError if no orderer
+ * returns a valid response. The error of a submission that may be ordered nevertheless has the member
+ * `outcome: 'unknown'`.
+ */
+declare class Client {
+    #private;
+    constructor({ orderers, channel, silenceMs, retryMs, firstRetryMs, token, fetch, trust, }: ClientOptions);
+    /** Submits one signed envelope (common.Envelope). Only its `receipt` proves the result. */
+    submit(envelope: Uint8Array, options?: SubmitOptions): Promise<TransactionJson>;
+    /**
+     * Submits signed envelopes in one request. The results are in the same order. Envelopes that an
+     * orderer refuses go to the next one, as with `submit`.
+     */
+    submitList(envelopes: readonly Uint8Array[], options?: SubmitOptions): Promise<readonly ItemJson[]>;
+    /**
+     * Submits data that the orderer wraps in an envelope and signs. Each orderer would create a
+     * different envelope, so the data goes to one that responds, and to the next one only if it was
+     * certainly not accepted. Without an idempotency key it throws after a timeout or a lost connection,
+     * because then the data may have been accepted.
+     */
+    submitData(data: Uint8Array, options?: DataOptions): Promise<TransactionJson>;
+    /** With `decode`, a certified transaction has its `data`, `type` and `creator`. */
+    transaction(id: string, decode?: 'base64' | 'text' | 'json'): Promise<TransactionJson>;
+    /**
+     * Yields the certified transactions that match, by default from the oldest to the newest. They are not
+     * verified, and a faulty orderer can leave some out: `transactionStream` excludes both.
+     */
+    transactions(query?: TransactionQuery): AsyncGenerator<ListedTransactionJson, void, void>;
+    envelope(id: string): Promise<Uint8Array>;
+    /** With `trust`, an invalid receipt counts as a failed request, and the next orderer is tried. */
+    receipt(id: string): Promise<Receipt>;
+    /**
+     * Proof of orderers that signed contradictory messages, from all orderers that respond. A faulty
+     * one can add false items: check each with `verbatim verify evidence`.
+     */
+    evidence(): Promise<Evidence[]>;
+    /** With `none`, the orderer does not read the block. */
+    block(name: BlockName, transactions?: StreamOptions['transactions']): Promise<BlockJson>;
+    /** Header and certificate of a block. */
+    header(name: BlockName): Promise<HeaderJson>;
+    /** The block as stored: common.Block. `ChainVerifier` verifies it. */
+    blockBytes(name: BlockName): Promise<Uint8Array>;
+    /** Stored blocks from a number on, as many as fit into one response (1,000, or about 4 MiB). */
+    storedBlocks(from: number): Promise<Uint8Array[]>;
+    /**
+     * Yields blocks in order without gaps, then new ones as they are certified. Continues at another
+     * orderer when a stream ends or stalls, and after a pause when none responds. With `trust`, it
+     * verifies each block, and for that reads the envelopes, whatever `transactions` says.
+     */
+    blocks(options?: StreamOptions): AsyncGenerator<BlockJson, void, void>;
+    /** Like `blocks`, with only headers and certificates, and the whole of each config block. */
+    headers(options?: Omit<StreamOptions, 'transactions'>): AsyncGenerator<HeaderEventJson, void, void>;
+    /**
+     * Yields the transactions of verified blocks in order, then new ones. It needs the option `trust`. An
+     * application that stores the `position` of a transaction with its effects processes each one once.
+     * Throws an AbandonedBlockError if the chain no longer has the block of the position.
+     */
+    transactionStream(options?: TransactionStreamOptions): AsyncGenerator<VerifiedTransaction, void, void>;
+    chain(): Promise<ChainJson>;
+    cluster(): Promise<ClusterJson>;
+}
+
+type ClientOptions = {
+    /** Base URLs, such as `http://127.0.0.1:8001`, tried in this order. */
+    readonly orderers: readonly string[];
+    /** Default: the orderers' default channel. */
+    readonly channel?: string;
+    /**
+     * Time without a response, in ms, after which the request is also sent to the next orderer. The
+     * first response wins, whichever orderer sends it. Default 2,000.
+     */
+    readonly silenceMs?: number;
+    /**
+     * Time, in ms, for which a request is repeated while all orderers are unreachable, restarting or
+     * overloaded. Default 30,000. With 0, each orderer is tried once.
+     */
+    readonly retryMs?: number;
+    /** The same until an orderer has responded for the first time. Default: `retryMs`. */
+    readonly firstRetryMs?: number;
+    /** A bearer token, for orderers with access control. Each of `orderers` gets it. */
+    readonly token?: string | undefined;
+    /** Replaces `fetch`. In Node, `createFetch` returns one with a private CA or a client certificate. */
+    readonly fetch?: Fetch | undefined;
+    /** The trusted block 0. With it, receipts and streams are verified before they are returned. */
+    readonly trust?: Trust;
+};
+
+/** The part of `fetch` that the client uses. */
+type Fetch = (url: string, init: FetchInit) => Promise<Response>;
+
+type FetchInit = {
+    readonly method?: string;
+    readonly headers?: Readonly<Record<string, string>>;
+    readonly body?: Uint8Array;
+    readonly signal?: AbortSignal;
+};
+
 /**
  * Status of one transaction. `duplicate` is present only in responses to a submission, the content
  * only with `?decode=`, once the transaction is certified.
@@ -246,12 +369,6 @@ type PlaceJson = {
     readonly index: number;
     readonly hash?: string;
     readonly time?: string;
-};
-
-type CreatorJson = {
-    readonly mspId: string;
-    /** SHA-256 of the public key in DER. */
-    readonly fingerprint: string;
 };
 
 /** Result of one item of a list. `status` is the HTTP status that a single submission would have had. */
@@ -283,8 +400,12 @@ type TransactionQuery = {
     readonly creator?: string | undefined;
     /** A name of common.HeaderType, such as `MESSAGE`. */
     readonly type?: string | undefined;
-    /** The first block, by number or time. Default: `oldest`. */
+    /** The first block, by number or time. Default: `oldest`, or `latest` in descending order. */
     readonly from?: BlockName | undefined;
+    /** The last block, by number or time. Default: the end of the chain. */
+    readonly until?: BlockName | undefined;
+    /** `desc` begins with the newest transaction. Default: `asc`. */
+    readonly order?: 'asc' | 'desc' | undefined;
     /** With it, each transaction has its `data`. */
     readonly decode?: 'base64' | 'text' | 'json' | undefined;
     readonly signal?: AbortSignal;
@@ -382,62 +503,15 @@ declare const subjectBytes: {
     readonly batch: 16;
 };
 
-/** `transactions`: ids, ids with envelopes, or absent, depending on `?transactions=`. */
-type BlockJson = HeaderJson & {
-    readonly bytes: string;
-    readonly count: number;
-    readonly transactions?: readonly string[] | readonly FullTransactionJson[];
-};
-
-/** All a light client needs of a block. The genesis block has no time, sequence or signatures. */
-type HeaderJson = {
-    readonly number: string;
-    readonly hash: string;
-    readonly previousHash: string;
-    readonly dataHash: string;
-    readonly time: string | null;
-    readonly sequence: string | null;
-    readonly kind: 'config' | 'transactions';
-    /** `listed`: the orderers verified the signature of each transaction. `anyone`: they did not, so its creator may be forged. Absent in version 0.1. */
-    readonly writers?: 'listed' | 'anyone';
-    readonly certificate: CertificateJson;
-};
-
-type CertificateJson = {
-    readonly lastConfig: string;
-    /** The last config block and the time of the block, in protobuf. All signers sign the same value. */
-    readonly metadataValue: string;
-    readonly signatures: readonly SignatureJson[];
-};
-
-type SignatureJson = {
-    /** A copy of the id in `identifierHeader`; 0 if that names the signer by its identity. */
-    readonly consenter: number;
-    /** The id of the signer and a nonce, in protobuf. */
-    readonly identifierHeader: string;
-    /** Over `metadataValue` ‖ `identifierHeader` ‖ the header in DER. */
-    readonly signature: string;
-};
-
-type FullTransactionJson = {
-    readonly id: string;
-    readonly envelope: string;
-};
-
-/** An event of the stream of headers. */
-type HeaderEventJson = {
-    readonly number: string;
-    readonly hash: string;
-    readonly previousHash: string;
-    readonly dataHash: string;
-    readonly time: string | null;
-    readonly sequence: string | null;
-    readonly kind: 'config' | 'transactions';
-    /** `listed`: the orderers verified the signature of each transaction. `anyone`: they did not, so its creator may be forged. Absent in version 0.1. */
-    readonly writers?: 'listed' | 'anyone';
-    readonly certificate: CertificateJson;
-    /** common.Block, if the kind is `config`. */
-    readonly configBlock?: string;
+type TransactionStreamOptions = Pick<StreamOptions, 'until' | 'stallMs' | 'retryMs' | 'signal'> & {
+    /** The `position` of the last transaction that the application has processed, if there is one. */
+    readonly position?: string | null | undefined;
+    /** The first block, by number or time, if there is no `position`. Default: `oldest`. */
+    readonly from?: StreamOptions['from'] | undefined;
+    /** A fingerprint in hex, or an MSP id. The client reads all blocks, so no orderer can hide a match. */
+    readonly creator?: string | undefined;
+    /** A name of common.HeaderType. `MESSAGE` leaves out the config transactions. */
+    readonly type?: string | undefined;
 };
 
 type ChainJson = {
@@ -1092,6 +1166,8 @@ declare function verifyReceipt(crypto: Crypto, receipt: unknown, genesisBlockByt
 export { AbandonedBlockError };
 export type { BlockName };
 export type { StreamOptions };
+export type { ChainVerdict, Trust, VerifiedBlock, VerifiedHeader, VerifiedTransaction };
+export { ChainVerifier };
 export type { DataOptions, SubmitOptions };
 export { Client };
 export type { EnvelopeOptions };
@@ -1101,6 +1177,7 @@ export { createFetch };
 export type { ClientOptions };
 export type { Fetch };
 export { ProblemError };
+export type { TransactionStreamOptions };
 export type { TransactionQuery };
 export type { BlockJson, ChainJson, ClusterJson, FaultModelJson, HeaderEventJson, HeaderJson, ItemJson, ListedTransactionJson, ProblemJson, TransactionJson };
 export { CoordinationClient };

@@ -8,6 +8,14 @@
 export { AbandonedBlockError } from '../api/client/abandoned-blocks.ts';
 export type { BlockName } from '../api/client/arguments.ts';
 export type { StreamOptions } from '../api/client/block-stream.ts';
+export type {
+  ChainVerdict,
+  Trust,
+  VerifiedBlock,
+  VerifiedHeader,
+  VerifiedTransaction,
+} from '../api/client/chain-verifier.ts';
+export { ChainVerifier } from '../api/client/chain-verifier.ts';
 export type { DataOptions, SubmitOptions } from '../api/client/client.ts';
 export { Client } from '../api/client/client.ts';
 export type { EnvelopeOptions } from '../api/client/create-envelope.ts';
@@ -17,6 +25,7 @@ export { createFetch } from '../api/client/credentials.ts';
 export type { ClientOptions } from '../api/client/options.ts';
 export type { Fetch } from '../api/client/request.ts';
 export { ProblemError } from '../api/client/request.ts';
+export type { TransactionStreamOptions } from '../api/client/streams.ts';
 export type { TransactionQuery } from '../api/client/transaction-pages.ts';
 export type {
   BlockJson,

@@ -1,8 +1,10 @@
 /**
  * Notices that the chain no longer has the last block of a stream. That happens when all orderers are
- * restored from a backup: they continue with other blocks under the same numbers.
+ * restored from a backup: they continue with other blocks under the same numbers. A channel that is
+ * removed and added again does the same.
  */
 import type { HeaderJson } from '../json-types.ts';
+import type { KnownBlock } from '../positions.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
 import { type Fetch, fetchSmallJson, ProblemError, ResponseError } from './request.ts';
 
@@ -14,13 +16,11 @@ export class AbandonedBlockError extends Error {
 
   constructor(block: number) {
     super(
-      `the chain of the orderers lacks block ${block} that was received here: they were restored from a backup, or a faulty one has sent it`,
+      `the chain of the orderers lacks block ${block} that was received here: history was replaced, because they were restored from a backup or the channel was created again, or else a faulty one has sent that block`,
     );
     this.block = block;
   }
 }
-
-type KnownBlock = { readonly number: number; readonly hash: string };
 
 const headerTimeoutMs = 10_000;
 
@@ -44,12 +44,20 @@ export class LastBlock {
     this.#isConfirmed = false;
   }
 
-  /** Makes this block the last one. Throws a ResponseError if it does not follow the last one. */
-  advance(orderer: string, { number, hash, previousHash }: HeaderJson): void {
-    if (this.#block !== undefined && previousHash !== this.#block.hash) {
-      this.#denying.add(orderer);
-      throw new ResponseError(`block ${number} does not follow the block before it`);
-    }
+  /**
+   * Throws a ResponseError if this block does not follow the last one. A stream that continues within a
+   * block receives that block again.
+   */
+  checkLink(orderer: string, { number, hash, previousHash }: HeaderJson): void {
+    if (this.#block === undefined) return;
+    const isSame = Number(number) === this.#block.number;
+    if ((isSame ? hash : previousHash) === this.#block.hash) return;
+    this.#denying.add(orderer);
+    throw new ResponseError(`block ${number} does not follow the blocks that were received before`);
+  }
+
+  /** Makes this block the last one. */
+  advance({ number, hash }: HeaderJson): void {
     this.#block = typeof hash === 'string' ? { number: Number(number), hash } : undefined;
     this.#denying.clear();
     this.#isConfirmed = true;
@@ -57,19 +65,43 @@ export class LastBlock {
 
   /** Call when the orderer has no new block. It would wait in silence if its chain is shorter. */
   async onIdle(orderer: string, signal: AbortSignal | undefined): Promise<void> {
-    const block = this.#block;
-    if (block === undefined || this.#isConfirmed) return;
-    const isThere = await this.#ask(orderer, block, signal);
+    if (this.#isConfirmed) return;
+    const isThere = await this.#ask(orderer, headerTimeoutMs, signal);
     this.#isConfirmed = isThere === true;
     if (isThere !== false) return;
-    const others = this.#ranking.orderers.filter((other) => other !== orderer);
-    await Promise.all(others.map((other) => this.#ask(other, block, signal)));
+    await this.askAll(signal);
     this.throwIfAbandoned();
   }
 
-  /** Whether the orderer has this block; undefined if it cannot tell. */
-  async #ask(orderer: string, { number, hash }: KnownBlock, signal: AbortSignal | undefined) {
-    const options = { fetch: this.#fetch, timeoutMs: headerTimeoutMs, signal };
+  /**
+   * Asks another orderer than that of the stream, and all if that one denies the block. A faulty orderer
+   * could otherwise hide a restore, by confirming the block and sending no new one.
+   */
+  async isAbandonedElsewhere(orderer: string, signal: AbortSignal): Promise<boolean> {
+    const { orderers, defaultSilenceMs } = this.#ranking;
+    const others = orderers.filter((other) => other !== orderer);
+    const witness = others[Math.floor(Math.random() * others.length)] ?? orderer;
+    if ((await this.#ask(witness, defaultSilenceMs, signal)) === false) await this.askAll(signal);
+    return this.#isAbandoned;
+  }
+
+  /** Resolves when all orderers have said whether they have the block, or enough have denied it. */
+  async askAll(signal: AbortSignal | undefined): Promise<void> {
+    const decided = new AbortController();
+    const signals = signal ? AbortSignal.any([signal, decided.signal]) : decided.signal;
+    const questions = this.#ranking.orderers.map(async (orderer) => {
+      await this.#ask(orderer, headerTimeoutMs, signals);
+      if (this.#isAbandoned) decided.abort();
+    });
+    await Promise.all(questions);
+  }
+
+  /** Whether the orderer has the last block; undefined if it cannot tell, or there is none. */
+  async #ask(orderer: string, timeoutMs: number, signal: AbortSignal | undefined) {
+    const block = this.#block;
+    if (block === undefined) return undefined;
+    const { number, hash } = block;
+    const options = { fetch: this.#fetch, timeoutMs, signal };
     const isThere = await fetchSmallJson<HeaderJson>(
       `${orderer}/blocks/${number}/header`,
       options,
@@ -78,14 +110,19 @@ export class LastBlock {
       (error) =>
         error instanceof ProblemError && error.code === 'no-such-block' ? false : undefined,
     );
+    // The stream may have advanced meanwhile.
+    if (block !== this.#block) return undefined;
     if (isThere === false) this.#denying.add(orderer);
     else if (isThere) this.#denying.delete(orderer);
     return isThere;
   }
 
-  /** Throws an AbandonedBlockError if a correct orderer is among those that deny the block. */
+  /** True if a correct orderer is among those that deny the block. */
+  get #isAbandoned(): boolean {
+    return this.#denying.size >= this.#ranking.witnessCount;
+  }
+
   throwIfAbandoned(): void {
-    if (this.#denying.size >= this.#ranking.witnessCount)
-      throw new AbandonedBlockError(this.#block!.number);
+    if (this.#isAbandoned) throw new AbandonedBlockError(this.#block!.number);
   }
 }

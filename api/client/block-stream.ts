@@ -3,6 +3,7 @@
  * the next block at another orderer, or at the same one after a pause.
  */
 import type { HeaderJson } from '../json-types.ts';
+import type { KnownBlock } from '../positions.ts';
 import { LastBlock } from './abandoned-blocks.ts';
 import { type BlockName, encodeBlockName } from './arguments.ts';
 import { readEvents } from './event-reader.ts';
@@ -43,8 +44,18 @@ export type StreamSource = {
   readonly firstRetryMs: number;
 };
 
+/** What a stream reads, and what it yields for each block. */
+export type StreamRequest<Event, Item> = {
+  readonly detail: NonNullable<StreamOptions['transactions']> | 'header';
+  readonly first: number | Date | 'oldest';
+  /** The block that the application has received last: the one before `first`, or a part of that. */
+  readonly known: KnownBlock | undefined;
+  /** If it throws, the stream continues with the same block at another orderer. */
+  readonly accept: (event: Event, orderer: string) => Promise<Item>;
+};
+
 const eventStreamType = 'text/event-stream';
-const defaultStallMs = 40_000;
+export const defaultStallMs = 40_000;
 const defaultRetryMs = 600_000;
 
 /**
@@ -52,13 +63,12 @@ const defaultRetryMs = 600_000;
  * time limit, or when each fails for a reason that will not pass. Throws an AbandonedBlockError when
  * the chain no longer has the last block.
  */
-export async function* followChain<T extends HeaderJson>(
+export async function* followChain<Event extends HeaderJson, Item>(
   { ranking, fetch, firstRetryMs }: StreamSource,
-  kind: 'blocks' | 'headers',
-  first: number | Date | 'oldest',
+  { detail, first, known, accept }: StreamRequest<Event, Item>,
   options: StreamOptions,
-): AsyncGenerator<T, void, void> {
-  const { until = Infinity, transactions = 'ids', stallMs = defaultStallMs, signal } = options;
+): AsyncGenerator<Item, void, void> {
+  const { until = Infinity, stallMs = defaultStallMs, signal } = options;
   const getRetryMs = (): number =>
     options.retryMs ?? (ranking.hasResponded ? defaultRetryMs : firstRetryMs);
   const attempts = new StreamAttempts(ranking, getRetryMs, signal);
@@ -66,7 +76,12 @@ export async function* followChain<T extends HeaderJson>(
   /** The orderers for which the first block comes after `until`. */
   const emptyAt = new Set<string>();
   const failedAt = new Set<string>();
-  const last = new LastBlock(ranking, fetch, blockBefore(options));
+  const last = new LastBlock(ranking, fetch, known);
+  if (typeof first === 'number' && first > until) {
+    // The range may be empty because the chain has become shorter.
+    await last.askAll(signal);
+    last.throwIfAbandoned();
+  }
   let next = first;
   /** True if enough orderers report an empty range, or all that respond. */
   const isEmpty = (): boolean =>
@@ -76,16 +91,19 @@ export async function* followChain<T extends HeaderJson>(
       ranking.orderers.every((each) => emptyAt.has(each) || failedAt.has(each)));
   while (typeof next !== 'number' || next <= until) {
     const orderer = await attempts.next();
-    const detail = kind === 'blocks' ? `&transactions=${transactions}` : '';
-    const query = `from=${encodeBlockName(next)}${detail}${until === Infinity ? '' : `&until=${until}`}`;
+    const path = detail === 'header' ? 'headers/stream?' : `blocks/stream?transactions=${detail}&`;
+    const range = `from=${encodeBlockName(next)}${until === Infinity ? '' : `&until=${until}`}`;
     const isBehind = async (signal: AbortSignal): Promise<boolean> => {
       const awaited = next;
-      return (await isBlockElsewhere(ranking, fetch, orderer, awaited, signal)) && next === awaited;
+      const isLeft =
+        (await isBlockElsewhere(ranking, fetch, orderer, awaited, signal)) ||
+        (await last.isAbandonedElsewhere(orderer, signal));
+      return isLeft && next === awaited;
     };
     const firstByteMs = Math.min(stallMs, attempts.firstByteTimeoutMs);
     const timeouts = { firstByteMs, silenceMs: ranking.defaultSilenceMs, stallMs, pace };
     try {
-      const url = `${orderer}/${kind}/stream?${query}`;
+      const url = `${orderer}/${path}${range}`;
       for await (const event of readStream(fetch, url, timeouts, isBehind, signal)) {
         if (event === 'open') {
           ranking.hasResponded = true;
@@ -101,10 +119,12 @@ export async function* followChain<T extends HeaderJson>(
           await last.onIdle(orderer, signal);
         } else {
           const following = followingNumber(event, next);
-          last.advance(orderer, event);
+          last.checkLink(orderer, event);
+          const item = await accept(event as Event, orderer);
+          last.advance(event);
           next = following;
           attempts.onResponse(orderer);
-          yield event as T;
+          yield item;
           if (next > until) return;
         }
       }
@@ -116,13 +136,6 @@ export async function* followChain<T extends HeaderJson>(
       attempts.onFailure(orderer, error);
     }
   }
-}
-
-function blockBefore({ from, previousHash: hash }: StreamOptions) {
-  if (hash === undefined) return undefined;
-  if (typeof from === 'number' && from > 0 && /^[\da-f]{64}$/.test(hash))
-    return { number: from - 1, hash };
-  throw new TypeError('`previousHash` needs 64 hexadecimal digits, and a number above 0 as `from`');
 }
 
 /** A decimal string that is exact as a number. */

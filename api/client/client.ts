@@ -24,7 +24,8 @@ import {
   requireUrls,
 } from './arguments.ts';
 import { askAll, askMedian } from './ask-all.ts';
-import { followChain, isBlockNumber, type StreamOptions } from './block-stream.ts';
+import { isBlockNumber, type StreamOptions } from './block-stream.ts';
+import type { VerifiedTransaction } from './chain-verifier.ts';
 import { submitToOne } from './data-submission.ts';
 import { type Submission, submitEnvelope, submitEnvelopes } from './envelope-submission.ts';
 import { mergeEvidence, readEvidence } from './evidence-lists.ts';
@@ -41,7 +42,20 @@ import {
   withToken,
 } from './request.ts';
 import { fetchStoredBlocks } from './stored-blocks.ts';
-import { type PageStart, pagePath, readPage, type TransactionQuery } from './transaction-pages.ts';
+import {
+  type ClientStreams,
+  streamBlocks,
+  streamHeaders,
+  streamTransactions,
+  type TransactionStreamOptions,
+} from './streams.ts';
+import {
+  firstPageStart,
+  type PageStart,
+  pagePath,
+  readPage,
+  type TransactionQuery,
+} from './transaction-pages.ts';
 
 export type SubmitOptions = {
   readonly wait?: TransactionStage;
@@ -137,16 +151,16 @@ export class Client {
   }
 
   /**
-   * Yields the certified transactions that match, oldest first, up to the newest block. A faulty
-   * orderer can leave some out.
+   * Yields the certified transactions that match, by default from the oldest to the newest. They are not
+   * verified, and a faulty orderer can leave some out: `transactionStream` excludes both.
    */
   async *transactions(
     query: TransactionQuery = {},
   ): AsyncGenerator<ListedTransactionJson, void, void> {
-    let next: PageStart | undefined = { from: query.from ?? 'oldest', index: 0 };
+    let next: PageStart | undefined = firstPageStart(query);
     while (next !== undefined) {
       const start: PageStart = next;
-      const read = (response: ResponseContent) => readPage(response, start);
+      const read = (response: ResponseContent) => readPage(response, start, query.order);
       const page = await this.#request(pagePath(query, start), {}, read, query.signal);
       yield* page.items;
       next = page.next;
@@ -190,7 +204,7 @@ export class Client {
     return this.#getJson(`blocks/${encodeBlockName(name)}/header`);
   }
 
-  /** The block as stored: common.Block. `ledger/verify/audit.ts` verifies it. */
+  /** The block as stored: common.Block. `ChainVerifier` verifies it. */
   blockBytes(name: BlockName): Promise<Uint8Array> {
     return this.#getBytes(`blocks/${encodeBlockName(name)}`);
   }
@@ -204,42 +218,48 @@ export class Client {
 
   /**
    * Yields blocks in order without gaps, then new ones as they are certified. Continues at another
-   * orderer when a stream ends or stalls, and after a pause when none responds.
+   * orderer when a stream ends or stalls, and after a pause when none responds. With `trust`, it
+   * verifies each block, and for that reads the envelopes, whatever `transactions` says.
    */
   blocks(options: StreamOptions = {}): AsyncGenerator<BlockJson, void, void> {
-    return this.#follow('blocks', options);
+    return streamBlocks(this.#streams, options);
   }
 
   /** Like `blocks`, with only headers and certificates, and the whole of each config block. */
   headers(
     options: Omit<StreamOptions, 'transactions'> = {},
   ): AsyncGenerator<HeaderEventJson, void, void> {
-    return this.#follow('headers', options);
+    return streamHeaders(this.#streams, options);
   }
 
-  async *#follow<T extends HeaderJson>(
-    kind: 'blocks' | 'headers',
-    options: StreamOptions,
-  ): AsyncGenerator<T, void, void> {
-    const { from = 'latest' } = options;
-    // The number is fixed at the start: after an interruption, `latest` would be a later block.
-    const first = from === 'latest' ? await this.#latestNumber(options) : from;
-    const { firstRetryMs } = this.#limits;
-    yield* followChain<T>(
-      { ranking: this.#ranking, fetch: this.#fetch, firstRetryMs },
-      kind,
-      first,
-      options,
-    );
+  /**
+   * Yields the transactions of verified blocks in order, then new ones. It needs the option `trust`. An
+   * application that stores the `position` of a transaction with its effects processes each one once.
+   * Throws an AbandonedBlockError if the chain no longer has the block of the position.
+   */
+  transactionStream(
+    options: TransactionStreamOptions = {},
+  ): AsyncGenerator<VerifiedTransaction, void, void> {
+    return streamTransactions(this.#streams, options);
   }
 
-  #latestNumber({ signal, retryMs = this.#retryMs }: StreamOptions): Promise<number> {
+  get #streams(): ClientStreams {
+    return {
+      ranking: this.#ranking,
+      fetch: this.#fetch,
+      firstRetryMs: this.#limits.firstRetryMs,
+      trust: this.#trust,
+      askNumber: (name, options) => this.#askNumber(name, options),
+    };
+  }
+
+  #askNumber(name: string, { signal, retryMs = this.#retryMs }: StreamOptions): Promise<number> {
     const read = ({ body }: ResponseContent): number => {
       const { number } = parseJson<Partial<HeaderJson>>(body);
       if (isBlockNumber(number)) return Number(number);
       throw new ResponseError('the response has no valid block number');
     };
-    const attempt = this.#attempt('blocks/latest/header', {}, read);
+    const attempt = this.#attempt(`blocks/${name}/header`, {}, read);
     return askMedian(this.#ranking, attempt, retryMs, signal);
   }
 

@@ -1,5 +1,5 @@
 /** The options of a `Client`. */
-import type { Crypto } from '../../ledger/crypto-interface.ts';
+import type { Trust } from './chain-verifier.ts';
 import type { Fetch } from './request.ts';
 
 export type ClientOptions = {
@@ -23,6 +23,6 @@ export type ClientOptions = {
   readonly token?: string | undefined;
   /** Replaces `fetch`. In Node, `createFetch` returns one with a private CA or a client certificate. */
   readonly fetch?: Fetch | undefined;
-  /** The trusted block 0. With it, receipts are verified before they are returned. */
-  readonly trust?: { readonly crypto: Crypto; readonly genesis: Uint8Array };
+  /** The trusted block 0. With it, receipts and streams are verified before they are returned. */
+  readonly trust?: Trust;
 };

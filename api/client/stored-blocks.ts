@@ -44,8 +44,15 @@ export async function fetchStoredBlock(
   base: string,
   number: number,
   signal: AbortSignal,
+  fetch?: Fetch,
 ): Promise<Uint8Array> {
   const accept = 'application/octet-stream';
-  const options = { accept, signal, bytesMax: responseBytesMax, timeoutMs: responseTimeoutMs };
+  const options = {
+    fetch,
+    accept,
+    signal,
+    bytesMax: responseBytesMax,
+    timeoutMs: responseTimeoutMs,
+  };
   return (await fetchBody(`${base}/blocks/${number}`, options)).body;
 }

@@ -1,8 +1,11 @@
 /** Five orderers under load: two crash, and the channel then changes between all three fault models. */
+import { readFileSync } from 'node:fs';
 import t from 'tap';
+import { Client } from '../../api/client/client.ts';
 import { waitUntilAllVote } from '../../bench/rest/failover.ts';
 import { clientOf } from '../../bench/rest/network.ts';
-import { openNetwork, ordererHome } from '../../cli/network/home.ts';
+import { apiUrl, genesisFile, openNetwork, ordererHome } from '../../cli/network/home.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { kill, startLoadedNetwork } from './loaded-network.ts';
 
 const { network, load, run, succeed, audit } = await startLoadedNetwork(
@@ -61,4 +64,18 @@ t.test('fault model: each receipt stays valid, under the model of its block', as
     outputs,
     receipts.map(([model]) => `Fault model: ${model}.`),
   );
+});
+
+t.test('fault model: a stream verifies the blocks of each model', async (t) => {
+  const trust = { crypto: nodeCrypto, genesis: readFileSync(genesisFile(network.home)) };
+  const follower = new Client({ orderers: [apiUrl(network, 5)], trust });
+  for (const [model, text] of receipts) {
+    const { id, header } = JSON.parse(text);
+    const range = { from: Number(header.number), until: Number(header.number) };
+    const found: string[] = [];
+    for await (const transaction of follower.transactionStream(range))
+      if (transaction.id === id) found.push(Buffer.from(transaction.data).toString());
+    t.strictSame(found, [model]);
+    for await (const { dataHash } of follower.headers(range)) t.equal(dataHash, header.dataHash);
+  }
 });

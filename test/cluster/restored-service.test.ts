@@ -4,8 +4,10 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { Client } from '../../api/client/client.ts';
-import { apiUrl, ordererHome } from '../../cli/network/home.ts';
+import type { TransactionStreamOptions } from '../../api/client/streams.ts';
+import { apiUrl, genesisFile, ordererHome } from '../../cli/network/home.ts';
 import { settingsFile } from '../../cli/network/orderer-settings.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { startNetwork } from '../coordination/processes.ts';
 import { connectClient, textOf } from '../coordination/service.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
@@ -35,10 +37,18 @@ t.test('restore: a pruned chain has the tree, and what was ahead of it goes back
   await write(90);
   for (const url of orderers)
     while ((await new Client({ orderers: [url] }).chain()).oldest === '0') await sleep(50);
+  const trust = { crypto: nodeCrypto, genesis: readFileSync(genesisFile(network.home)) };
+  /** The first transaction that a new follower gets. */
+  const readOne = async (options: TransactionStreamOptions) => {
+    const stream = new Client({ orderers, trust }).transactionStream(options);
+    return (await stream.next().finally(() => stream.return())).value!;
+  };
+  const kept = await readOne({ from: 'latest' });
   const file = join(folder, 'backup');
   t.match(await run('backup', file), { code: 0, stdout: /has blocks [1-9]\d* to/ });
   await write(60);
-  const blocks = new Client({ orderers }).blocks();
+  const lost = await readOne({ from: 'latest' });
+  const blocks = new Client({ orderers, trust }).blocks();
   await blocks.next();
   const followed = (async () => {
     for await (const _ of blocks);
@@ -57,4 +67,21 @@ t.test('restore: a pruned chain has the tree, and what was ahead of it goes back
     t.equal(textOf(await (await connectClient(t, [each])).get('/counter')), '100');
   t.match(await run('coordination', 'limits', '--snapshots', join(folder, 'limits')), { code: 0 });
   t.match(await followed, { name: 'AbandonedBlockError' });
+
+  const checkLostPosition = async (): Promise<void> => {
+    await t.rejects(readOne({ position: lost.position }), { name: 'AbandonedBlockError' });
+    // An orderer that cannot yet rule out that it is behind reports the problem in the stream.
+    const response = await fetch(`${orderers[0]}/v1/transactions/stream?after=${lost.position}`);
+    t.match(await response.text(), 'history-replaced');
+  };
+  await checkLostPosition();
+  const reader = new Client({ orderers, trust });
+  const until = Number((await reader.header('latest')).number);
+  const types = new Set<string>();
+  for await (const { type } of reader.transactionStream({ position: kept.position, until }))
+    types.add(type);
+  t.ok(types.has('CONFIG'), 'a position that the backup has leads across the block of the restart');
+  const writer = await connectClient(t, [gateway]);
+  while (Number((await reader.chain()).height) <= lost.block + 1) await writer.add('/counter');
+  await checkLostPosition();
 });

@@ -63,6 +63,10 @@ t.test('REST: channels under the rules of Fabric have receipts and whole chains'
     ok: false,
     why: /2 of the 3 signatures/,
   });
+  const streamed: string[] = [];
+  for await (const each of client.transactionStream({ until: 1, creator: msp }))
+    streamed.push(each.id);
+  t.strictSame(streamed, [id]);
   const auditor = new Auditor(nodeCrypto, genesis);
   const [, ...blocks] = await client.storedBlocks(0);
   t.strictSame(

@@ -1,0 +1,234 @@
+/**
+ * Verifies blocks and headers, as orderers serve them, against a trusted block 0. The checks are those of
+ * `ledger/verify/audit.ts`. This file rebuilds the stored form from JSON, and compares the other members of
+ * the JSON with what was verified.
+ */
+import { fromBase64, fromHex, toHex } from '../../base/text.ts';
+import { type Block, encodeBlock, parseBlock } from '../../ledger/block.ts';
+import {
+  certificateMetadata,
+  parseCertificate,
+  parseConsenterMetadata,
+} from '../../ledger/certificate.ts';
+import { describeCreator } from '../../ledger/creator.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
+import { computeEnvelopeId } from '../../ledger/envelope.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import { auditBlock, auditHeader, type ChainHead, readGenesis } from '../../ledger/verify/audit.ts';
+import { readContent } from '../envelope-content.ts';
+import type { BlockJson, CreatorJson, HeaderEventJson, HeaderJson } from '../json-types.ts';
+import { formatPosition } from '../positions.ts';
+
+/** `genesis`: block 0 in stored form, from a source that the application trusts. */
+export type Trust = { readonly crypto: Crypto; readonly genesis: Uint8Array };
+
+/** A transaction of a verified block. */
+export type VerifiedTransaction = {
+  readonly id: string;
+  /** A name of common.HeaderType, such as `MESSAGE` or `CONFIG`. */
+  readonly type: string;
+  /** In a channel with `writers=anyone`, nobody has verified that this creator has signed. */
+  readonly creator: CreatorJson;
+  /** The agreed time of the block, in RFC 3339. Null in block 0 and in blocks of Fabric's own orderers. */
+  readonly time: string | null;
+  readonly data: Uint8Array;
+  readonly block: number;
+  readonly index: number;
+  /** With this text, `transactionStream` continues after this transaction. */
+  readonly position: string;
+};
+
+export type VerifiedHeader = {
+  readonly number: number;
+  readonly hash: string;
+  /** The agreed time, as that of a transaction. */
+  readonly time: string | null;
+};
+
+export type VerifiedBlock = VerifiedHeader & {
+  readonly transactions: readonly VerifiedTransaction[];
+};
+
+export type ChainVerdict<Verified> =
+  | ({ readonly ok: true } & Verified)
+  | { readonly ok: false; readonly why: string };
+
+type Signed = Pick<Block, 'header' | 'metadata'>;
+
+/**
+ * Takes blocks or headers in ascending order. Blocks may be left out, except config blocks, because these
+ * name the signers of the following ones. The link of a block is verified if it directly follows the last
+ * valid one. Invalid input returns a reason, never throws, and changes nothing.
+ */
+export class ChainVerifier {
+  readonly #trust: Trust;
+  /** The chain that ends with the last valid block. */
+  #head: ChainHead;
+
+  /** Throws if `genesis` is not a block 0. */
+  constructor(trust: Trust) {
+    this.#trust = trust;
+    this.#head = readGenesis(trust.crypto, trust.genesis).head;
+  }
+
+  /** `block`: common.Block, or the JSON of a block with `transactions=full`. */
+  verifyBlock(block: Uint8Array | BlockJson): ChainVerdict<VerifiedBlock> {
+    return toVerdict(() => {
+      const json = ArrayBuffer.isView(block) ? undefined : block;
+      const bytes = json === undefined ? (block as Uint8Array) : rebuildBlock(json);
+      const [parsed, head] = this.#auditBlock(bytes);
+      const header = this.#describe(parsed, head, json);
+      const transactions = describeTransactions(this.#trust.crypto, header, parsed.data);
+      if (json !== undefined) compareContents(json, bytes, transactions);
+      this.#head = head;
+      return { ...header, transactions };
+    });
+  }
+
+  /** The header of a config block needs the member `configBlock`, as in the stream of headers. */
+  verifyHeader(json: HeaderEventJson): ChainVerdict<VerifiedHeader> {
+    return toVerdict(() => {
+      const signed = rebuildHeader(json);
+      let head: ChainHead;
+      if (json.kind === 'config' || json.configBlock !== undefined) {
+        const bytes = decode(fromBase64, json.configBlock, 'configBlock');
+        const [block, after] = this.#auditBlock(bytes);
+        if (!equalBytes(bytes, encodeBlock({ ...signed, data: block.data })))
+          throw new Error(`the header of block ${json.number} is not that of its configBlock`);
+        head = after;
+      } else {
+        this.#checkSuccession(signed);
+        head = valid(auditHeader(this.#trust.crypto, this.#head.config, signed));
+      }
+      const header = this.#describe(signed, head, json);
+      this.#head = head;
+      return header;
+    });
+  }
+
+  #auditBlock(bytes: Uint8Array): [Block, ChainHead] {
+    const { crypto, genesis } = this.#trust;
+    const block = parseBlock(bytes);
+    if (block === undefined) throw new Error('the block is not canonically encoded');
+    if (block.header.number === 0 && this.#head.height === 1) {
+      if (!equalBytes(bytes, genesis)) throw new Error('block 0 is not the trusted one');
+      return [block, this.#head];
+    }
+    this.#checkSuccession(block);
+    return [block, valid(auditBlock(crypto, this.#head.config, bytes)).head];
+  }
+
+  #checkSuccession({ header: { number, previousHash } }: Signed): void {
+    const { height, tip } = this.#head;
+    if (number < height) throw new Error(`block ${number} does not come after block ${height - 1}`);
+    if (number === height && !equalBytes(previousHash, tip))
+      throw new Error(`block ${number} has a wrong previous hash`);
+  }
+
+  /** Describes a valid block, after which the chain is `head`. Throws if its JSON says something else. */
+  #describe({ header, metadata }: Signed, head: ChainHead, json?: HeaderJson): VerifiedHeader {
+    const { number } = header;
+    const { consenterMetadata, signatures } = parseCertificate(metadata)!;
+    const agreed = parseConsenterMetadata(consenterMetadata);
+    const time = agreed === undefined ? null : new Date(agreed.timeMs).toJSON();
+    const verified = { number, hash: toHex(head.tip), time };
+    if (json === undefined) return verified;
+    const kind = head.config.block === number ? 'config' : 'transactions';
+    const sequence = agreed === undefined ? null : String(agreed.sequence);
+    compare(json, json, { number: String(number), hash: verified.hash, time, sequence, kind });
+    compare(json, json.certificate, { lastConfig: String(head.config.block) });
+    for (const [index, { consenter }] of signatures.entries())
+      compare(json, json.certificate.signatures[index], { consenter });
+    // Version 0.1 omits this member. A config block may name the rule before it, or its own.
+    if (json.writers !== undefined && json.writers !== this.#head.config.settings.writers)
+      compare(json, json, { writers: head.config.settings.writers });
+    return verified;
+  }
+}
+
+function describeTransactions(
+  { sha256 }: Crypto,
+  { number: block, hash, time }: VerifiedHeader,
+  envelopes: readonly Uint8Array[],
+): VerifiedTransaction[] {
+  return envelopes.map((envelope, index) => {
+    const id = toHex(computeEnvelopeId(sha256, envelope));
+    const { content, data } = readContent(envelope, (bytes) => describeCreator(sha256, bytes));
+    // After the last transaction, a follower does not need the block again, which may then be pruned.
+    const position = formatPosition(block, hash, index + 1 < envelopes.length ? index : undefined);
+    const { type, creator } = content;
+    // Copies: a view would keep the whole block in memory, and creators are cached.
+    const copies = { creator: { ...creator }, data: new Uint8Array(data) };
+    return { id, type, time, ...copies, block, index, position };
+  });
+}
+
+function compareContents(
+  json: BlockJson,
+  bytes: Uint8Array,
+  transactions: readonly VerifiedTransaction[],
+): void {
+  compare(json, json, { bytes: String(bytes.length), count: transactions.length });
+  for (const { id, index } of transactions) compare(json, json.transactions?.[index], { id });
+}
+
+/** Throws unless a part of the JSON of a block has the verified members. */
+function compare({ number }: HeaderJson, part: unknown, verified: object): void {
+  for (const [name, value] of Object.entries(verified)) {
+    if (Object(part)[name] !== value)
+      throw new Error(`the member ${name} in the JSON of block ${number} is false`);
+  }
+}
+
+function rebuildBlock(json: BlockJson): Uint8Array {
+  const data = listOf(json?.transactions, 'transactions').map((transaction) =>
+    decode(fromBase64, Object(transaction).envelope, 'envelope'),
+  );
+  return encodeBlock({ ...rebuildHeader(json), data });
+}
+
+function rebuildHeader(json: HeaderJson): Signed {
+  const toNumber = (text: string) => (/^\d{1,15}$/.test(text) ? Number(text) : undefined);
+  const toHash = (text: string) => (text.length === 64 ? fromHex(text) : undefined);
+  const number = decode(toNumber, json?.number, 'number');
+  const header = {
+    number,
+    previousHash: decode(number === 0 ? fromHex : toHash, json.previousHash, 'previousHash'),
+    dataHash: decode(toHash, json.dataHash, 'dataHash'),
+  };
+  const { metadataValue, signatures, lastConfig } = Object(json.certificate);
+  const metadata = certificateMetadata(
+    decode(fromBase64, metadataValue, 'metadataValue'),
+    listOf(signatures, 'signatures').map((each) => ({
+      consenter: 0, // not encoded: the identifier header contains it
+      identifierHeader: decode(fromBase64, Object(each).identifierHeader, 'identifierHeader'),
+      signature: decode(fromBase64, Object(each).signature, 'signature'),
+    })),
+    decode(toNumber, lastConfig, 'lastConfig'),
+  );
+  return { header, metadata };
+}
+
+function decode<T>(parse: (text: string) => T | undefined, value: unknown, name: string): T {
+  return (typeof value === 'string' ? parse(value) : undefined) ?? malformed(name);
+}
+
+const listOf = (value: unknown, name: string): readonly unknown[] =>
+  Array.isArray(value) ? value : malformed(name);
+
+function malformed(name: string): never {
+  throw new Error(`the member ${name} is missing or malformed`);
+}
+
+function valid<T>(result: T | string): T {
+  if (typeof result === 'string') throw new Error(result);
+  return result;
+}
+
+function toVerdict<Verified>(verify: () => Verified): ChainVerdict<Verified> {
+  try {
+    return { ok: true, ...verify() };
+  } catch (error) {
+    return { ok: false, why: (error as Error).message };
+  }
+}

@@ -1,0 +1,119 @@
+/** The streams of a client: blocks, headers and transactions, which it verifies if it has `trust`. */
+import { matchesFilter } from '../envelope-content.ts';
+import type { BlockJson, FullTransactionJson, HeaderEventJson } from '../json-types.ts';
+import { type KnownBlock, parsePosition } from '../positions.ts';
+import {
+  defaultStallMs,
+  followChain,
+  type StreamOptions,
+  type StreamSource,
+} from './block-stream.ts';
+import type { Trust, VerifiedTransaction } from './chain-verifier.ts';
+import { StreamVerifier } from './stream-verifier.ts';
+
+export type TransactionStreamOptions = Pick<
+  StreamOptions,
+  'until' | 'stallMs' | 'retryMs' | 'signal'
+> & {
+  /** The `position` of the last transaction that the application has processed, if there is one. */
+  readonly position?: string | null | undefined;
+  /** The first block, by number or time, if there is no `position`. Default: `oldest`. */
+  readonly from?: StreamOptions['from'] | undefined;
+  /** A fingerprint in hex, or an MSP id. The client reads all blocks, so no orderer can hide a match. */
+  readonly creator?: string | undefined;
+  /** A name of common.HeaderType. `MESSAGE` leaves out the config transactions. */
+  readonly type?: string | undefined;
+};
+
+export type ClientStreams = StreamSource & {
+  readonly trust: Trust | undefined;
+  /** The number of that block, on which a single faulty orderer has no influence. */
+  readonly askNumber: (name: 'oldest' | 'latest', options: StreamOptions) => Promise<number>;
+};
+
+type From = NonNullable<StreamOptions['from']>;
+
+export async function* streamBlocks(
+  client: ClientStreams,
+  options: StreamOptions,
+): AsyncGenerator<BlockJson, void, void> {
+  const { from = 'latest', transactions = 'ids' } = options;
+  const known = blockBefore(options);
+  const { first, verifier } = await begin(client, from, options);
+  const accept = async (block: BlockJson, orderer: string): Promise<BlockJson> => {
+    if (verifier === undefined) return block;
+    await verifier.verifyBlock(block, orderer);
+    return withDetail(block, transactions);
+  };
+  // Only the envelopes prove the ids and the count.
+  const detail = verifier === undefined ? transactions : 'full';
+  yield* followChain(client, { detail, first, known, accept }, options);
+}
+
+export async function* streamHeaders(
+  client: ClientStreams,
+  options: StreamOptions,
+): AsyncGenerator<HeaderEventJson, void, void> {
+  const known = blockBefore(options);
+  const { first, verifier } = await begin(client, options.from ?? 'latest', options);
+  const accept = async (header: HeaderEventJson, orderer: string): Promise<HeaderEventJson> => {
+    await verifier?.verifyHeader(header, orderer);
+    return header;
+  };
+  yield* followChain(client, { detail: 'header', first, known, accept }, options);
+}
+
+export async function* streamTransactions(
+  client: ClientStreams,
+  { position, from = 'oldest', creator, type, ...options }: TransactionStreamOptions,
+): AsyncGenerator<VerifiedTransaction, void, void> {
+  if (client.trust === undefined)
+    throw new TypeError('`transactionStream` verifies, so the client needs the option `trust`');
+  const cursor = position === undefined || position === null ? undefined : readPosition(position);
+  const { first, verifier } = await begin(client, cursor?.block ?? from, options);
+  const accept = (block: BlockJson, orderer: string) => verifier!.verifyBlock(block, orderer);
+  const blocks = followChain(
+    client,
+    { detail: 'full', first, known: cursor?.known, accept },
+    options,
+  );
+  for await (const { number, transactions } of blocks) {
+    for (const transaction of transactions.slice(number === cursor?.block ? cursor.index : 0)) {
+      options.signal?.throwIfAborted();
+      if (matchesFilter(transaction, { creator, type })) yield transaction;
+    }
+  }
+}
+
+/**
+ * The number of `latest` is fixed at the start: after an interruption, it would be a later block. A stream
+ * that verifies also fixes `oldest`, because one orderer could skip blocks by calling them pruned.
+ */
+async function begin(client: ClientStreams, from: From, options: StreamOptions) {
+  const { trust, fetch } = client;
+  const { stallMs: timeoutMs = defaultStallMs, signal } = options;
+  const time = from instanceof Date ? from : undefined;
+  const verifier = trust && new StreamVerifier(trust, { fetch, time, timeoutMs, signal });
+  const isAsked = from === 'latest' || (from === 'oldest' && trust !== undefined);
+  return { first: isAsked ? await client.askNumber(from, options) : from, verifier };
+}
+
+function blockBefore({ from, previousHash: hash }: StreamOptions): KnownBlock | undefined {
+  if (hash === undefined) return undefined;
+  if (typeof from === 'number' && from > 0 && /^[\da-f]{64}$/.test(hash))
+    return { number: from - 1, hash };
+  throw new TypeError('`previousHash` needs 64 hexadecimal digits, and a number above 0 as `from`');
+}
+
+function readPosition(position: string) {
+  const cursor = typeof position === 'string' ? parsePosition(position) : undefined;
+  if (cursor?.known !== undefined) return cursor;
+  throw new TypeError('`position` must be that of a transaction, such as 7:2@<hash of block 7>');
+}
+
+function withDetail(block: BlockJson, detail: StreamOptions['transactions']): BlockJson {
+  if (detail === 'full') return block;
+  const { transactions, ...others } = block;
+  if (detail === 'none') return others;
+  return { ...block, transactions: (transactions as FullTransactionJson[]).map(({ id }) => id) };
+}
