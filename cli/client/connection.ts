@@ -113,9 +113,9 @@ export function parseUrl(text: string): string {
  * Creates a client. It verifies receipts if the local network has a block 0 and no URL names another
  * channel. It fails at once if no orderer is running, but waits for orderers that restart later.
  */
-export function createClient(): Client {
+export function createClient({ isVerifying = true } = {}): Client {
   const urls = networkUrls();
-  const genesis = channelInUrls() === undefined ? findLocalGenesis() : undefined;
+  const genesis = isVerifying && channelInUrls() === undefined ? findLocalGenesis() : undefined;
   const channel = channelToAppend();
   return new Client({
     orderers: urls,
@@ -188,7 +188,7 @@ function explainRequestError(error: unknown): unknown {
   if (error instanceof AbandonedBlockError) {
     return new Failure(
       'unverified',
-      `The chain of the orderers lacks block ${error.block} that was shown here, and may lack earlier ones: they were restored from a backup, or a faulty one has sent it. \`verbatim tail\` shows the blocks that they have now.`,
+      `The chain of the orderers lacks block ${error.block} that was shown here, and may lack earlier ones: they were restored from a backup, the channel was created again, or a faulty one has sent it. \`verbatim tail\` shows the blocks that they have now.`,
     );
   }
   if (error instanceof ProblemError) {

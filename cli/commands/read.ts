@@ -21,6 +21,7 @@ import {
   withChannelOption,
 } from '../client/connection.ts';
 import { fetchMedianHeight } from '../client/orderer-blocks.ts';
+import { PositionFile } from '../client/position-file.ts';
 import { faultModelNotes, isOrdering, statusNotes, statusRows } from '../client/status-report.ts';
 import { fetchOrdererStates } from '../network/health.ts';
 import { fabricRemedy, restRemedy, strictBlocksNotes } from '../network/strict-blocks.ts';
@@ -55,12 +56,28 @@ const getHeader = new Command('header')
   .action(async (name) => printJson(await createClient().header(name)));
 
 const getTransactions = new Command('transactions')
-  .description('print certified transactions as JSON, oldest first')
+  .description('print certified transactions as JSON')
   .option('--creator <name>', 'only those of this fingerprint or MSP id')
   .option('--type <type>', 'only those of this type, such as MESSAGE')
-  .option('--from <block>', 'first block, by number or time (default: the oldest)')
+  .option(
+    '--from <block>',
+    'first block, by number or time (default: the oldest, or newest for desc)',
+  )
+  .option('--until <block>', 'last block, by number or time')
+  .addOption(
+    new Option('--order <order>', 'desc begins with the newest (default: asc)').choices([
+      'asc',
+      'desc',
+    ]),
+  )
   .addOption(new Option('--decode <form>', 'include the data').choices(['base64', 'text', 'json']))
-  .addHelpText('after', exampleHelp('verbatim get transactions --creator OrdererMSP --decode text'))
+  .addHelpText(
+    'after',
+    exampleHelp(
+      'verbatim get transactions --creator OrdererMSP --decode text',
+      'verbatim get transactions --order desc --until 2026-01-05T10:00:00Z',
+    ),
+  )
   .action(async (query) => {
     for await (const transaction of createClient().transactions(query)) printJson(transaction);
   });
@@ -157,22 +174,43 @@ const tail = new Command('tail')
   .description('list the newest blocks, one per line')
   .option('-n, --number <blocks>', 'number of blocks', integerParser(0, 1_000_000), 10)
   .option('--from <block>', 'first block', integerParser(0, Number.MAX_SAFE_INTEGER))
+  .option(
+    '--position <file>',
+    'keep the last block in this file; if it exists, continue after that block, and fail if the chain has lost it',
+  )
   .option('-f, --follow', 'continue with new blocks')
   .option('--json', 'print JSON')
-  .addHelpText('after', exampleHelp('verbatim tail --follow'))
-  .action(async ({ number, from, follow, json }) => {
-    const client = createClient();
+  .addHelpText(
+    'after',
+    exampleHelp('verbatim tail --follow', 'verbatim tail --follow --json --position tail.position'),
+  )
+  .action(async ({ number, from, position, follow, json }) => {
+    // VERBATIM_API may name another network than the local one, whose block 0 would then be the wrong one.
+    const client = createClient({ isVerifying: false });
+    const file = position === undefined ? undefined : new PositionFile(position);
+    let last = file?.read();
     const height = await fetchMedianHeight(routeBases());
-    const first = from ?? Math.max(0, height - number);
-    if (first > height)
+    const first = last ? last.number + 1 : (from ?? Math.max(0, height - number));
+    if (first > height && !last)
       console.error(
         `The chain ends with block ${height - 1}. If it had later ones, the orderers were restored from a backup, and new blocks get their numbers.`,
       );
-    if (first >= height && !follow) return;
+    if (file && !last && first === height) {
+      // Even if no block is printed now, the next run must continue from here.
+      last = { number: first - 1, hash: (await client.header(first - 1)).hash };
+      file.store(last);
+      await file.flush();
+    }
+    const start = { from: first, ...(last && { previousHash: last.hash }) };
     const until = follow ? {} : { until: height - 1, retryMs: 30_000 };
-    for await (const block of client.blocks({ from: first, ...until, transactions: 'none' })) {
-      if (json) printJson(block);
-      else console.log(formatBlock(block));
+    try {
+      for await (const block of client.blocks({ ...start, ...until, transactions: 'none' })) {
+        if (json) printJson(block);
+        else console.log(formatBlock(block));
+        file?.store({ number: Number(block.number), hash: block.hash });
+      }
+    } finally {
+      await file?.flush();
     }
   });
 

@@ -1,0 +1,53 @@
+/** The file in which `verbatim tail --position` keeps the last block that it has printed. */
+import { existsSync, readFileSync } from 'node:fs';
+import { formatPosition, type KnownBlock, parsePosition } from '../../api/positions.ts';
+import { writeDurably } from '../machine/durable-files.ts';
+import { Failure } from '../terminal/failure.ts';
+
+export class PositionFile {
+  readonly #path: string;
+  /** The newest position, until its write begins. */
+  #unwritten: string | undefined;
+  /** Settles when the last write that was queued has ended. */
+  #written = Promise.resolve();
+  #failure: unknown;
+
+  constructor(path: string) {
+    this.#path = path;
+  }
+
+  /** Undefined if the file does not exist yet. */
+  read(): KnownBlock | undefined {
+    if (!existsSync(this.#path)) return undefined;
+    const cursor = parsePosition(readFileSync(this.#path, 'utf8').trim());
+    if (cursor?.known !== undefined && cursor.index === 0) return cursor.known;
+    throw new Failure(
+      'configuration',
+      `${this.#path} does not hold a position, which is the number of a block, @, and its hash.`,
+    );
+  }
+
+  /**
+   * Writes in the background, because blocks can come faster than a disk syncs. Of the positions that come
+   * during a write, only the newest is written. Throws if an earlier write has failed.
+   */
+  store({ number, hash }: KnownBlock): void {
+    if (this.#failure !== undefined) throw this.#failure;
+    if (this.#unwritten === undefined) this.#written = this.#written.then(() => this.#write());
+    this.#unwritten = formatPosition(number, hash);
+  }
+
+  /** Resolves when the newest position is on disk. */
+  async flush(): Promise<void> {
+    await this.#written;
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  async #write(): Promise<void> {
+    const text = `${this.#unwritten}\n`;
+    this.#unwritten = undefined;
+    await writeDurably(this.#path, text).catch((error) => {
+      this.#failure = error;
+    });
+  }
+}
