@@ -55,15 +55,22 @@ export class StreamVerifier {
     return this.#verify(header, orderer, (verifier) => verifier.verifyHeader(header));
   }
 
-  async #verify<Verified>(
+  async #verify<Verified extends VerifiedHeader>(
     header: HeaderJson,
     orderer: string,
     verify: (verifier: ChainVerifier) => ChainVerdict<Verified>,
   ): Promise<Verified> {
     const verifier = this.#verifier ?? (await this.#createVerifier(header, orderer));
     const verified = requireValid(verify(verifier));
+    if (this.#verifier === undefined && !this.#isFromStartTime(verified))
+      throw new ResponseError(`block ${header.number} is older than the requested time`);
     this.#verifier = verifier;
     return verified;
+  }
+
+  /** A block without an agreed time counts as one of 1970, as it does at the orderers. */
+  #isFromStartTime({ time }: VerifiedHeader): boolean {
+    return this.#start.time === undefined || new Date(time ?? 0) >= this.#start.time;
   }
 
   async #createVerifier(first: HeaderJson, orderer: string): Promise<ChainVerifier> {
@@ -88,7 +95,7 @@ export class StreamVerifier {
       if (time === undefined || previous < 1) return verifier;
       if (before?.number !== previous)
         before = requireValid(verifier.verifyHeader(await fetchHeader(previous)));
-      if (before.number !== previous || Date.parse(before.time ?? '') >= time.getTime())
+      if (before.number !== previous || this.#isFromStartTime(before))
         throw new ResponseError(`block ${first.number} is not the first one of the requested time`);
       return verifier;
     } finally {

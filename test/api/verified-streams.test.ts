@@ -180,17 +180,22 @@ t.test(
   },
 );
 
-t.test('streams: a lying orderer cannot begin late, or serve a chain of its own', async (t) => {
-  const [url, foreign] = [await serve(t), await serve(t, createChain().blocks)];
-  const clientWith = (redirect: (to: string) => string) =>
-    clientsWithLiar(url, (text) => text, redirect).all;
-  const late = (to: string) => to.replace(/from=[^&]*/, 'from=6').replace('/oldest/', '/6/');
-  t.equal(textOf(await read(clientWith(late))), all);
-  t.equal(textOf(await read(clientWith(late), { from: new Date(startMs + 3) })), 'cdefghi');
-  const forging = (to: string) => to.replace(url, foreign);
-  t.equal(textOf(await read(clientWith(forging))), all);
-  t.equal(textOf(await read(clientWith(forging), { from: 6 })), 'fghi');
-});
+t.test(
+  'streams: a lying orderer cannot shift the start, or serve a chain of its own',
+  async (t) => {
+    const [url, foreign] = [await serve(t), await serve(t, createChain().blocks)];
+    const clientWith = (redirect: (to: string) => string) =>
+      clientsWithLiar(url, (text) => text, redirect).all;
+    const late = (to: string) => to.replace(/from=[^&]*/, 'from=6').replace('/oldest/', '/6/');
+    t.equal(textOf(await read(clientWith(late))), all);
+    t.equal(textOf(await read(clientWith(late), { from: new Date(startMs + 3) })), 'cdefghi');
+    const early = (to: string) => to.replace(/from=[^&]*/, 'from=1');
+    t.equal(textOf(await read(clientWith(early), { from: new Date(startMs + 3) })), 'cdefghi');
+    const forging = (to: string) => to.replace(url, foreign);
+    t.equal(textOf(await read(clientWith(forging))), all);
+    t.equal(textOf(await read(clientWith(forging), { from: 6 })), 'fghi');
+  },
+);
 
 t.test(
   'transaction stream: a replaced history is an error, also if one orderer hides it',
