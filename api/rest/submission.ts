@@ -3,14 +3,21 @@
  * preceded by its length. Only the body's format is checked here; the orderer validates the
  * envelopes.
  */
-import { isUtf8 } from 'node:buffer';
 import { countItems, encodeList } from '../../ledger/envelope.ts';
 import { type Client, checkRole } from '../access/roles.ts';
 import { isProblem, type Problem, problem, schemaProblem } from '../http/errors.ts';
 import { envelopesType, jsonlType, jsonType, ndjsonType } from '../http/media-types.ts';
 import type { ChannelPort } from '../port.ts';
 import { checkJsonData, splitLines } from './json-data.ts';
-import { fromBase64 } from './text.ts';
+import {
+  hasData,
+  hasEnvelope,
+  parseItem,
+  parseJson,
+  tooManyItems,
+  withAdvice,
+} from './submission-items.ts';
+import { toBuffer } from './text.ts';
 import { createTurnQueue } from './turn-queue.ts';
 
 export type Submission = {
@@ -85,9 +92,6 @@ function checkJson(data: Uint8Array, line?: number): Problem | undefined {
   const cause = checked.cause === undefined ? '' : `: ${checked.cause}`;
   return problem('malformed-body', `${subjectOf(line)} ${checked.defect}${cause}.`, { line });
 }
-
-const tooManyItems = (limit: number): Problem =>
-  problem('too-large', `A list has at most ${limit} transactions.`, { limit });
 
 /** The work of one turn of the event loop, in decoded bytes. More would delay consensus. */
 const costPerTurnMax = 1 << 20;
@@ -168,12 +172,6 @@ async function readLines(
   return { list: encodeList(items), isSingle: false, lineNumbers };
 }
 
-/** For a body that is not in the form of a submission. It may be meant as data, which is never guessed. */
-function withAdvice(rejection: Problem): Problem {
-  const advice = `To submit a JSON document as data, add \`?sign=orderer\`. For lines of JSON, send \`Content-Type: ${ndjsonType}\`.`;
-  return { ...rejection, detail: `${rejection.detail.replace(/\.$/, '')}. ${advice}` };
-}
-
 /**
  * `{"envelope": …}`, `{"data": …}`, or an array of these. An invalid item of an array does not affect
  * the others.
@@ -183,7 +181,7 @@ async function readJson(
   body: Uint8Array,
   { client, hasKey, itemsMax }: SubmissionOptions,
 ): Promise<Submission | Problem> {
-  const parsed = parseJson(Buffer.from(body.buffer, body.byteOffset, body.length), itemsMax);
+  const parsed = parseJson(toBuffer(body), itemsMax);
   if (isProblem(parsed)) return withAdvice(parsed);
   const isSingle = !Array.isArray(parsed.value);
   const items: readonly unknown[] = isSingle ? [parsed.value] : (parsed.value as unknown[]);
@@ -195,7 +193,8 @@ async function readJson(
   const invalidItems = new Map<number, Problem>();
   const pace = createPacer();
   for (const [index, item] of items.entries()) {
-    const envelope = readItem(channel, item, isSingle ? '' : `/${index}`, hasKey);
+    const bytes = parseItem(item, isSingle ? '' : `/${index}`);
+    const envelope = isProblem(bytes) || !hasData(item) ? bytes : readData(channel, bytes, hasKey);
     if (isProblem(envelope)) {
       if (isSingle) return envelope;
       invalidItems.set(index, envelope);
@@ -205,73 +204,6 @@ async function readJson(
     await pace(envelope.length + (hasData(item) && !hasKey ? signingCost : 0));
   }
   return { list: encodeList(envelopes), isSingle, invalidItems };
-}
-
-const byteOrderMark = '\ufeff';
-
-/**
- * Parses the JSON of a submission. First it counts brackets, braces and commas: a valid body has
- * few of them, and base64 has none. This rejects a body that would expand into millions of small or
- * nested values before it is parsed.
- */
-function parseJson(bytes: Buffer, itemsMax: number): { readonly value: unknown } | Problem {
-  if (countByte(bytes, '[', 2) > 1) return schemaProblem('/', 'nested arrays are not allowed');
-  if (countByte(bytes, '{', itemsMax + 1) > itemsMax) return tooManyItems(itemsMax);
-  if (countByte(bytes, ',', itemsMax + 1) > itemsMax) {
-    return schemaProblem('/', 'too many members');
-  }
-  if (!isUtf8(bytes)) return problem('malformed-body', 'The body is not UTF-8.');
-  const text = bytes.toString();
-  try {
-    return { value: JSON.parse(text.startsWith(byteOrderMark) ? text.slice(1) : text) };
-  } catch (error) {
-    return problem('malformed-body', `The body is not JSON: ${(error as Error).message}.`);
-  }
-}
-
-function countByte(bytes: Buffer, character: string, countMax: number): number {
-  const byte = character.charCodeAt(0);
-  let count = 0;
-  for (
-    let position = bytes.indexOf(byte);
-    position >= 0 && count < countMax;
-    position = bytes.indexOf(byte, position + 1)
-  ) {
-    count++;
-  }
-  return count;
-}
-
-const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
-const hasData = (item: unknown): boolean => isObject(item) && 'data' in item;
-const hasEnvelope = (item: unknown): boolean => isObject(item) && 'envelope' in item;
-
-/** Characters of an unknown member that a problem repeats. */
-const nameLengthMax = 100;
-
-/** `pointer`: the place of the item in the body, for problems. */
-function readItem(
-  channel: ChannelPort,
-  item: unknown,
-  pointer: string,
-  hasKey: boolean,
-): Uint8Array | Problem {
-  const members = isObject(item) ? Object.entries(item) : [];
-  const [member] = members;
-  if (member === undefined || members.length > 1) {
-    const detail = 'must be an object with one member, envelope or data';
-    return withAdvice(schemaProblem(pointer || '/', detail));
-  }
-  const [name, value] = member;
-  const memberPointer = `${pointer}/${name.slice(0, nameLengthMax)}`;
-  if (name !== 'envelope' && name !== 'data')
-    return withAdvice(schemaProblem(memberPointer, 'unknown member'));
-  const bytes = typeof value === 'string' ? fromBase64(value) : undefined;
-  if (bytes === undefined) {
-    const detail = 'must be base64 in the standard alphabet, with padding and without line breaks';
-    return withAdvice(schemaProblem(memberPointer, detail));
-  }
-  return name === 'envelope' ? bytes : readData(channel, bytes, hasKey);
 }
 
 /** Returns the envelope that this orderer makes of the data, or with `hasKey` the data itself. */
