@@ -15,7 +15,7 @@ import { oneOfMany } from '../../orderer/host/channels/open-storage.ts';
 import type { ClusterReport } from '../../orderer/observability/consensus-reporter.ts';
 import type { HostSettings } from '../../orderer/settings/host-settings.ts';
 import { transportOpener } from '../../orderer/transport/open-transport.ts';
-import { createBatchHold } from './batch-hold.ts';
+import { holdByLoad, holdForBatchTimeout } from './batch-hold.ts';
 import { journalOwner, readGenesisBlock, readJoinBlock } from './channel-folder.ts';
 import { createClientRules } from './client-rules.ts';
 import { measureDurations } from './durations.ts';
@@ -70,7 +70,9 @@ export async function openKind(context: Context) {
   if (context.signal.aborted) return undefined;
 
   const { settings, honoursBatchTimeout, hasExpirationChecks } = setup();
-  const isBatchHeld = honoursBatchTimeout ? createBatchHold(() => others.config) : undefined;
+  const isBatchHeld = honoursBatchTimeout
+    ? holdForBatchTimeout(() => others.config)
+    : holdByLoad(() => others.config, settings);
   let isRaft = false;
   let reportHeight: (() => void) | undefined;
   /** Held back until the main thread knows the height, which it logs with them. */

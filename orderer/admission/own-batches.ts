@@ -22,7 +22,7 @@ export type OwnBatchesOptions = {
   /** Own batches that may be sealed and not decided. */
   readonly undecidedBatchesMax: number;
   /** True while the open batch is to wait for more envelopes. Only channels of Fabric have this. */
-  readonly isBatchHeld?: ((batch: PendingBatch) => boolean) | undefined;
+  readonly isBatchHeld?: ((batch: PendingBatch, undecidedCount: number) => boolean) | undefined;
 };
 
 export interface OwnBatchesPort {
@@ -75,7 +75,8 @@ export class OwnBatches {
       isBatchFull: openBatch.isFull || openBatch.count >= batchEnvelopesMax,
       isBatchOld: openBatch.ageTicks >= sealTicks,
       expectsMore:
-        isBatchHeld?.(openBatch) === true || this.#gathering.expectsMore(openBatch.count),
+        isBatchHeld?.(openBatch, undecidedCount) === true ||
+        this.#gathering.expectsMore(openBatch.count),
       isPoolFull: this.#pool.isFull(),
       undecidedCount,
       isPrimaryWaiting: this.#gathering.isPrimaryWaiting,

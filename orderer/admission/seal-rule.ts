@@ -8,7 +8,7 @@ export type SealInputs = {
   readonly isBatchFull: boolean;
   /** True if the batch has been open for the setting `sealMs`. */
   readonly isBatchOld: boolean;
-  /** True if more envelopes are expected: returning clients (`gathering.ts`), or within Fabric's `BatchTimeout`. */
+  /** True if more envelopes are expected: returning clients (`gathering.ts`), or those of a Fabric channel (`batch-hold.ts`). */
   readonly expectsMore: boolean;
   /** True if admission rejects further envelopes until a block is certified. */
   readonly isPoolFull: boolean;

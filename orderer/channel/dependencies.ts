@@ -12,6 +12,9 @@ import type { Services } from '../services/services.ts';
 /** The batch to which an orderer adds the envelopes of its clients. */
 export type OpenBatch = { readonly count: number; readonly bytes: number };
 
+/** Called before each seal. `undecidedCount`: own batches that are sealed and not decided. */
+export type IsBatchHeld = (batch: OpenBatch, undecidedCount: number) => boolean;
+
 /** The settings of this orderer that a channel needs. */
 export type NodeOptions = {
   readonly self: ReplicaId;
@@ -27,7 +30,7 @@ export type NodeOptions = {
   /** Longest wait for returning clients (`admission/gathering.ts`). By default there is none. */
   readonly gatheringMsMax?: number;
   /** True while the open batch is to wait for more envelopes. By default it never does. */
-  readonly isBatchHeld?: ((batch: OpenBatch) => boolean) | undefined;
+  readonly isBatchHeld?: IsBatchHeld | undefined;
   /** Maximum bytes of own envelopes that are not certified yet. It changes with the number of channels. */
   readonly poolBytesMax: (config: ChannelConfig) => number;
 };
