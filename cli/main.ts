@@ -1,9 +1,10 @@
-/** Runs the command line `verbatim`, and ends the process. The commands are in `commands/`. */
+/**
+ * Runs the command line `verbatim`, and ends the process. The commands are in `commands/`. Each module is
+ * loaded only when it is needed, because loading is most of the time that a short command takes.
+ */
 import { Command, CommanderError, type CommandUnknownOpts } from 'commander';
 import { version } from '../base/version.ts';
-import { useCredentials } from './client/credentials.ts';
 import type { CommandGroups } from './commands/command-groups.ts';
-import { errorCode, exitCodes, Failure, fileFailure } from './terminal/failure.ts';
 import { flushOutput } from './terminal/flush.ts';
 
 const exitHelp = `
@@ -22,16 +23,19 @@ async function run(args: readonly string[], commandGroups: CommandGroups): Promi
     // --duration`.
     .enablePositionalOptions()
     .addHelpText('after', exitHelp);
-  const [first = ''] = args;
-  const groups = Object.hasOwn(commandGroups, first)
-    ? [commandGroups[first]!]
-    : new Set(Object.values(commandGroups));
-  for (const load of groups) {
+  for (const load of selectGroups(args, commandGroups)) {
     for (const command of (await load()).commands) program.addCommand(command);
   }
   throwInsteadOfExit(program);
-  program.hook('preAction', useCredentials);
+  program.hook('preAction', async () => (await import('./client/credentials.ts')).useCredentials());
   await program.parseAsync(args, { from: 'user' });
+}
+
+/** The version needs no command. The help, and the suggestion for a misspelled command, need all. */
+function selectGroups([first = '']: readonly string[], commandGroups: CommandGroups) {
+  if (['--version', '-V'].includes(first)) return [];
+  if (Object.hasOwn(commandGroups, first)) return [commandGroups[first]!];
+  return new Set(Object.values(commandGroups));
 }
 
 function throwInsteadOfExit(command: CommandUnknownOpts): void {
@@ -41,7 +45,9 @@ function throwInsteadOfExit(command: CommandUnknownOpts): void {
 
 /** Prints the error that ended a command, and returns its exit code. */
 async function reportError(error: unknown): Promise<number> {
-  if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : exitCodes.usage; // commander has printed the message
+  if (error instanceof CommanderError && error.exitCode === 0) return 0; // the help or the version
+  const { exitCodes, Failure, fileFailure } = await import('./terminal/failure.ts');
+  if (error instanceof CommanderError) return exitCodes.usage; // commander has printed the message
   const { requestFailure } = await import('./client/connection.ts');
   const failure = fileFailure(requestFailure(error));
   if (failure instanceof Failure) {
@@ -53,8 +59,11 @@ async function reportError(error: unknown): Promise<number> {
 }
 
 export function main(commandGroups: CommandGroups): void {
-  process.stdout.on('error', async (error) => {
-    const isOutputClosed = ['EPIPE', 'EIO'].includes(errorCode(error) ?? '');
+  // Stack traces then name the source files of the commands, and not their bundles.
+  process.setSourceMapsEnabled(true);
+
+  process.stdout.on('error', async (error: NodeJS.ErrnoException) => {
+    const isOutputClosed = ['EPIPE', 'EIO'].includes(error.code ?? '');
     if (!isOutputClosed) process.exit(await reportError(error));
     // The reader of the output has closed it (`| head`), or the terminal is gone. A network in the
     // foreground handles SIGHUP and stops its orderers first.
