@@ -1,7 +1,7 @@
 /** The package for `import`. The names are those of `node.ts`. */
 import { compileJavaScript } from '../deploy/first-use.mjs';
 
-compileJavaScript();
+await compileJavaScript();
 export const {
   AbandonedBlockError,
   ChainVerifier,

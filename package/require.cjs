@@ -1,3 +1,4 @@
 /** The package for `require`. */
-require('../deploy/first-use.mjs').compileJavaScript();
+if (!require('../deploy/first-use.mjs').hasJavaScript())
+  require('../deploy/complete-package.mjs').compileSources();
 module.exports = require('../out/package/node.js');

@@ -1,6 +1,6 @@
 /**
  * Bundles the scripts and styles of the dashboard, and compresses them. `deploy/setup.mjs` and
- * `deploy/first-use.mjs` call it; it is plain JavaScript, because nothing is compiled yet.
+ * `deploy/complete-package.mjs` call it; it is plain JavaScript, because nothing is compiled yet.
  */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
