@@ -1,5 +1,5 @@
 /** Lets `@fastify/swagger` make the OpenAPI 3.1 document from the schemas of the routes. */
-import { fastifySwagger, type SwaggerTransform } from '@fastify/swagger';
+import type { SwaggerTransform } from '@fastify/swagger';
 import { fastify, type RouteOptions } from 'fastify';
 import type { Schema } from '../json-schema.ts';
 import type { App } from './context.ts';
@@ -43,10 +43,11 @@ export function addOpenApi(app: App): void {
 }
 
 /**
- * Registers the plugin on an instance of its own, at the first use of the document. On the server,
- * loading it would add 45 ms to the start of each orderer.
+ * Loads the plugin, and registers it on an instance of its own, at the first use of the document. So the
+ * start of an orderer does not wait for it.
  */
 async function describePaths(routes: readonly RouteOptions[]): Promise<object | undefined> {
+  const { fastifySwagger } = await import('@fastify/swagger');
   const app = fastify({ schemaController });
   const components = { securitySchemes } as never;
   await app.register(fastifySwagger, { openapi: { openapi: '3.1.0', components }, transform });
