@@ -27,6 +27,7 @@ import {
   toSetupError,
 } from './addons.mjs';
 import { productFolders, writeReleasedModules } from './build-layout.mjs';
+import { bundleExecutables } from './bundles.mjs';
 import { joinDeclarations } from './declarations.mjs';
 
 const modules = join(root, 'node_modules');
@@ -199,7 +200,7 @@ async function javascript() {
   const inputs = async () => {
     const files = await Promise.all(sourceFolders.map((folder) => listFiles(join(root, folder))));
     const sources = files.flat().filter((file) => file.endsWith('.ts') && file !== publicTypes);
-    return [join(root, 'tsconfig.json'), ...sources];
+    return [join(root, 'tsconfig.json'), join(root, 'deploy/bundles.mjs'), ...sources];
   };
   const listCompiled = async () =>
     (await listFiles(out)).filter((file) => !file.startsWith(`${assetsFolder(out)}/`));
@@ -217,6 +218,7 @@ async function javascript() {
     const types = await run(join(modules, '.bin/tsc'), ['-p', 'package']);
     if (types.code !== 0) throw toSetupError('tsc -p package', types);
     joinDeclarations(join(out, 'declarations'), 'package/node.d.ts', publicTypes);
+    return bundleExecutables(out);
   });
   await dashboard(out);
 }

@@ -17,6 +17,12 @@ const buildIn = (folder: string) => ({
 
 export const ownBuild = buildIn(packageFolder);
 
+/** The same executable with single modules, which a profile can name and a probe can import. */
+export function findUnbundled(executable: string): string {
+  const file = executable.replace(/\.js$/, '.unbundled.js');
+  return existsSync(file) ? file : executable;
+}
+
 /** Throws a Failure unless `path` is a folder with compiled orderers. */
 export function findBuild(path: string): Build {
   const fail = (why: string) => new Failure('usage', `--compare ${path}: ${why}.`);

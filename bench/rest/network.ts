@@ -11,7 +11,7 @@ import { generateSigner } from '../../ledger/crypto/node.ts';
 import { type Confinement, confineToOneCore } from '../harness/one-core.ts';
 import { requirePid } from '../harness/servers.ts';
 import { startInHome, type TemporaryHome } from '../harness/temporary-home.ts';
-import { type Build, initOtherNetwork } from './build.ts';
+import { type Build, findUnbundled, initOtherNetwork, ownBuild } from './build.ts';
 
 export type BenchNetwork = {
   readonly network: Network;
@@ -118,7 +118,8 @@ export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchN
       // Always set, because another build may have another default.
       VERBATIM_BIND_TO_CORE: String(bindToCore && !oneCore),
     };
-    const program = build && { program: build.orderer };
+    const file = build?.orderer ?? (instrumented && findUnbundled(ownBuild.orderer));
+    const program = file && { program: file };
     const launch = { detached: false, ...instrumented, environment, ...program };
     return {
       network,

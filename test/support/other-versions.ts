@@ -14,6 +14,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fastPathProtocolMin, newestProtocol } from '../../orderer/encoding/protocol-versions.ts';
+import { removeBundles } from './bundles.ts';
 import { root } from './sources.ts';
 
 export const nextProtocol = newestProtocol + 1;
@@ -110,6 +111,7 @@ function buildVersion(changes: readonly Change[]): {
     recursive: true,
     filter: (path) => path !== join(root, 'out/test'),
   });
+  removeBundles(join(folder, 'out'));
   for (const [name, was, becomes] of changes) {
     const file = join(folder, 'out/orderer', `${name}.js`);
     const pieces = readFileSync(file, 'utf8').split(was);
