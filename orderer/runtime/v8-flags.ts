@@ -3,32 +3,26 @@
  * runs: V8 can abort if a flag changes during a compilation. The few flags that V8 reads before any code
  * runs must be options of Node (`nodeOptions` in `cli/machine/launch.ts`).
  *
- * Most code of a server runs once for each block, so that by default it would stay unoptimised for minutes
- * under light load. These flags let V8 optimise a function much earlier. With one client on
- * Node 22 and 24, an orderer then takes 17 to 28 % less CPU time once it is warm, and 40 to 60 % more in the
- * first seconds. On Node 20 it takes 8 % less once it is warm, and 50 % more at first.
+ * No flag makes V8 optimise earlier. That would save a lone client 13 to 28 % of the CPU time after a
+ * minute, but the compiler would take a whole core after each start. The first transactions would then
+ * take 1.7 times as long on Node 20, and three times as long on Node 22 and 24.
  */
 import { setFlagsFromString } from 'node:v8';
 
-/** V8 prints an error for a flag that it does not know, so each flag names the versions of Node that have it. */
-const flags: readonly { readonly flag: string; readonly nodeVersions?: readonly number[] }[] = [
+const flags = [
   // A full garbage collection runs only when the heap has grown to three times the live size. By default,
   // the buffers of blocks trigger it so often that lists in the default network take 12 % more CPU time.
-  { flag: '--heap-growing-percent=200' },
-  // A function is optimised when it has executed this many bytes of bytecode three times. A lower number
-  // gains nothing more, and compiles code that runs only during the start.
-  { flag: '--interrupt-budget=16000', nodeVersions: [20] },
-  // Otherwise the first pass of each loop is compiled once more.
-  { flag: '--no-turbo-loop-peeling', nodeVersions: [20] },
-  // Later versions count calls, and have two optimising compilers.
-  { flag: '--invocation-count-for-maglev=100', nodeVersions: [22, 23, 24] },
-  { flag: '--invocation-count-for-turbofan=300', nodeVersions: [22, 23, 24] },
-  { flag: '--minimum-invocations-after-ic-update=50', nodeVersions: [22, 23, 24] },
+  '--heap-growing-percent=200',
+  // A function gets simple machine code at its first call, and is never interpreted. Without that, a lone
+  // transaction in the first second takes 1.3 times as long.
+  '--always-sparkplug',
+  // The only WebAssembly is the HTTP parser of `fetch`, with which an orderer asks the others for their
+  // heights. Optimising it would add 5 % to the CPU time of each start.
+  '--no-wasm-dynamic-tiering',
+  '--no-wasm-tier-up',
 ];
 
-/** Call once, at the start of a process: a function that has run keeps its limits for optimisation. */
+/** Call once, at the start of a process. */
 export function setV8Flags(): void {
-  const nodeVersion = Number.parseInt(process.versions.node, 10);
-  for (const { flag, nodeVersions } of flags)
-    if (nodeVersions === undefined || nodeVersions.includes(nodeVersion)) setFlagsFromString(flag);
+  for (const flag of flags) setFlagsFromString(flag);
 }
