@@ -11,6 +11,8 @@ import { formatNumber, formatRatio } from './harness/report.ts';
 import type { Turn } from './harness/request-load.ts';
 import { findProgram, type Program } from './harness/servers.ts';
 import { conditionsOf, type TimingOptions, type VariantOptions } from './options.ts';
+import { type Content, loadHeader, loadRows, type Row } from './report-rows.ts';
+import { measureColdStarts, measureCommands } from './report-start.ts';
 import { describeNetwork } from './rest/conditions.ts';
 import { failoverLoad, measureFailovers } from './rest/failover.ts';
 import { ordererCountOf, startBenchNetwork } from './rest/network.ts';
@@ -23,10 +25,14 @@ export type ReportOptions = TimingOptions & {
   readonly compareZookeeper?: string;
 };
 
-export const tableNames = ['default', 'settings', 'fabric', 'coordination'] as const;
-
-type Row = readonly string[];
-type Content = { readonly header: Row; readonly rows: readonly Row[]; readonly note?: string };
+export const tableNames = [
+  'default',
+  'start',
+  'commands',
+  'settings',
+  'fabric',
+  'coordination',
+] as const;
 
 export type Table = {
   readonly name: (typeof tableNames)[number];
@@ -42,15 +48,22 @@ export async function prepareTables(options: ReportOptions) {
   const load = { envelopeBytes: 300, perRequest: 1, connections: 256, rate: null };
   const run: Run = { ...conditions, ...load, wait: 'certified', fault: 'none' };
   const { compareEtcd, compareFabric } = options;
-  const contenders = await findContenders(run, compareEtcd === undefined ? {} : { compareEtcd });
+  const others = compareEtcd === undefined ? {} : { compareEtcd };
+  const contenders = await findContenders(run, others);
   const fabric = compareFabric === undefined ? undefined : await findFabric(compareFabric);
   const coordination = await findServices({ ...options, ...defaults });
   const tables: Table[] = [
     {
       name: 'default',
       title: 'The default network',
-      measure: () => measureDefault(contenders, options),
+      measure: () => measureDefault(run, contenders, options),
     },
+    {
+      name: 'start',
+      title: 'After a start',
+      measure: () => measureColdStarts(run, others, options),
+    },
+    { name: 'commands', title: 'Commands', measure: () => measureCommands(run, options.rounds) },
     { name: 'settings', title: 'Other settings', measure: () => measureSettings(run, options) },
     {
       name: 'fabric',
@@ -76,21 +89,6 @@ function findFabric(path: string): Promise<Program> {
   return findProgram('--compare-fabric', path, { ...expected, pattern: /^ Version: (\S+)/m });
 }
 
-const loadHeader = ['load', 'service', 'per second', 'p50, ms', 'mean, ms', 'p99, ms', 'CPU, µs'];
-
-/** The rows of one load: one for each service. Missing figures stay empty. */
-function loadRows<Result extends { readonly service: string }>(
-  label: string,
-  results: readonly Result[],
-  read: (result: Result) => Partial<LoadFigures>,
-): Row[] {
-  return results.map((result, index) => {
-    const { perSecond, p50Ms, meanMs, p99Ms, cpuMicros } = read(result);
-    const cells = [perSecond, p50Ms, meanMs, p99Ms, cpuMicros].map((each) => formatNumber(each, 3));
-    return [index === 0 ? label : '', result.service, ...cells];
-  });
-}
-
 const oneClient: Turn = { clients: 1 };
 const lists: Turn = { clients: 32, perRequest: 100 };
 
@@ -102,11 +100,14 @@ const singleLoads: readonly (readonly [label: string, turn: Turn])[] = [
 ];
 
 async function measureDefault(
+  run: Run,
   contenders: readonly Contender[],
   options: ReportOptions,
 ): Promise<Content> {
+  const [unsigned] = await findContenders({ ...run, writers: 'anyone' }, {});
   const entries = [
     ...singleLoads.flatMap(([, turn]) => contenders.map((each) => withTurn(each, turn))),
+    withTurn(unsigned!, oneClient),
     withTurn(contenders[0]!, lists),
   ];
   // This table has twice as many loads as the others.
@@ -121,9 +122,9 @@ async function measureDefault(
   });
   const ofLists = results.at(-1)!;
   const rows = [
-    ...loadRows('one client, in the first second', resultsOf(0), (each) => read(each.firstSecond!)),
     ...singleLoads.flatMap(([label], load) => loadRows(label, resultsOf(load), read)),
     ...loadRows(`${lists.clients} clients with lists of ${lists.perRequest}`, [ofLists], read),
+    ...loadRows('one client, `writers`: `anyone`', [results.at(-2)!], read),
   ];
   const note = `With lists, the largest orderer used ${Math.round(ofLists.residentMiB)} MiB of memory.`;
   return { header: loadHeader, rows, note };

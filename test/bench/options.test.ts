@@ -40,7 +40,7 @@ t.test('bench: wrong options start nothing', async (t) => {
     [['report', '--compare-etcd', '/bin/true'], /this is not etcd/],
     [['report', '--compare-fabric', '/bin/true'], /this is not an `orderer` of Fabric/],
     [['report', '--compare-zookeeper', '/missing'], /\/missing: there is no such file/],
-    [['report', '--only', 'etcd'], /Allowed choices are default, settings, fabric, coordination/],
+    [['report', '--only', 'etcd'], /Allowed choices are default, start, commands, settings, /],
     [['--writers', 'anyone', 'report'], /--writers is not an option of `bench report`/],
   ] as const) {
     const error = await bench.parseAsync(args, { from: 'user' }).catch((error) => error);

@@ -108,11 +108,11 @@ t.test(
 );
 
 t.test(
-  'bench report: prints the table of the default network, beside etcd if it is installed',
+  'bench report: prints the tables of the default network, beside etcd if it is installed',
   async (t) => {
     const tempFolder = await makeTempFolder(t);
     const options = [...shortRun, '--rounds', '1', ...(etcd ? ['--compare-etcd', etcd] : [])];
-    const args = ['bench', 'report', '--only', 'default', ...options];
+    const args = ['bench', 'report', '--only', 'default', 'start', 'commands', ...options];
     const { code, stdout, stderr } = await verbatim(args, { TMPDIR: tempFolder });
     t.equal(code, 0, stderr);
     t.match(
@@ -121,8 +121,11 @@ t.test(
     );
     const loadsOf = (service: string): string[] =>
       stdout.match(new RegExp(`^[^\\n]*(?= \\| ${service}( \\| [\\d,.]+){5} \\|$)`, 'gm')) ?? [];
-    t.match(loadsOf('verbatim'), [/first second/, /one client/, /fixed/, /16/, /256/, /lists/]);
-    t.equal(loadsOf('etcd [\\d.]+').length, etcd ? 5 : 0);
+    const warm = [/one client/, /fixed/, /16/, /256/, /lists/, /anyone/];
+    t.match(loadsOf('verbatim'), [...warm, /first second/, /20 per second, in the first 2 s/]);
+    t.equal(loadsOf('etcd [\\d.]+').length, etcd ? 6 : 0);
+    const commands = stdout.match(/^[^|\n]*\|[^|\n]*(?=( \| [\d,.]+){4} \|$)/gm);
+    t.match(commands, [/node -e 0/, /--version/, /submit/, /4 orderers, until ready/]);
     t.strictSame(readdirSync(tempFolder), []);
   },
 );
