@@ -53,7 +53,7 @@ async function report(options: Options): Promise<void> {
 
 export const reportCommand = new Command('report')
   .description(
-    'measure the tables of docs/performance.md, and print them as Markdown; with all three other services, this takes about eight minutes',
+    'measure the tables of docs/performance.md, and print them as Markdown; with all three other services, this takes about ten minutes',
   )
   .option('--compare-etcd <path>', 'measure three servers of this executable `etcd`, too')
   .option('--compare-fabric <path>', 'the same for four orderers of this executable `orderer`')
