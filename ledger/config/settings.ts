@@ -6,7 +6,7 @@ import { type FaultModelName, faultModelNames } from '../fault-model.ts';
 import { concat, getUint, uintField } from '../protobuf.ts';
 import type { Fields } from '../protobuf-messages.ts';
 import { statedFaultModel, withFaultModel } from './fault-model-field.ts';
-import { hasStrictBlocksField, withStrictBlocks } from './strict-blocks-field.ts';
+import { hasStrictBlocksField, withStrictBlocks } from './switch-fields.ts';
 
 export type ChannelSettings = {
   /**

@@ -29,7 +29,7 @@ import { type ConfigContent, encodeConfig } from '../config/encode-config.ts';
 import { droppedFaultModelError } from '../config/fault-model-field.ts';
 import type { Consenter, ConsenterEntry } from '../config/membership.ts';
 import type { ChannelSettings } from '../config/settings.ts';
-import { droppedStrictBlocksError } from '../config/strict-blocks-field.ts';
+import { droppedStrictBlocksError } from '../config/switch-fields.ts';
 import {
   type EnvelopeOptions,
   encodeUpdate,
