@@ -301,6 +301,10 @@ export const cluster = object(
       bool,
       'The channel setting: the signatures of a block must name its chain and epoch, and no block repeats a transaction. Earlier versions, which do not know it, omit it.',
     ),
+    proofs: described(
+      bool,
+      'The channel setting: the orderers keep a transparency log, and give proofs of single transactions. Earlier versions, which do not know it, omit it.',
+    ),
     members: arrayOf(member),
     disk: described(
       object({ freeBytes: uint64, totalBytes: uint64 }),
@@ -322,6 +326,7 @@ export const cluster = object(
     'counter',
     'fastPath',
     'strictBlocks',
+    'proofs',
     'disk',
     'certificateExpires',
     'clientsDigest',

@@ -108,7 +108,7 @@ async function changeSettings(
   const previous = before.settings;
   const { faultModel = previous.faultModel } = requested;
   if (requested.pruning === 'allowed') await requirePruningSupport(access);
-  for (const name of ['strictBlocks', 'fastPath'] as const)
+  for (const name of ['proofs', 'strictBlocks', 'fastPath'] as const)
     if (requested[name] && !previous[name]) await requireSupport(access, name);
   if (faultModel !== 'byzantine' && previous.faultModel === 'byzantine')
     await requireSupport(access, 'faultModel');
@@ -185,6 +185,7 @@ const enumValues = {
   fastPath: [true, false],
   faultModel: faultModelNames,
   strictBlocks: [true, false],
+  proofs: [true, false],
 } as const;
 
 /**

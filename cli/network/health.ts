@@ -32,7 +32,14 @@ type LocalState = Pick<ClusterJson, 'disk' | 'certificateExpires' | 'clientsDige
 
 type ReachableOrderer = Pick<
   ClusterJson,
-  'role' | 'view' | 'transactionsPerSecond' | 'fastPath' | 'strictBlocks' | 'faultModel' | 'counter'
+  | 'role'
+  | 'view'
+  | 'transactionsPerSecond'
+  | 'fastPath'
+  | 'strictBlocks'
+  | 'proofs'
+  | 'faultModel'
+  | 'counter'
 > &
   LocalState & {
     /** The failed checks, if it is not ready. */
@@ -109,7 +116,7 @@ async function fetchOrdererStatus(
   // Version 0.1 does not list versions, and uses protocol 1.
   const { height = '0', version = await fetchVersion(url), protocol = 1 } = own;
   const readiness = readinessOf(health);
-  const { fastPath, strictBlocks, faultModel, counter } = cluster;
+  const { fastPath, strictBlocks, proofs, faultModel, counter } = cluster;
   const { disk, certificateExpires, clientsDigest, warnings } = cluster;
   const peers = members.filter((member) => member.connected && member.id !== id);
   const providers = Object.fromEntries(peers.map((peer) => [peer.id, peer.provider]));
@@ -119,6 +126,7 @@ async function fetchOrdererStatus(
     ...(why && { why }),
     ...(fastPath !== undefined && { fastPath }),
     ...(strictBlocks !== undefined && { strictBlocks }),
+    ...(proofs !== undefined && { proofs }),
     ...(faultModel && { faultModel }),
     ...(counter && { counter }),
     ...(disk && { disk }),

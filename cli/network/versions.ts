@@ -4,7 +4,7 @@ import { type ChannelSettings, defaultSettings } from '../../ledger/config/setti
 import { Failure } from '../terminal/failure.ts';
 
 /** The protocol between orderers that each setting needs, unless it has its default. The newest first. */
-const protocols = { strictBlocks: 9, faultModel: 5, fastPath: 4 } as const;
+const protocols = { proofs: 10, strictBlocks: 9, faultModel: 5, fastPath: 4 } as const;
 
 export type LaterSetting = keyof typeof protocols;
 

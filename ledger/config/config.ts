@@ -189,6 +189,7 @@ export function readConfig(crypto: Crypto, payload: Uint8Array, timeMs: number):
   const settings = readSettings(batchSize, metadata, writers === 'anyone' ? 'anyone' : 'listed');
   checkWindow(settings, consenters);
   checkCounters(crypto, settings.faultModel, consenters);
+  if (settings.proofs) checkCosigners(consenters);
   return {
     kind: 'verbatim',
     channel: headers.channel,
@@ -269,6 +270,14 @@ function mapEntry(group: Uint8Array, { number }: Field, key: string): Uint8Array
     (item) => fromUtf8(getBytes(item, proto.MapEntry.key)) === key,
   );
   return getMessage(found.at(-1) ?? empty, proto.MapEntry.value) ?? empty;
+}
+
+function checkCosigners(consenters: readonly Consenter[]): void {
+  const other = consenters.find(({ key }) => key.algorithm !== 'ed25519');
+  if (other !== undefined)
+    throw new Error(
+      `the setting proofs needs Ed25519 keys, because cosignatures have no type for P-256, and consenter ${other.id} has none`,
+    );
 }
 
 /**

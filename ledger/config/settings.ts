@@ -6,7 +6,7 @@ import { type FaultModelName, faultModelNames } from '../fault-model.ts';
 import { concat, getUint, uintField } from '../protobuf.ts';
 import type { Fields } from '../protobuf-messages.ts';
 import { statedFaultModel, withFaultModel } from './fault-model-field.ts';
-import { hasStrictBlocksField, withStrictBlocks } from './switch-fields.ts';
+import { readSwitches, withSwitches } from './switch-fields.ts';
 
 export type ChannelSettings = {
   /**
@@ -59,10 +59,15 @@ export type ChannelSettings = {
    * transaction, however old. Only orderers that know this setting may take part.
    */
   readonly strictBlocks: boolean;
+  /**
+   * True if the orderers keep a transparency log of the transactions from this config on (`proofs/`). It needs
+   * consenters with Ed25519 keys. Only orderers that know this setting may take part.
+   */
+  readonly proofs: boolean;
 };
 
 /** The settings whose encoding depends on their values in the config before. */
-export type PreviousSettings = Pick<ChannelSettings, 'faultModel' | 'strictBlocks'>;
+export type PreviousSettings = Pick<ChannelSettings, 'faultModel' | 'strictBlocks' | 'proofs'>;
 
 const mebibyte = 1024 * 1024;
 
@@ -89,6 +94,7 @@ export const defaultSettings: ChannelSettings = {
   fastPath: false,
   faultModel: 'byzantine',
   strictBlocks: false,
+  proofs: false,
 };
 
 /**
@@ -132,7 +138,7 @@ export function encodeConsensusMetadata(
   ]);
   const withPath = withFastPath(metadata, settings.fastPath);
   const withModel = withFaultModel(withPath, settings.faultModel, previous.faultModel);
-  return withStrictBlocks(withModel, settings.strictBlocks, previous.strictBlocks);
+  return withSwitches(withModel, settings, previous);
 }
 
 /** Reads the settings in orderer.BatchSize and ConsensusType.metadata. */
@@ -147,7 +153,7 @@ export function readSettings(
     blockBytesPreferred: preferredMaxBytes,
     ...readMetadata(metadata),
     faultModel: statedFaultModel(metadata) ?? 'byzantine',
-    strictBlocks: hasStrictBlocksField(metadata),
+    ...readSwitches(metadata),
     writers,
   });
 }

@@ -1,28 +1,41 @@
 /**
- * The channel setting `strictBlocks` as a field of ConsensusType.metadata, in a channel under
- * Verbatim's rules. Under Fabric's rules a policy states it (`../fabric/strict-blocks-policy.ts`).
+ * The channel settings `strictBlocks` and `proofs` as fields of ConsensusType.metadata, in a channel under
+ * Verbatim's rules. Under Fabric's rules a policy states the first (`../fabric/strict-blocks-policy.ts`), and
+ * the second does not exist.
  */
 
 import { getUint, withUintField } from '../protobuf.ts';
 
-const strictBlocksField = 1014;
+const fields = { strictBlocks: 1014, proofs: 1015 } as const;
 const values = { absent: 0, on: 1, off: 2 } as const;
+const names = Object.keys(fields) as (keyof typeof fields)[];
 
-export const hasStrictBlocksField = (metadata: Uint8Array): boolean =>
-  getUint(metadata, strictBlocksField) === values.on;
+export type Switches = { readonly [Name in keyof typeof fields]: boolean };
+
+export const readSwitches = (metadata: Uint8Array): Switches => ({
+  strictBlocks: getUint(metadata, fields.strictBlocks) === values.on,
+  proofs: getUint(metadata, fields.proofs) === values.on,
+});
 
 /**
- * The metadata of a config with this value of the setting. `wasOn`: the value in the config before it.
- * Only the config that switches the setting off states that, which shows that no tool dropped the field.
+ * The metadata of a config with these switches. `previous`: those of the config before it.
+ * Only the config that switches a setting off states that, which shows that no tool dropped the field.
  * Later configs omit it, because orderers of earlier versions compare them with their own encoding.
  */
-export function withStrictBlocks(metadata: Uint8Array, isOn: boolean, wasOn = isOn): Uint8Array {
-  const whenOff = wasOn ? values.off : values.absent;
-  return withUintField(metadata, strictBlocksField, isOn ? values.on : whenOff);
+export function withSwitches(metadata: Uint8Array, next: Switches, previous: Switches): Uint8Array {
+  return names.reduce((result, name) => {
+    const whenOff = previous[name] ? values.off : values.absent;
+    return withUintField(result, fields[name], next[name] ? values.on : whenOff);
+  }, metadata);
 }
 
-/** Why the config with this metadata cannot follow one in which the setting has the value `wasOn`. */
-export function droppedStrictBlocksError(metadata: Uint8Array, wasOn: boolean): string | undefined {
-  if (!wasOn || getUint(metadata, strictBlocksField) !== values.absent) return undefined;
-  return 'the update drops the setting strictBlocks: use a tool that keeps the setting, or state strictBlocks=false';
+/** Why the config with this metadata cannot follow one with these switches. */
+export function droppedSwitchError(metadata: Uint8Array, previous: Switches): string | undefined {
+  const name = names.find(
+    (each) => previous[each] && getUint(metadata, fields[each]) === values.absent,
+  );
+  return (
+    name &&
+    `the update drops the setting ${name}: use a tool that keeps the setting, or state ${name}=false`
+  );
 }

@@ -29,7 +29,7 @@ import { type ConfigContent, encodeConfig } from '../config/encode-config.ts';
 import { droppedFaultModelError } from '../config/fault-model-field.ts';
 import type { Consenter, ConsenterEntry } from '../config/membership.ts';
 import type { ChannelSettings } from '../config/settings.ts';
-import { droppedStrictBlocksError } from '../config/switch-fields.ts';
+import { droppedSwitchError } from '../config/switch-fields.ts';
 import {
   type EnvelopeOptions,
   encodeUpdate,
@@ -166,8 +166,7 @@ function checkConfig(
   const previous = currentConfig.settings;
   const metadata = consensusMetadataOf(update.config);
   const dropped =
-    droppedFaultModelError(metadata, previous.faultModel) ??
-    droppedStrictBlocksError(metadata, previous.strictBlocks);
+    droppedFaultModelError(metadata, previous.faultModel) ?? droppedSwitchError(metadata, previous);
   if (dropped !== undefined) return rejection('config-invalid', dropped);
   const canonical = { ...config, consenters: withPreviousRestarts(currentConfig, consenters) };
   if (!equalBytes(encodeConfig(canonical, previous), update.config)) {

@@ -20,4 +20,5 @@ export const recordKinds = {
   fastPath: 12,
   faultModel: 13,
   strictBlocks: 18,
+  proofs: 21,
 } as const;
