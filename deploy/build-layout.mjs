@@ -15,6 +15,7 @@ export const productFolders = [
   'native',
   'orderer',
   'package',
+  'proofs',
   'rdma-binding',
 ];
 

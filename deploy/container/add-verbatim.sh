@@ -13,7 +13,8 @@ packages=$(node -p '
 # shellcheck disable=SC2086
 cp --parents -R $packages LICENSE package.json deploy/container/verbatim.sh deploy/container/orderer.sh \
   out/api out/base out/bench out/bundles out/cli out/coordination out/counter out/deploy out/fabric \
-  out/ledger out/native out/orderer out/package out/rdma-binding rdma-binding/build/rdma.node native/build/native.node "$target"
+  out/ledger out/native out/orderer out/package out/proofs out/rdma-binding \
+  rdma-binding/build/rdma.node native/build/native.node "$target"
 
 cd "$target"
 # Sources and types of packages, and their addons for other systems.

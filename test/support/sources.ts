@@ -29,6 +29,7 @@ export const productFolders = [
   'deploy',
   'fabric',
   'ledger',
+  'proofs',
   'native',
   'orderer',
   'package',

@@ -1,0 +1,67 @@
+/**
+ * Derives the identity of a channel's log, and its policy, from the configs of the chain. Each consenter is
+ * both a log and a witness: the one that serves a checkpoint signs it, and a quorum cosigns it. Every quorum
+ * includes a correct orderer, which cosigns only what it has computed itself from certified blocks.
+ */
+import { toHex } from '../base/text.ts';
+import type { ChannelConfig } from '../ledger/config/config.ts';
+import type { Consenter } from '../ledger/config/membership.ts';
+import { describeTolerance } from '../ledger/fault-model.ts';
+import { parsePublicKey } from '../ledger/public-key.ts';
+import type { BlockNumber } from '../ledger/types.ts';
+import type { Sha256 } from './merkle.ts';
+import { formatKey, type KeyRole, type NoteKey, noteKey } from './signed-note.ts';
+
+/** The log begins with the config block that has switched the setting `proofs` on, and is named after its hash. */
+export type LogIdentity = {
+  readonly origin: string;
+  readonly block: BlockNumber;
+  readonly blockHash: Uint8Array;
+};
+
+/**
+ * A checkpoint is signed as it is, and begins with its origin. Nothing else that an orderer signs begins with
+ * this prefix, or with that of a cosignature. So neither signature is valid for another purpose.
+ */
+export const originPrefix = 'verbatim/log/';
+
+export const proofsOffCause = 'the channel setting proofs is off';
+
+/** The log under the last of these configs, which are all of the chain up to it. Undefined if there is none. */
+export function identifyLog(configs: readonly ChannelConfig[]): LogIdentity | undefined {
+  const first = configs[configs.findLastIndex(({ settings }) => !settings.proofs) + 1];
+  if (first === undefined) return undefined;
+  const origin = `${originPrefix}${first.channel}/${toHex(first.hash)}`;
+  return { origin, block: first.block, blockHash: first.hash };
+}
+
+export function consenterKey(
+  sha256: Sha256,
+  origin: string,
+  { id, identity }: Consenter,
+  role: KeyRole,
+): NoteKey {
+  const name = role === 'log' ? origin : `verbatim/orderer/${id}`;
+  return noteKey(sha256, name, role, parsePublicKey(identity)!.bytes);
+}
+
+/** The text of the policy under the last of these configs, as for `identifyLog`. */
+export function formatPolicy(
+  sha256: Sha256,
+  configs: readonly ChannelConfig[],
+): string | undefined {
+  const [log, config] = [identifyLog(configs), configs.at(-1)];
+  if (log === undefined || config === undefined) return undefined;
+  const { channel, block, consenters, faultModel } = config;
+  const keyOf = (consenter: Consenter, role: KeyRole): string =>
+    formatKey(consenterKey(sha256, log.origin, consenter, role));
+  const nameOf = ({ id }: Consenter): string => `orderer-${id}`;
+  return [
+    `# Channel ${channel} under the config of block ${block}, in the fault model ${faultModel.name}.`,
+    `# ${describeTolerance(faultModel)}`,
+    ...consenters.map((consenter) => `log ${keyOf(consenter, 'log')}`),
+    ...consenters.map((consenter) => `witness ${nameOf(consenter)} ${keyOf(consenter, 'witness')}`),
+    `group orderers ${faultModel.quorum} ${consenters.map(nameOf).join(' ')}`,
+    'quorum orderers\n',
+  ].join('\n');
+}

@@ -1,0 +1,109 @@
+/**
+ * A checkpoint of the log (c2sp.org/tlog-checkpoint): its size and root, signed by the log and cosigned by
+ * witnesses (c2sp.org/tlog-cosignature).
+ */
+import { toBase64 } from '../base/text.ts';
+import type { Crypto } from '../ledger/crypto-interface.ts';
+import { concat, equalBytes, toUtf8 } from '../ledger/protobuf.ts';
+import { ed25519Pem } from '../ledger/public-key.ts';
+import { hashBytes } from './merkle.ts';
+import { hasQuorum, type Policy, parsePolicy } from './policy.ts';
+import { type Note, type NoteKey, parseNote } from './signed-note.ts';
+import { InvalidText, parseBase64, parseDecimal, type Rejected, toVerdict } from './text-format.ts';
+
+export type Checkpoint = {
+  /** The name of the log. */
+  readonly origin: string;
+  /** The number of transactions in the log, including config envelopes. */
+  readonly size: number;
+  readonly root: Uint8Array;
+};
+
+export type CosignedCheckpoint = Checkpoint & {
+  /** The witnesses with a valid cosignature, by their names in the policy. */
+  readonly cosigners: readonly string[];
+};
+
+export type CheckpointVerdict = (CosignedCheckpoint & { readonly ok: true }) | Rejected;
+
+const timeBytes = 8;
+
+/** The text that the log signs. */
+export const formatCheckpoint = ({ origin, size, root }: Checkpoint): string =>
+  `${origin}\n${size}\n${toBase64(root)}\n`;
+
+/** What a witness signs for a checkpoint with this text. `seconds`: since 1970. */
+export const cosignedBytes = (text: string, seconds: bigint): Uint8Array =>
+  toUtf8(`cosignature/v1\ntime ${seconds}\n${text}`);
+
+/** A cosignature as it stands in a note. */
+export function encodeCosignature(seconds: bigint, signature: Uint8Array): Uint8Array {
+  const time = new Uint8Array(timeBytes);
+  new DataView(time.buffer).setBigUint64(0, seconds);
+  return concat([time, signature]);
+}
+
+/** Verifies no signature. Throws an `InvalidText`. */
+export function parseCheckpoint(text: string): Checkpoint & { readonly note: Note } {
+  const note = parseNote('the checkpoint', text);
+  const lines = note.text.slice(0, -1).split('\n');
+  const [origin = '', size = '', root = ''] = lines;
+  if (lines.length < 3 || lines.includes(''))
+    throw new InvalidText('the checkpoint does not begin with an origin, a size and a root');
+  return {
+    origin,
+    size: parseDecimal('the size of the checkpoint', size),
+    root: parseBase64('the root of the checkpoint', root, hashBytes),
+    note,
+  };
+}
+
+/** Verifies a checkpoint against the text of a trusted policy. Invalid input returns a reason, and never throws. */
+export function verifyCheckpoint(
+  crypto: Crypto,
+  checkpoint: string,
+  policy: string,
+): CheckpointVerdict {
+  return toVerdict(() => openCheckpoint(crypto, checkpoint, parsePolicy(crypto.sha256, policy)));
+}
+
+/** As `verifyCheckpoint`, but throws an `InvalidText`. Signatures of unknown keys are ignored. */
+export function openCheckpoint(crypto: Crypto, text: string, policy: Policy): CosignedCheckpoint {
+  const { note, ...checkpoint } = parseCheckpoint(text);
+  const logs = policy.logs.filter(({ name }) => name === checkpoint.origin);
+  if (logs.length === 0)
+    throw new InvalidText('the checkpoint belongs to another log than the policy');
+  const isSignedByLog = logs.filter((key) => hasSigned(crypto, note, key)).length > 0;
+  const cosigners = [...policy.witnesses]
+    .filter(([, key]) => hasSigned(crypto, note, key))
+    .map(([name]) => name);
+  const hint = 'It is forged or incomplete, or the policy is for other members';
+  if (!isSignedByLog)
+    throw new InvalidText(`no log key of the policy has signed the checkpoint. ${hint}`);
+  if (!hasQuorum(policy, cosigners))
+    throw new InvalidText(
+      `${cosigners.length} witnesses of the policy have cosigned the checkpoint, which is no quorum. ${hint}`,
+    );
+  return { ...checkpoint, cosigners };
+}
+
+/** Throws if the note has an invalid signature in the name of this key. */
+function hasSigned(crypto: Crypto, { text, signatures }: Note, key: NoteKey): boolean {
+  let isSigned = false;
+  for (const [row, { name, id, bytes }] of signatures.entries()) {
+    if (name !== key.name || !equalBytes(id, key.id)) continue;
+    if (!isValidSignature(crypto, key, text, bytes))
+      throw new InvalidText(`signature ${row + 1} of the checkpoint is invalid`);
+    isSigned = true;
+  }
+  return isSigned;
+}
+
+function isValidSignature(crypto: Crypto, key: NoteKey, text: string, bytes: Uint8Array): boolean {
+  const publicKey = crypto.publicKey(ed25519Pem(key.publicKey));
+  if (publicKey === undefined) return false;
+  if (key.role === 'log') return publicKey.verify(toUtf8(text), bytes);
+  if (bytes.length < timeBytes) return false;
+  const seconds = new DataView(bytes.buffer, bytes.byteOffset).getBigInt64(0);
+  return seconds >= 0 && publicKey.verify(cosignedBytes(text, seconds), bytes.subarray(timeBytes));
+}

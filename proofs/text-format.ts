@@ -1,0 +1,41 @@
+/** What the parsers of proofs, checkpoints and policies share. Each value has one accepted spelling. */
+import { fromBase64, toBase64 } from '../base/text.ts';
+
+/** The text is malformed, or does not prove what it states. The message is a phrase that names the cause. */
+export class InvalidText extends Error {}
+
+export type Rejected = { readonly ok: false; readonly why: string };
+
+/** Runs a verifier, and turns its `InvalidText` into a verdict. */
+export function toVerdict<Result>(
+  verify: () => Result,
+): (Result & { readonly ok: true }) | Rejected {
+  try {
+    return { ok: true, ...verify() };
+  } catch (error) {
+    if (error instanceof InvalidText) return { ok: false, why: error.message };
+    throw error;
+  }
+}
+
+/** Throws unless the value is a text of whole lines. `what`: such as "the proof". */
+export function requireLines(what: string, text: unknown, lengthMax: number): void {
+  if (typeof text !== 'string') throw new InvalidText(`${what} is not a string`);
+  if (text === '') throw new InvalidText(`${what} is empty`);
+  if (text.length > lengthMax) throw new InvalidText(`${what} is longer than ${lengthMax} bytes`);
+  if (!text.endsWith('\n')) throw new InvalidText(`${what} ends in the middle of a line`);
+}
+
+export function parseBase64(what: string, text: string, length?: number): Uint8Array {
+  const bytes = fromBase64(text);
+  if (bytes === undefined || toBase64(bytes) !== text)
+    throw new InvalidText(`${what} is not valid base64`);
+  if (length !== undefined && bytes.length !== length)
+    throw new InvalidText(`${what} has ${bytes.length} bytes instead of ${length}`);
+  return bytes;
+}
+
+export function parseDecimal(what: string, text: string): number {
+  if (/^(0|[1-9]\d{0,14})$/.test(text)) return Number(text);
+  throw new InvalidText(`${what} is not a decimal number of at most 15 digits`);
+}
