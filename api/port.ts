@@ -9,6 +9,7 @@ import type { BlockRecord } from '../ledger/block-record.ts';
 import type { BlockReadResult, Store } from '../ledger/store/store.ts';
 import type { BlockNumber, ChannelId, Digest, Place } from '../ledger/types.ts';
 import type { Evidence } from '../ledger/verify/evidence.ts';
+import type { LogReads } from '../proofs/log-reads.ts';
 import type {
   BlockVerdictJson,
   CheckJson,
@@ -184,6 +185,7 @@ export interface ChannelPort {
   findSignedForClient(nonce: Uint8Array): Promise<SignedForClient | undefined>;
   transaction(id: Digest): Promise<TransactionStatus | undefined>;
   readonly ledger: LedgerReads;
+  readonly transparencyLog: LogReads;
   /**
    * The writers of the channel when this block was made. With `anyone`, orderers do not verify the
    * signatures of transactions.

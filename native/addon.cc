@@ -10,6 +10,7 @@
 #include "crypto/p256_tables_wrap.h"
 #include "bulk/scanner.h"
 #include "bulk/storage_wrap.h"
+#include "bulk/tree_hashes.h"
 #include "system/unreadable_pages.h"
 #include "system/write_thread_wrap.h"
 #ifdef __SIZEOF_INT128__
@@ -204,6 +205,7 @@ Napi::Object start(Napi::Env env, Napi::Object exports) {
   exports.Set("WriteThread", WriteThreadWrap::define(env));
   exports.Set("cores", cores::define(env));
   exports.Set("storage", storage::define(env));
+  exports.Set("tree", tree::define(env));
   addon::setFunction<gather>(exports, "gather");
   addon::setFunction<sha256>(exports, "sha256");
   addon::setFunction<dataHash>(exports, "dataHash");

@@ -68,6 +68,7 @@ const stage: Rule = {
 const belowCli = [
   'fabric/',
   'orderer/',
+  'proofs/',
   'coordination/',
   'counter/',
   'api/',
@@ -79,12 +80,21 @@ const belowCli = [
 const command: Rule = { imports: ['cli/', ...belowCli, 'commander'] };
 const driver: Rule = { imports: ['bench/', ...command.imports] };
 const forFabric = ['fabric/', 'orderer/', 'counter/', 'api/', 'ledger/', 'base/', 'node:'];
-const ofHost = ['orderer/', 'counter/', 'api/', 'ledger/', 'base/', 'rdma-binding/', 'node:'];
+const ofHost = [
+  'orderer/',
+  'counter/',
+  'api/',
+  'proofs/',
+  'ledger/',
+  'base/',
+  'rdma-binding/',
+  'node:',
+];
 const pureCoordination = ['coordination/state/', 'coordination/wire/', ...pureLedger];
 
 /** From top to bottom. Whatever a rule names, a folder may import only folders further down. */
 const layers: Readonly<Record<string, Rule>> = {
-  package: { imports: ['deploy', 'coordination/', 'api/', 'ledger/', 'base/', 'out/'] },
+  package: { imports: ['deploy', 'coordination/', 'api/', 'proofs', 'ledger/', 'base/', 'out/'] },
   deploy: { imports: ['bench', 'cli', 'cli/commands/', 'api/dashboard/', 'node:'] },
 
   bench: driver,
@@ -144,9 +154,11 @@ const layers: Readonly<Record<string, Rule>> = {
       'api',
       'base/metrics/',
     ],
-    types: ['orderer/', 'ledger/'],
+    types: ['orderer/', 'proofs', 'ledger/'],
   },
-  'orderer/reconfiguration/': { imports: ['orderer/', ...pureCounter, 'ledger/', 'node:assert'] },
+  'orderer/reconfiguration/': {
+    imports: ['orderer/', ...pureCounter, 'proofs/', 'ledger/', 'node:assert'],
+  },
   'orderer/restart/': {
     imports: [...formats, 'orderer/blocks/'],
     types: [...services, 'orderer/channel/', 'api'],
@@ -154,7 +166,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/channel/': { imports: ['orderer/', ...formats], types: services },
   'orderer/admission/': { ...stage, imports: [...stage.imports, 'api'] },
   'orderer/replica/': stage,
-  'orderer/blocks/': stage,
+  'orderer/blocks/': { ...stage, types: [...services, 'orderer/payload/', 'proofs/log/'] },
   'orderer/deliver/': stage,
   'orderer/payload/': stage,
   'orderer/catch-up/': { imports: [...formats, 'orderer/verification/'], types: services },
@@ -201,10 +213,11 @@ const layers: Readonly<Record<string, Rule>> = {
   'counter/process/': { imports: ['counter', 'node:'] },
   counter: { imports: [] },
 
-  'api/client/': { imports: ['api', ...pureLedger, 'ledger/crypto/', 'undici', 'node:'] },
+  'api/client/': { imports: ['api', 'proofs', ...pureLedger, 'ledger/crypto/', 'undici', 'node:'] },
   'api/rest/': {
     imports: [
       'api/',
+      'proofs',
       'base/limits/',
       ...pureLedger,
       'fastify',
@@ -217,9 +230,15 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'api/access/': { imports: ['api/', 'base/limits/', 'ledger', 'node:'] },
   'api/http/': { imports: ['api/', 'base/limits/', 'node:'] },
-  'api/dashboard/browser/': { imports: ['api/dashboard/', 'api', ...pureLedger, 'ledger/crypto/'] },
+  'api/dashboard/browser/': {
+    imports: ['api/dashboard/', 'api', 'proofs', ...pureLedger, 'ledger/crypto/'],
+  },
   'api/dashboard/': { imports: ['api', 'node:'] },
-  api: { imports: pureLedger, types: ['ledger/store/'] },
+  api: { imports: pureLedger, types: ['proofs', 'ledger/store/'] },
+
+  'proofs/log/': { imports: ['proofs', 'ledger/', 'base/io/', 'native', 'node:zlib'] },
+  // Formats and verifiers, which also run in a browser.
+  proofs: { imports: pureLedger },
 
   'ledger/verify/': { imports: pureLedger, types: ['ledger/store/'] },
   'ledger/store/': { imports: ['ledger/', 'base/io/', 'level', 'node:'] },

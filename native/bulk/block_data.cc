@@ -4,26 +4,6 @@
 #include "scanner.h"
 
 namespace bulk {
-namespace {
-
-constexpr uint8_t dataTag = 0x0a;             // common.BlockData.data
-constexpr size_t envelopesLimit = 131'072;  // `blockEnvelopesLimit` in ledger/block.ts
-
-/// Calls `take` with each envelope. Returns false if `take` does, or if the data is malformed.
-template <typename Take>
-bool forEachEnvelope(Bytes data, Take take) {
-  const uint8_t* at = data.data();
-  const uint8_t* const end = at + data.size();
-  for (size_t count = 0; at != end; count++) {
-    uint64_t length;
-    if (count == envelopesLimit || *at++ != dataTag || !readVarint(at, end, length)) return false;
-    if (length > static_cast<size_t>(end - at) || !take(Bytes(at, length))) return false;
-    at += length;
-  }
-  return true;
-}
-
-}  // namespace
 
 int64_t countEnvelopes(Bytes data) {
   int64_t count = 0;

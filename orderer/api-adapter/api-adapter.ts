@@ -19,6 +19,7 @@ import type { BlockRecord } from '../../ledger/block-record.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { unknownIndex } from '../../ledger/types.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
+import type { LogReads } from '../../proofs/log-reads.ts';
 import type { SubmissionResult } from '../admission/submission-result.ts';
 import type { Channel } from '../channel/channel.ts';
 import { parseDigest, toHex } from '../encoding/bytes.ts';
@@ -56,12 +57,14 @@ export class ChannelApi implements MirroredPort {
   readonly channel: string;
   readonly stopped: CancelSignal;
   readonly ledger: LedgerReads;
+  readonly transparencyLog: LogReads;
   readonly administration: Administration | undefined;
 
   constructor(dependencies: ApiDependencies) {
     this.#dependencies = dependencies;
     this.stopped = dependencies.stopped;
     this.ledger = dependencies.store;
+    this.transparencyLog = dependencies.epochs.transparencyLog;
     this.administration = dependencies.administration;
     this.channel = dependencies.epochs.channel.config.channel;
   }

@@ -37,6 +37,11 @@ function consensusMetrics({
   return [
     gauge('verbatim_height', 'Number of certified blocks in the ledger.', store.height),
     gauge('verbatim_oldest_block', 'First block that was not pruned.', store.oldest),
+    gauge(
+      'verbatim_log_height',
+      'Number of blocks in the Merkle tree of the transparency log. Proofs need it to follow verbatim_height.',
+      epochs.transparencyLog.height,
+    ),
     gauge('verbatim_view', 'Current view.', view),
     gauge('verbatim_is_primary', '1 if this orderer is the primary of its view.', isPrimary),
     gauge(

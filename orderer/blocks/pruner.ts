@@ -14,6 +14,7 @@ import { parseRawDataBlock, type RawDataBlock } from '../../ledger/block.ts';
 import { parseCertificate, parseConsenterMetadata } from '../../ledger/certificate.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
+import type { TransparencyLog } from '../../proofs/log/transparency-log.ts';
 import type { Services } from '../services/services.ts';
 
 /** Blocks beyond either limit are deleted. `bytes`: those of the files of blocks. */
@@ -25,7 +26,12 @@ export type PruningResult =
   /** The channel needs this many newest blocks, and this many transactions before them. */
   | { readonly kind: 'needed'; readonly blocks: number; readonly transactions: number };
 
-export type PrunerDependencies = Pick<Services, 'crypto' | 'store' | 'configs' | 'clock' | 'log'>;
+export type PrunerDependencies = Pick<
+  Services,
+  'crypto' | 'store' | 'configs' | 'clock' | 'log'
+> & {
+  readonly transparencyLog?: Pick<TransparencyLog, 'beforePruning' | 'afterPruning'>;
+};
 
 const recordsPerRead = 256;
 const searchesPerRange = 8;
@@ -51,7 +57,7 @@ export class Pruner {
 
   /** Deletes what is due. While a block that it needs is damaged, it deletes nothing. One call at a time. */
   async prune(retention: Retention): Promise<PruningResult> {
-    const { crypto, store, configs, log } = this.#dependencies;
+    const { crypto, store, configs, transparencyLog, log } = this.#dependencies;
     if (configs.unreadableBlocks.length > 0) return { kind: 'damaged' };
     const due = await this.#findDuePoints(retention);
     const { settings } = configs.at(store.durableHeight);
@@ -68,7 +74,9 @@ export class Pruner {
     const first = await this.#read(oldest);
     const kept = first && (await configs.readBlocksToKeep(crypto, store, oldest));
     if (first === undefined || kept === undefined) return { kind: 'damaged' };
+    await transparencyLog?.beforePruning(oldest);
     await store.prune({ oldest, previousHash: first.header.previousHash, kept });
+    if (retention.bytes !== undefined) await transparencyLog?.afterPruning(retention.bytes);
     log({ level: 'info', message: 'old blocks pruned', oldest });
     return { kind: 'pruned' };
   }

@@ -52,6 +52,8 @@ export type ChannelDependencies = Services &
      * This block put another config in force, and the other orderers need nothing more of this epoch.
      */
     readonly onEpochEnd: (configBlock: BlockNumber) => void;
+    /** Passes a frame to the transparency log. False if it is malformed. */
+    readonly onLogFrame: (peer: ReplicaId, bytes: Uint8Array) => boolean;
     /** Stores and publishes evidence against another orderer. */
     readonly onEquivocation: (equivocation: Equivocation) => void;
   };

@@ -1,6 +1,6 @@
 /** Passes a frame from another orderer to the stage that handles its kind. */
 import { readSignatures } from '../blocks/signature-frames.ts';
-import { frameKinds } from '../encoding/frame-kinds.ts';
+import { frameKinds, logFrameKind } from '../encoding/frame-kinds.ts';
 import type { PeerId } from '../transport/transport.ts';
 import type { ChannelDependencies } from './dependencies.ts';
 import type { Stages } from './stages.ts';
@@ -8,7 +8,7 @@ import type { Stages } from './stages.ts';
 /** False if no correct orderer would send this frame. */
 export function dispatchFrame(
   { payload, blocks, peers, catchUp, replica }: Stages,
-  { store, epoch }: ChannelDependencies,
+  { store, epoch, onLogFrame }: ChannelDependencies,
   peer: PeerId,
   kind: number,
   bytes: Uint8Array,
@@ -32,6 +32,8 @@ export function dispatchFrame(
       return replica.roundTimer.onFrame(peer, bytes);
     case frameKinds.statement:
       return peers.equivocationDetector.onStatementFrame(peer, bytes);
+    case logFrameKind:
+      return onLogFrame(peer, bytes);
     default:
       // Catch-up returns undefined for a kind that is not its own. All remaining kinds are the protocol's.
       return catchUp.onFrame(peer, kind, bytes) ?? replica.onFrame(peer, kind, bytes);

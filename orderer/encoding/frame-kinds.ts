@@ -16,3 +16,6 @@ export const frameKinds = {
   readIndexRequest: 32,
   readIndexResponse: 33,
 } as const;
+
+/** All messages of the transparency log, which is no stage (`proofs/log/messages.ts`). */
+export const logFrameKind = 34;

@@ -6,6 +6,7 @@ import type { Consenter } from '../../ledger/config/membership.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import type { EnvelopeRule } from '../../ledger/envelope-rule.ts';
 import type { Store } from '../../ledger/store/store.ts';
+import type { LogServices } from '../../proofs/log/services.ts';
 import type { ChannelDependencies, NodeOptions } from '../channel/dependencies.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { type Epoch, envelopeRuleOf } from '../epoch/epoch.ts';
@@ -24,6 +25,7 @@ export type Environment = Omit<
   | 'configs'
   | 'onEpochEnd'
   | 'onFetchedBlock'
+  | 'onLogFrame'
   | 'signer'
   | 'scanner'
   | 'transport'
@@ -31,7 +33,8 @@ export type Environment = Omit<
   | 'counter'
   | 'findCounterMismatch'
 > &
-  OwnCounterDependencies & {
+  OwnCounterDependencies &
+  Pick<LogServices, 'home' | 'treeHasher'> & {
     readonly options: Omit<NodeOptions, 'self'>;
     /**
      * True if the folder may be a restored snapshot: the machine was restarted since the last start of

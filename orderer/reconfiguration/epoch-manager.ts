@@ -7,6 +7,7 @@
 import { strict as assert } from 'node:assert';
 import type { NewBlock } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
+import { TransparencyLog } from '../../proofs/log/transparency-log.ts';
 import { Channel } from '../channel/channel.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { recordKinds } from '../encoding/record-kinds.ts';
@@ -20,6 +21,7 @@ import { AmnesiaRecovery } from './amnesia-recovery.ts';
 import { Backlog } from './backlog.ts';
 import { createEpochParts, type Environment } from './environment.ts';
 import { EpochCounter } from './epoch-counter.ts';
+import { membershipOf } from './log-membership.ts';
 import { ObserverMode } from './observer-mode.ts';
 import { OperatorRestart } from './operator-restart.ts';
 import { OwnCounter } from './own-counter.ts';
@@ -37,6 +39,7 @@ export class EpochManager {
   readonly restart: OperatorRestart;
   readonly backlog: Backlog;
   readonly counter: OwnCounter;
+  readonly transparencyLog: TransparencyLog;
   /** Only for a consenter in the fault model `hybrid`. */
   #epochCounter: EpochCounter | undefined;
   readonly #rollbackGuard: RollbackGuard;
@@ -55,6 +58,7 @@ export class EpochManager {
     this.#genesisEpoch = this.#epochOf(genesisBlock);
     const { config } = this.#genesisEpoch;
     this.configs = new ConfigHistory(config);
+    this.transparencyLog = new TransparencyLog({ ...environment, configs: this.configs });
     this.#rollbackGuard = new RollbackGuard({
       ...environment,
       configs: this.configs,
@@ -177,6 +181,7 @@ export class EpochManager {
     await channel.start(recovered);
     this.#epochCounter?.start();
     if (previous !== undefined) channel.takeOver(previous);
+    if (!this.#isClosed) this.transparencyLog.onEpoch(epoch.config, membershipOf(channel));
     if (!this.#isClosed) await transport.start(guardReceiver(channel, this.#environment.onFatal));
   }
 
@@ -233,6 +238,7 @@ export class EpochManager {
           });
         },
         onFetchedBlock: this.#rollbackGuard.onFetchedBlock,
+        onLogFrame: (peer, bytes) => this.transparencyLog.onFrame(peer, bytes),
         counter: this.#epochCounter,
         findCounterMismatch: (next) => this.counter.findMismatch(next, config),
       },
@@ -297,6 +303,7 @@ export class EpochManager {
     this.#rollbackGuard.tick();
     this.#epochCounter?.tick();
     channel.tick(missedTicks);
+    this.transparencyLog.tick();
     if (channel.conflict === undefined) this.#observerMode.tick(channel);
     if (self >= 0) this.backlog.tick();
     if (self < 0 || !channel.consensus.recovering) return;
@@ -318,6 +325,6 @@ export class EpochManager {
 
   async close(): Promise<void> {
     this.halt();
-    await this.#channel?.transport.close();
+    await Promise.all([this.#channel?.transport.close(), this.transparencyLog.close()]);
   }
 }

@@ -7,7 +7,7 @@ import { pbftFrameKinds } from '../../orderer/consensus/pbft/wire/codec.ts';
 import { pbftRecordKinds } from '../../orderer/consensus/pbft/wire/records.ts';
 import { twoPhaseFrameKinds } from '../../orderer/consensus/two-phase/wire/codec.ts';
 import { twoPhaseRecordKinds } from '../../orderer/consensus/two-phase/wire/records.ts';
-import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
+import { frameKinds, logFrameKind } from '../../orderer/encoding/frame-kinds.ts';
 import { recordKinds } from '../../orderer/encoding/record-kinds.ts';
 
 const root = join(import.meta.dirname, '../../..');
@@ -65,8 +65,8 @@ t.test(
   'boundaries: the frames and records of a protocol have other kinds than the stages',
   async (t) => {
     for (const tables of [
-      [frameKinds, pbftFrameKinds],
-      [frameKinds, twoPhaseFrameKinds],
+      [frameKinds, { logFrameKind }, pbftFrameKinds],
+      [frameKinds, { logFrameKind }, twoPhaseFrameKinds],
       [recordKinds, pbftRecordKinds, twoPhaseRecordKinds],
     ]) {
       const kinds = tables.flatMap((table) => Object.values(table));

@@ -2,6 +2,7 @@
 import type { SeededRandom } from '../simulation/seeded-random.ts';
 import { brokenPromises } from './broken-promises.ts';
 import { counterBugs } from './counter.ts';
+import { falseProofs } from './false-proofs.ts';
 import { fastPathBugs } from './fast-path.ts';
 import { knownBugs } from './known-bugs.ts';
 import type { Mutant } from './mutant.ts';
@@ -33,6 +34,7 @@ export const allMutants: readonly Mutant[] = [
   ...rareCases,
   ...restartBugs,
   ...unequalReplicas,
+  ...falseProofs,
 ];
 
 /** The top-level folder of its file. */

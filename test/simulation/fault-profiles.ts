@@ -210,6 +210,43 @@ export const faultProfiles = {
     drawOverrides: drawSearchProfile,
     expectedEvents: [...viewChangeEvents, ...fetchEvents, 'blocks pruned'],
   },
+  proofs: {
+    description: 'the transparency log with liars, damaged trees, changes of members, and pruning',
+    drawOverrides(random, faultModel) {
+      const isPruned = random.chance(0.5);
+      const sizes = { window: 8, checkpointInterval: 4, depth: 4, blockEnvelopesMax: 10 };
+      const pruned = {
+        ...sizes,
+        batchEnvelopesMax: 10,
+        duplicateWindow: 10,
+        pruning: 'allowed',
+      } as const;
+      const n = drawSize(random, faultModel, [4, 4, 4, 7], [3, 3, 5]);
+      const retentions = Array.from({ length: n + 1 }, () => random.pick([0, 30_000, 2 ** 40]));
+      return {
+        n,
+        // In `hybrid` a liar can keep an orderer from skipping pruned blocks (docs/security.md).
+        ...(isPruned && faultModel === 'hybrid' && { byzantine: noAttacks }),
+        ...(isPruned && { retentionBytes: retentions }),
+        settings: { proofs: true, strictBlocks: true, ...(isPruned && pruned) },
+        mode: 'sync',
+        rate: 50,
+        safetyMs: 4000,
+        faultRates: {
+          reconfigure: random.pick([0, 0.1]),
+          crash: random.pick([0, 0.05]),
+          stop: random.pick([0, 0.05]),
+          powerCut: random.pick([0, 0.05]),
+          amnesia: random.pick([0, 0.03]),
+          lostLedger: random.pick([0, 0, 0.03]),
+          fullDisk: random.pick([0, 0, 0.03]),
+          corruptBlock: random.pick([0, 0, 0.05]),
+          cut: random.pick([0, 0.1]),
+        },
+      };
+    },
+    expectedEvents: ['proof verified', 'checkpoint verified'],
+  },
   large: {
     description: '10 to 16 orderers, with Byzantine ones and all faults',
     drawOverrides: (random) => ({ n: random.pick([10, 13, 16]), rate: 5, safetyMs: 2000 }),

@@ -9,6 +9,7 @@ import type { Attack } from './byzantine/interceptor.ts';
 import { SimulatedClients } from './clients.ts';
 import { scheduleFaults } from './faults.ts';
 import type { InjectedBug } from './injected-bugs.ts';
+import { LogChecker } from './log-checker.ts';
 import { verifyReceipts } from './receipts.ts';
 import type { ProfileOverrides, RunProfile } from './run-profile.ts';
 import { SimulatedCluster } from './simulated-cluster.ts';
@@ -98,6 +99,8 @@ async function runPhases(cluster: SimulatedCluster): Promise<Measured> {
   const clientsOf = new Map(chains.map((chain) => [chain, new SimulatedClients(chain)]));
   const clients = clientsOf.get(cluster) as SimulatedClients;
   const hasPassed = (): boolean => cluster.failures.length === 0;
+  const logChecker = profile.settings.proofs ? new LogChecker(cluster) : undefined;
+  logChecker?.startReading();
   const latencies = profile.isTimed ? await runTimed(cluster, clients) : undefined;
   if (!profile.isTimed) await runWithFaults(cluster, clientsOf);
   let recoveryMs = 0;
@@ -106,6 +109,7 @@ async function runPhases(cluster: SimulatedCluster): Promise<Measured> {
     recoveryMs = Math.max(recoveryMs, await recover(chain, chainClients));
     if (hasPassed()) verifyReceipts(chain);
   }
+  if (hasPassed()) await logChecker?.finish();
   for (const { channel } of cluster.orderers)
     if (channel?.consensus.fastDecisions) cluster.countEvent('orderer decided fast');
   // What a liar has left behind may end a view only after a timeout.

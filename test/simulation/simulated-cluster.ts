@@ -430,6 +430,8 @@ const logEvents = new Map<unknown, string>([
   ['caught up', 'state transfer'],
   ['another config is in force', 'config in force'],
   ['old blocks pruned', 'blocks pruned'],
+  ['Merkle tree fetched', 'Merkle tree fetched'],
+  ['invalid cosignature received', 'invalid cosignature received'],
   ['chain follower: skipped pruned blocks', 'pruned blocks skipped'],
 ]);
 

@@ -15,8 +15,16 @@ import type { Environment } from '../../orderer/reconfiguration/environment.ts';
 import { EpochManager } from '../../orderer/reconfiguration/epoch-manager.ts';
 import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
 import type { Transport } from '../../orderer/transport/transport.ts';
+import { referenceHasher } from '../../proofs/log/tree-hasher.ts';
+import { UnsavedTreeError } from '../../proofs/log/tree-keeper.ts';
 import { Adversary } from './adversary/adversary.ts';
-import { type AttackSetup, createInterceptor, type Interceptor } from './byzantine/interceptor.ts';
+import {
+  type AttackSetup,
+  combineHooks,
+  createInterceptor,
+  type Interceptor,
+} from './byzantine/interceptor.ts';
+import { lieAboutLog } from './byzantine/log-lies.ts';
 import { InterceptedTransport } from './intercepted-transport.ts';
 import { openPublicChain } from './public-chain.ts';
 import { createBlockVerifier, createSignatureVerifiers } from './signature-verification.ts';
@@ -101,8 +109,9 @@ export class SimulatedOrderer {
     const attack =
       scriptedAttacks.get(this.id) ?? attackPlan?.attack ?? this.adversary?.attack ?? (() => ({}));
     this.#attackedConfig = config;
+    const withLogLies: typeof attack = (setup) => combineHooks(attack(setup), lieAboutLog(setup));
     this.#interceptor = createInterceptor(
-      attack,
+      profile.settings.proofs ? withLogLies : attack,
       this.#attackSetup(epoch, protocol),
       profile.honestMs,
     );
@@ -236,7 +245,7 @@ export class SimulatedOrderer {
     const clock = (): number =>
       Math.round(1.8e12 + cluster.eventQueue.now + (cluster.profile.clocks[this.id] ?? 0));
     const onFatal = (error: Error): void => this.#onFatalError(error);
-    const { incarnation, store, journal, state, journalReplay } = await this.storage.open(
+    const { home, incarnation, store, journal, state, journalReplay } = await this.storage.open(
       clock,
       onFatal,
     );
@@ -274,6 +283,8 @@ export class SimulatedOrderer {
       bulk,
       rows: allocateColumns(1000),
       bufferPool: new OverwritingBufferPool(2 ** 24),
+      home,
+      treeHasher: referenceHasher(keys.sha256),
       store,
       journal,
       metrics: new Metrics(),
@@ -320,7 +331,11 @@ export class SimulatedOrderer {
     await epochs.start(journalReplay, state);
     this.#runTick(epochs, 0, 0);
     if (retentionBytes === undefined) return;
-    const pruner = new Pruner({ ...environment, configs: epochs.configs });
+    const pruner = new Pruner({
+      ...environment,
+      configs: epochs.configs,
+      transparencyLog: epochs.transparencyLog,
+    });
     this.#keepPruning(() => pruner.prune({ bytes: retentionBytes }), epochs);
   }
 
@@ -329,7 +344,10 @@ export class SimulatedOrderer {
       if (this.#process?.epochs !== epochs) return;
       prune().then(
         () => this.#keepPruning(prune, epochs),
-        (error) => this.#process?.epochs === epochs && this.#onFatalError(error),
+        (error) => {
+          if (error instanceof UnsavedTreeError) this.#keepPruning(prune, epochs);
+          else if (this.#process?.epochs === epochs) this.#onFatalError(error);
+        },
       );
     });
   }
@@ -411,6 +429,7 @@ export class SimulatedOrderer {
     const process = this.#detachProcess();
     if (process === undefined) return;
     const close = async (): Promise<void> => {
+      await process.epochs.transparencyLog.close();
       await process.journal.close();
       await process.store.close();
       this.isRunning = false;

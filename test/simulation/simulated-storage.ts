@@ -38,6 +38,7 @@ const diskFaultEvents: Readonly<Record<DiskFault, string>> = {
 };
 
 export type OpenedStorage = {
+  readonly home: Folder;
   readonly incarnation: number;
   readonly store: Store;
   readonly journal: Journal;
@@ -144,7 +145,14 @@ export class SimulatedStorage {
       clock,
       (ms) => new Promise<void>((resolve) => this.#orderer.scheduleIfAlive(ms, resolve)),
     );
-    return { incarnation, store, journal: this.#observeJournal(journal), state, journalReplay };
+    return {
+      home: folder,
+      incarnation,
+      store,
+      journal: this.#observeJournal(journal),
+      state,
+      journalReplay,
+    };
   }
 
   async #openObservedStore(folder: Folder, onFatal: (error: Error) => void): Promise<Store> {

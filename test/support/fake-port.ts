@@ -92,6 +92,8 @@ const rejectionCodes: Record<Exclude<ValidationCode, 0>, RejectionCode> = {
   [validationCodes.notAWriter]: 'not-a-writer',
 };
 
+const refuseLogRead = async () => ({ refusal: 'not-logged', why: 'There is no log.' }) as const;
+
 export class FakeChannel implements ChannelPort {
   readonly channel = channel;
   /** `abort` stops the channel. */
@@ -122,6 +124,11 @@ export class FakeChannel implements ChannelPort {
   rejectWith: RejectionCode | undefined;
   /** Results to return instead of blocks, such as damage. */
   readonly ledger: LedgerReads = this;
+  transparencyLog: ChannelPort['transparencyLog'] = {
+    readCheckpoint: refuseLogRead,
+    proveEntry: refuseLogRead,
+    readTile: refuseLogRead,
+  };
   readonly blockOverrides = new Map<number, BlockReadResult>();
   /** Replaces members of the cluster status. */
   clusterOverrides: Partial<ClusterJson> = {};

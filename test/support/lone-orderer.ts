@@ -11,7 +11,9 @@ import { JournalReplay } from '../../orderer/recovery/journal-replay.ts';
 import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
 import { systemTimers } from '../../orderer/runtime/system-timers.ts';
 import { nullTransport } from '../../orderer/transport/null-transport.ts';
+import { referenceHasher } from '../../proofs/log/tree-hasher.ts';
 import { inlineBlockVerifier } from './inline-block-verifier.ts';
+import { memoryDisk } from './memory-folder.ts';
 import { memoryJournal } from './memory-journal.ts';
 import { memoryStore } from './memory-store.ts';
 import { members } from './model-chain.ts';
@@ -38,6 +40,8 @@ export async function startLoneOrderer(
   const ticks = { viewTimeoutTicks: 15, paceTicks: 1, statusTicks: 10, tickMs: 10, sealTicks: 1 };
   const environment: Environment = {
     crypto,
+    home: memoryDisk().mount(),
+    treeHasher: referenceHasher(crypto.sha256),
     store,
     journal,
     options: { incarnation: 1, poolBytesMax: () => 1 << 24, ...ticks },

@@ -6,7 +6,7 @@
 import { randomBytes } from 'node:crypto';
 import { parseBlock } from '../../ledger/block.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
-import { makeGenesis } from '../../ledger/config/genesis.ts';
+import { type GenesisOptions, makeGenesis } from '../../ledger/config/genesis.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { encodeEnvelope, encodePayload, headerTypes, parseHeaders } from '../../ledger/envelope.ts';
@@ -17,6 +17,8 @@ import { certifiedBlock } from './certified-block.ts';
 
 const channel = 'main';
 
+type Settings = NonNullable<GenesisOptions['settings']>;
+
 export class SignedChain {
   /** Encoded blocks, from block 0 on. */
   readonly blocks: Uint8Array[] = [];
@@ -25,14 +27,23 @@ export class SignedChain {
   signers: readonly Signer[];
 
   readonly #startMs: number;
+  readonly #settings: Settings;
 
   /** Block k has the agreed time `startMs` + k. */
-  constructor(n: number, startMs = 0) {
+  constructor(n: number, startMs = 0, settings: Settings = {}) {
+    this.#settings = settings;
     this.#startMs = startMs;
     this.signers = newSigners(n);
-    const genesis = firstBlock(this.signers);
+    const genesis = firstBlock(this.signers, settings);
     this.config = readGenesis(nodeCrypto, genesis).config;
     this.blocks.push(genesis);
+  }
+
+  /** A chain with the same blocks and keys so far, as after a restore of this one. */
+  fork(): SignedChain {
+    const fork = new SignedChain(1, this.#startMs, this.#settings);
+    fork.blocks.splice(0, 1, ...this.blocks);
+    return Object.assign(fork, { config: this.config, signers: this.signers });
   }
 
   get height(): number {
@@ -48,9 +59,9 @@ export class SignedChain {
   }
 
   /** Appends a config block that replaces the consenters by `n` new ones. */
-  reconfigure(n: number): void {
+  reconfigure(n: number, settings = this.#settings): void {
     const next = newSigners(n);
-    const [first] = parseBlock(firstBlock(next))?.data ?? [];
+    const [first] = parseBlock(firstBlock(next, settings))?.data ?? [];
     const group = getBytes(getBytes(parseHeaders(getBytes(first!, 1))!.data, 1), 2);
     const config = concat([uintField(1, this.config.sequence + 1), bytesField(2, group)]);
     this.#append([envelope(headerTypes.config, messageField(1, config))], this.height);
@@ -69,8 +80,9 @@ export class SignedChain {
 const newSigners = (n: number): Signer[] =>
   Array.from({ length: n }, () => generateSigner('ed25519').signer);
 
-function firstBlock(consenters: readonly Signer[]): Uint8Array {
+function firstBlock(consenters: readonly Signer[], settings: Settings): Uint8Array {
   return makeGenesis({
+    settings,
     channel,
     consenters: consenters.map(({ publicKeyPem }, i) => ({
       id: i + 1,

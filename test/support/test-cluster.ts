@@ -36,8 +36,10 @@ import {
   type SignatureVerifier,
   SignatureVerifierPool,
 } from '../../orderer/verification/signature-verifier-pool.ts';
+import { referenceHasher } from '../../proofs/log/tree-hasher.ts';
 import { inlineBlockVerifier } from './inline-block-verifier.ts';
 import { CounterSocket, createCounter, entryOf } from './memory-counter.ts';
+import { memoryDisk } from './memory-folder.ts';
 import { type MemoryJournal, memoryJournal } from './memory-journal.ts';
 import { type MemoryStore, memoryStore } from './memory-store.ts';
 import { MemoryNetwork } from './memory-transport.ts';
@@ -238,6 +240,8 @@ export class TestCluster {
         bulk: this.#bulk,
         rows: allocateColumns(rowsMax),
         bufferPool,
+        home: memoryDisk().mount(),
+        treeHasher: referenceHasher(nodeCrypto.sha256),
         store,
         journal,
         metrics,

@@ -21,6 +21,7 @@ import { Answerer, type Answers, type Call, type ThreadCalls } from './thread-ca
 /** The methods whose arguments and results are plain data. */
 export type PlainMethods = Administration &
   ChannelPort['ledger'] &
+  ChannelPort['transparencyLog'] &
   Omit<
     {
       [Name in keyof ChannelPort as ChannelPort[Name] extends (...args: never[]) => Promise<unknown>
@@ -144,7 +145,8 @@ export class ChannelMirror {
      * byte array, and blocks are small parts of large buffers.
      */
     invoke: async (name: keyof PlainMethods, args: Uint8Array): Promise<Uint8Array> => {
-      const owners = [this.#api, this.#api.administration, this.#api.ledger];
+      const { administration, ledger, transparencyLog } = this.#api;
+      const owners = [this.#api, administration, ledger, transparencyLog];
       const target = owners.find((owner) => owner !== undefined && name in owner)!;
       return serialize(await Reflect.apply(Reflect.get(target, name), target, deserialize(args)));
     },

@@ -131,6 +131,11 @@ export class ChannelProxy implements MirroredPort {
     findBlockByTime: this.#forward('findBlockByTime'),
     findBlocksByCreator: this.#forward('findBlocksByCreator'),
   };
+  readonly transparencyLog = {
+    readCheckpoint: this.#forward('readCheckpoint'),
+    proveEntry: this.#forward('proveEntry'),
+    readTile: this.#forward('readTile'),
+  };
   readonly cluster = this.#forward('cluster');
   readonly statistics = this.#forward('statistics');
   readonly evidence = this.#forward('evidence');

@@ -5,6 +5,7 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { diskFolder } from '../../../base/io/disk.ts';
 import { budget } from '../../../base/limits/budget.ts';
 import { CounterClient } from '../../../counter/client.ts';
 import { allocateColumns, type BulkOperations } from '../../../ledger/bulk/bulk.ts';
@@ -13,6 +14,7 @@ import { referenceBulk } from '../../../ledger/bulk/reference.ts';
 import type { Consenter } from '../../../ledger/config/membership.ts';
 import { fastestCrypto, verifySignatures } from '../../../ledger/crypto/sodium.ts';
 import { makeEvidence } from '../../../ledger/verify/evidence.ts';
+import { nativeHasher, referenceHasher } from '../../../proofs/log/tree-hasher.ts';
 import { Pruner } from '../../blocks/pruner.ts';
 import { readStoredFile } from '../../files/stored-file.ts';
 import type { Log } from '../../observability/log.ts';
@@ -121,6 +123,8 @@ export async function openChannel(
       crypto: fastestCrypto,
       verifyAll: verifySignatures,
       bulk,
+      home: diskFolder(settings.home),
+      treeHasher: nativeHasher() ?? referenceHasher(fastestCrypto.sha256),
       ...shared,
       store,
       journal,
@@ -168,7 +172,8 @@ export async function openChannel(
   await rm(restartPath, { force: true });
   ticker.start(epochs);
   onOpened(() => epochs.channel.finishBlocks(lastBlocksWaitMs));
-  const sources = { crypto: fastestCrypto, store, configs: epochs.configs, clock: Date.now, log };
+  const { configs, transparencyLog } = epochs;
+  const sources = { crypto: fastestCrypto, store, configs, transparencyLog, clock: Date.now, log };
   const { pruneOldest, stop } = startPruning(new Pruner(sources), keepDays, log);
   onOpened(stop);
   return { epochs, store, journal, metrics, evidence, incarnation, pruneOldest };

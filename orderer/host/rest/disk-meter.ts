@@ -6,6 +6,7 @@ import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileNames, isSegment } from '../../../ledger/store/file-names.ts';
 import { isTable } from '../../../ledger/store/level-tables.ts';
+import { isFullTileFile, treeFolderName } from '../../../proofs/log/tree-files.ts';
 
 /**
  * In bytes. `blocks`: the part of `ledger` that is in the files of blocks. `aside`: the last damaged journal.
@@ -16,7 +17,7 @@ export type DiskUse = Readonly<Record<'total' | 'ledger' | 'blocks' | 'journal' 
 const otherFiles = ['evidence', 'evidence.aside', 'log', 'log.old'];
 /** More calls would delay the writes of the journal, which use the same few threads of Node. */
 const filesAtOnce = 8;
-/** A table or an earlier segment that has not changed for this time is complete. */
+/** A table, an earlier segment or a full file of tiles that has not changed for this time is complete. */
 const completeAfterMs = 60_000;
 
 export class DiskMeter {
@@ -33,6 +34,7 @@ export class DiskMeter {
       let ledger = blocks;
       for (const name of [fileNames.database, fileNames.index])
         ledger += await this.#measureFolder(join(folder, fileNames.ledger, name));
+      ledger += await this.#measureFolder(join(folder, treeFolderName));
       const journal = await this.#measureFolder(join(folder, 'journal'));
       const aside = await this.#measureFolder(join(folder, 'journal', 'aside'));
       const others = await this.#measureFiles(folder, otherFiles);
@@ -63,7 +65,8 @@ export class DiskMeter {
       if (!stats?.isFile()) return;
       // A file system may reserve more than the size, or count its blocks only later.
       const bytes = Math.max(stats.size, 512 * stats.blocks);
-      const isWrittenOnce = isTable(name) || (isSegment(name) && name !== growing);
+      const isWrittenOnce =
+        isTable(name) || (isSegment(name) && name !== growing) || isFullTileFile(name, stats.size);
       if (isWrittenOnce && stats.mtimeMs < Date.now() - completeAfterMs)
         this.#found.set(path, bytes);
       total += bytes;

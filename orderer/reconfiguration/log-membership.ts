@@ -1,0 +1,21 @@
+/** Connects the transparency log (`proofs/`) to the channel of an epoch. */
+import type { Membership } from '../../proofs/log/services.ts';
+import type { Channel } from '../channel/channel.ts';
+import { logFrameKind } from '../encoding/frame-kinds.ts';
+
+/** Undefined if this orderer is not a consenter. */
+export function membershipOf(channel: Channel): Membership | undefined {
+  const { config, consensus, signer, transport, deliver } = channel;
+  if (consensus.self < 0) return undefined;
+  return {
+    config,
+    self: consensus.self,
+    signer,
+    send(peer, frame) {
+      if (!transport.isConnected(peer)) return;
+      transport.send(peer, logFrameKind, frame);
+      transport.flush();
+    },
+    onHeight: (callback) => deliver.subscribe(callback),
+  };
+}

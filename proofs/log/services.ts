@@ -1,0 +1,40 @@
+/** What the log is given by its orderer. The host and the simulation each provide their own. */
+import type { Folder } from '../../base/io/disk.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
+import type { Store } from '../../ledger/store/store.ts';
+import type { TreeHasher } from './tree-hasher.ts';
+
+export type Timers = { after(ms: number, callback: () => void): () => void };
+
+export type LogServices = {
+  /** The folder of the channel. */
+  readonly home: Folder;
+  readonly treeHasher: TreeHasher;
+  readonly crypto: Pick<Crypto, 'sha256'>;
+  readonly store: Pick<
+    Store,
+    'height' | 'durableHeight' | 'oldest' | 'tip' | 'blocks' | 'onDurable'
+  >;
+  /** The configs that the ledger has, up to the one in this block. */
+  readonly configs: { upTo(block: number): readonly ChannelConfig[] };
+  readonly timers: Timers;
+  readonly log: (entry: {
+    level: 'info' | 'warn';
+    message: string;
+    why?: string;
+    block?: number;
+    orderer?: number;
+  }) => void;
+};
+
+/** This orderer as a consenter in one epoch. Peers are named by their position in the config. */
+export type Membership = {
+  readonly config: ChannelConfig;
+  readonly self: number;
+  readonly signer: Signer;
+  /** Sends a frame at once, unless the peer is not connected. */
+  send(peer: number, frame: Uint8Array): void;
+  /** Calls back after new blocks, whose certificates are then fetched without delay. Returns the unsubscribe function. */
+  onHeight(callback: () => void): () => void;
+};

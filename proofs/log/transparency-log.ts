@@ -1,0 +1,193 @@
+/**
+ * The transparency log of one channel at one orderer. It lives as long as the channel runs, follows the setting
+ * `proofs` through the epochs, and answers the API and the other orderers.
+ */
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import type { BlockNumber, Place } from '../../ledger/types.ts';
+import { identifyLog, proofsOffCause } from '../chain-policy.ts';
+import { isRefusal, type LogReads, type Refusal, unavailable } from '../log-reads.ts';
+import { rootOfInclusion } from '../merkle.ts';
+import type { EntryProof } from '../proof.ts';
+import { bundleEntries, type Tile } from '../tiles.ts';
+import { Collector, type SignedCheckpoint } from './collector.ts';
+import { decodeMessage } from './messages.ts';
+import type { LogServices, Membership } from './services.ts';
+import { StartFetch } from './start-fetch.ts';
+import { DamagedTileError, TreeFiles } from './tree-files.ts';
+import { TreeKeeper } from './tree-keeper.ts';
+import { Waits } from './waits.ts';
+import { Witness } from './witness.ts';
+
+/** The parts of a consenter in one epoch. */
+type Consenter = {
+  readonly waits: Waits;
+  readonly witness: Witness;
+  readonly collector: Collector;
+  readonly startFetch: StartFetch;
+};
+
+/** Each attempt waits 100 ms for cosignatures, so a reader waits two seconds at most. */
+const attemptsMax = 20;
+/** Under a limit of the disk, the entries of pruned blocks may take this share of what the remaining blocks take. */
+const prunedEntriesShare = 1 / 4;
+
+const switchedOff: Refusal = {
+  refusal: 'not-logged',
+  why: `There is no log, because ${proofsOffCause}.`,
+};
+const unknownConfigs = unavailable('A config block of this orderer is damaged.');
+
+export class TransparencyLog implements LogReads {
+  readonly #services: LogServices;
+  #keeper: TreeKeeper | undefined;
+  /** Why there is no keeper. */
+  #refusal = unavailable('The channel is starting.');
+  #consenter: Consenter | undefined;
+  /** An epoch whose log is not known until the ledger is repaired. */
+  #postponedEpoch: [ChannelConfig, Membership | undefined] | undefined;
+  /** Resolves when the previous keeper has released the folder. */
+  #released: Promise<unknown> = Promise.resolve();
+
+  constructor(services: LogServices) {
+    this.#services = services;
+  }
+
+  /** The tree has the blocks below this height. Undefined if the channel has no log. */
+  get height(): number | undefined {
+    return this.#keeper?.height;
+  }
+
+  /** Begins an epoch. `membership` is undefined if this orderer is not a consenter. */
+  onEpoch(config: ChannelConfig, membership: Membership | undefined): void {
+    const services = this.#services;
+    const configs = services.configs.upTo(config.block);
+    // The log is named after an earlier config, which may be in a damaged or lost block.
+    const lacksConfigs = config.settings.proofs && configs.length <= config.sequence;
+    const log = lacksConfigs ? undefined : identifyLog(configs);
+    this.#postponedEpoch = lacksConfigs ? [config, membership] : undefined;
+    this.#refusal = lacksConfigs ? unknownConfigs : switchedOff;
+    this.#consenter?.waits.close();
+    this.#consenter = undefined;
+    if (log?.origin !== this.#keeper?.log.origin) {
+      this.#releaseFolder();
+      this.#keeper = log && new TreeKeeper(log, services, this.#released);
+    }
+    // A log that was switched off never continues: the next one has another origin.
+    if (!config.settings.proofs && configs.some(({ settings }) => settings.proofs))
+      this.#removeTree();
+    const keeper = this.#keeper;
+    if (keeper !== undefined && membership !== undefined) {
+      const parts = { keeper, membership, services, waits: new Waits(services.timers) };
+      const [witness, startFetch] = [new Witness(parts), new StartFetch(parts)];
+      const collector = new Collector(parts, witness);
+      this.#consenter = { waits: parts.waits, witness, collector, startFetch };
+      keeper.onStartNeeded = () => void startFetch.run();
+    }
+    keeper?.follow();
+  }
+
+  tick(): void {
+    if (this.#postponedEpoch !== undefined) this.onEpoch(...this.#postponedEpoch);
+  }
+
+  /** False if no correct orderer sends this frame. */
+  onFrame(peer: number, frame: Uint8Array): boolean {
+    const message = decodeMessage(frame);
+    if (message === undefined) return false;
+    const consenter = this.#consenter;
+    if (message.kind === 'start') consenter?.startFetch.onStart(peer, message.start);
+    else if (message.kind !== 'cosignature') consenter?.witness.onRequest(peer, message);
+    else consenter?.collector.onCosignature(peer, message.height, message.signature);
+    return true;
+  }
+
+  async readCheckpoint(): Promise<string | Refusal> {
+    const checkpoint = await this.#collect(this.#services.store.height);
+    return isRefusal(checkpoint) ? checkpoint : checkpoint.note;
+  }
+
+  async proveEntry({ block, index: indexInBlock }: Place): Promise<EntryProof | Refusal> {
+    const keeper = this.#keeper;
+    if (keeper === undefined) return this.#refusal;
+    if (block < keeper.log.block) {
+      const why = `The log begins with block ${keeper.log.block}, and the transaction is in block ${block}.`;
+      return { refusal: 'not-logged', why };
+    }
+    if (block >= this.#services.store.height)
+      return unavailable(`Block ${block} is not stored yet.`);
+    const checkpoint = await this.#collect(block + 1);
+    if (isRefusal(checkpoint)) return checkpoint;
+    return keeper.read(checkpoint.height, async (tree): Promise<EntryProof | Refusal> => {
+      const { firstBlock } = tree.state;
+      if (block < firstBlock)
+        return { refusal: 'pruned', why: `This orderer has no hashes before block ${firstBlock}.` };
+      const index = (await tree.sizeBefore(block)) + indexInBlock;
+      const inclusion = await tree.atSize(checkpoint.size).inclusion(index);
+      const root = rootOfInclusion(this.#services.crypto.sha256, inclusion);
+      if (root === undefined || !equalBytes(root, checkpoint.root))
+        throw new DamagedTileError(`the tiles above entry ${index} contradict each other`);
+      const entry = await tree.readEntryBytes(index);
+      return { entry, index, path: inclusion.path, checkpoint: checkpoint.note };
+    });
+  }
+
+  async readTile(tile: Tile): Promise<Uint8Array | Refusal> {
+    if (this.#keeper === undefined) return this.#refusal;
+    const stored = { ...tile, level: tile.level === 'entries' ? 0 : tile.level };
+    return this.#keeper.read(this.#services.store.height, async (tree) => {
+      const { firstIndex, size } = tree.state;
+      const found = tree.findTile(stored);
+      if (found === 'missing') return { refusal: found, why: `The log has ${size} entries.` };
+      if (found === 'pruned')
+        return { refusal: found, why: `This orderer has no hashes before entry ${firstIndex}.` };
+      if (tile.level !== 'entries') return tree.readHashes(stored);
+      return bundleEntries(await tree.readItems(stored));
+    });
+  }
+
+  /** Resolves when the blocks before `oldest` are not needed for the tree any more. */
+  async beforePruning(oldest: BlockNumber): Promise<void> {
+    await this.#keeper?.saveUpTo(oldest);
+  }
+
+  /**
+   * The entries of pruned blocks are needed to compare old checkpoints, so they are deleted only under a limit of the
+   * disk. `blockBytes`: what that limit leaves for blocks.
+   */
+  async afterPruning(blockBytes: number): Promise<void> {
+    await this.#keeper?.prune(prunedEntriesShare * Math.max(0, blockBytes));
+  }
+
+  async close(): Promise<void> {
+    this.#consenter?.waits.close();
+    this.#consenter = this.#postponedEpoch = undefined;
+    this.#releaseFolder();
+    this.#refusal = unavailable('The channel is stopping.');
+    await this.#released;
+  }
+
+  /** If an epoch ends meanwhile, the consenters of the next one are asked. */
+  async #collect(height: number): Promise<SignedCheckpoint | Refusal> {
+    for (let attempt = 1; ; attempt++) {
+      if (this.#keeper === undefined) return this.#refusal;
+      if (this.#consenter === undefined) return unavailable('This orderer is not a consenter.');
+      const result = await this.#consenter.collector.collect(height);
+      if (!isRefusal(result) || attempt === attemptsMax) return result;
+    }
+  }
+
+  #releaseFolder(): void {
+    this.#released = this.#keeper?.close() ?? this.#released;
+    this.#keeper = undefined;
+  }
+
+  #removeTree(): void {
+    const { home, log } = this.#services;
+    this.#released = this.#released
+      .then(() => new TreeFiles(home).removeAll())
+      .catch(({ message: why }: Error) =>
+        log({ level: 'warn', message: 'Merkle tree not deleted', why }),
+      );
+  }
+}

@@ -1,0 +1,72 @@
+/**
+ * The hashing that grows with the number of transactions. The addon does it on Node's pool of threads, so that
+ * no channel waits for it. The reference does the same in TypeScript.
+ */
+import { attempt } from '../../base/attempt.ts';
+import { splitBlockData } from '../../ledger/block.ts';
+import { concat } from '../../ledger/protobuf.ts';
+import type { BlockNumber } from '../../ledger/types.ts';
+import { loadAddon } from '../../native/addon.ts';
+import { encodeEntry } from '../entry.ts';
+import { hashBytes, rootOfHashes, type Sha256 } from '../merkle.ts';
+import { hashEntries } from '../tiles.ts';
+import { tileBytesOf } from './tree-files.ts';
+
+/** `data`: the encoded common.BlockData of a certified block. */
+export type BlockContent = {
+  readonly block: BlockNumber;
+  readonly timeMs: number;
+  readonly data: Uint8Array;
+};
+
+export type TreeHasher = {
+  /** The concatenated entries for all envelopes of these blocks. */
+  makeEntries(blocks: readonly BlockContent[]): Promise<Uint8Array>;
+  /** The concatenated roots of these full tiles of entries. */
+  hashEntryTiles(tiles: Uint8Array): Promise<Uint8Array>;
+};
+
+/** The concatenated results of `hash` for each of these full tiles of a level. */
+export function mapTiles(
+  level: number,
+  tiles: Uint8Array,
+  hash: (tile: Uint8Array) => Uint8Array,
+): Uint8Array {
+  const roots: Uint8Array[] = [];
+  for (let at = 0; at < tiles.length; at += tileBytesOf(level))
+    roots.push(hash(tiles.subarray(at, at + tileBytesOf(level))));
+  return concat(roots);
+}
+
+export function referenceHasher(sha256: Sha256): TreeHasher {
+  const entriesOf = ({ data, ...block }: BlockContent): Uint8Array[] =>
+    splitBlockData(data)!.map((envelope, index) =>
+      encodeEntry({ ...block, index, envelopeHash: sha256(envelope) }),
+    );
+  return {
+    makeEntries: async (blocks) => concat(blocks.flatMap(entriesOf)),
+    hashEntryTiles: async (tiles) =>
+      mapTiles(0, tiles, (tile) => rootOfHashes(sha256, hashEntries(sha256, tile))),
+  };
+}
+
+type NativeHasher = Pick<TreeHasher, 'hashEntryTiles'> & {
+  /** Two arguments for each block: an entry with its number and time, and its data. */
+  makeEntries(...blocks: readonly Uint8Array[]): Promise<Uint8Array>;
+};
+
+/** Undefined if the addon cannot be loaded. */
+export function nativeHasher(): TreeHasher | undefined {
+  const native = attempt(() => (loadAddon() as { readonly tree: NativeHasher }).tree);
+  const envelopeHash = new Uint8Array(hashBytes);
+  const argumentsOf = ({ block, timeMs, data }: BlockContent): Uint8Array[] => [
+    encodeEntry({ block, index: 0, timeMs, envelopeHash }),
+    data,
+  ];
+  return (
+    native && {
+      makeEntries: (blocks) => native.makeEntries(...blocks.flatMap(argumentsOf)),
+      hashEntryTiles: native.hashEntryTiles,
+    }
+  );
+}

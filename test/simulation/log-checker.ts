@@ -1,0 +1,120 @@
+/**
+ * Reads the transparency log during a run and after it. Each checkpoint that a quorum has cosigned must have the
+ * root of the one chain, and in the end each correct consenter must prove the newest envelope, whatever the liars do.
+ */
+import { parseBlock } from '../../ledger/block.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { formatPolicy, identifyLog } from '../../proofs/chain-policy.ts';
+import { verifyCheckpoint } from '../../proofs/checkpoint.ts';
+import { treeFolderName } from '../../proofs/log/tree-files.ts';
+import { isRefusal } from '../../proofs/log-reads.ts';
+import { formatProof, verifyProof } from '../../proofs/proof.ts';
+import { entriesOf, rootOf } from '../proofs/model-log.ts';
+import type { SimulatedCluster } from './simulated-cluster.ts';
+import type { SimulatedOrderer } from './simulated-orderer.ts';
+
+/** `configs`: those of its orderer when it answered. */
+type Answer = { readonly note: string; readonly configs: readonly ChannelConfig[] };
+
+const timeoutMs = 20_000;
+
+export class LogChecker {
+  readonly #cluster: SimulatedCluster;
+  readonly #answers: Answer[] = [];
+
+  constructor(cluster: SimulatedCluster) {
+    this.#cluster = cluster;
+  }
+
+  /** Until the faults end, it asks random orderers for checkpoints, and damages the tree of one of them. */
+  startReading(): void {
+    const { eventQueue, orderers, profile } = this.#cluster;
+    const random = this.#cluster.random.clients;
+    // In `hybrid` a liar can withhold the start of a pruned tree (docs/security.md).
+    const mayLoseTree = profile.faultModel !== 'hybrid' || profile.retentionBytes === undefined;
+    const victim = mayLoseTree ? random.pick(orderers) : undefined;
+    const read = (): void => {
+      if (this.#cluster.areFaultsOver) return;
+      void this.#readCheckpoint(random.pick(orderers));
+      if (random.chance(0.1) && victim?.storage.disk.corrupt(treeFolderName))
+        this.#cluster.countEvent('Merkle tree damaged');
+      eventQueue.schedule(random.between(0, 200), read);
+    };
+    eventQueue.schedule(200, read);
+  }
+
+  async #readCheckpoint({ epochs, isCorrect }: SimulatedOrderer): Promise<void> {
+    const note = await epochs?.transparencyLog.readCheckpoint();
+    if (typeof note === 'string' && epochs !== undefined && isCorrect)
+      this.#answers.push({ note, configs: epochs.configs.upTo(Number.POSITIVE_INFINITY) });
+  }
+
+  /** Call it when the cluster has recovered. */
+  async finish(): Promise<void> {
+    const cluster = this.#cluster;
+    const { orderers, checker } = cluster;
+    const unproven = new Map(
+      orderers
+        .filter(({ id, mustRecover }) => mustRecover && checker.members.includes(id))
+        .map((orderer) => [orderer, 'it did not answer']),
+    );
+    const prove = async (orderer: SimulatedOrderer): Promise<void> => {
+      const why = await this.#proveNewest(orderer);
+      if (why === undefined) unproven.delete(orderer);
+      else if (unproven.has(orderer)) {
+        unproven.set(orderer, why);
+        cluster.eventQueue.schedule(100, () => void prove(orderer));
+      }
+    };
+    for (const orderer of unproven.keys())
+      cluster.eventQueue.schedule(0, () => void prove(orderer));
+    await cluster.run(timeoutMs, () => unproven.size === 0);
+    for (const [{ id }, why] of unproven)
+      cluster.addFailure(`orderer ${id} gives no proof: ${why}`);
+    unproven.clear();
+    for (const answer of this.#answers) this.#checkAnswer(answer);
+  }
+
+  get #blocks(): Uint8Array[] {
+    const { genesisBlock, checker } = this.#cluster;
+    return [genesisBlock, ...checker.blocksByEpoch().flatMap(({ blocks }) => blocks)];
+  }
+
+  /** Returns why there is no valid proof yet. */
+  async #proveNewest({ id, epochs, servedStore }: SimulatedOrderer): Promise<string | undefined> {
+    if (!epochs?.isRunning || servedStore === undefined) return 'it is down';
+    const { keys } = this.#cluster;
+    const block = servedStore.height - 1;
+    const { data } = parseBlock(this.#blocks[block]!)!;
+    const proof = await epochs.transparencyLog.proveEntry({ block, index: data.length - 1 });
+    const configs = epochs.configs.upTo(epochs.channel.config.block);
+    const policy = formatPolicy(keys.sha256, configs);
+    if (policy === undefined) return undefined;
+    if (isRefusal(proof)) return proof.why;
+    const verdict = verifyProof(keys, formatProof(proof, data.at(-1)!), policy);
+    if (!verdict.ok) return verdict.why;
+    if (verdict.block !== block) this.#cluster.addFailure(`orderer ${id} proves another block`);
+    this.#answers.push({ note: proof.checkpoint, configs });
+    this.#cluster.countEvent('proof verified');
+    return undefined;
+  }
+
+  #checkAnswer({ note, configs }: Answer): void {
+    const cluster = this.#cluster;
+    const { keys } = cluster;
+    for (let count = configs.length; count > 0; count--) {
+      const inForce = configs.slice(0, count);
+      const verdict = verifyCheckpoint(keys, note, formatPolicy(keys.sha256, inForce) ?? '');
+      if (!verdict.ok) continue;
+      const entries = this.#blocks.slice(identifyLog(inForce)!.block).flatMap(entriesOf);
+      if (
+        verdict.size > entries.length ||
+        !rootOf(entries.slice(0, verdict.size)).equals(verdict.root)
+      )
+        cluster.addFailure(`a quorum has cosigned a false checkpoint:\n${note}`);
+      cluster.countEvent('checkpoint verified');
+      return;
+    }
+    cluster.addFailure(`a correct orderer has served an invalid checkpoint:\n${note}`);
+  }
+}
