@@ -114,6 +114,17 @@ const entries = {
     title: 'This orderer has no such block',
     remedy: 'To wait for a future block, use `minHeight` or the stream.',
   },
+  'no-such-tile': {
+    status: 404,
+    title: 'The log has not grown into this tile',
+    remedy: 'Request only the tiles that the size of a checkpoint calls for.',
+  },
+  'not-logged': {
+    status: 404,
+    title: 'The channel has no transparency log, or had none at this block',
+    remedy:
+      'Use a receipt. `verbatim network settings proofs=true` begins a log for later transactions.',
+  },
   'method-not-allowed': {
     status: 405,
     title: 'The path does not support this method',
@@ -203,6 +214,11 @@ const entries = {
     status: 503,
     title: 'This orderer has no capacity for more transactions at the moment',
     remedy: 'Send the same request again after `Retry-After`, to this or another orderer.',
+  },
+  'log-unavailable': {
+    status: 503,
+    title: 'This orderer cannot read its Merkle tree, or too few others have cosigned',
+    remedy: 'Retry, or ask another orderer. A quorum of orderers must be running.',
   },
   'catching-up': {
     status: 503,

@@ -122,8 +122,8 @@ export function unconfirmedProblem({ height }: Pick<ChannelPort, 'height'>): Pro
   return problem('catching-up', detail);
 }
 
-const isDenial = (result: object): boolean =>
-  isProblem(result) && (result.code === 'no-such-block' || result.code === 'no-such-transaction');
+const denials: readonly string[] = ['no-such-block', 'no-such-transaction', 'no-such-tile'];
+const isDenial = (result: object): boolean => isProblem(result) && denials.includes(result.code);
 
 /**
  * Runs `read`. An application takes 404 for a block or a transaction as "submit it again", and the end of

@@ -14,6 +14,7 @@ import { evidenceRoutes } from './routes/evidence.ts';
 import { guideRoutes } from './routes/guide.ts';
 import { healthRoutes } from './routes/health.ts';
 import { pageRoutes } from './routes/pages.ts';
+import { proofRoutes } from './routes/proofs.ts';
 import { storedBlockRoutes } from './routes/stored-blocks.ts';
 import { streamRoutes } from './routes/stream.ts';
 import { submitRoutes } from './routes/submit.ts';
@@ -44,6 +45,7 @@ async function channelRoutes(app: App): Promise<void> {
   app.register(submitRoutes);
   app.register(transactionListRoutes);
   app.register(transactionRoutes);
+  app.register(proofRoutes);
   app.register(blockRoutes);
   app.register(storedBlockRoutes);
   app.register(streamRoutes);

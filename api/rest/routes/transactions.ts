@@ -32,7 +32,7 @@ import {
   withData,
 } from '../transaction-content.ts';
 
-const idParams = named({
+export const idParams = named({
   id: {
     description: 'The id of the transaction',
     title: '64 lowercase hex digits',
@@ -66,7 +66,7 @@ async function findStatus(
 }
 
 /** Finds a certified transaction and its block. */
-async function findCertified(
+export async function findCertified(
   { port, blockCache }: ChannelContext,
   id: string,
 ): Promise<CertifiedTransaction | Problem> {

@@ -1,0 +1,86 @@
+/** Routes of the transparency log: the proof of a transaction, and the resources of c2sp.org/tlog-tiles. */
+import { isRefusal, type Refusal } from '../../../proofs/log-reads.ts';
+import { formatProof } from '../../../proofs/proof.ts';
+import { parseTilePath } from '../../../proofs/tiles.ts';
+import { isProblem, type Problem, problem } from '../../http/errors.ts';
+import { octetStreamType, textType } from '../../http/media-types.ts';
+import { type HttpResponse, httpResponse, noCache, noStore } from '../../http/responses.ts';
+import { binary, described, text } from '../../json-schema.ts';
+import { confirmNewestBlocks } from '../../waits.ts';
+import type { App } from '../context.ts';
+import { unconfirmedProblem } from '../read-waits.ts';
+import { responses } from '../schemas/operations.ts';
+import { named } from '../schemas/parameters.ts';
+import { findCertified, idParams } from './transactions.ts';
+
+const problemCodes = {
+  'not-logged': 'not-logged',
+  pruned: 'pruned',
+  missing: 'no-such-tile',
+  unavailable: 'log-unavailable',
+} as const;
+
+const problemOf = ({ refusal, why }: Refusal): Problem => problem(problemCodes[refusal], why);
+
+const textResponse = (body: string): HttpResponse =>
+  httpResponse(`${textType}; charset=utf-8`, body, noStore);
+
+export async function proofRoutes(app: App): Promise<void> {
+  app.get('/transactions/:id/proof', {
+    schema: {
+      operationId: 'getProof',
+      summary:
+        'Proof of this transaction alone, verifiable offline (c2sp.org/tlog-proof); 404 until certified',
+      params: idParams,
+      response: responses({ [textType]: text }),
+    },
+    async handler({ channel, params: { id } }) {
+      const transaction = await findCertified(channel, id);
+      if (isProblem(transaction)) return transaction;
+      const place = { block: transaction.block.head.number, index: transaction.index };
+      // A copy, so that the block is not kept in memory while the cosignatures are collected.
+      const envelope = Uint8Array.from(transaction.envelope);
+      const proof = await channel.port.transparencyLog.proveEntry(place);
+      return isRefusal(proof) ? problemOf(proof) : textResponse(formatProof(proof, envelope));
+    },
+  });
+
+  app.get('/log/checkpoint', {
+    schema: {
+      operationId: 'getCheckpoint',
+      summary:
+        'Size and root of the log with all certified transactions, cosigned by a quorum (c2sp.org/tlog-checkpoint)',
+      response: responses({ [textType]: text }),
+    },
+    async handler({ channel: { port }, getSignal }) {
+      // A reader could take an outdated checkpoint for a chain that has lost its end.
+      if (!(await confirmNewestBlocks(port, getSignal()))) return unconfirmedProblem(port);
+      const checkpoint = await port.transparencyLog.readCheckpoint();
+      return isRefusal(checkpoint) ? problemOf(checkpoint) : textResponse(checkpoint);
+    },
+  });
+
+  app.get('/log/tile/*', {
+    schema: {
+      operationId: 'getTile',
+      summary: 'Up to 256 hashes or entries of the log (c2sp.org/tlog-tiles)',
+      params: named({
+        '*': described(
+          text,
+          'Level or `entries`, index, and the width of a partial tile: `0/x001/067.p/17`',
+        ),
+      }),
+      response: responses({ [octetStreamType]: binary }),
+    },
+    async handler({ channel, params }) {
+      const tile = parseTilePath(params['*']);
+      if (tile === undefined)
+        return problem('not-found', 'The path of a tile has a form such as `0/x001/067.p/17`.');
+      const bytes = await channel.port.transparencyLog.readTile(tile);
+      if (isRefusal(bytes)) return problemOf(bytes);
+      // After a restore the same path has other hashes, so caches must ask again, as for blocks.
+      const etag = `"${Buffer.from(app.api.crypto.sha256(bytes)).toString('hex')}"`;
+      return httpResponse(octetStreamType, bytes, { ...noCache, etag });
+    },
+  });
+}
