@@ -24,7 +24,8 @@ export type Submission = {
   readonly ranking: OrdererRanking;
   /** The attempt resolves to the JSON of the response. */
   readonly post: (type: string, body: Uint8Array) => Attempt<unknown>;
-  readonly retryMs: number;
+  /** It grows with the first response, which may accept only a part of a list. */
+  readonly retryMs: () => number;
   readonly signal: AbortSignal | undefined;
 };
 

@@ -27,7 +27,7 @@ type Failure = { readonly error: unknown; readonly count: number; readonly retry
 /**
  * Returns the first valid response. After some time without one, the request also goes to the next
  * orderer, while the earlier ones may still respond. Where it fails for a temporary reason, it is
- * repeated for `retryMs`.
+ * repeated for `retryMs`, which may be a function if it changes meanwhile.
  *
  * Throws the ProblemError when at least half of the orderers reject the request (status 4xx but 429),
  * because then one of them is correct. A 404 or 410 is final only when all orderers were tried:
@@ -37,12 +37,12 @@ type Failure = { readonly error: unknown; readonly count: number; readonly retry
 export async function hedgedRequest<T>(
   ranking: OrdererRanking,
   attempt: Attempt<T>,
-  retryMs: number,
+  retryMs: number | (() => number),
   signal?: AbortSignal,
 ): Promise<T> {
   const finished = new AbortController();
   const signals = AbortSignal.any(signal ? [signal, finished.signal] : [finished.signal]);
-  const retryUntil = performance.now() + retryMs;
+  const startedAt = performance.now();
   const untried = ranking.list();
   /** By orderer, in the order of their start. */
   const pending = new Map<string, Promise<Settled<T>>>();
@@ -102,6 +102,7 @@ export async function hedgedRequest<T>(
         if (status !== 404) refuteUntil = performance.now() + slowResponseMsMax;
       } else ranking.onFailure(orderer);
       const failedAt = performance.now();
+      const retryUntil = startedAt + (typeof retryMs === 'number' ? retryMs : retryMs());
       const retryAt =
         isTemporary(error) && failedAt < retryUntil
           ? Math.min(retryUntil, failedAt + retryPauseMs(count, error))

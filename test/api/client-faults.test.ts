@@ -167,8 +167,7 @@ t.test('submitList: a partial refusal counts as the first response', async (t) =
   const orderer = listing(() => statuses.shift() ?? 200);
   const fetch = async (url: string, init: FetchInit) => orderer(new URL(url), init);
   const client = new Client({ orderers: ['http://127.0.0.1'], firstRetryMs: 0, fetch });
-  await client.submitList([envelope, other]);
-  t.match(await client.submitList([other]), [{ status: 200 }]);
+  t.match(await client.submitList([envelope, other]), [{ status: 200 }, { status: 200 }]);
 });
 
 t.test('blocks: an empty range ends while orderers are down, and demotes no other', async (t) => {
