@@ -8,3 +8,5 @@ export { createEnvelope } from '../api/client/create-envelope.ts';
 export { ProblemError } from '../api/client/request.ts';
 export { portableCrypto as defaultCrypto } from '../ledger/crypto/portable.ts';
 export { verifyReceipt } from '../ledger/verify/receipt.ts';
+export { verifyCheckpoint } from '../proofs/checkpoint.ts';
+export { verifyProof } from '../proofs/proof.ts';

@@ -14,5 +14,7 @@ export const {
   generateSigner,
   ProblemError,
   signerFromPem,
+  verifyCheckpoint,
+  verifyProof,
   verifyReceipt,
 } = await import('../out/package/node.js');

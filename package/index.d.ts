@@ -278,6 +278,20 @@ declare class Client {
     /** With `trust`, an invalid receipt counts as a failed request, and the next orderer is tried. */
     receipt(id: string): Promise<Receipt>;
     /**
+     * The proof of a certified transaction, which discloses no other one (c2sp.org/tlog-proof). With `trust`, an
+     * invalid proof counts as a failed request. `verifyProof` checks it offline.
+     */
+    proof(id: string): Promise<string>;
+    /** The size and root of the transparency log, cosigned by a quorum. With `trust`, it is verified. */
+    checkpoint(): Promise<string>;
+    /**
+     * The keys and the quorum that verify proofs and checkpoints (c2sp.org/tlog-policy). It needs `trust`, and is
+     * derived from block 0 and the config blocks. With `block`, it is the policy that was in force after that block.
+     */
+    policy(block?: number): Promise<string>;
+    /** Checks that today's chain extends an earlier result of `checkpoint`. It needs `trust`. */
+    verifySince(checkpoint: string): Promise<HistoryVerdict>;
+    /**
      * Proof of orderers that signed contradictory messages, from all orderers that respond. A faulty
      * one can add false items: check each with `verbatim verify evidence`.
      */
@@ -329,7 +343,7 @@ type ClientOptions = {
     readonly token?: string | undefined;
     /** Replaces `fetch`. In Node, `createFetch` returns one with a private CA or a client certificate. */
     readonly fetch?: Fetch | undefined;
-    /** The trusted block 0. With it, receipts and streams are verified before they are returned. */
+    /** The trusted block 0. With it, receipts, proofs and streams are verified before they are returned. */
     readonly trust?: Trust;
 };
 
@@ -557,6 +571,8 @@ type ClusterJson = {
     readonly fastPath?: boolean;
     /** The channel setting: the signatures of a block must name its chain and epoch, and no block repeats a transaction. Earlier versions, which do not know it, omit it. */
     readonly strictBlocks?: boolean;
+    /** The channel setting: the orderers keep a transparency log, and give proofs of single transactions. Earlier versions, which do not know it, omit it. */
+    readonly proofs?: boolean;
     readonly members: readonly MemberJson[];
     /** The disk of the ledger. Absent if it cannot be read. */
     readonly disk?: {
@@ -1155,6 +1171,11 @@ type ChannelSettings = {
      * transaction, however old. Only orderers that know this setting may take part.
      */
     readonly strictBlocks: boolean;
+    /**
+     * True if the orderers keep a transparency log of the transactions from this config on (`proofs/`). It needs
+     * consenters with Ed25519 keys. Only orderers that know this setting may take part.
+     */
+    readonly proofs: boolean;
 };
 
 /**
@@ -1162,6 +1183,25 @@ type ChannelSettings = {
  * returns a reason and never throws.
  */
 declare function verifyReceipt(crypto: Crypto, receipt: unknown, genesisBlockBytes: Uint8Array): ReceiptVerdict;
+
+type Checkpoint = {
+    /** The name of the log. */
+    readonly origin: string;
+    /** The number of transactions in the log, including config envelopes. */
+    readonly size: number;
+    readonly root: Uint8Array;
+};
+
+type CosignedCheckpoint = Checkpoint & {
+    /** The witnesses with a valid cosignature, by their names in the policy. */
+    readonly cosigners: readonly string[];
+};
+
+/** Verifies a checkpoint against the text of a trusted policy. Invalid input returns a reason, and never throws. */
+declare function verifyCheckpoint(crypto: Crypto, checkpoint: string, policy: string): CheckpointVerdict;
+
+/** Verifies a proof against the text of a trusted policy. Invalid input returns a reason, and never throws. */
+declare function verifyProof(crypto: Crypto, proof: string, policy: string): ProofVerdict;
 
 export { AbandonedBlockError };
 export type { BlockName };
@@ -1174,6 +1214,7 @@ export type { EnvelopeOptions };
 export { createEnvelope };
 export type { Credentials };
 export { createFetch };
+export type { HistoryVerdict };
 export type { ClientOptions };
 export type { Fetch };
 export { ProblemError };
@@ -1189,3 +1230,7 @@ export type { Crypto, PublicKey, Signer };
 export type { FaultModel };
 export type { Receipt, ReceiptVerdict };
 export { verifyReceipt };
+export type { Checkpoint, CheckpointVerdict, CosignedCheckpoint };
+export { verifyCheckpoint };
+export type { ProofVerdict };
+export { verifyProof };

@@ -30,6 +30,8 @@ import { submitToOne } from './data-submission.ts';
 import { type Submission, submitEnvelope, submitEnvelopes } from './envelope-submission.ts';
 import { mergeEvidence, readEvidence } from './evidence-lists.ts';
 import { type Attempt, hedgedRequest, slowResponseMsMax } from './hedged-request.ts';
+import { checkHistory, type HistoryVerdict } from './history-check.ts';
+import { LogReader } from './log-reader.ts';
 import type { ClientOptions } from './options.ts';
 import { OrdererRanking } from './orderer-ranking.ts';
 import {
@@ -90,6 +92,7 @@ export class Client {
   readonly #limits: { readonly retryMs: number; readonly firstRetryMs: number };
   readonly #fetch: Fetch;
   readonly #trust: ClientOptions['trust'];
+  readonly #log: LogReader;
 
   constructor({
     orderers,
@@ -106,6 +109,8 @@ export class Client {
     this.#limits = { retryMs, firstRetryMs };
     this.#fetch = withToken(token, fetch);
     this.#trust = trust;
+    const getRetryMs = () => this.#retryMs;
+    this.#log = new LogReader({ ranking: this.#ranking, fetch: this.#fetch, trust, getRetryMs });
   }
 
   get #retryMs(): number {
@@ -182,6 +187,32 @@ export class Client {
       }
       return receipt;
     });
+  }
+
+  /**
+   * The proof of a certified transaction, which discloses no other one (c2sp.org/tlog-proof). With `trust`, an
+   * invalid proof counts as a failed request. `verifyProof` checks it offline.
+   */
+  proof(id: string): Promise<string> {
+    return this.#log.readProof(id);
+  }
+
+  /** The size and root of the transparency log, cosigned by a quorum. With `trust`, it is verified. */
+  checkpoint(): Promise<string> {
+    return this.#log.readCheckpoint();
+  }
+
+  /**
+   * The keys and the quorum that verify proofs and checkpoints (c2sp.org/tlog-policy). It needs `trust`, and is
+   * derived from block 0 and the config blocks. With `block`, it is the policy that was in force after that block.
+   */
+  policy(block?: number): Promise<string> {
+    return this.#log.readPolicy(block);
+  }
+
+  /** Checks that today's chain extends an earlier result of `checkpoint`. It needs `trust`. */
+  verifySince(checkpoint: string): Promise<HistoryVerdict> {
+    return checkHistory(this.#log, checkpoint);
   }
 
   /**
@@ -285,7 +316,7 @@ export class Client {
     const path = `transactions?${submitQuery(options)}`;
     const post: Submission['post'] = (type, body) =>
       this.#attempt(path, { type, body }, read, 1000 * timeoutSeconds);
-    return { ranking: this.#ranking, post, retryMs: this.#retryMs, signal };
+    return { ranking: this.#ranking, post, retryMs: () => this.#retryMs, signal };
   }
 
   #getJson<T>(path: string): Promise<T> {

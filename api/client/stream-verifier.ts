@@ -5,7 +5,6 @@
  */
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import type { BlockJson, HeaderJson } from '../json-types.ts';
-import { isBlockNumber } from './block-stream.ts';
 import {
   type ChainVerdict,
   ChainVerifier,
@@ -13,13 +12,9 @@ import {
   type VerifiedBlock,
   type VerifiedHeader,
 } from './chain-verifier.ts';
-import { type Fetch, fetchBody, parseJson, ResponseError } from './request.ts';
+import { fetchHeader, findConfigBlocks, lastConfigOf } from './config-blocks.ts';
+import { type Fetch, ResponseError } from './request.ts';
 import { fetchStoredBlock } from './stored-blocks.ts';
-
-/** Bounds the requests to an orderer that makes up config blocks. */
-const configBlocksMax = 10_000;
-/** Enough for the largest certificate, in which each signature names its signer by an identity. */
-const headerBytesMax = 4 << 20;
 
 type StreamStart = {
   readonly fetch: Fetch;
@@ -78,15 +73,15 @@ export class StreamVerifier {
     const timeoutMs = this.#timeoutMs;
     const timeout = AbortSignal.timeout(timeoutMs);
     const options = { fetch, signal: signal ? AbortSignal.any([signal, timeout]) : timeout };
-    const fetchHeader = async (number: number): Promise<HeaderJson> => {
-      const limits = { bytesMax: headerBytesMax, timeoutMs };
-      const url = `${orderer}/blocks/${number}/header`;
-      return parseJson((await fetchBody(url, { ...options, ...limits })).body);
-    };
+    const readHeader = (number: number) => fetchHeader(orderer, number, { ...options, timeoutMs });
     try {
       const verifier = new ChainVerifier(this.#trust);
       let before: VerifiedHeader | undefined;
-      for (const number of await findConfigBlocks(first, fetchHeader)) {
+      for (const number of await findConfigBlocks(
+        lastConfigOf(first, Number(first.number)),
+        readHeader,
+      )) {
+        if (number === Number(first.number)) break;
         const bytes = await fetchStoredBlock(orderer, number, options.signal, fetch);
         before = requireValid(verifier.verifyBlock(bytes));
       }
@@ -94,7 +89,7 @@ export class StreamVerifier {
       const previous = Number(first.number) - 1;
       if (time === undefined || previous < 1) return verifier;
       if (before?.number !== previous)
-        before = requireValid(verifier.verifyHeader(await fetchHeader(previous)));
+        before = requireValid(verifier.verifyHeader(await readHeader(previous)));
       if (before.number !== previous || this.#isFromStartTime(before))
         throw new ResponseError(`block ${first.number} is not the first one of the requested time`);
       return verifier;
@@ -102,30 +97,6 @@ export class StreamVerifier {
       if (timeout.aborted) this.#timeoutMs *= 2;
     }
   }
-}
-
-/**
- * The config blocks between block 0 and this one, ascending, as unverified headers name them. If one is left
- * out, the sequence numbers of the configs show that.
- */
-async function findConfigBlocks(
-  first: HeaderJson,
-  fetchHeader: (number: number) => Promise<HeaderJson>,
-): Promise<number[]> {
-  const numbers: number[] = [];
-  const firstNumber = Number(first.number);
-  for (let number = firstNumber; number > 0; ) {
-    const header = number === firstNumber ? first : await fetchHeader(number);
-    const text = header?.certificate?.lastConfig;
-    const lastConfig = Number(text);
-    if (!isBlockNumber(text) || lastConfig > number)
-      throw new ResponseError(`block ${number} names no config block`);
-    if (lastConfig > 0 && lastConfig < firstNumber) numbers.push(lastConfig);
-    if (numbers.length > configBlocksMax)
-      throw new ResponseError(`the chain has more than ${configBlocksMax} config blocks`);
-    number = lastConfig - 1;
-  }
-  return numbers.reverse();
 }
 
 function requireValid<Verified>(verdict: ChainVerdict<Verified>): Verified {
