@@ -109,13 +109,20 @@ export function parseUrl(text: string): string {
   );
 }
 
+type ClientChoices = {
+  readonly isVerifying?: boolean;
+  readonly genesis?: Uint8Array;
+  readonly urls?: readonly string[];
+};
+
 /**
- * Creates a client. It verifies receipts if the local network has a block 0 and no URL names another
- * channel. It fails at once if no orderer is running, but waits for orderers that restart later.
+ * Creates a client. It verifies receipts and proofs if it is given a block 0, or if the local network has one and no
+ * URL names another channel. It fails at once if no orderer is running, but waits for orderers that restart later.
  */
-export function createClient({ isVerifying = true } = {}): Client {
-  const urls = networkUrls();
-  const genesis = isVerifying && channelInUrls() === undefined ? findLocalGenesis() : undefined;
+export function createClient(options: ClientChoices = {}): Client {
+  const { isVerifying = true, urls = networkUrls() } = options;
+  const isLocal = isVerifying && channelInUrls() === undefined;
+  const genesis = options.genesis ?? (isLocal ? findLocalGenesis() : undefined);
   const channel = channelToAppend();
   return new Client({
     orderers: urls,

@@ -28,6 +28,7 @@ import { fabricRemedy, restRemedy, strictBlocksNotes } from '../network/strict-b
 import { exitCodes, Failure } from '../terminal/failure.ts';
 import { exampleHelp, integerParser, printJson, printTable } from '../terminal/output.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
+import { getCheckpoint, getPolicy, getProof } from './proofs.ts';
 
 const blockNames =
   'number, hash, latest, oldest, or a time such as 2026-01-05T10:00:00Z: the first block from then on';
@@ -160,12 +161,15 @@ const getGenesis = new Command('genesis')
 
 const get = new Command('get')
   .description(
-    'print a block, a header, transactions, a receipt, evidence against orderers, or the genesis hash',
+    'print a block, a header, transactions, a proof, a checkpoint, the policy, a receipt, evidence against orderers, or the genesis hash',
   )
   .addCommand(getBlock)
   .addCommand(getHeader)
   .addCommand(getTransaction)
   .addCommand(getTransactions)
+  .addCommand(getProof)
+  .addCommand(getCheckpoint)
+  .addCommand(getPolicy)
   .addCommand(getReceipt)
   .addCommand(getEvidence)
   .addCommand(getGenesis);

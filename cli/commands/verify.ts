@@ -1,6 +1,6 @@
 /**
  * `verbatim verify …`: verifies receipts, evidence, blocks and chains offline, trusting only block
- * 0.
+ * 0. `proofs.ts` has the commands of the transparency log.
  */
 import { buffer } from 'node:stream/consumers';
 import { Command } from 'commander';
@@ -20,6 +20,7 @@ import { openInput } from '../client/envelopes.ts';
 import { provenTransactionJson, provenTransactionLines } from '../client/proven-transaction.ts';
 import { Failure } from '../terminal/failure.ts';
 import { describeFaultModel, exampleHelp, printJson } from '../terminal/output.ts';
+import { verifyProofCommand, verifySince } from './proofs.ts';
 
 function verifyCommand(name: string) {
   return new Command(name)
@@ -123,8 +124,19 @@ const chain = verifyCommand('chain')
     '--from <source>',
     "an orderer's address, or a folder with one block per file (default: the network)",
   )
-  .addHelpText('after', exampleHelp('verbatim verify chain --from localhost:8003'))
-  .action(async ({ genesis, from }) => {
+  .option(
+    '--since <file>',
+    'instead, verify that the chain extends this checkpoint; reads only configs and hashes',
+  )
+  .addHelpText(
+    'after',
+    exampleHelp(
+      'verbatim verify chain --from localhost:8003',
+      'verbatim verify chain --since monday',
+    ),
+  )
+  .action(async ({ genesis, from, since }) => {
+    if (since !== undefined) return verifySince(since, readTrustedGenesis(genesis), from);
     const verified = await verifyChain(from, readTrustedGenesis(genesis), (_, number) => {
       if (process.stderr.isTTY && number % 1_000 === 0) process.stderr.write(`\r${number} blocks `);
     });
@@ -143,7 +155,8 @@ const chain = verifyCommand('chain')
 
 export const commands = [
   new Command('verify')
-    .description('verify a receipt, a block, a whole chain or evidence offline')
+    .description('verify a proof, a receipt, a block, a whole chain or evidence offline')
+    .addCommand(verifyProofCommand)
     .addCommand(receipt)
     .addCommand(evidence)
     .addCommand(block)

@@ -1,0 +1,115 @@
+/** `verbatim get proof | checkpoint | policy`, and their counterparts under `verbatim verify`. */
+import { Command } from 'commander';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { ed25519Pem } from '../../ledger/public-key.ts';
+import { decodeText } from '../../orderer/files/text-file.ts';
+import { parsePolicy, policyBytesMax } from '../../proofs/policy.ts';
+import { proofBytesMax, verifyProof } from '../../proofs/proof.ts';
+import { noteBytesMax } from '../../proofs/signed-note.ts';
+import { verificationFailure } from '../client/block-source.ts';
+import { createClient, parseUrl, readTrustedGenesis } from '../client/connection.ts';
+import { openInput } from '../client/envelopes.ts';
+import { provenTransactionJson, provenTransactionLines } from '../client/proven-transaction.ts';
+import { Failure } from '../terminal/failure.ts';
+import { exampleHelp, integerParser, printJson } from '../terminal/output.ts';
+import { escapeForTerminal } from '../terminal/terminal-text.ts';
+
+const getCommand = (name: string) =>
+  new Command(name).option(
+    '--genesis <file>',
+    "trusted block 0 of the chain (default: the network's)",
+  );
+
+const clientFor = (genesis: string | undefined) =>
+  createClient(genesis === undefined ? {} : { genesis: readTrustedGenesis(genesis) });
+
+export const getProof = getCommand('proof')
+  .description('print the proof of one transaction, which discloses no other one')
+  .argument('<id>')
+  .addHelpText('after', exampleHelp('verbatim get proof 5f0c… > event.tlog-proof'))
+  .action(async (id, { genesis }) => {
+    process.stdout.write(await clientFor(genesis).proof(id));
+  });
+
+export const getCheckpoint = getCommand('checkpoint')
+  .description(
+    'print the size and root of the log, cosigned by a quorum; later chains must extend it',
+  )
+  .addHelpText(
+    'after',
+    exampleHelp('verbatim get checkpoint > monday', 'verbatim verify chain --since monday'),
+  )
+  .action(async ({ genesis }) => {
+    process.stdout.write(await clientFor(genesis).checkpoint());
+  });
+
+export const getPolicy = getCommand('policy')
+  .description(
+    'print the keys and the quorum that verify proofs, derived from block 0 and the configs',
+  )
+  .option(
+    '--block <number>',
+    'the policy after this block, for a proof from before a change of members',
+    integerParser(0, Number.MAX_SAFE_INTEGER),
+  )
+  .addHelpText('after', exampleHelp('verbatim get policy > policy'))
+  .action(async ({ genesis, block }) => {
+    process.stdout.write(
+      await createClient({ genesis: readTrustedGenesis(genesis) }).policy(block),
+    );
+  });
+
+export const verifyProofCommand = new Command('proof')
+  .description('verify a proof offline, and print the transaction that it proves')
+  .argument('[file]', 'the proof (default: standard input)')
+  .requiredOption('--policy <file>', 'the trusted keys and quorum, from `verbatim get policy`')
+  .option('--json', 'print JSON')
+  .addHelpText('after', exampleHelp('verbatim verify proof event.tlog-proof --policy policy'))
+  .action(async (file, flags) => {
+    const policy = await readLines('policy', flags.policy, policyBytesMax);
+    const verdict = verifyProof(nodeCrypto, await readLines('proof', file, proofBytesMax), policy);
+    if (!verdict.ok) throw verificationFailure(verdict.why);
+    const { witnesses } = parsePolicy(nodeCrypto.sha256, policy);
+    const ordererKeys = [...witnesses.values()].map(({ publicKey }) => ed25519Pem(publicKey));
+    const proven = { ...verdict, writers: undefined, ordererKeys };
+    const { origin, size, cosigners } = verdict.checkpoint;
+    if (flags.json) return printJson({ ...provenTransactionJson(proven), origin, size, cosigners });
+    const signed = `${cosigners.length} of ${witnesses.size} cosignatures valid`;
+    console.log(`block ${verdict.block}, index ${verdict.index}: ${signed}`);
+    console.log(`log:      ${escapeForTerminal(Buffer.from(origin))}`);
+    console.log(provenTransactionLines(proven).join('\n'));
+  });
+
+/** `verbatim verify chain --since`. `from`: the address of the only orderer to ask. */
+export async function verifySince(file: string, genesis: Uint8Array, from: string | undefined) {
+  const checkpoint = await readLines('checkpoint', file, noteBytesMax);
+  const client = createClient({ genesis, ...(from !== undefined && { urls: [parseUrl(from)] }) });
+  const verdict = await client.verifySince(checkpoint);
+  if (!verdict.ok) throw verificationFailure(verdict.why);
+  const { earlierSize, size } = verdict;
+  console.log(
+    `The chain extends the checkpoint: it had ${earlierSize} transactions, and has ${size}.`,
+  );
+}
+
+/**
+ * Reads a text as it was before an editor, a mail program or a shell changed its encoding and its line ends. Those
+ * changes cannot forge anything, because signatures are verified for the result.
+ */
+async function readLines(
+  what: string,
+  file: string | undefined,
+  bytesMax: number,
+): Promise<string> {
+  const chunks: Buffer[] = [];
+  let length = 0;
+  for await (const chunk of openInput(file)) {
+    length += chunk.length;
+    // UTF-16 takes twice the room.
+    if (length > 2 * bytesMax)
+      throw new Failure('unverified', `${file ?? 'The input'} is too large for a ${what}.`);
+    chunks.push(chunk);
+  }
+  const text = decodeText(Buffer.concat(chunks)).replaceAll('\r\n', '\n').trimEnd();
+  return text === '' ? '' : `${text}\n`;
+}
