@@ -1,7 +1,11 @@
 /** Tests the verification in the browser, with correct orderers and with ones that lie. */
+import { text } from 'node:stream/consumers';
 import type { Page } from 'playwright-core';
 import t from 'tap';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { verifyProof } from '../../proofs/proof.ts';
 import { fabricChain, fabricGenesis, flipped } from '../ledger/vectors.ts';
+import { serveLog } from '../proofs/served-log.ts';
 import { raftChain } from '../support/raft-chain.ts';
 import { SignedChain } from '../support/signed-chain.ts';
 import { startTestApi } from '../support/test-api.ts';
@@ -236,6 +240,44 @@ t.test(
     await page.goto(`${(await startTestApi(t, raft.port)).url}/#/blocks/latest`);
     await see(page, 'Hyperledger Fabric');
     t.match(await verify(page, raft.hashes[0]!), { verdict: /^Verified/ });
+    t.strictSame(errors, []);
+  },
+);
+
+t.test(
+  'proof: the page verifies it, and then offers it for download',
+  { skip: skipReason() },
+  async (t) => {
+    const logged = new SignedChain(4, 1.7e12, { proofs: true });
+    logged.extend('pay 10', 'pay 20');
+    logged.reconfigure(4);
+    const { orderers, ids, group } = await serveLog(t, logged);
+    const { url, hashes, main, log } = orderers[0]!;
+    const id = ids[1]![1]!;
+    const { page, errors } = await openTab(t);
+    const check = async (expected: string): Promise<void> => {
+      await page.getByRole('button', { name: 'Check proof' }).click();
+      await see(page, expected, '#proof');
+    };
+    const download = async (name: string): Promise<string> => {
+      const started = page.waitForEvent('download');
+      await page.getByRole('button', { name }).click();
+      return text(await (await started).createReadStream());
+    };
+    await page.goto(`${url}/#/transactions/${id}`);
+    await check('consistent, but not proven');
+    await verify(page, hashes[0]!);
+    await check('The proof is valid.');
+    t.equal(await download('Download policy'), group.policy);
+    t.match(verifyProof(nodeCrypto, await download('Download proof'), group.policy), {
+      ok: true,
+      id,
+    });
+
+    const proveEntry = () => log.proveEntry({ block: 1, index: 0 });
+    main.transparencyLog = { ...main.transparencyLog, proveEntry };
+    await check('The proof is invalid.');
+    t.equal(await page.getByRole('button', { name: 'Download proof' }).count(), 0);
     t.strictSame(errors, []);
   },
 );

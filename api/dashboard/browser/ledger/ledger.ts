@@ -1,6 +1,7 @@
 /** The entry of the script that is loaded on demand: all that needs `ledger/` and its crypto. */
 import { readBlockDetails } from './block-details.ts';
+import { checkProof } from './check-proof.ts';
 import { decodeTransaction } from './decode-transaction.ts';
 import { verify } from './verify.ts';
 
-export const ledger = { readBlockDetails, decodeTransaction, verify };
+export const ledger = { readBlockDetails, decodeTransaction, verify, checkProof };

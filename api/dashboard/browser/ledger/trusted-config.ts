@@ -10,6 +10,14 @@ const configBlocksMax = 10_000;
 
 /** Configs that were verified in this tab, by genesis hash and block number. */
 const verified = new Map<string, ChannelConfig>();
+const predecessors = new WeakMap<ChannelConfig, ChannelConfig>();
+
+/** All configs up to a result of `followConfigs`, ascending. */
+export function configsUpTo(newest: ChannelConfig): ChannelConfig[] {
+  const configs = [newest];
+  for (let next = predecessors.get(newest); next; next = predecessors.get(next)) configs.push(next);
+  return configs.reverse();
+}
 
 /**
  * Finds the config blocks backwards from `number`, and verifies each one under the one before it. Their
@@ -34,8 +42,10 @@ export async function followConfigs(
   for (const blockNumber of missing.reverse()) {
     const audited = auditBlock(portableCrypto, config, await getBlockBytes(blockNumber, signal));
     if (typeof audited === 'string') throw new Error(audited);
+    if (audited.head.config.block !== blockNumber)
+      throw new Error(`block ${blockNumber} is not a config block`);
+    predecessors.set(audited.head.config, config);
     config = audited.head.config;
-    if (config.block !== blockNumber) throw new Error(`block ${blockNumber} is not a config block`);
     verified.set(keyOf(blockNumber), config);
   }
   return config;

@@ -12,6 +12,7 @@ import type { Status } from '../monitor.ts';
 import { describeError, Loaded, type Page, type PageContext } from '../page.ts';
 import { drawConfig } from '../parts/config.ts';
 import { createPayloadView, drawBytes, drawChaincodeActions } from '../parts/payload.ts';
+import { createProofCard } from '../parts/proof.ts';
 import { blockLink, creatorUrl, drawTime } from '../parts/values.ts';
 import { createVerification } from '../parts/verification.ts';
 import { checkNumbers } from './block.ts';
@@ -36,6 +37,7 @@ export function createTransactionPage(id: string, context: PageContext): Page {
   const transaction = new Loaded<TransactionJson>();
   const contents = new Loaded<Contents>();
   const verification = createVerification(context);
+  const proof = createProofCard(`${stem}.tlog-proof`, context);
   let attempt = 0;
   let downloadError: unknown;
 
@@ -98,7 +100,7 @@ export function createTransactionPage(id: string, context: PageContext): Page {
       h(
         'p.note',
         prose(
-          `It proves the place of this transaction to others, offline: \`verbatim verify receipt receipt-${stem}.json\``,
+          `It discloses all transactions of the block, and proves the place of this one offline: \`verbatim verify receipt receipt-${stem}.json\``,
         ),
       ),
       downloadError !== undefined &&
@@ -119,7 +121,11 @@ export function createTransactionPage(id: string, context: PageContext): Page {
       ),
       h(
         'div.stack',
-        contents.value && [verification.draw(contents.value.shown, status), drawReceipt()],
+        contents.value && [
+          verification.draw(contents.value.shown, status),
+          status.cluster.proofs === true && proof.draw(contents.value.shown.transaction!, status),
+          drawReceipt(),
+        ],
       ),
     );
   }

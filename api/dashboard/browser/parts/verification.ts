@@ -13,6 +13,9 @@ import { readStored, writeStored } from '../storage.ts';
 
 const storedName = `genesis ${baseUrl.pathname}`;
 
+/** The genesis hash with which this browser has last verified a page of this channel. */
+export const readPastedGenesis = (): string | undefined => readStored('localStorage', storedName);
+
 /** One verification. It holds only for what the page showed, and the hash that was pasted then. */
 type Run = {
   readonly shown: Shown;
@@ -68,7 +71,7 @@ export function createVerification({ signal, redraw }: PageContext) {
     };
     const field = element('input.hash', {
       id: 'genesis',
-      value: readStored('localStorage', storedName),
+      value: readPastedGenesis(),
       placeholder: '64 hexadecimal digits',
       ...literalInput,
       'aria-invalid': `${isInvalid}`,
@@ -102,7 +105,7 @@ export function createVerification({ signal, redraw }: PageContext) {
       h(
         'p.note',
         prose(
-          'This page and its code came from the same orderer, which could have changed them. For a proof that does not depend on it, check a receipt with `verbatim verify receipt`.',
+          'This page and its code came from the same orderer, which could have changed them. For a proof that does not depend on it, check a proof or a receipt with `verbatim verify`.',
         ),
       ),
     );

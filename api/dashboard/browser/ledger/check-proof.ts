@@ -1,0 +1,45 @@
+/** Fetches the proof of a transaction, and verifies it under the policy that block 0 and the configs give. */
+import { toHex } from '../../../../base/text.ts';
+import { portableCrypto as crypto } from '../../../../ledger/crypto/portable.ts';
+import { equalBytes, fromUtf8 } from '../../../../ledger/protobuf.ts';
+import { readGenesis } from '../../../../ledger/verify/audit.ts';
+import { formatPolicy, proofsOffCause } from '../../../../proofs/chain-policy.ts';
+import { verifyProof } from '../../../../proofs/proof.ts';
+import type { ChainJson } from '../../../json-types.ts';
+import { getBytes, getJson } from '../api.ts';
+import { isBlockNumber } from '../format.ts';
+import { getBlockBytes } from './block-details.ts';
+import type { ShownTransaction } from './inclusion.ts';
+import { configsUpTo, followConfigs } from './trusted-config.ts';
+
+export type CheckedProof = {
+  readonly proof: string;
+  readonly policy: string;
+  readonly cosignerCount: number;
+  readonly consenterCount: number;
+};
+
+/** Throws an Error with the first fault. */
+export async function checkProof(
+  { id, place, envelope }: ShownTransaction,
+  genesisHash: string,
+  signal: AbortSignal,
+): Promise<CheckedProof> {
+  const proof = fromUtf8(await getBytes(`v1/transactions/${id}/proof`, signal, 'text/plain'));
+  const { config: first, hash } = readGenesis(crypto, await getBlockBytes(0, signal));
+  if (toHex(hash) !== genesisHash)
+    throw new Error(`block 0 of this orderer does not have the hash ${genesisHash}`);
+  const { lastConfigBlock } = await getJson<ChainJson>('v1/chain', signal);
+  if (!isBlockNumber(lastConfigBlock)) throw new Error('the orderer names no config block');
+  const genesis = { hash: genesisHash, config: first };
+  const config = await followConfigs(genesis, Number(lastConfigBlock), signal);
+  const policy = formatPolicy(crypto.sha256, configsUpTo(config));
+  if (policy === undefined) throw new Error(proofsOffCause);
+  const verdict = verifyProof(crypto, proof, policy);
+  if (!verdict.ok) throw new Error(verdict.why);
+  const isAtPlace = `${verdict.block}` === place.number && verdict.index === place.index;
+  if (verdict.id !== id || !isAtPlace || !equalBytes(verdict.envelope, envelope))
+    throw new Error('the proof is not that of the transaction on this page');
+  const cosignerCount = verdict.checkpoint.cosigners.length;
+  return { proof, policy, cosignerCount, consenterCount: config.consenters.length };
+}
