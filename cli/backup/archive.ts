@@ -20,6 +20,11 @@ export type ChannelEntry = {
   /** All blocks from this one on are in the backup. */
   readonly oldest: number;
   readonly height: number;
+  /**
+   * In base64: the start of the Merkle tree (stored format 17), if the log begins with a block that is pruned.
+   * Otherwise the tree is built again from the blocks.
+   */
+  readonly logStart?: string;
 };
 
 export type FileEntry = {
@@ -192,8 +197,9 @@ function parseContents(text: string): Contents | undefined {
       ) &&
       new Set(channels.map(({ name }) => name)).size === channels.length &&
       channels.every(
-        ({ name, genesis, oldest, height }) =>
+        ({ name, genesis, oldest, height, logStart = '' }) =>
           isName(name) &&
+          typeof logStart === 'string' &&
           /^[0-9a-f]{64}$/.test(genesis) &&
           [oldest, height].every(Number.isSafeInteger) &&
           oldest >= 0 &&

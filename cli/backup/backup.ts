@@ -17,7 +17,7 @@ import { localSnapshotFolder, ordererHome } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import { ArchiveWriter, type ChannelEntry, type Output } from './archive.ts';
-import { checkChain } from './chain-check.ts';
+import { type ContentCheck, checkChain } from './chain-check.ts';
 import { listKeptKeys } from './kept-keys.ts';
 import {
   findHome,
@@ -32,6 +32,7 @@ import {
   type OrdererLocation,
   readLedgerFolder,
 } from './location.ts';
+import { LogCheck, readLogStart } from './log-start.ts';
 import { basesOf, listSmallFiles } from './small-files.ts';
 import { type Gap, TreeCheck } from './tree-check.ts';
 
@@ -121,8 +122,9 @@ export async function writeBackup(source: BackupSource, output: Output) {
       await archive.add('file', readFileSync(join(bases[base]!, path)));
     const gaps = describeMissingChannels(source, channels);
     for (const [index, channel] of channels.entries()) {
-      const tree = new TreeCheck(channel);
-      await copyBlocks(folders[index]!, ledgers[index]!, channel, archive, tree);
+      const [tree, log] = [new TreeCheck(channel), new LogCheck(channel)];
+      await copyBlocks(folders[index]!, ledgers[index]!, channel, archive, [tree, log]);
+      gaps.push(...log.findGaps());
       const gap = tree.findGap(findGatewayFolder(source, channel));
       const remedy =
         'Start or upgrade a gateway that has the tree, and back up again. If none has it any more, see docs/backup.md.';
@@ -180,7 +182,9 @@ async function describeChannel(
       `The orderer has not copied the chain into ${folder} yet. Start it and wait, or back up another one.`,
     );
   const { config, hash } = readGenesis(fastestCrypto, await block(0));
-  return { name: config.channel, genesis: toHex(hash), oldest, height };
+  const logStart = await readLogStart(folder, { oldest, height });
+  const entry = { name: config.channel, genesis: toHex(hash), oldest, height };
+  return { ...entry, ...(logStart !== undefined && { logStart }) };
 }
 
 async function copyBlocks(
@@ -188,7 +192,7 @@ async function copyBlocks(
   ledger: LedgerReader,
   channel: ChannelEntry,
   archive: ArchiveWriter,
-  tree: TreeCheck,
+  checks: readonly ContentCheck[],
 ): Promise<void> {
   const { name, oldest, height } = channel;
   console.error(
@@ -203,7 +207,7 @@ async function copyBlocks(
   };
   const failure = (why: string): Failure => ledgerFailure(folder, why);
   try {
-    for await (const { block } of checkChain(channel, copyNext, failure, tree)) {
+    for await (const { block } of checkChain(channel, copyNext, failure, checks)) {
       const count = block.number + 1;
       progress.update(count, `  block ${count} of ${height}, ${formatBytes(archive.bytes)} so far`);
     }

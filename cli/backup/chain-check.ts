@@ -7,23 +7,30 @@ import { toHex } from '../../base/text.ts';
 import { parseRawDataBlock } from '../../ledger/block.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import type { ChainStart, NewBlock } from '../../ledger/store/store.ts';
-import { auditNextBlock, type Genesis, readGenesis } from '../../ledger/verify/audit.ts';
+import {
+  auditNextBlock,
+  type CertifiedBlock,
+  type Genesis,
+  readGenesis,
+} from '../../ledger/verify/audit.ts';
 import { verifyChainStart } from '../../orderer/epoch/chain-start.ts';
 import type { ChannelEntry } from './archive.ts';
-import type { TreeCheck } from './tree-check.ts';
+
+/** Finds out from the verified blocks whether a backup lacks something that a restore needs. */
+export type ContentCheck = { add(block: CertifiedBlock): void };
 
 /** What a ledger has to do for a block: continue at `start`, and then append `block`. */
 export type CheckedBlock = { readonly start?: ChainStart | undefined; readonly block: NewBlock };
 
 /**
  * Yields block 0 and all blocks from the oldest on. `read` returns the next block of the backup. Throws
- * the `failure` of the first error. `tree` gets the verified blocks.
+ * the `failure` of the first error. `checks` get the verified blocks.
  */
 export async function* checkChain(
   channel: ChannelEntry,
   read: () => Promise<Uint8Array>,
   failure: (why: string) => Error,
-  tree: TreeCheck,
+  checks: readonly ContentCheck[],
 ): AsyncGenerator<CheckedBlock> {
   const valid = <T extends object>(result: T | string): T => {
     if (typeof result === 'string') throw failure(result);
@@ -38,13 +45,13 @@ export async function* checkChain(
     const start = valid(await verifyChainStart(context, 1, oldest, async (n) => kept.get(n)));
     const first = valid(auditNextBlock(crypto, start.head, kept.get(oldest)!));
     head = first.head;
-    tree.add(first);
+    for (const check of checks) check.add(first);
     yield { start: { ...start, kept: [genesis, ...start.kept] }, block: first.newBlock };
   }
   while (head.height < height) {
     const next = valid(auditNextBlock(crypto, head, await read()));
     head = next.head;
-    tree.add(next);
+    for (const check of checks) check.add(next);
     yield { block: next.newBlock };
   }
 }

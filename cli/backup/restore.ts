@@ -24,6 +24,7 @@ import type { ArchiveReader, ChannelEntry, Contents } from './archive.ts';
 import { checkChain } from './chain-check.ts';
 import { restoreKeptKeys } from './kept-keys.ts';
 import { listNames } from './location.ts';
+import { LogCheck, restoreLogStart } from './log-start.ts';
 import { writeMissingFiles } from './small-files.ts';
 import {
   type ChannelSelection,
@@ -65,13 +66,11 @@ export async function readChannel(
   const progress = new Progress(Number.POSITIVE_INFINITY);
   let genesisBlock: Uint8Array | undefined;
   const read = () => archive.read('block');
-  const tree = new TreeCheck(channel);
-  for await (const { start, block } of checkChain(
-    channel,
-    read,
-    (why) => archive.damage(why),
+  const [tree, log] = [new TreeCheck(channel), new LogCheck(channel)];
+  for await (const { start, block } of checkChain(channel, read, (why) => archive.damage(why), [
     tree,
-  )) {
+    log,
+  ])) {
     genesisBlock ??= block.parts[0];
     if (start) await store?.prune(start);
     store?.append(block);
@@ -80,7 +79,7 @@ export async function readChannel(
   }
   if (store) await whenDurable(store);
   const gap = tree.findGap();
-  return { genesisBlock: genesisBlock!, gaps: gap === undefined ? [] : [gap] };
+  return { genesisBlock: genesisBlock!, gaps: [...(gap ? [gap] : []), ...log.findGaps()] };
 }
 
 /** `names`: the channels to restore, by default all that fit. */
@@ -207,6 +206,7 @@ async function buildLedger(
     failedWrite,
   ]).finally(() => Promise.race([store.close(), failedWrite]));
   await writeFile(join(folder, 'genesis.block'), genesisBlock);
+  await restoreLogStart(folder, channel);
   return gaps;
 }
 
