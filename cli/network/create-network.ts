@@ -61,6 +61,8 @@ export type NetworkOptions = Pick<Network, 'channel' | 'basePort' | 'hosts' | 'f
   readonly fastPath?: boolean;
   /** Default: true. */
   readonly strictBlocks?: boolean;
+  /** Default: true. */
+  readonly proofs?: boolean;
   /** Public keys of further listed clients, in PEM. */
   readonly writerKeys?: readonly string[];
 };
@@ -119,6 +121,7 @@ async function createFiles(folder: string, home: string, options: NetworkOptions
     fastPath,
     faultModel,
     strictBlocks: options.strictBlocks ?? true,
+    proofs: options.proofs ?? true,
   });
   await writeFile(genesisFile(folder), block);
   const { access = hosts === undefined ? 'owner' : 'clients' } = options;
@@ -144,9 +147,10 @@ export function createGenesisBlock(options: {
   readonly fastPath: boolean;
   readonly faultModel: FaultModelName;
   readonly strictBlocks: boolean;
+  readonly proofs: boolean;
 }): Uint8Array {
   const { channel, writers, consenters, administrators, clientKey } = options;
-  const { fastPath, faultModel, strictBlocks } = options;
+  const { fastPath, faultModel, strictBlocks, proofs } = options;
   const further = (options.writerKeys ?? []).map((key) => serializedIdentity(clientMsp, key));
   return makeGenesis({
     channel,
@@ -158,6 +162,7 @@ export function createGenesisBlock(options: {
       fastPath,
       faultModel,
       strictBlocks,
+      proofs,
       ...(writers === 'anyone' && unverifiedSettings),
     },
     timestampMs: Date.now(),

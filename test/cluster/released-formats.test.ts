@@ -1,5 +1,5 @@
 /** Networks that released versions stored (`test/vectors/released/`), opened by today's code. */
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
@@ -49,6 +49,10 @@ for (const format of releasedFormats) {
     t.match(await run('submit', 'new'), new RegExp(`block ${next}, index 0`));
     for (let port = base; port < base + orderers.length; port++)
       await run(`verify chain --from localhost:${port}`);
+    if (contents.checkpoint !== undefined) {
+      await writeFile(join(home, 'checkpoint'), contents.checkpoint);
+      await run(`verify chain --since ${join(home, 'checkpoint')}`);
+    }
 
     for (const [name, chain] of Object.entries(contents.channels ?? {})) {
       const url = `http://127.0.0.1:${base}/channels/${name}`;

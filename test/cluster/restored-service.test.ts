@@ -8,6 +8,7 @@ import type { TransactionStreamOptions } from '../../api/client/streams.ts';
 import { apiUrl, genesisFile, ordererHome } from '../../cli/network/home.ts';
 import { settingsFile } from '../../cli/network/orderer-settings.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { verifyProof } from '../../proofs/proof.ts';
 import { startNetwork } from '../coordination/processes.ts';
 import { connectClient, textOf } from '../coordination/service.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
@@ -44,10 +45,13 @@ t.test('restore: a pruned chain has the tree, and what was ahead of it goes back
     return (await stream.next().finally(() => stream.return())).value!;
   };
   const kept = await readOne({ from: 'latest' });
+  const readCheckpoint = () => new Client({ orderers, trust }).checkpoint();
+  const beforeBackup = await readCheckpoint();
   const file = join(folder, 'backup');
   t.match(await run('backup', file), { code: 0, stdout: /has blocks [1-9]\d* to/ });
   await write(60);
   const lost = await readOne({ from: 'latest' });
+  const afterBackup = await readCheckpoint();
   const blocks = new Client({ orderers, trust }).blocks();
   await blocks.next();
   const followed = (async () => {
@@ -81,6 +85,14 @@ t.test('restore: a pruned chain has the tree, and what was ahead of it goes back
   for await (const { type } of reader.transactionStream({ position: kept.position, until }))
     types.add(type);
   t.ok(types.has('CONFIG'), 'a position that the backup has leads across the block of the restart');
+  const { id } = await reader.submitData(Buffer.from('after the restore'));
+  t.match(verifyProof(nodeCrypto, await reader.proof(id), await reader.policy()), { ok: true, id });
+  t.match(
+    await reader.verifySince(beforeBackup),
+    { ok: true },
+    'the backup has the start of the log',
+  );
+  t.match(await reader.verifySince(afterBackup), { isReplaced: true });
   const writer = await connectClient(t, [gateway]);
   while (Number((await reader.chain()).height) <= lost.block + 1) await writer.add('/counter');
   await checkLostPosition();

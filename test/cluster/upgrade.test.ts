@@ -40,7 +40,7 @@ const build = buildFolder === undefined ? undefined : findBuild(buildFolder);
 const own = await createBenchNetwork({
   writers: 'listed',
   durability: 'sync',
-  ...(build ? { build } : { fastPath: false, strictBlocks: false }),
+  ...(build ? { build } : { fastPath: false, strictBlocks: false, proofs: false }),
 });
 t.teardown(() => own.close());
 const { network } = own;
@@ -113,6 +113,7 @@ async function offences(): Promise<string[]> {
 const known = await clusterOf(1);
 const gates = (
   [
+    ['proofs', 21],
     ['strictBlocks', 18],
     ['fastPath', 12],
   ] as const

@@ -1,10 +1,12 @@
 /** Submits transactions, and records those that an orderer has reported as certified or decided. */
+import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../../api/client/client.ts';
 import { waitUntil } from '../../bench/harness/servers.ts';
 import { auditNetwork } from '../../bench/rest/audit.ts';
 import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
-import { apiUrl, clientMsp, keyFile, type Network } from '../../cli/network/home.ts';
+import { apiUrl, clientMsp, genesisFile, keyFile, type Network } from '../../cli/network/home.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
 
 export type ReportedTransaction = {
   readonly id: string;
@@ -63,7 +65,7 @@ export class TransactionLoad {
 
 /**
  * Checks that these transactions get to their places without a new one, that the orderers order
- * another one, and that all have the same valid chain. Throws with the first violation.
+ * another one, that all have the same valid chain, and that each proves transactions from before and after the cut. Throws with the first violation.
  */
 export async function checkReported(
   network: Network,
@@ -82,5 +84,11 @@ export async function checkReported(
     const place = (await client.transaction(id)).block;
     if (place?.number !== block || place.index !== index)
       throw new Error(`${id} moved from ${block}/${index} to ${place?.number}/${place?.index}`);
+  }
+  const trust = { crypto: nodeCrypto, genesis: readFileSync(genesisFile(network.home)) };
+  for (const orderer of network.orderers) {
+    // With `trust`, a proof is returned only if it verifies.
+    const own = new Client({ orderers: [apiUrl(network, orderer)], trust });
+    for (const each of [...reported.slice(-1), { id }]) await own.proof(each.id);
   }
 }

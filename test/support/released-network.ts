@@ -14,6 +14,8 @@ export type ReleasedContents = {
     readonly block: string;
     readonly index: number;
   }[];
+  /** A checkpoint of its transparency log, which the chain must extend. */
+  readonly checkpoint?: string;
   /** Further channels, by their names. */
   readonly channels?: Readonly<Record<string, ReleasedContents>>;
 };
