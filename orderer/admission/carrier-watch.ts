@@ -6,22 +6,26 @@
  *
  * Orderers are *ranked* from the primary on, in the order of the config. Each begins to rely only on
  * those before it, so that no two wait for each other.
+ *
+ * An envelope that the chain has already, with the same bytes, counts as carried as well. On long streams the
+ * carrier runs ahead of the others, so that most copies arrive after their decision.
  */
-import type { EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import { validationCodes } from '../../ledger/envelope-rule.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import type { Place } from '../../ledger/types.ts';
 import type { ConsensusStatus } from '../consensus/status.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { readU32 } from '../encoding/bytes.ts';
 import type { Batch } from '../payload/batch.ts';
 import type { Services } from '../services/services.ts';
+import { type ChainLookup, findConflicts, findPlace } from './chain-lookup.ts';
 
 /** Which orderers count as carriers: those ranked before this one, or all others. */
 export type Carriers = 'earlier' | 'all';
 
 type Dependencies = Pick<Services, 'scanner' | 'rows' | 'transport' | 'metrics'> & {
   readonly consensus: ConsensusStatus;
-  readonly recentEnvelopeIds: EnvelopeIdTable;
+  readonly chain: Pick<ChainLookup, 'recentEnvelopeIds' | 'envelopes'>;
   /** A wait has begun, and needs ticks. */
   readonly onBusy: () => void;
 };
@@ -31,7 +35,7 @@ type Wait = {
   readonly carriers: Carriers;
   readonly isCarried: boolean[];
   readonly keys: number[];
-  readonly resolve: (isCarried: readonly boolean[]) => void;
+  readonly resolve: () => void;
   remaining: number;
   ageTicks: number;
 };
@@ -40,6 +44,9 @@ type Watched = { readonly wait: Wait; readonly row: number; readonly envelope: U
 
 /** A small integer from an envelope ID. Of two envelopes with the same key, only the first is watched. */
 const keyOf = (envelopeIds: Uint8Array, row: number): number => readU32(envelopeIds, 32 * row) >> 2;
+
+/** The longest wait for the certificate of a decided block, before which its envelopes cannot be read. */
+const certificateTimeoutMs = 1_000;
 
 export class CarrierWatch {
   readonly #dependencies: Dependencies;
@@ -58,29 +65,49 @@ export class CarrierWatch {
 
   /**
    * Resolves to true for each envelope of the list that is carried. It does not wait for those that are
-   * invalid or in the chain already. The caller must limit the total size of the watched lists, and must
-   * not change a list until its promise resolves.
+   * invalid. The caller must limit the total size of the watched lists, and must not change a list until
+   * its promise resolves.
    */
-  watch(list: Uint8Array, carriers: Carriers): Promise<readonly boolean[]> {
-    const { scanner, rows, recentEnvelopeIds, onBusy } = this.#dependencies;
+  async watch(list: Uint8Array, carriers: Carriers): Promise<readonly boolean[]> {
+    const { scanner, rows, chain, onBusy } = this.#dependencies;
     const count = Math.max(0, scanner.scanList(list, rows));
     const isCarried = new Array<boolean>(count).fill(false);
-    if (!this.#canHaveCarrier()) return Promise.resolve(isCarried);
+    if (!this.#canHaveCarrier()) return isCarried;
     if (this.#isInChain.length < count) this.#isInChain = new Uint8Array(rows.rowsMax);
-    recentEnvelopeIds.has(rows.envelopeId, 0, count, this.#isInChain);
-    return new Promise((resolve) => {
+    chain.recentEnvelopeIds.has(rows.envelopeId, 0, count, this.#isInChain);
+    const places: [row: number, place: Place][] = [];
+    const waited = new Promise<void>((resolve) => {
       const wait: Wait = { carriers, isCarried, keys: [], resolve, remaining: 0, ageTicks: 0 };
       for (let row = 0; row < count; row++) {
         const key = keyOf(rows.envelopeId, row);
-        const isNew = this.#isInChain[row] === 0 && !this.#watched.has(key);
-        if (!isNew || rows.code[row] !== validationCodes.valid) continue;
+        if (rows.code[row] !== validationCodes.valid || this.#watched.has(key)) continue;
+        if (this.#isInChain[row] === 1) {
+          const envelopeId = rows.envelopeId.subarray(32 * row, 32 * (row + 1));
+          places.push([row, findPlace(chain.recentEnvelopeIds, envelopeId)!]);
+          continue;
+        }
         const envelope = list.subarray(rows.offset[row], rows.offset[row]! + rows.length[row]!);
         this.#watched.set(key, { wait, row, envelope });
         wait.remaining = wait.keys.push(key);
       }
-      if (wait.remaining === 0) resolve(isCarried);
+      if (wait.remaining === 0) resolve();
       else if (this.#waits.add(wait).size === 1) onBusy();
     });
+    await Promise.all([waited, this.#compareWithChain(list, places, isCarried)]);
+    return isCarried;
+  }
+
+  /** Marks the rows as carried that have the same bytes as the envelopes at their places. */
+  async #compareWithChain(
+    list: Uint8Array,
+    places: readonly (readonly [row: number, place: Place])[],
+    isCarried: boolean[],
+  ): Promise<void> {
+    const { chain, metrics } = this.#dependencies;
+    const conflicts = await findConflicts(chain, list, places, certificateTimeoutMs);
+    for (const [row] of places) isCarried[row] = true;
+    for (const { row } of conflicts) isCarried[row] = false;
+    metrics.count('carriedByOthers', places.length - conflicts.length);
   }
 
   /** This batch has taken effect in a decided sequence. */
@@ -131,6 +158,6 @@ export class CarrierWatch {
     this.#waits.delete(wait);
     for (const key of wait.keys)
       if (this.#watched.get(key)?.wait === wait) this.#watched.delete(key);
-    wait.resolve(wait.isCarried);
+    wait.resolve();
   }
 }

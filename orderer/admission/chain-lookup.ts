@@ -44,7 +44,7 @@ type Conflict = { readonly row: number; readonly place: Place; readonly code: Re
  * Returns the rows whose place in the chain has a different envelope, or one that cannot be read.
  */
 export async function findConflicts(
-  chain: ChainLookup,
+  chain: Pick<ChainLookup, 'envelopes'>,
   list: Uint8Array,
   places: readonly (readonly [number, Place])[],
   timeoutMs: number,

@@ -77,7 +77,7 @@ function consensusMetrics({
     counter('verbatim_batches_total', 'Batches sealed by this orderer.', metrics.get('batches')),
     counter(
       'verbatim_carried_by_others_total',
-      'Envelopes of Broadcast that this orderer found in the decided batches of other orderers.',
+      'Envelopes of Broadcast that this orderer found in the chain, or in the decided batches of other orderers.',
       metrics.get('carriedByOthers'),
     ),
     counter('verbatim_sequences_total', 'Decided sequences.', metrics.get('sequences')),

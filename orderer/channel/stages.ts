@@ -144,7 +144,7 @@ export class Stages {
     this.carriers = new CarrierWatch({
       ...dependencies,
       consensus: this.consensus,
-      recentEnvelopeIds: this.blocks.duplicates.table,
+      chain: this.admissionDependencies().chain,
       onBusy: port.scheduleTurn,
     });
     this.conflict = new ChainConflict(this, dependencies, port);

@@ -189,6 +189,23 @@ t.test(
   },
 );
 
+t.test('spare copies: those that arrive after their decision are not admitted', async (t) => {
+  const { gateway, scenario } = await start({ profile: { writers: 'listed' } });
+  scenario.cluster.areFaultsOver = true;
+  const late = Array.from({ length: 8 }, () => scenario.clients.createEnvelope());
+  void gateway.orderListAt(0)(encodeList(late));
+  await scenario.advance(500);
+  const forged = late[7]!.with(-1, late[7]!.at(-1)! ^ 1);
+  const kinds: string[] = [];
+  for (const envelope of [...late.slice(0, 7), forged]) {
+    void gateway.order(2, envelope).then(({ kind }) => kinds.push(kind));
+    await scenario.advance(10);
+  }
+  await scenario.waitUntil('all are answered', () => kinds.length === 8);
+  t.strictSame(kinds, [...Array(7).fill('ordered'), 'unauthorised']);
+  t.equal(gateway.counts.admitted[2], 3, 'the first, the probe, and the one with other bytes');
+});
+
 t.test('spare copies: the end of an epoch ends their wait', async (t) => {
   const { scenario } = await start();
   const channel = scenario.channelOf(2);
