@@ -6,7 +6,6 @@
 import { confirmNewestBlocks } from '../../api/waits.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
-import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { ChannelApi } from '../../orderer/api-adapter/api-adapter.ts';
 import type { ApiDependencies } from '../../orderer/api-adapter/dependencies.ts';
 import type { RunContext } from '../../orderer/host/channels/channel-run.ts';
@@ -88,8 +87,7 @@ export async function openKind(context: Context) {
       ...createConnections(context, others, credentials),
       onClusterReport,
       onEpoch({ configBlock, config }, position, configs) {
-        others.setConfig(configBlock);
-        isRaft = fabricConfigOfBlock(fastestCrypto, configBlock).consensus.type === 'etcdraft';
+        isRaft = others.setConfig(configBlock).consensus.type === 'etcdraft';
         const ids = isRaft ? raftIds(configs) : config.consenters.map(({ id }) => id);
         emit({ kind: 'config', block: configBlock, ids, self: ids[position] ?? 0 });
         reportHeight?.();

@@ -3,19 +3,18 @@
  * caller verifies the blocks.
  */
 
-import { createHash, X509Certificate } from 'node:crypto';
-import { type Client, status as codes, type ServiceError } from '@grpc/grpc-js';
+import { type Call, status as codes, type ServiceError } from '@grpc/grpc-js';
 import { headerTypes } from '../../ledger/envelope.ts';
-import { concat, empty, FieldReader, getBytes, getUint, uintField } from '../../ledger/protobuf.ts';
+import { concat, FieldReader, getBytes, getUint, uintField } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import type { BlockHeader } from '../../ledger/types.ts';
 import type { RemoteChain } from '../../orderer/reconfiguration/chain-follower.ts';
 import type { LocalIdentity } from '../settings/local-msp.ts';
 import type { ClientTls } from '../settings/tls-files.ts';
-import { connectToOrderer } from './orderer-connection.ts';
 import { signEnvelope } from './own-envelope.ts';
 import { restoreCertificate } from './peer-signature.ts';
 import { encodeSeekRange, type SeekBound } from './seek-info.ts';
+import { type SharedConnection, shareConnection } from './shared-connection.ts';
 
 export type DeliverClientOptions = {
   /** Host and port, as in the endpoints of the channel config. */
@@ -48,17 +47,15 @@ const headersOnly = uintField(proto.SeekInfo.contentType, 1);
 export class DeliverClient implements RemoteChain {
   readonly name: string;
   readonly #options: DeliverClientOptions;
-  readonly #client: Client;
-  readonly #certificateHash: Uint8Array;
+  readonly #connection: SharedConnection;
+  readonly #calls = new Set<Call>();
+  #isClosed = false;
 
   constructor(options: DeliverClientOptions) {
     const { address, tls } = options;
     this.name = address;
     this.#options = options;
-    this.#certificateHash = tls
-      ? createHash('sha256').update(new X509Certificate(tls.certificate).raw).digest()
-      : empty;
-    this.#client = connectToOrderer(address, tls);
+    this.#connection = shareConnection(address, tls);
   }
 
   async height(knownHeight: number): Promise<number> {
@@ -119,7 +116,13 @@ export class DeliverClient implements RemoteChain {
 
   /** Aborts pending requests. */
   close(): void {
-    this.#client.close();
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    // If a call is cancelled in the turn in which it began, gRPC leaves its stream open, and so the connection.
+    setImmediate(() => {
+      for (const call of this.#calls) call.cancel();
+      this.#connection.release();
+    });
   }
 
   /** Height of the chain that ends with the requested block; undefined if it did not arrive in time. */
@@ -145,17 +148,21 @@ export class DeliverClient implements RemoteChain {
     timeoutMs: number,
     onBlock: (block: Uint8Array) => boolean,
   ): Promise<number | undefined> {
+    if (this.#isClosed) return Promise.reject(new Error(`${this.name}: the client is closed`));
     const { channel, identity, isPeer } = this.#options;
+    const { client, certificateHash, retire } = this.#connection;
     const request = signEnvelope(identity, {
       type: headerTypes.deliverSeekInfo,
       channel,
-      tlsCertificateHash: this.#certificateHash,
+      tlsCertificateHash: certificateHash,
       data: concat([encodeSeekRange(start, stop), options]),
     });
     const path = isPeer ? paths.peer : paths.orderer;
-    const call = this.#client.makeBidiStreamRequest(path, raw, (message) => message, {
+    const call = client.makeBidiStreamRequest(path, raw, (message) => message, {
       deadline: Date.now() + timeoutMs,
     });
+    this.#calls.add(call);
+    call.on('status', () => this.#calls.delete(call));
     return new Promise((resolve, reject) => {
       call.on('data', (message: Buffer) => {
         const response = new FieldReader(message);
@@ -172,6 +179,7 @@ export class DeliverClient implements RemoteChain {
         else reject(new Error(`${this.name} answered with status ${status}`));
       });
       call.on('error', ({ code, details }: ServiceError) => {
+        if (code !== codes.CANCELLED) retire();
         if (code === codes.DEADLINE_EXCEEDED) resolve(undefined);
         else reject(new Error(`${this.name}: ${details}`));
       });

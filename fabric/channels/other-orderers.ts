@@ -11,6 +11,8 @@ import type { OwnCredentials } from './own-credentials.ts';
 export class OtherOrderers {
   readonly #credentials: OwnCredentials;
   #config: FabricConfig;
+  /** A follower asks for the addresses in each tick, and finding the own one parses certificates. */
+  #known: { config: FabricConfig; credentials: object; addresses: readonly string[] } | undefined;
 
   /** `configBlock`: the newest one that is known. */
   constructor(configBlock: Uint8Array, credentials: OwnCredentials) {
@@ -22,14 +24,22 @@ export class OtherOrderers {
     return this.#config;
   }
 
-  /** Another config is in force, perhaps with other addresses and certificates. */
-  setConfig(configBlock: Uint8Array): void {
+  /** Another config is in force, perhaps with other addresses and certificates. Returns it. */
+  setConfig(configBlock: Uint8Array): FabricConfig {
     const config = fabricConfigOfBlock(fastestCrypto, configBlock);
     if (config.sequence > this.#config.sequence) this.#config = config;
+    return config;
   }
 
   /** Addresses of all other orderers. */
   get addresses(): readonly string[] {
+    const [config, credentials] = [this.#config, this.#credentials.newest];
+    if (this.#known?.config !== config || this.#known.credentials !== credentials)
+      this.#known = { config, credentials, addresses: this.#findAddresses() };
+    return this.#known.addresses;
+  }
+
+  #findAddresses(): readonly string[] {
     const own = this.#config.consenters.filter(this.#credentials.isSelf).map(joinAddress);
     const consenters = this.#config.consenters.map(joinAddress);
     const endpoints = this.#config.ordererEndpoints.flatMap((each) => each.endpoints);

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { ChannelCredentials } from '@grpc/grpc-js';
 import t, { type Test } from 'tap';
 import { DeliverClient } from '../../../fabric/channels/deliver-client.ts';
@@ -99,6 +99,34 @@ t.test('deliver client: reports refusals and lost connections', async (t) => {
   const waiting = client.height(1);
   client.close();
   await t.rejects(Promise.race([waiting, client.height(1)]));
+});
+
+t.test('deliver client: shares a connection, and closes only its own requests', async (t) => {
+  const fixture = await startServer(t);
+  const sockets: Socket[] = [];
+  const relay = createServer((socket) => {
+    sockets.push(socket);
+    const target = connect(Number(fixture.address.split(':').at(-1)), '127.0.0.1');
+    for (const each of [socket, target]) each.on('error', () => {});
+    socket.pipe(target).pipe(socket);
+  }).listen(0, '127.0.0.1');
+  t.teardown(() => relay.close());
+  await once(relay, 'listening');
+  const address = `127.0.0.1:${(relay.address() as AddressInfo).port}`;
+  const [first, second] = [open(t, fixture, { address }), open(t, fixture, { address })];
+  await Promise.all([first.height(-1), second.height(-1)]);
+  const [aborted, waiting] = [first.height(1), second.height(1)];
+  first.close();
+  first.close();
+  await t.rejects(aborted);
+  await t.rejects(first.height(-1), { message: /the client is closed/ });
+  fixture.channel.append(signedEnvelope().serializeBinary());
+  t.equal(await waiting, 2);
+  t.equal(await second.height(-1), 2);
+  t.equal(sockets.length, 1);
+  const closed = new Promise((resolve) => sockets[0]!.on('close', resolve));
+  second.close();
+  await closed;
 });
 
 t.test('deliver client: authenticates with mutual TLS', async (t) => {
