@@ -21,7 +21,7 @@ import type { RemoteChain, RemoteChains } from './chain-follower.ts';
 
 /** Interval between two requests to an orderer that does not respond. */
 const retryTicks = 20;
-/** The same after a long time without a quorum. */
+/** The same without a quorum. When that connects, the next requests are made at once. */
 const slowRetryTicks = 300;
 /** Orderers that do not respond until then count as down. */
 const timeoutTicks = 300;
@@ -78,9 +78,10 @@ export class HistoryCheck {
   tick(): void {
     if (this.#isDone) return;
     const { others, responsesMin, lacksQuorum } = this.#dependencies;
-    const ticks = lacksQuorum() ? this.#ticksWithoutQuorum++ : this.#ticks++;
-    if (ticks % (ticks < timeoutTicks ? retryTicks : slowRetryTicks) === 0)
-      for (const consenter of this.#missing) void this.#ask(consenter);
+    const isDue = lacksQuorum()
+      ? this.#ticksWithoutQuorum++ % slowRetryTicks === 0
+      : this.#ticks++ % retryTicks === 0;
+    if (isDue) for (const consenter of this.#missing) void this.#ask(consenter);
     const hasEnough = others.length - this.#missing.size >= responsesMin;
     const timeout = hasEnough ? shortTimeoutTicks : timeoutTicks;
     if (this.#missing.size > 0 && this.#ticks < timeout) return;

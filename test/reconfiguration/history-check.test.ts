@@ -68,6 +68,6 @@ t.test(
     t.ok((await countTicks([2, 3, 4], 4, {}, 1_000)) < 5, 'the responses of all end it');
     const height = t.captureFn(() => Promise.reject(new Error('no response')));
     t.equal(await countTicks([], 4, { height }, 3_000), 3_300);
-    t.equal(height.calls.length, 3 * (15 + 9 + 15));
+    t.equal(height.calls.length, 3 * (10 + 15));
   },
 );

@@ -34,6 +34,7 @@ export async function startOrderer(
   home: string,
   id: number,
   network?: MemoryNetwork,
+  waitForOtherChannels?: () => Promise<unknown>,
 ): Promise<RunningOrderer> {
   const closers: (() => unknown)[] = [];
   const close = async (): Promise<void> => {
@@ -50,6 +51,7 @@ export async function startOrderer(
     remoteChains: { addresses: () => [], addressesOf: () => [], open: undefined as never },
     signer: () => members[id - 1]!.signer,
     transport: (_, self) => network?.transport(self) ?? nullTransport,
+    waitForOtherChannels,
     log() {},
     onFatal(error) {
       throw error;

@@ -18,6 +18,7 @@ import { smallestShareOf } from './channel-memory.ts';
 import { explainFullDisk } from './full-disk.ts';
 import {
   type ChannelConnections,
+  type ChannelHost,
   type ChannelSettings,
   type OpenChannel,
   openChannel,
@@ -89,7 +90,8 @@ export type RunEvent<Event, Running> =
 export type RunStart<Setup> = Pick<
   RunContext<Setup, never>,
   'name' | 'folder' | 'setup' | 'sharedPorts' | 'log'
->;
+> &
+  Pick<ChannelHost, 'waitForOtherChannels'>;
 
 export type ChannelRun = {
   /** Ends the run. Everything certified is on disk at the event `closed`. */
@@ -103,7 +105,7 @@ export function runChannel<Setup, Event, Calls extends ChannelCalls>(
   start: RunStart<Setup>,
   onEvent: (event: RunEvent<Event, RunningChannel<Calls>>) => void,
 ): ChannelRun {
-  const { name, folder, log } = start;
+  const { name, folder, log, waitForOtherChannels } = start;
   const ending = new AbortController();
   const { signal } = ending;
   const readinessMonitor = new ReadinessMonitor();
@@ -134,7 +136,7 @@ export function runChannel<Setup, Event, Calls extends ChannelCalls>(
     const onOpened = (close: () => unknown) => closers.push(close);
     const { onProgress } = progress;
     const callbacks = { onClusterReport, onEpoch, onFatal, onProgress, onTurnEnd, onOpened };
-    const host = { ...connections, ...callbacks, log };
+    const host = { ...connections, ...callbacks, log, waitForOtherChannels };
     const opened = await openChannel({ ...settings, name, home: folder }, genesisBlock, host);
     return {
       ...opened,

@@ -27,6 +27,8 @@ function openInTurn<Result>(open: () => Promise<Result>): Promise<Result> {
   return opening;
 }
 
+const waitForOtherChannels = () => Promise.all(newestOpenings);
+
 function serve({ kindUrl, name, folder, setup, hasDebugLog, port, sharedPorts }: RunRequest): void {
   const send = (message: ToMain) => port.postMessage(message);
   const write = (entry: LogEntry): void => send({ kind: 'log', entry });
@@ -41,7 +43,7 @@ function serve({ kindUrl, name, folder, setup, hasDebugLog, port, sharedPorts }:
 
   const run = runChannel(
     kind,
-    { name, folder, setup: () => newestSetup, sharedPorts, log },
+    { name, folder, setup: () => newestSetup, sharedPorts, log, waitForOtherChannels },
     (event) => {
       if (event.kind === 'open') {
         const { port: api, calls: own, metrics } = event.channel;

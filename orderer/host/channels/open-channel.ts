@@ -53,7 +53,14 @@ export type ChannelConnections = Pick<Environment, 'remoteChains' | 'signer' | '
 
 /** The channel has stopped when `onFatal` is called, and can only be closed. */
 export type ChannelHost = ChannelConnections &
-  Omit<StorageHost, 'onJournalWrite'> & { readonly onTurnEnd?: (() => void) | undefined };
+  Omit<StorageHost, 'onJournalWrite'> & {
+    readonly onTurnEnd?: (() => void) | undefined;
+    /**
+     * Resolves when the channels that are being opened in this thread are open. The ticks begin only then, because
+     * they make a channel look for other orderers, and would take the thread from the channels that follow.
+     */
+    readonly waitForOtherChannels?: (() => Promise<unknown>) | undefined;
+  };
 
 export type OpenChannel = Awaited<ReturnType<typeof openChannel>>;
 
@@ -170,7 +177,7 @@ export async function openChannel(
     : undefined;
   await epochs.start(journalReplay, journalState, restartBlock);
   await rm(restartPath, { force: true });
-  ticker.start(epochs);
+  void Promise.resolve(host.waitForOtherChannels?.()).then(() => ticker.start(epochs));
   onOpened(() => epochs.channel.finishBlocks(lastBlocksWaitMs));
   const { configs, transparencyLog } = epochs;
   const sources = { crypto: fastestCrypto, store, configs, transparencyLog, clock: Date.now, log };
