@@ -10,6 +10,7 @@ import { runAndPrint, showProgress } from './harness/report.ts';
 import { catchUpCommand } from './ledger/catch-up.ts';
 import { lookupsCommand } from './ledger/lookups.ts';
 import { type BenchOptions, benchOptions, conditionsOf } from './options.ts';
+import { peerCommand } from './peer.ts';
 import { lanesCommand } from './rdma/lanes.ts';
 import { linesCommand } from './rdma/lines.ts';
 import { reportCommand } from './report.ts';
@@ -135,6 +136,7 @@ const command = new Command('bench')
   .addCommand(timelineCommand)
   .addCommand(catchUpCommand)
   .addCommand(coordinationCommand)
+  .addCommand(peerCommand)
   .addCommand(linesCommand)
   .addCommand(lanesCommand)
   .addCommand(lookupsCommand);

@@ -5,12 +5,12 @@ import { findServices } from './coordination/bench.ts';
 import { nodeData } from './coordination/frames.ts';
 import type { Service } from './coordination/gateways.ts';
 import { measureRounds } from './coordination/turns.ts';
+import { findFabricProgram, findFabricPrograms } from './fabric/programs.ts';
 import { type Contender, type Figures, measureContest } from './harness/contest.ts';
-import type { LoadFigures } from './harness/measure.ts';
 import { formatNumber, formatRatio } from './harness/report.ts';
 import type { Turn } from './harness/request-load.ts';
-import { findProgram, type Program } from './harness/servers.ts';
 import { conditionsOf, type TimingOptions, type VariantOptions } from './options.ts';
+import { measureAsFabric, measurePeer } from './report-fabric.ts';
 import { type Content, loadHeader, loadRows, type Row } from './report-rows.ts';
 import { measureColdStarts, measureCommands } from './report-start.ts';
 import { describeNetwork } from './rest/conditions.ts';
@@ -23,6 +23,7 @@ export type ReportOptions = TimingOptions & {
   readonly compareEtcd?: string;
   readonly compareFabric?: string;
   readonly compareZookeeper?: string;
+  readonly fabricPrograms?: string;
 };
 
 export const tableNames = [
@@ -31,6 +32,7 @@ export const tableNames = [
   'commands',
   'settings',
   'fabric',
+  'peer',
   'coordination',
 ] as const;
 
@@ -47,10 +49,22 @@ export async function prepareTables(options: ReportOptions) {
   const conditions = conditionsOf({ ...defaults, fastPath: isFastPathDefault });
   const load = { envelopeBytes: 300, perRequest: 1, connections: 256, rate: null };
   const run: Run = { ...conditions, ...load, wait: 'certified', fault: 'none' };
-  const { compareEtcd, compareFabric } = options;
+  const { compareEtcd, compareFabric, fabricPrograms } = options;
   const others = compareEtcd === undefined ? {} : { compareEtcd };
   const contenders = await findContenders(run, others);
-  const fabric = compareFabric === undefined ? undefined : await findFabric(compareFabric);
+  const fabric =
+    compareFabric === undefined
+      ? undefined
+      : await findFabricProgram('--compare-fabric', compareFabric, 'orderer');
+  const programs =
+    fabricPrograms === undefined
+      ? undefined
+      : await findFabricPrograms('--fabric-programs', fabricPrograms);
+  const peerTable: Table | undefined = programs && {
+    name: 'peer',
+    title: 'Through a peer of Hyperledger Fabric',
+    measure: () => measurePeer(programs, options),
+  };
   const coordination = await findServices({ ...options, ...defaults });
   const tables: Table[] = [
     {
@@ -70,6 +84,7 @@ export async function prepareTables(options: ReportOptions) {
       title: 'As orderers of Hyperledger Fabric',
       measure: () => measureAsFabric(fabric, options),
     },
+    ...(peerTable ? [peerTable] : []),
     {
       name: 'coordination',
       title: 'As a coordination service',
@@ -78,15 +93,6 @@ export async function prepareTables(options: ReportOptions) {
   ];
   const network = `${describeNetwork(run)}; transactions of ${run.envelopeBytes} bytes, until ${run.wait}`;
   return { tables, network };
-}
-
-function findFabric(path: string): Promise<Program> {
-  const expected = {
-    name: 'an `orderer` of Fabric',
-    argument: 'version',
-    environment: process.env,
-  };
-  return findProgram('--compare-fabric', path, { ...expected, pattern: /^ Version: (\S+)/m });
 }
 
 const oneClient: Turn = { clients: 1 };
@@ -192,39 +198,6 @@ async function measureFailoverMs(base: Run, times: number): Promise<number> {
   const network = await startBenchNetwork(run);
   const fault = { mode: 'kill-primary', times, warmupSeconds: 0 } as const;
   return (await measureFailovers(network, run, fault).finally(network.close)).failoverMs.p50;
-}
-
-async function measureAsFabric(
-  fabric: Program | undefined,
-  options: ReportOptions,
-): Promise<Content> {
-  const { measureFabric } = await import('./fabric/bench.ts');
-  const kinds = ['single', 'gateway', 'stream'] as const;
-  const { results } = await measureFabric(
-    {
-      faultModel: defaults.faultModel,
-      channels: 0,
-      kinds,
-      ...(fabric && { compare: fabric.file }),
-    },
-    { warmupSeconds: options.warmup / kinds.length, seconds: options.rounds * options.duration },
-  );
-  const named = results.map((each, index) =>
-    index === 0 ? each : { ...each, service: `Fabric ${fabric?.version}` },
-  );
-  // Fabric's orderers answer a broadcast before they order it, so only the time until delivery is comparable.
-  const withoutLatency = ({ perSecond, cpuMicros }: LoadFigures) => ({ perSecond, cpuMicros });
-  const rows = [
-    ...loadRows('one client, until delivery', named, ({ single }) => single),
-    ...loadRows('64 clients that send to all orderers', named, ({ gateway }) =>
-      withoutLatency(gateway!),
-    ),
-    ...loadRows('one stream with 512 unanswered', named, ({ stream }) => withoutLatency(stream)),
-  ];
-  const hasSignedLate = results.some(({ signedLate }) => signedLate > 0);
-  const note =
-    'The load had to sign during a measurement, which lowered its rate. Use a longer `--warmup`.';
-  return { header: loadHeader, rows, ...(hasSignedLate && { note }) };
 }
 
 async function measureCoordination(

@@ -30,18 +30,21 @@ const formatRow = (cells: readonly string[]): string => `| ${cells.join(' | ')} 
 
 /** The paths of the other services mean nothing on another machine. The tables have their versions. */
 function describeCommand(options: Options): string {
-  const { compareEtcd, compareFabric, compareZookeeper, only } = options;
+  const { compareEtcd, compareFabric, compareZookeeper, fabricPrograms, only } = options;
   const parts = [
     `verbatim bench report --warmup ${options.warmup} --duration ${options.duration} --rounds ${options.rounds}`,
     compareEtcd && '--compare-etcd PATH',
     compareFabric && '--compare-fabric PATH',
     compareZookeeper && '--compare-zookeeper PATH',
+    fabricPrograms && '--fabric-programs FOLDER',
     only && `--only ${only.join(' ')}`,
   ];
   return parts.filter(Boolean).join(' ');
 }
 
 async function report(options: Options): Promise<void> {
+  if (options.only?.includes('peer') && options.fabricPrograms === undefined)
+    throw new Failure('usage', 'The table `peer` needs --fabric-programs.');
   const { tables, network } = await prepareTables(options);
   console.log(
     `- Machine: ${host.machine}, Linux ${release().split('-')[0]}; load average ${host.load} before the start`,
@@ -53,11 +56,15 @@ async function report(options: Options): Promise<void> {
 
 export const reportCommand = new Command('report')
   .description(
-    'measure the tables of docs/performance.md, and print them as Markdown; with all three other services, this takes about ten minutes',
+    'measure the tables of docs/performance.md, and print them as Markdown; with all other programs, this takes about thirteen minutes',
   )
   .option('--compare-etcd <path>', 'measure three servers of this executable `etcd`, too')
   .option('--compare-fabric <path>', 'the same for four orderers of this executable `orderer`')
   .option('--compare-zookeeper <path>', 'the same for three servers of this `zkServer.sh`')
+  .option(
+    '--fabric-programs <folder>',
+    "measure through a real peer, too; the folder has Fabric's `peer` and `orderer`",
+  )
   .addOption(new Option('--only <tables...>', 'measure only these tables').choices(tableNames))
   .addHelpText(
     'after',

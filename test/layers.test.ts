@@ -100,7 +100,7 @@ const layers: Readonly<Record<string, Rule>> = {
   bench: driver,
   'bench/coordination/': driver,
   'bench/etcd/': driver,
-  'bench/fabric/': driver,
+  'bench/fabric/': { imports: [...driver.imports, '@grpc/grpc-js'] },
   'bench/ledger/': driver,
   'bench/rdma/': driver,
   'bench/rest/': driver,

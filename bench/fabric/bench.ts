@@ -17,7 +17,7 @@ import { loadEntry, type Target } from '../harness/services.ts';
 import { withHome } from '../harness/temporary-home.ts';
 import { sum } from '../harness/usage.ts';
 import { ordererCountOf } from '../rest/network.ts';
-import { type LoadKind, loadKindsOf, planBroadcasts, type Turn } from './load.ts';
+import { type KindToAll, type LoadKind, loadKindsOf, planBroadcasts, type Turn } from './load.ts';
 import { createNetwork, hostOrderers } from './network.ts';
 
 export type FabricOptions = {
@@ -37,10 +37,12 @@ export type FabricOptions = {
 
 /** The loads are compared with each other, so a longer measurement is divided into turns. */
 const turnSecondsMax = 2;
+/** That of Fabric's BFT orderers. With the usual 2 s, one transaction would measure only this timer. */
+const raftBatchTimeout = '50ms';
 
 export async function measureFabric(options: FabricOptions, timing: Timing) {
   // Several channels, because garbage collection changes the memory of a process by as much as one.
-  const { size = 1_300, compare, rounds = 1, channels = 4, keep = false } = options;
+  const { size = 1_300, compare, rounds = 1, channels = 4, keep = false, workers } = options;
   const [orderers, { faultModel }] = [ordererCountOf(options), options];
   const programs: { name: string; executable?: string }[] = [{ name: 'verbatim' }];
   if (compare !== undefined)
@@ -54,7 +56,11 @@ export async function measureFabric(options: FabricOptions, timing: Timing) {
       use: (host: ChannelHost) => Promise<T>,
     ) => {
       const folder = join(home.path, 'rounds', String(++starts));
-      const host = await hostOrderers(home, network, folder, executable, options.workers);
+      const host = await hostOrderers(home, network, folder, {
+        executable,
+        workers,
+        raftBatchTimeout,
+      });
       const result = await host
         .start()
         .then(() => use(host))
@@ -97,7 +103,8 @@ export async function measureFabric(options: FabricOptions, timing: Timing) {
   }, keep);
 }
 
-type FiguresByKind = Record<Exclude<LoadKind, 'gateway'>, LoadFigures> & { gateway?: LoadFigures };
+type FiguresByKind = Record<Exclude<LoadKind, KindToAll>, LoadFigures> &
+  Partial<Record<KindToAll, LoadFigures>>;
 
 /** The warm-up is that of each load. */
 async function measureLoads(
@@ -122,6 +129,8 @@ type Report = Awaited<ReturnType<typeof measureFabric>>;
 export function describeFabric({ channels, results }: Report): Text {
   type Rows = readonly Row<Report['results'][number]>[];
   const toAll: Rows = [
+    ['many on a stream to each orderer, tx/s', (report) => report['stream-all']!.perSecond],
+    ['  CPU, µs per tx', (report) => report['stream-all']!.cpuMicros],
     ['a stream for each, to all orderers, tx/s', ({ gateway }) => gateway!.perSecond],
     ['  CPU, µs per tx', ({ gateway }) => gateway!.cpuMicros],
   ];

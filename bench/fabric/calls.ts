@@ -11,8 +11,8 @@ import type { Envelopes } from './envelopes.ts';
 const broadcastPath = '/orderer.AtomicBroadcast/Broadcast';
 const deliverPath = '/orderer.AtomicBroadcast/Deliver';
 
-/** Transactions of a stream without a response. Fabric's orderers process one after the other. */
-const streamWindow = 512;
+/** A long stream gets further transactions in portions of at least this many. */
+const portionMin = 128;
 
 /** Undefined if the transaction was accepted. */
 function refusalIn(response: Uint8Array): string | undefined {
@@ -37,26 +37,36 @@ export function broadcast(
   });
 }
 
-/** Sends transactions on one stream until `isStopping`. Resolves when all have their responses. */
-export function broadcastStream(
-  connection: GrpcConnection,
+/**
+ * Sends each transaction on one long stream of each connection, until `isStopping`. A transaction is unanswered
+ * until all have responded. Resolves when none is left.
+ */
+export function broadcastOnStreams(
+  connections: readonly GrpcConnection[],
   envelopes: Envelopes,
+  unansweredMax: number,
   isStopping: () => boolean,
 ): Promise<void> {
   return new Promise((resolve) => {
-    let unanswered = streamWindow;
-    const call = connection.call(broadcastPath, (response) => {
-      const refusal = refusalIn(response);
-      if (refusal !== undefined) throw new Error(refusal);
-      const free = streamWindow - --unanswered;
-      if (isStopping()) {
-        if (unanswered === 0) resolve();
-      } else if (free >= streamWindow / 4) {
-        call.write(envelopes.take(free));
-        unanswered += free;
-      }
-    });
-    call.write(envelopes.take(streamWindow));
+    const answered = connections.map(() => 0);
+    let sent = 0;
+    const send = (count: number): void => {
+      const messages = envelopes.take(count);
+      for (const call of calls) call.write(messages);
+      sent += count;
+    };
+    const calls = connections.map((connection, index) =>
+      connection.call(broadcastPath, (response) => {
+        const refusal = refusalIn(response);
+        if (refusal !== undefined) throw new Error(refusal);
+        answered[index]!++;
+        const unanswered = sent - Math.min(...answered);
+        if (isStopping()) {
+          if (unanswered === 0) resolve();
+        } else if (unansweredMax - unanswered >= portionMin) send(unansweredMax - unanswered);
+      }),
+    );
+    send(unansweredMax);
   });
 }
 

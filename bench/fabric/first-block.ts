@@ -8,9 +8,6 @@ import { metaPolicy } from '../../ledger/fabric/encode-policy.ts';
 import { faultModelPolicy, faultModelPolicyName } from '../../ledger/fabric/fault-model-policy.ts';
 import { encodeMessage } from '../../ledger/protobuf-messages.ts';
 
-/** That of Fabric's BFT orderers. With the usual 2 s, one transaction would measure only this timer. */
-const raftBatchTimeout = '50ms';
-
 /**
  * `config` for this channel, with these counters in the fault model `hybrid`. A channel of type etcdraft
  * gets the policy that `configtxgen` writes: Fabric's Raft orderers sign each block alone.
@@ -19,12 +16,15 @@ export function createFirstBlock(
   { channelGroup, consensus }: FabricConfig,
   channel: string,
   counters: readonly CounterEntry[],
+  raftBatchTimeout?: string,
 ): Uint8Array {
   const orderer = channelGroup.groups.get('Orderer')!;
   const [values, policies] = [new Map(orderer.values), new Map(orderer.policies)];
   const element = { version: 0, modPolicy: 'Admins' };
   if (consensus.type === 'etcdraft') {
     policies.set('BlockValidation', { ...element, policy: metaPolicy('ANY', 'Writers') });
+  }
+  if (consensus.type === 'etcdraft' && raftBatchTimeout !== undefined) {
     const value = encodeMessage('BatchTimeout', { timeout: raftBatchTimeout });
     values.set('BatchTimeout', { ...element, value });
   }

@@ -10,16 +10,22 @@ import type { LoadPlans } from '../harness/load-processes.ts';
 import type { Timing } from '../harness/measure.ts';
 import { formatCount, showProgress } from '../harness/report.ts';
 import { waitUntil } from '../harness/servers.ts';
-import { broadcast, broadcastStream, deliver } from './calls.ts';
+import { broadcast, broadcastOnStreams, deliver } from './calls.ts';
 import { Envelopes } from './envelopes.ts';
 import { clientIdentity, isRaftNetwork } from './network.ts';
 
-const loadKinds = ['stream', 'gateway', 'gateway-one', 'single'] as const;
+const loadKinds = ['stream', 'stream-all', 'gateway', 'gateway-one', 'single'] as const;
 export type LoadKind = (typeof loadKinds)[number];
+
+/** These send each transaction to all orderers. */
+const kindsToAll = ['stream-all', 'gateway'] as const;
+export type KindToAll = (typeof kindsToAll)[number];
 
 /** In a channel of type etcdraft the Gateway sends to one orderer, and Raft would order every copy. */
 export const loadKindsOf = (network: FabricNetwork): readonly LoadKind[] =>
-  isRaftNetwork(network) ? loadKinds.filter((kind) => kind !== 'gateway') : loadKinds;
+  isRaftNetwork(network)
+    ? loadKinds.filter((kind) => !kindsToAll.includes(kind as KindToAll))
+    : loadKinds;
 
 export type Turn = {
   readonly kind: LoadKind;
@@ -41,6 +47,8 @@ type Plan = {
 const presignedPerSecond = 14_000;
 /** A turn may be this many times as fast as the fastest earlier one of its kind. */
 const presignedReserve = 2;
+/** Transactions of a long stream without a response. Fabric's orderers process one after the other. */
+const unansweredMax = { stream: 512, 'stream-all': 3_000 };
 /** Applications that submit through one gateway at the same time. */
 const gatewayClients = 64;
 /** Maximum time until a transaction is delivered. */
@@ -72,7 +80,7 @@ export function openLoad(
     results.signedLate += count;
   });
   envelopes.presign(presignedCount);
-  const perSecondMax = { stream: 0, gateway: 0, 'gateway-one': 0, single: 0 };
+  const perSecondMax = { stream: 0, 'stream-all': 0, gateway: 0, 'gateway-one': 0, single: 0 };
   let turn: { readonly kind: LoadKind; readonly startMs: number; readonly takenBefore: number };
   const tlsRoot = readFileSync(ordererTlsRoot(network.home));
   const connect = (id: number) => new GrpcConnection(ordererPort(network, id), tlsRoot);
@@ -104,7 +112,10 @@ export function openLoad(
 
   const startClients = (kind: LoadKind, peers: readonly GrpcConnection[][]): Promise<void>[] => {
     const all = peers[0]!;
-    if (kind === 'stream') return [broadcastStream(all[0]!, envelopes, () => isStopping)];
+    if (kind === 'stream' || kind === 'stream-all') {
+      const targets = kind === 'stream' ? all.slice(0, 1) : all;
+      return [broadcastOnStreams(targets, envelopes, unansweredMax[kind], () => isStopping)];
+    }
     if (kind === 'single') return [runClient(all.slice(0, 1), true)];
     const targets = kind === 'gateway' ? peers : peers.map((each) => each.slice(0, 1));
     return Array.from({ length: gatewayClients }, (_, client) =>

@@ -8,6 +8,7 @@ import {
   certificatesFolder,
   type FabricNetwork,
   ordererFolder,
+  type PeerOrganisation,
   peerOrganisation,
   settingsFile,
 } from '../../cli/fabric/home.ts';
@@ -27,20 +28,34 @@ import { environmentWithout, requirePid } from '../harness/servers.ts';
 import type { TemporaryHome } from '../harness/temporary-home.ts';
 import { createFirstBlock } from './first-block.ts';
 
-const organisations = parseOrganisations(['Org1']);
+/** A peer has the three ports from this much above the base port on, and its chaincode the next one. */
+const peerPortOffset = 400;
+export const chaincodePortOf = ({ peerPort }: PeerOrganisation): number => peerPort + 3;
+
+export type HostOptions = {
+  /** Default: our orderers. */
+  readonly executable?: string | undefined;
+  readonly workers?: number | undefined;
+  /** Replaces the usual `BatchTimeout` in a channel of type etcdraft. */
+  readonly raftBatchTimeout?: string;
+};
 
 export async function createNetwork(
   home: string,
   count = 4,
   faultModel: FaultModelName = 'byzantine',
 ): Promise<FabricNetwork> {
-  const basePort = await findFreeBasePort(count, undefined, portsOf);
+  // The ports of peer and chaincode are checked as if they belonged to the first four orderers.
+  const basePort = await findFreeBasePort(Math.max(count, 4), undefined, (base, id) => [
+    ...portsOf(base, id),
+    base + peerPortOffset + id - 1,
+  ]);
   const network = await createFabricNetwork(home, {
     channel: 'bench',
     basePort,
     orderers: idsUpTo(count),
     peers: '3',
-    organisations,
+    organisations: parseOrganisations(['Org1'], basePort + peerPortOffset),
     faultModel,
   });
   // Fabric's Raft orderers have no usable default for these folders. Ours ignore the section.
@@ -58,7 +73,10 @@ export const isRaftNetwork = (network: FabricNetwork): boolean =>
   readConfig(network).consensus.type === 'etcdraft';
 
 /** The client that signs the transactions: its organisation and its MSP folder. */
-export function clientIdentity({ home }: FabricNetwork): { mspId: string; folder: string } {
+export function clientIdentity({ home, organisations }: FabricNetwork): {
+  mspId: string;
+  folder: string;
+} {
   const [organisation] = organisations;
   if (organisation === undefined || !('domain' in organisation)) throw new Error('no organisation');
   const root = certificatesFolder(home);
@@ -66,17 +84,13 @@ export function clientIdentity({ home }: FabricNetwork): { mspId: string; folder
   return { mspId: organisation.mspId, folder: join(folder, 'msp') };
 }
 
-/**
- * Orderers with empty ledgers and new counters in the new folder `parent`. Without `executable`, they
- * are ours.
- */
+/** Orderers with empty ledgers and new counters in the new folder `parent`. */
 export async function hostOrderers(
   home: TemporaryHome,
   network: FabricNetwork,
   parent: string,
-  executable?: string,
-  workers?: number,
-): Promise<ChannelHost> {
+  { executable, workers, raftBatchTimeout }: HostOptions,
+): Promise<ChannelHost & { launch(): Promise<unknown> }> {
   const { orderers } = network;
   const folder = (id: number): string => join(parent, `orderer${id}`);
   for (const id of orderers) {
@@ -93,7 +107,8 @@ export async function hostOrderers(
     const counters = await Promise.all(
       withCounter.map((id) => prepareCounter(counterFolder(id), channel, network)),
     );
-    writeFileSync(blockFile({ ...network, channel }), createFirstBlock(config, channel, counters));
+    const block = createFirstBlock(config, channel, counters, raftBatchTimeout);
+    writeFileSync(blockFile({ ...network, channel }), block);
   };
   await writeBlock(network.channel);
   const program = (id: number) => ({
@@ -115,15 +130,16 @@ export async function hostOrderers(
       program,
       allReadyTimeoutMs: Infinity,
     });
-  const launch = { detached: false, executable };
   const supervisors = [supervise(network.channel)];
+  const launch = () => supervisors[0]!.launch(orderers, { detached: false, executable });
   return {
     pids: () => [
       ...orderers.map((id) => requirePid(`Orderer ${id}`, folder(id))),
       ...withCounter.map((id) => requirePid(`Counter ${id}`, counterFolder(id))),
     ],
+    launch,
     async start() {
-      await supervisors[0]!.launch(orderers, launch);
+      await launch();
       for (const supervisor of supervisors) await supervisor.waitUntilReady();
     },
     stop: (ids?: readonly number[]) => supervisors[0]!.stop(ids),

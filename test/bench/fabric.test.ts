@@ -70,7 +70,7 @@ t.test('bench --fabric: measures orderers of a temporary network and removes it'
   t.equal(code, 0, stderr);
   const [result] = JSON.parse(stdout).results;
   t.equal(result.orderer, 'verbatim');
-  for (const kind of ['stream', 'gateway', 'gateway-one', 'single'])
+  for (const kind of ['stream', 'stream-all', 'gateway', 'gateway-one', 'single'])
     t.ok(result[kind].perSecond > 0 && result[kind].cpuMicros > 0, kind);
   t.ok(result.single.p50Ms > 0);
   t.type(result.signedLate, 'number');

@@ -41,6 +41,10 @@ t.test('bench: wrong options start nothing', async (t) => {
     [['report', '--compare-fabric', '/bin/true'], /this is not an `orderer` of Fabric/],
     [['report', '--compare-zookeeper', '/missing'], /\/missing: there is no such file/],
     [['report', '--only', 'etcd'], /Allowed choices are default, start, commands, settings, /],
+    [['report', '--only', 'peer'], /The table `peer` needs --fabric-programs/],
+    [['report', '--fabric-programs', folder], /peer: there is no such file/],
+    [['peer'], /required option '--fabric-programs <folder>'/],
+    [['peer', '--fabric-programs', folder, '--clients', '1,501'], /from 1 to 500/],
     [['--writers', 'anyone', 'report'], /--writers is not an option of `bench report`/],
   ] as const) {
     const error = await bench.parseAsync(args, { from: 'user' }).catch((error) => error);

@@ -1,0 +1,106 @@
+/** Starts Fabric's program `peer` in the network of a benchmark, and deploys the chaincode. */
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import {
+  blockFile,
+  type FabricNetwork,
+  ordererAddress,
+  ordererTlsRoot,
+} from '../../cli/fabric/home.ts';
+import { createdOrganisations, peerEnvironment } from '../../cli/fabric/peer-environment.ts';
+import { Failure } from '../../cli/terminal/failure.ts';
+import { environmentWithout, startServers, waitUntil } from '../harness/servers.ts';
+import type { TemporaryHome } from '../harness/temporary-home.ts';
+import type { GatewayPlan } from './gateway-load.ts';
+import { chaincodePortOf, clientIdentity } from './network.ts';
+import { writePeerFiles } from './peer-settings.ts';
+
+const chaincode = 'bench';
+/** For one command of `peer`, with all its attempts. */
+const commandTimeoutMs = 60_000;
+
+const isListening = (port: number): Promise<boolean> =>
+  new Promise((resolve) => {
+    const socket = connect(port, '127.0.0.1');
+    socket.on('error', () => resolve(false)).on('connect', () => resolve(!!socket.destroy()));
+  });
+
+/** The orderers must be running. Resolves with the processes of peer and chaincode, and the way to the Gateway. */
+export async function startPeer(
+  home: TemporaryHome,
+  network: FabricNetwork,
+  executable: string,
+): Promise<{ pids: number[]; plan: GatewayPlan }> {
+  const organisation = createdOrganisations(network)[0]!;
+  const [port, chaincodePort] = [organisation.peerPort, chaincodePortOf(organisation)];
+  const folder = join(home.path, 'peer');
+  const source = writePeerFiles(folder, chaincodePort);
+  const environmentOf = (role: 'peer' | 'admin') => ({
+    ...environmentWithout(/^(CORE|FABRIC)_/),
+    ...peerEnvironment(network, organisation, role),
+    FABRIC_CFG_PATH: folder,
+  });
+  const runPeer = async (...args: readonly string[]): Promise<string> => {
+    const options = { env: environmentOf('admin'), cwd: folder, timeout: commandTimeoutMs };
+    const { stdout } = await promisify(execFile)(executable, args, options).catch(({ message }) => {
+      throw new Failure('failed', message.trimEnd());
+    });
+    return stdout.trim();
+  };
+
+  const lifecycle = ['lifecycle', 'chaincode'];
+  const file = 'chaincode.tar.gz';
+  await runPeer(...lifecycle, 'package', file, '--lang=node', `--path=${source}`, '--label=bench');
+  const packageId = await runPeer(...lifecycle, 'calculatepackageid', file);
+  const pids = await startServers(home, [
+    {
+      name: 'The peer',
+      folder,
+      executable,
+      args: ['node', 'start'],
+      environment: environmentOf('peer'),
+      isReady: () => isListening(port),
+    },
+    {
+      name: 'The chaincode',
+      folder: join(home.path, 'chaincode'),
+      args: [join(import.meta.dirname, 'chaincode-main.js'), String(chaincodePort), packageId],
+      isReady: () => isListening(chaincodePort),
+    },
+  ]);
+  await runPeer('channel', 'join', `--blockpath=${blockFile(network)}`);
+  await runPeer(...lifecycle, 'install', file);
+  const definition = [
+    ...[`--channelID=${network.channel}`, `--name=${chaincode}`, '--version=1', '--sequence=1'],
+    ...[`--orderer=${ordererAddress(network, 1)}`, '--tls'],
+    `--cafile=${ordererTlsRoot(network.home)}`,
+  ];
+  // New orderers of Fabric reject transactions until they have a leader.
+  await repeat(() =>
+    runPeer(...lifecycle, 'approveformyorg', ...definition, `--package-id=${packageId}`),
+  );
+  await runPeer(...lifecycle, 'commit', ...definition);
+  const tlsRoot = readFileSync(
+    peerEnvironment(network, organisation, 'admin')['CORE_PEER_TLS_ROOTCERT_FILE']!,
+  );
+  const plan = { ...clientIdentity(network), port, tlsRoot, channel: network.channel, chaincode };
+  return { pids, plan };
+}
+
+/** Runs the command until it succeeds. After the timeout, the Failure has its last error. */
+function repeat(runCommand: () => Promise<unknown>): Promise<void> {
+  let lastError = '';
+  const hasSucceeded = async (): Promise<boolean> => {
+    try {
+      await runCommand();
+      return true;
+    } catch (error) {
+      lastError = (error as Error).message;
+      return false;
+    }
+  };
+  return waitUntil(() => `${lastError}\nThe command still fails`, hasSucceeded, commandTimeoutMs);
+}
