@@ -6,7 +6,7 @@
  * The compiled file of an executable is kept as `<name>.unbundled.js`, and its path gets an import of
  * the bundle. All other compiled modules stay, for the library, the tests and the benchmarks.
  */
-import { readFile, rename, writeFile } from 'node:fs/promises';
+import { readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { listFiles } from './addons.mjs';
@@ -20,8 +20,11 @@ const threadModuleUrl = /new URL\('(\.[\w./-]+\.js)', import\.meta\.url\)/g;
 /** `orderer/main.js` becomes `orderer-main`. */
 const bundleNameOf = (module) => module.replace(/\.js$/, '').replaceAll('/', '-');
 
+export const bundlesFolder = (out) => join(out, 'bundles');
+
 /** Returns a warning if it fails: esbuild's program is an optional package, and all works without it. */
 export async function bundleExecutables(out) {
+  await rm(bundlesFolder(out), { recursive: true, force: true });
   try {
     const threadModules = await findThreadModules(out);
     // Separately: code that entries share is split into further files, and each command is an entry.
@@ -58,7 +61,7 @@ function bundle(out, modules, threadModules) {
   return build({
     absWorkingDir: out,
     entryPoints: modules.map((module) => ({ in: `./${module}`, out: bundleNameOf(module) })),
-    outdir: 'bundles',
+    outdir: bundlesFolder(out),
     bundle: true,
     splitting: true,
     format: 'esm',
@@ -79,6 +82,7 @@ function bundle(out, modules, threadModules) {
  */
 function relocate(module, code, threadModules) {
   const folder = dirname(module);
+  // With brackets, so that the replacement of `import.meta.url` below leaves it as it is.
   const relocateThread = (text, path) =>
     threadModules.has(join(folder, path))
       ? `new URL('./${bundleNameOf(join(folder, path))}.js', import.meta['url'])`

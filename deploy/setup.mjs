@@ -27,7 +27,7 @@ import {
   toSetupError,
 } from './addons.mjs';
 import { productFolders, writeReleasedModules } from './build-layout.mjs';
-import { bundleExecutables } from './bundles.mjs';
+import { bundleExecutables, bundlesFolder } from './bundles.mjs';
 import { joinDeclarations } from './declarations.mjs';
 
 const modules = join(root, 'node_modules');
@@ -207,6 +207,8 @@ async function javascript() {
   const results = async () => [...(await listCompiled()), publicTypes];
   await runIfChanged('javascript', 'Compiling TypeScript', { inputs, results }, async () => {
     for (const file of await listCompiled()) {
+      // The executables need their bundles until the compiler has replaced them.
+      if (file.startsWith(`${bundlesFolder(out)}/`)) continue;
       const source = join(root, relative(out, file).replace(/\.js(\.map)?$/, '.ts'));
       if (!existsSync(source)) await rm(file, { force: true });
     }
