@@ -137,6 +137,8 @@ export function openLoad(plan: GatewayPlan, results: Results): Load {
   let clients: Promise<void>[] = [];
   let isStopping = true;
   let newestBlock = 0;
+  /** The transactions of a block count together, at the first answer from the next one. */
+  let uncounted = 0;
   let onNewBlock = (): void => {};
 
   const runClient = async (): Promise<void> => {
@@ -147,10 +149,12 @@ export function openLoad(plan: GatewayPlan, results: Results): Load {
       }, commitTimeoutMs);
       const block = await runTransaction().finally(() => clearTimeout(timeout));
       results.latencies.record(performance.now() - startMs);
-      results.transactions++;
-      if (block <= newestBlock) continue;
-      newestBlock = block;
-      onNewBlock();
+      if (block > newestBlock) {
+        results.transactions += uncounted;
+        [newestBlock, uncounted] = [block, 0];
+        onNewBlock();
+      }
+      uncounted++;
     }
   };
 
@@ -166,6 +170,8 @@ export function openLoad(plan: GatewayPlan, results: Results): Load {
     async stop() {
       isStopping = true;
       await Promise.all(clients);
+      results.transactions += uncounted;
+      uncounted = 0;
     },
   };
 }

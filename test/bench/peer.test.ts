@@ -116,7 +116,9 @@ t.test('gateway load: signs each step, and counts committed transactions', async
   t.equal(new Set(keys.values()).size, 3, 'no two transactions write the same key');
   load.start({ clients: 1 });
   await load.settle!();
-  t.equal(results.transactions, 1, 'results are taken when a further block is committed');
+  t.equal(results.transactions, 0, 'a block counts when the next one is committed');
+  await load.settle!();
+  t.equal(results.transactions, 1);
   await load.stop!();
 });
 
