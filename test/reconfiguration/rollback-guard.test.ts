@@ -9,6 +9,8 @@ import { ModelChain, members } from '../support/model-chain.ts';
 
 const consenters = members.slice(0, 3).map(({ counter: _, ...member }) => member);
 const others = consenters.slice(1);
+/** Without a quorum, the history check asks again after this many ticks. */
+const retryTicks = 300;
 const data = encodeEnvelope(Uint8Array.of(0x12, 0), Uint8Array.of(1));
 
 /** The others sign the config in block 1, which lists all three. `signers` sign block 2. */
@@ -50,7 +52,7 @@ for (const [role, first] of Object.entries({ 'a consenter': consenters, 'an obse
         heights.follower = follower;
         await tick(200, () => epochs.channel.config.block === 1);
         heights.check = check;
-        await tick(30);
+        await tick(retryTicks);
         t.strictSame([epochs.self, epochs.channel.config.block], [0, 1]);
         t.ok(epochs.channel.consensus.recovering);
       },
@@ -63,7 +65,7 @@ for (const [role, first] of Object.entries({ 'a consenter': consenters, 'an obse
     await tick(200, () => epochs.channel.config.block === 1);
     t.ok(epochs.channel.consensus.isCheckingChains);
     heights.check = 3;
-    await tick(30);
+    await tick(retryTicks);
     t.notOk(epochs.channel.consensus.isCheckingChains);
     t.notOk(epochs.channel.consensus.recovering);
   });
@@ -111,7 +113,7 @@ t.test('rollback guard: a verdict between two epochs holds in the second', async
   heights.follower = 2;
   await tick(200, () => closing.length > 0);
   heights.check = 3;
-  await tick(30);
+  await tick(retryTicks);
   heights.check = 0;
   closing[0]!();
   await tick(5);
