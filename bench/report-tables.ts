@@ -11,6 +11,7 @@ import { formatNumber, formatRatio } from './harness/report.ts';
 import type { Turn } from './harness/request-load.ts';
 import { conditionsOf, type TimingOptions, type VariantOptions } from './options.ts';
 import { measureAsFabric, measurePeer } from './report-fabric.ts';
+import { measureProofs } from './report-proofs.ts';
 import { type Content, loadHeader, loadRows, type Row } from './report-rows.ts';
 import { measureColdStarts, measureCommands } from './report-start.ts';
 import { describeNetwork } from './rest/conditions.ts';
@@ -31,6 +32,7 @@ export const tableNames = [
   'start',
   'commands',
   'settings',
+  'proofs',
   'fabric',
   'peer',
   'coordination',
@@ -79,6 +81,16 @@ export async function prepareTables(options: ReportOptions) {
     },
     { name: 'commands', title: 'Commands', measure: () => measureCommands(run, options.rounds) },
     { name: 'settings', title: 'Other settings', measure: () => measureSettings(run, options) },
+    {
+      name: 'proofs',
+      title: 'Proofs',
+      measure: () =>
+        measureProofs(
+          run,
+          { warmupSeconds: options.warmup, seconds: options.duration },
+          options.rounds,
+        ),
+    },
     {
       name: 'fabric',
       title: 'As orderers of Hyperledger Fabric',

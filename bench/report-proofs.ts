@@ -1,0 +1,64 @@
+/** The table of `verbatim bench report` about the transparency log: its CPU time, and the time until a proof. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Client } from '../api/client/client.ts';
+import { apiUrl } from '../cli/network/home.ts';
+import { findContenders, type Run, withTurn } from './contenders.ts';
+import { measureContest } from './harness/contest.ts';
+import { Histogram } from './harness/histogram.ts';
+import type { Timing } from './harness/measure.ts';
+import { formatNumber, formatRatio } from './harness/report.ts';
+import type { Turn } from './harness/request-load.ts';
+import type { Content } from './report-rows.ts';
+import { startBenchNetwork } from './rest/network.ts';
+
+const lists: Turn = { clients: 32, perRequest: 100 };
+const loads: readonly (readonly [label: string, writers: Run['writers'], turn: Turn])[] = [
+  ['one client', 'listed', { clients: 1 }],
+  ['lists', 'listed', lists],
+  ['lists with `writers`: `anyone`', 'anyone', lists],
+];
+
+const proofsPerRound = 10;
+/** After this time the network is idle again. */
+const idleMs = 150;
+
+export async function measureProofs(run: Run, timing: Timing, rounds: number): Promise<Content> {
+  const contendersOf = async (writers: Run['writers']) => [
+    ...(await findContenders({ ...run, writers, proofs: true }, {})),
+    ...(await findContenders({ ...run, writers, proofs: false }, {})),
+  ];
+  const pairs = { listed: await contendersOf('listed'), anyone: await contendersOf('anyone') };
+  const entries = loads.flatMap(([, writers, turn]) =>
+    pairs[writers].map((each) => withTurn(each, turn)),
+  );
+  const cpu = (await measureContest(entries, timing, rounds)).map(
+    (each) => each.cpuMicrosPerTransaction,
+  );
+  const ms = await timeProofs(run, rounds * proofsPerRound);
+  const [median, longest] = [0.5, 1].map((share) => formatNumber(ms.percentile(share), 2));
+  return {
+    header: ['load', 'CPU, times that without `proofs`'],
+    rows: loads.map(([label], row) => [label, formatRatio(cpu[2 * row], cpu[2 * row + 1])]),
+    note: `On an idle network, the proof of a transaction arrived ${median} ms after its certificate, and after ${longest} ms at most.`,
+  };
+}
+
+/** Each proof needs a new checkpoint, and is fetched from another orderer than the one before. */
+async function timeProofs(run: Run, times: number): Promise<Histogram> {
+  const { network, close } = await startBenchNetwork(run);
+  const clients = network.orderers.map((id) => new Client({ orderers: [apiUrl(network, id)] }));
+  const ms = new Histogram();
+  try {
+    for (let time = 0; time < times; time++) {
+      const client = clients[time % clients.length]!;
+      await sleep(idleMs);
+      const { id } = await client.submitData(new Uint8Array(run.envelopeBytes));
+      const startMs = performance.now();
+      await client.proof(id);
+      ms.record(performance.now() - startMs);
+    }
+  } finally {
+    await close();
+  }
+  return ms;
+}
