@@ -6,7 +6,7 @@ import { findContenders, type Run, withTurn } from './contenders.ts';
 import { measureContest } from './harness/contest.ts';
 import { Histogram } from './harness/histogram.ts';
 import type { Timing } from './harness/measure.ts';
-import { formatNumber, formatRatio } from './harness/report.ts';
+import { formatNumber } from './harness/report.ts';
 import type { Turn } from './harness/request-load.ts';
 import type { Content } from './report-rows.ts';
 import { startBenchNetwork } from './rest/network.ts';
@@ -38,7 +38,7 @@ export async function measureProofs(run: Run, timing: Timing, rounds: number): P
   const [median, longest] = [0.5, 1].map((share) => formatNumber(ms.percentile(share), 2));
   return {
     header: ['load', 'CPU, times that without `proofs`'],
-    rows: loads.map(([label], row) => [label, formatRatio(cpu[2 * row], cpu[2 * row + 1])]),
+    rows: loads.map(([label], row) => [label, formatNumber(cpu[2 * row]! / cpu[2 * row + 1]!, 3)]),
     note: `On an idle network, the proof of a transaction arrived ${median} ms after its certificate, and after ${longest} ms at most.`,
   };
 }

@@ -144,5 +144,8 @@ export function createBlockReader(
     return { blocks, damaged };
   }
 
-  return { onDamage, block: readBlock, blocks: readBlocks, blocksInto, scrub };
+  const peekBlock = (number: BlockNumber): Uint8Array | undefined =>
+    number < store.height ? store.recent.peek(number) : undefined;
+
+  return { onDamage, block: readBlock, peekBlock, blocks: readBlocks, blocksInto, scrub };
 }

@@ -54,8 +54,13 @@ export class RecentBlocks {
 
   /** A copy of the block, if it is still in the buffer. */
   get(number: BlockNumber): Uint8Array | undefined {
+    return this.peek(number)?.slice();
+  }
+
+  /** As `get`, without a copy. The next `add` may overwrite the result. */
+  peek(number: BlockNumber): Uint8Array | undefined {
     const place = this.#blocks.get(number);
-    return place && this.#memory.slice(place.from, place.to);
+    return place && this.#memory.subarray(place.from, place.to);
   }
 
   /**

@@ -99,6 +99,8 @@ export interface BlockReader {
   onDamage(callback: (number: BlockNumber, why: string) => void): () => void;
   /** Reads a block and verifies its hashes and checksum. */
   block(number: BlockNumber): Promise<BlockReadResult>;
+  /** A view of a block that is still in memory. It is valid only until the next block is appended. */
+  peekBlock(number: BlockNumber): Uint8Array | undefined;
   /**
    * Reads at most `countMax` consecutive blocks. Ends with the block that reaches `bytes` in total,
    * or before a block that is missing or damaged.

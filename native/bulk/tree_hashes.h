@@ -16,6 +16,7 @@ using Buffer = std::vector<uint8_t>;
 
 /// The layout of proofs/entry.ts.
 constexpr size_t entryBytes = 52, indexAt = 8, envelopeHashAt = 20;
+constexpr size_t numberWordsAt[] = {0, 4, 12, 16};
 constexpr size_t hashBytes = 32, tileWidth = 256;
 
 /// Calls `compute` on another thread. This uses the C interface and ignores its errors, because the C++
@@ -50,22 +51,27 @@ inline Napi::Value computeInPool(Napi::Env env, std::function<Buffer()> compute)
   return {env, promise};
 }
 
-/// Further arguments, two for each block: an entry with its number and time, and its common.BlockData.
-inline Napi::Value makeEntries(Call& call) {
+inline void writeBigEndian(uint8_t* at, uint32_t word) {
+  for (size_t byte = 0; byte < 4; byte++) at[byte] = word >> (24 - 8 * byte);
+}
+
+/// `numbers` has four words for each block: its number and its time. Further arguments: the
+/// common.BlockData of each.
+inline Napi::Value makeEntries(Call& call, std::span<uint32_t> numbers) {
   struct Block {
     std::array<uint8_t, entryBytes> entry;
     Buffer data;
   };
   std::vector<Block> blocks;
   size_t count = 0;
-  while (call.hasMore()) {
-    const auto entry = call.next<std::span<uint8_t, entryBytes>>();
+  for (; numbers.size() >= 4; numbers = numbers.subspan(4)) {
     const Bytes data = call.next<Bytes>();
     const int64_t envelopes = countEnvelopes(data);
     if (!call.require(envelopes >= 0, "common.BlockData expected")) return {};
     count += envelopes;
     blocks.push_back({{}, Buffer(data.begin(), data.end())});
-    copy(blocks.back().entry.data(), entry);
+    for (size_t word = 0; word < 4; word++)
+      writeBigEndian(&blocks.back().entry[numberWordsAt[word]], numbers[word]);
   }
   return computeInPool(call.env(), [blocks = std::move(blocks), count] {
     Buffer entries(count * entryBytes);
@@ -74,10 +80,9 @@ inline Napi::Value makeEntries(Call& call) {
       uint32_t index = 0;
       forEachEnvelope(block.data, [&](Bytes envelope) {
         copy(at, block.entry);
-        for (size_t byte = 0; byte < 4; byte++) at[indexAt + byte] = index >> (24 - 8 * byte);
+        writeBigEndian(at + indexAt, index++);
         addon::Sha256().update(envelope).finish(at + envelopeHashAt);
         at += entryBytes;
-        index++;
         return true;
       });
     }

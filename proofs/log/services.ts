@@ -14,7 +14,7 @@ export type LogServices = {
   readonly crypto: Pick<Crypto, 'sha256'>;
   readonly store: Pick<
     Store,
-    'height' | 'durableHeight' | 'oldest' | 'tip' | 'blocks' | 'onDurable'
+    'height' | 'durableHeight' | 'oldest' | 'tip' | 'blocks' | 'peekBlock' | 'onDurable'
   >;
   /** The configs that the ledger has, up to the one in this block. */
   readonly configs: { upTo(block: number): readonly ChannelConfig[] };

@@ -8,7 +8,7 @@ import { concat } from '../../ledger/protobuf.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import { loadAddon } from '../../native/addon.ts';
 import { encodeEntry } from '../entry.ts';
-import { hashBytes, rootOfHashes, type Sha256 } from '../merkle.ts';
+import { rootOfHashes, type Sha256 } from '../merkle.ts';
 import { hashEntries } from '../tiles.ts';
 import { tileBytesOf } from './tree-files.ts';
 
@@ -20,7 +20,7 @@ export type BlockContent = {
 };
 
 export type TreeHasher = {
-  /** The concatenated entries for all envelopes of these blocks. */
+  /** The concatenated entries for all envelopes of these blocks. Their data may change once the call has returned. */
   makeEntries(blocks: readonly BlockContent[]): Promise<Uint8Array>;
   /** The concatenated roots of these full tiles of entries. */
   hashEntryTiles(tiles: Uint8Array): Promise<Uint8Array>;
@@ -51,21 +51,24 @@ export function referenceHasher(sha256: Sha256): TreeHasher {
 }
 
 type NativeHasher = Pick<TreeHasher, 'hashEntryTiles'> & {
-  /** Two arguments for each block: an entry with its number and time, and its data. */
-  makeEntries(...blocks: readonly Uint8Array[]): Promise<Uint8Array>;
+  /** `numbers`: the number and the time of each block, as two words each with the higher one first. */
+  makeEntries(numbers: Uint32Array, ...data: readonly Uint8Array[]): Promise<Uint8Array>;
 };
+
+const wordsOf = (number: number): number[] => [Math.floor(number / 2 ** 32), number >>> 0];
 
 /** Undefined if the addon cannot be loaded. */
 export function nativeHasher(): TreeHasher | undefined {
   const native = attempt(() => (loadAddon() as { readonly tree: NativeHasher }).tree);
-  const envelopeHash = new Uint8Array(hashBytes);
-  const argumentsOf = ({ block, timeMs, data }: BlockContent): Uint8Array[] => [
-    encodeEntry({ block, index: 0, timeMs, envelopeHash }),
-    data,
-  ];
   return (
     native && {
-      makeEntries: (blocks) => native.makeEntries(...blocks.flatMap(argumentsOf)),
+      makeEntries: (blocks) =>
+        native.makeEntries(
+          Uint32Array.from(
+            blocks.flatMap(({ block, timeMs }) => [...wordsOf(block), ...wordsOf(timeMs)]),
+          ),
+          ...blocks.map(({ data }) => data),
+        ),
       hashEntryTiles: native.hashEntryTiles,
     }
   );

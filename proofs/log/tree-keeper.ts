@@ -197,11 +197,14 @@ export class TreeKeeper {
   async #addBlocks(tree: StoredTree, countMax: number): Promise<void> {
     const { store, crypto, treeHasher } = this.#services;
     const { height, tip } = tree.state;
-    const stored = await store.blocks(height, countMax, step.bytes);
+    // Nothing is awaited between a peek and `makeEntries`, which has read the blocks when it returns.
+    const recent = this.#peekBlocks(height, countMax);
+    const stored = recent.length > 0 ? recent : await store.blocks(height, countMax, step.bytes);
     if (stored.length === 0) throw new Error(`block ${height} cannot be read`);
     const blocks = stored.map((bytes) => parseRawDataBlock(bytes)!);
     if (tip !== undefined && !equalBytes(tip, blocks[0]!.header.previousHash))
       return this.#discard();
+    const last = Uint8Array.from(headerHash(crypto.sha256, blocks.at(-1)!.header));
     const entries = await treeHasher.makeEntries(
       blocks.map(({ header, data, metadata }) => ({
         block: header.number,
@@ -209,11 +212,22 @@ export class TreeKeeper {
         data,
       })),
     );
-    const last = Uint8Array.from(headerHash(crypto.sha256, blocks.at(-1)!.header));
     await tree.append(treeHasher, entries, { height: height + blocks.length, tip: last });
     for (const { length } of stored) this.#unsavedBytes += length;
     if (this.#unsavedBytes >= unsavedBytesMax) await this.#save();
     this.#problem = undefined;
+  }
+
+  /** Views of the next blocks, as far as they are in memory. Copies would cost more than their hashes. */
+  #peekBlocks(from: BlockNumber, countMax: number): Uint8Array[] {
+    const blocks: Uint8Array[] = [];
+    for (let bytes = 0; blocks.length < countMax && bytes < step.bytes; ) {
+      const block = this.#services.store.peekBlock(from + blocks.length);
+      if (block === undefined) break;
+      blocks.push(block);
+      bytes += block.length;
+    }
+    return blocks;
   }
 
   async #save(): Promise<void> {

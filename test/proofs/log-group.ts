@@ -40,6 +40,7 @@ export class ListedLedger {
     return blocks;
   };
 
+  readonly peekBlock = () => undefined;
   readonly onDurable = () => () => {};
 }
 

@@ -77,6 +77,7 @@ function open(crypto: Crypto, options: MemoryStoreOptions, chain: KeptBlock[]): 
 
   return {
     notes: [],
+    peekBlock: () => undefined,
     get height() {
       return chain.length;
     },
