@@ -27,7 +27,10 @@ async function run(args: readonly string[], commandGroups: CommandGroups): Promi
     for (const command of (await load()).commands) program.addCommand(command);
   }
   throwInsteadOfExit(program);
-  program.hook('preAction', async () => (await import('./client/credentials.ts')).useCredentials());
+  program.hook('preAction', async () => {
+    (await import('../orderer/runtime/v8-flags.ts')).setFetchFlags();
+    (await import('./client/credentials.ts')).useCredentials();
+  });
   await program.parseAsync(args, { from: 'user' });
 }
 

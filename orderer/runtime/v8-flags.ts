@@ -9,6 +9,10 @@
  */
 import { setFlagsFromString } from 'node:v8';
 
+// The only WebAssembly is the HTTP parser of `fetch`, with which commands and orderers ask other orderers. Optimising
+// it would add 5 % to the CPU time of an orderer's start, and a third to the time of `verbatim submit`.
+const fetchFlags = ['--no-wasm-dynamic-tiering', '--no-wasm-tier-up'];
+
 const flags = [
   // A full garbage collection runs only when the heap has grown to three times the live size. By default,
   // the buffers of blocks trigger it so often that lists in the default network take 12 % more CPU time.
@@ -16,13 +20,15 @@ const flags = [
   // A function gets simple machine code at its first call, and is never interpreted. Without that, a lone
   // transaction in the first second takes 1.3 times as long.
   '--always-sparkplug',
-  // The only WebAssembly is the HTTP parser of `fetch`, with which an orderer asks the others for their
-  // heights. Optimising it would add 5 % to the CPU time of each start.
-  '--no-wasm-dynamic-tiering',
-  '--no-wasm-tier-up',
+  ...fetchFlags,
 ];
 
 /** Call once, at the start of a process. */
 export function setV8Flags(): void {
   for (const flag of flags) setFlagsFromString(flag);
+}
+
+/** For commands, which end too soon to gain by the other flags. Call it before the first request. */
+export function setFetchFlags(): void {
+  for (const flag of fetchFlags) setFlagsFromString(flag);
 }
