@@ -16,6 +16,7 @@ export type Stage =
   | 'journal'
   | 'blocks'
   | 'ledger'
+  | 'transparency log'
   | 'transport'
   | 'signatures'
   | 'other JavaScript'
@@ -37,6 +38,7 @@ const stageByPath: readonly (readonly [prefix: string, stage: Stage])[] = [
   ['orderer/journal/', 'journal'],
   ['orderer/blocks/', 'blocks'],
   ['ledger/store/', 'ledger'],
+  ['proofs/', 'transparency log'],
   ['orderer/transport/', 'transport'],
   ['rdma-binding/', 'transport'],
   ['orderer/verification/', 'signatures'],
@@ -46,7 +48,7 @@ const signatureFunctions = /^#?(sign|verify)/i;
 
 /** The stage of a function of the project; undefined if that of the caller counts. */
 function stageOf({ functionName, url }: ProfileNode['callFrame']): Stage | undefined {
-  const [, path] = /\/out\/((?:api|fabric|ledger|orderer|rdma-binding)\/.*)/.exec(url) ?? [];
+  const [, path] = /\/out\/((?:api|fabric|ledger|orderer|proofs|rdma-binding)\/.*)/.exec(url) ?? [];
   if (path === undefined) return undefined;
   if (path.startsWith('ledger/crypto/') && signatureFunctions.test(functionName))
     return 'signatures';
