@@ -22,23 +22,27 @@ const proofsPerRound = 10;
 /** After this time the network is idle again. */
 const idleMs = 150;
 
+/** Each load has networks of its own, so that the compilation of another load's code does not count. */
+async function compareCpu(run: Run, turn: Turn, timing: Timing, rounds: number): Promise<number> {
+  const contenders = [
+    ...(await findContenders({ ...run, proofs: true }, {})),
+    ...(await findContenders({ ...run, proofs: false }, {})),
+  ].map((each) => withTurn(each, turn));
+  const [on, off] = await measureContest(contenders, timing, rounds);
+  return on!.cpuMicrosPerTransaction / off!.cpuMicrosPerTransaction;
+}
+
 export async function measureProofs(run: Run, timing: Timing, rounds: number): Promise<Content> {
-  const contendersOf = async (writers: Run['writers']) => [
-    ...(await findContenders({ ...run, writers, proofs: true }, {})),
-    ...(await findContenders({ ...run, writers, proofs: false }, {})),
-  ];
-  const pairs = { listed: await contendersOf('listed'), anyone: await contendersOf('anyone') };
-  const entries = loads.flatMap(([, writers, turn]) =>
-    pairs[writers].map((each) => withTurn(each, turn)),
-  );
-  const cpu = (await measureContest(entries, timing, rounds)).map(
-    (each) => each.cpuMicrosPerTransaction,
-  );
+  const rows: string[][] = [];
+  for (const [label, writers, turn] of loads) {
+    const ratio = await compareCpu({ ...run, writers }, turn, timing, rounds);
+    rows.push([label, formatNumber(ratio, 3)]);
+  }
   const ms = await timeProofs(run, rounds * proofsPerRound);
   const [median, longest] = [0.5, 1].map((share) => formatNumber(ms.percentile(share), 2));
   return {
     header: ['load', 'CPU, times that without `proofs`'],
-    rows: loads.map(([label], row) => [label, formatNumber(cpu[2 * row]! / cpu[2 * row + 1]!, 3)]),
+    rows,
     note: `On an idle network, the proof of a transaction arrived ${median} ms after its certificate, and after ${longest} ms at most.`,
   };
 }
