@@ -4,6 +4,7 @@
  * many as have at most `envelopeIdsMax` envelopes together, a setting of the channel. It is a
  * function of the chain, and is rebuilt from the ledger after a start.
  */
+import { toHex } from '../../base/text.ts';
 import { readEnvelopeIds } from '../../ledger/bulk/block-data-reader.ts';
 import type { BulkOperations, EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import type { BlockDataReader } from '../../ledger/crypto-interface.ts';
@@ -11,6 +12,9 @@ import type { OnProgress, Store } from '../../ledger/store/store.ts';
 
 /** The IDs of a block's envelopes, 32 bytes each. */
 export type BlockEnvelopeIds = { readonly number: number; readonly envelopeIds: Uint8Array };
+
+const envelopeIdAt = (envelopeIds: Uint8Array, row: number): Uint8Array =>
+  envelopeIds.subarray(32 * row, 32 * (row + 1));
 
 export class DuplicateWindow {
   readonly table: EnvelopeIdTable;
@@ -22,6 +26,12 @@ export class DuplicateWindow {
   readonly #ring: Uint8Array;
   /** By position in the ring: the number of envelopes of the block that begins there. */
   readonly #blockCounts: Uint32Array;
+  /**
+   * By envelope ID in hex: how many further copies of it the window covers. A chain can have such copies if
+   * its window was once smaller, or if Fabric's Raft orderers have written it. The ID must stay in the table
+   * until its last copy leaves, or an orderer that has restarted would assemble other blocks than this one.
+   */
+  readonly #repeats = new Map<string, number>();
   /** Position of the oldest ID. */
   #oldest = 0;
   #count = 0;
@@ -49,7 +59,7 @@ export class DuplicateWindow {
     if (count > max) {
       // Earlier versions accepted settings with such blocks.
       this.clear();
-      this.table.remove(envelopeIds, 0, count);
+      this.#remove(envelopeIds, 0, count);
       return;
     }
     while (this.#count + count > max) this.#removeOldestBlock();
@@ -74,11 +84,25 @@ export class DuplicateWindow {
     const max = this.#envelopeIdsMax;
     const count = this.#blockCounts[this.#oldest] as number;
     const untilEnd = Math.min(count, max - this.#oldest);
-    this.table.remove(this.#ring, this.#oldest, untilEnd);
-    if (untilEnd < count) this.table.remove(this.#ring, 0, count - untilEnd);
+    this.#remove(this.#ring, this.#oldest, untilEnd);
+    if (untilEnd < count) this.#remove(this.#ring, 0, count - untilEnd);
     this.#oldest = (this.#oldest + count) % max;
     this.#count -= count;
     this.#blockCount--;
+  }
+
+  #remove(envelopeIds: Uint8Array, from: number, count: number): void {
+    if (this.#repeats.size === 0) {
+      this.table.remove(envelopeIds, from, count);
+      return;
+    }
+    for (let row = from; row < from + count; row++) {
+      const key = toHex(envelopeIdAt(envelopeIds, row));
+      const copies = this.#repeats.get(key);
+      if (copies === undefined) this.table.remove(envelopeIds, row, 1);
+      else if (copies === 1) this.#repeats.delete(key);
+      else this.#repeats.set(key, copies - 1);
+    }
   }
 
   clear(): void {
@@ -88,8 +112,21 @@ export class DuplicateWindow {
   /** Adds the blocks that follow, in ascending order. */
   addBlocks(blocks: readonly BlockEnvelopeIds[]): void {
     for (const { number, envelopeIds } of blocks) {
-      this.table.add(envelopeIds, 0, envelopeIds.length / 32, number, 0);
+      const count = envelopeIds.length / 32;
+      const addedCount = this.table.add(envelopeIds, 0, count, number, 0);
+      if (addedCount < count) this.#countRepeats(number, envelopeIds);
       this.addNewest(envelopeIds);
+    }
+  }
+
+  /** The table has kept the earlier place of each ID that this block repeats. */
+  #countRepeats(number: number, envelopeIds: Uint8Array): void {
+    for (let row = 0; row < envelopeIds.length / 32; row++) {
+      const envelopeId = envelopeIdAt(envelopeIds, row);
+      const { high, low } = this.table.find(envelopeId)!;
+      if (high === number && low === row) continue;
+      const key = toHex(envelopeId);
+      this.#repeats.set(key, (this.#repeats.get(key) ?? 0) + 1);
     }
   }
 }

@@ -85,3 +85,28 @@ t.test('duplicate window: it needs no block before the first one that does not f
   t.strictSame([first, awaited], [300, [1_234]]);
   t.ok(reads < 150, `${reads} reads`);
 });
+
+// A chain repeats IDs if its window was once smaller, or if Fabric's Raft orderers have written it.
+t.test('duplicate window: with repeated IDs, it is the same after a restart', async (t) => {
+  const idOf = (name: number) => new Uint8Array(32).fill(name);
+  const allNames = Array.from({ length: 12 }, (_, name) => name);
+  const namesIn = ({ table }: DuplicateWindow) => allNames.filter((name) => table.find(idOf(name)));
+  const running = new DuplicateWindow(referenceBulk, 7, 9);
+  const blocks: number[][] = [];
+  const differing: number[] = [];
+  for (let number = 1; number <= 500; number++) {
+    const [size, ...bytes] = nodeCrypto.sha256(Buffer.from(`block ${number}`));
+    // Every 50th block is larger than the window.
+    const names = bytes.slice(0, number % 50 === 0 ? 9 : 1 + (size! % 3)).map((byte) => byte % 12);
+    blocks.push(names);
+    running.addBlocks([{ number, envelopeIds: Buffer.concat(names.map(idOf)) }]);
+    const covered: number[] = [];
+    for (const block of blocks.toReversed()) {
+      if (covered.length + block.length > 7) break;
+      covered.push(...block);
+    }
+    const expected = allNames.filter((name) => covered.includes(name));
+    if (`${namesIn(running)}` !== `${expected}`) differing.push(number);
+  }
+  t.strictSame(differing, [], 'it has exactly the IDs of the blocks that it covers');
+});
