@@ -60,7 +60,8 @@ for (const format of releasedFormats) {
   t.test(`backup: a folder of ${format} is not changed, and comes back whole`, async (t) => {
     const [home, lost] = [await makeTempFolder(t), await makeTempFolder(t)];
     const contents = await unpackReleased(format, home);
-    const [file, folder] = [join(lost, 'backup'), join(home, 'orderer2')];
+    const orderer = existsSync(join(home, 'orderer2')) ? 'orderer2' : 'orderer1';
+    const [file, folder] = [join(lost, 'backup'), join(home, orderer)];
     const before = fingerprint(folder);
     t.match(await verbatim(['backup', file, '--home', folder], {}), {
       code: 0,
@@ -68,7 +69,7 @@ for (const format of releasedFormats) {
     });
     t.equal(fingerprint(folder), before);
     t.equal(statSync(file).mode & 0o777, 0o600);
-    const target = join(lost, 'orderer2');
+    const target = join(lost, orderer);
     t.match(await verbatim(['restore', '-', '--home', target], {}, readFileSync(file)), {
       code: 0,
     });
@@ -77,7 +78,7 @@ for (const format of releasedFormats) {
       await findDifferences(folder, contents).then(({ height }) => ({ differences: [], height })),
     );
     t.notOk(existsSync(join(target, 'journal')), 'without a journal, it cannot vote');
-    for (const name of ['orderer2/key.pem', 'orderer2/orderer.json', 'genesis.block'])
+    for (const name of [`${orderer}/key.pem`, `${orderer}/orderer.json`, 'genesis.block'])
       t.strictSame(readFileSync(join(lost, name)), readFileSync(join(home, name)), name);
     t.equal(
       existsSync(join(target, 'format')),
