@@ -91,6 +91,6 @@ function parse(file, source) {
 /** Splits a declaration file into statements. Only their first and last lines are not indented. */
 function* statements(source) {
   const pattern =
-    /(\/\*\*(?:(?!\*\/).)*\*\/\n)?^(\w[^\n]*(?:;|\n(?:[\s}][^\n]*\n)*?\}(?:;|$)))$/gms;
+    /(\/\*\*(?:(?!\*\/).)*\*\/\n)?^(\w[^\n]*(?:;|\n(?:[\s}][^\n]*\n)*?\}(?:\)? \| \w+;|;|$)))$/gms;
   for (const [, comment = '', text] of source.matchAll(pattern)) yield { comment, text };
 }

@@ -486,6 +486,21 @@ type ChannelId = string;
 /** A SHA-256 value as 64 lowercase hex digits: compares with `===`, keys a Map, prints well. */
 type Digest = string;
 
+/**
+ * `checkpoint` is today's, which can take the place of the earlier one. The sizes are numbers of transactions.
+ * `isReplaced` is false if the given checkpoint is invalid, or belongs to a log that was switched off.
+ */
+type HistoryVerdict = {
+    readonly ok: true;
+    readonly checkpoint: string;
+    readonly size: number;
+    readonly earlierSize: number;
+} | {
+    readonly ok: false;
+    readonly isReplaced: boolean;
+    readonly why: string;
+};
+
 /** Evidence as JSON. Bytes are in base64. */
 type Evidence = {
     readonly version: 1;
@@ -1192,13 +1207,37 @@ type Checkpoint = {
     readonly root: Uint8Array;
 };
 
+type CheckpointVerdict = (CosignedCheckpoint & {
+    readonly ok: true;
+}) | Rejected;
+
 type CosignedCheckpoint = Checkpoint & {
     /** The witnesses with a valid cosignature, by their names in the policy. */
     readonly cosigners: readonly string[];
 };
 
+type Rejected = {
+    readonly ok: false;
+    readonly why: string;
+};
+
 /** Verifies a checkpoint against the text of a trusted policy. Invalid input returns a reason, and never throws. */
 declare function verifyCheckpoint(crypto: Crypto, checkpoint: string, policy: string): CheckpointVerdict;
+
+type ProofVerdict = (Place & {
+    readonly ok: true;
+    readonly id: Digest;
+    readonly envelope: Uint8Array;
+    /** The agreed time of the block, in ms since 1970. */
+    readonly timeMs: number;
+    readonly checkpoint: CosignedCheckpoint;
+}) | Rejected;
+
+/** Position of an envelope: the block's number, and the envelope's index in the block. */
+type Place = {
+    readonly block: BlockNumber;
+    readonly index: number;
+};
 
 /** Verifies a proof against the text of a trusted policy. Invalid input returns a reason, and never throws. */
 declare function verifyProof(crypto: Crypto, proof: string, policy: string): ProofVerdict;

@@ -13,15 +13,17 @@ import type { VerifiedConfig } from './config-blocks.ts';
 import { type LogReader, throwNotLogged } from './log-reader.ts';
 import { ResponseError, totalFailure } from './request.ts';
 
+/**
+ * `checkpoint` is today's, which can take the place of the earlier one. The sizes are numbers of transactions.
+ * `isReplaced` is false if the given checkpoint is invalid, or belongs to a log that was switched off.
+ */
 export type HistoryVerdict =
-  /** `checkpoint`: today's, which can take the place of the earlier one. The sizes are numbers of transactions. */
   | {
       readonly ok: true;
       readonly checkpoint: string;
       readonly size: number;
       readonly earlierSize: number;
     }
-  /** `isReplaced` is false if the given checkpoint is invalid, or belongs to a log that was switched off. */
   | { readonly ok: false; readonly isReplaced: boolean; readonly why: string };
 
 const invalid = (why: string): HistoryVerdict => ({ ok: false, isReplaced: false, why });
