@@ -140,7 +140,7 @@ type VerifiedTransaction = {
     readonly id: string;
     /** A name of common.HeaderType, such as `MESSAGE` or `CONFIG`. */
     readonly type: string;
-    /** In a channel with `writers=anyone`, nobody has verified that this creator has signed. */
+    /** Not authenticated in a channel with `writers=anyone`, where the signatures of clients are not verified. */
     readonly creator: CreatorJson;
     /** The agreed time of the block, in RFC 3339. Null in block 0 and in blocks of Fabric's own orderers. */
     readonly time: string | null;

@@ -115,7 +115,7 @@ function compare(
   });
 }
 
-/** A restore is followed by a restart, whose block is the first one that differs. */
+/** After a restore from a backup, the first block that differs is the restart block. */
 function replaced(
   what: string,
   configs: readonly VerifiedConfig[],

@@ -109,7 +109,7 @@ type Membership = Pick<ChannelConfig, 'faultModel'> & {
   readonly consenters: readonly Pick<ConsenterEntry, 'id'>[];
 };
 
-/** So many reports include a correct one. If fewer orderers can be reached from here, all of them must agree. */
+/** b+1 matching reports include one from a correct orderer. If fewer orderers are reachable, all of them must agree. */
 const witnessCount = (responders: readonly Responder[], { faultModel }: Membership): number =>
   Math.max(1, Math.min(faultModel.b + 1, responders.length));
 

@@ -1,7 +1,7 @@
 /**
  * Lets `verbatim submit --idempotency-key` repeat its input without doubling it. Nothing is stored for
  * that: the nonce of a transaction follows from the key and the position of its input, so a repeat has
- * the id of the first transaction. A repeat is signed anew, with another time, so the orderers report a
+ * the id of the first transaction. A repeat has another timestamp and signature, so the orderers report a
  * conflict and name the place of the first one. The data there shows whether the input is the same.
  */
 import type { Client } from '../../api/client/client.ts';

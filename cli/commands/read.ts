@@ -189,7 +189,7 @@ const tail = new Command('tail')
     exampleHelp('verbatim tail --follow', 'verbatim tail --follow --json --position tail.position'),
   )
   .action(async ({ number, from, position, follow, json }) => {
-    // VERBATIM_API may name another network than the local one, whose block 0 would then be the wrong one.
+    // Signatures are not verified: VERBATIM_API may point to a network that has another block 0 than the local one.
     const client = createClient({ isVerifying: false });
     const file = position === undefined ? undefined : new PositionFile(position);
     let last = file?.read();
