@@ -42,7 +42,7 @@ async function countVoters(
   { config, next, stopping, isRemote }: PlannedChange,
 ): Promise<VoterCount> {
   const { consenters: current, faultModel } = config;
-  const view = confirmedView(responders, config);
+  const view = witnessedView(responders, config);
   const members = view.filter(({ id }) => id !== stopping);
   const voters = members.filter(isVoting).map(({ id }) => id);
   const absent = current
@@ -74,7 +74,7 @@ async function countVoters(
   });
   const health = await Promise.all(responders.map(({ url }) => fetchHealth(url)));
   const withoutQuorum = health.filter((state) => state?.checks['quorum']?.status !== 'pass');
-  const seesQuorum = health.length - withoutQuorum.length >= requiredReports(responders, config);
+  const seesQuorum = health.length - withoutQuorum.length >= witnessCount(responders, config);
   return {
     before: voters.length,
     after: nextVoters.length,
@@ -110,7 +110,7 @@ type Membership = Pick<ChannelConfig, 'faultModel'> & {
 };
 
 /** b+1 matching reports include one from a correct orderer. If fewer orderers are reachable, all of them must agree. */
-const requiredReports = (responders: readonly Responder[], { faultModel }: Membership): number =>
+const witnessCount = (responders: readonly Responder[], { faultModel }: Membership): number =>
   Math.max(1, Math.min(faultModel.b + 1, responders.length));
 
 /**
@@ -118,11 +118,11 @@ const requiredReports = (responders: readonly Responder[], { faultModel }: Membe
  * quorum are asked, because one that is cut off from the others still reports itself as voting. If too few see
  * a quorum, the result has none either.
  */
-function confirmedView(
+function witnessedView(
   responders: readonly Responder[],
   config: Membership,
 ): readonly MemberJson[] {
-  const needed = requiredReports(responders, config);
+  const needed = witnessCount(responders, config);
   const countVoting = (view: readonly MemberJson[]): number => view.filter(isVoting).length;
   const views = listViews(responders, config).sort((a, b) => countVoting(b) - countVoting(a));
   const withQuorum = views.filter((view) => countVoting(view) >= config.faultModel.quorum);
@@ -150,6 +150,6 @@ function listViews(responders: readonly Responder[], { consenters }: Membership)
 
 /** Ids of the members that vote. */
 export const findVoters = (responders: readonly Responder[], config: Membership): number[] =>
-  confirmedView(responders, config)
+  witnessedView(responders, config)
     .filter(isVoting)
     .map(({ id }) => id);
