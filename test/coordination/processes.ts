@@ -1,14 +1,13 @@
 /** Orderers and their gateways, as the processes that users start. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Test } from 'tap';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { type Network, openNetwork } from '../../cli/network/home.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { type CommandResult, commandLine, verbatim } from '../support/command-line.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
 
 export type GatewayProcess = {
   readonly process: ChildProcess;
@@ -37,7 +36,7 @@ export async function startNetwork(
   t: Test,
   faultModel: FaultModelName = 'byzantine',
 ): Promise<ServiceProcesses> {
-  const folder = await mkdtemp(join(tmpdir(), 'verbatim-'));
+  const folder = await makeTempFolder(t);
   const environment = {
     VERBATIM_HOME: join(folder, 'home'),
     VERBATIM_BASE_PORT: String(await findFreeBasePort(4)),
@@ -47,7 +46,6 @@ export async function startNetwork(
   t.teardown(async () => {
     for (const gateway of gateways) gateway.kill('SIGKILL');
     await run('network', 'down');
-    await rm(folder, { recursive: true, force: true });
   });
   const { code, stderr } = await run('network', 'up', '--fault-model', faultModel);
   if (code !== 0) throw new Error(`the network has not started: ${stderr}`);

@@ -5,8 +5,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Test } from 'tap';
 import { createEnvelope } from '../../../api/client/create-envelope.ts';
@@ -27,6 +25,7 @@ import type { readinessOf } from '../../../fabric/operations/health.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
 import { toolEnvironment, until } from '../../deployment/tools.ts';
 import { root } from '../../support/sources.ts';
+import { makeTempFolder } from '../../support/temp-folder.ts';
 import { encodeForm } from '../participation/form.ts';
 import { createHttpClient } from './http.ts';
 
@@ -49,7 +48,7 @@ export class IngressNetwork {
   }
 
   static async create(t: Test): Promise<IngressNetwork> {
-    const folder = await mkdtemp(join(tmpdir(), 'ingress-'));
+    const folder = await makeTempFolder(t);
     const basePort = await findFreeBasePort(ids.length + 1, undefined, portsOf);
     const network = await createFabricNetwork(join(folder, 'network'), {
       channel: 'mychannel',
@@ -64,7 +63,6 @@ export class IngressNetwork {
     const created = new IngressNetwork(folder, network, basePort);
     t.teardown(async () => {
       await Promise.all([...created.#children.keys()].map((id) => created.stop(id)));
-      await rm(folder, { recursive: true, force: true });
     });
     return created;
   }

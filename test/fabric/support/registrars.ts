@@ -1,9 +1,8 @@
 /** Orderers with real channels in one process: registrars with their shared ports and gRPC servers. */
 
 import { readFileSync } from 'node:fs';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import type { Server } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Test } from 'tap';
 import { createEnvelope } from '../../../api/client/create-envelope.ts';
@@ -40,6 +39,7 @@ import type { LogEntry } from '../../../orderer/observability/log.ts';
 import { SharedPorts } from '../../../orderer/transport/shared-port.ts';
 import { changed, policy } from '../../ledger/fabric/test-channel.ts';
 import { defaultHostSettings } from '../../support/host-settings.ts';
+import { makeTempFolder } from '../../support/temp-folder.ts';
 import { settings } from './grpc-fixture.ts';
 
 export type Orderer = {
@@ -75,7 +75,7 @@ export class FabricOrderers {
     options: Partial<RegistrarOptions> = {},
   ): Promise<FabricOrderers> {
     const peers = kind === '3' ? '3' : '2.5';
-    const folder = await mkdtemp(join(tmpdir(), 'fabric-'));
+    const folder = await makeTempFolder(t);
     const home = join(folder, 'network');
     const [channel, basePort] = ['mychannel', await findFreeBasePort(4, undefined, portsOf)];
     await createFabricNetwork(home, {
@@ -90,7 +90,6 @@ export class FabricOrderers {
     const network = new FabricOrderers(home, basePort, configBlock);
     t.teardown(async () => {
       await Promise.all(network.orderers.map((orderer) => network.stop(orderer)));
-      await rm(folder, { recursive: true, force: true });
     });
     for (const id of [1, 2, 3, 4]) await network.startOrderer(id, options);
     return network;
