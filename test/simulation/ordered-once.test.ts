@@ -5,6 +5,7 @@ import { encodeList } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { type PayloadMessage, resealBatch } from './byzantine/forged-ids.ts';
 import type { AttackSetup } from './byzantine/messages.ts';
+import { submitDuplicateWindow } from './reconfigure.ts';
 import { Scenario } from './scenario.ts';
 
 const settings = { batchEnvelopesMax: 5, blockEnvelopesMax: 10, duplicateWindow: 10 };
@@ -38,8 +39,10 @@ function countCopies(scenario: Scenario, envelope: Uint8Array): number {
 async function startWithReplay(profile: Parameters<typeof Scenario.start>[0] & {}, n: number) {
   let liar: AttackSetup;
   let first: PayloadMessage | undefined;
+  let number = 0;
+  // In `hybrid`, each epoch sets the attack up again. It numbers its batches from 1.
   const attack = (setup: AttackSetup) => {
-    liar = setup;
+    [liar, number] = [setup, 0];
     return {
       shouldDeliver(_from: number, message: PayloadMessage | { lane: string }) {
         if ('split' in message) first ??= { ...message, bytes: message.bytes.slice() };
@@ -48,9 +51,11 @@ async function startWithReplay(profile: Parameters<typeof Scenario.start>[0] & {
     };
   };
   const scenario = await Scenario.start({ ...profile, attacks: new Map([[n - 1, attack]]) });
-  let number = 0;
   function replay(): void {
-    const header = { origin: n - 1, number: ++number, configSequence: scenario.height };
+    const { settings, sequence } = scenario.channelOf(0).config;
+    // With `strictBlocks`, this field has the height up to which the origin has searched the ledger.
+    const configSequence = settings.strictBlocks ? scenario.height : sequence;
+    const header = { origin: n - 1, number: ++number, configSequence };
     for (let peer = 0; peer < n - 1; peer++) liar.send(peer, resealBatch(liar, first!, header));
   }
   return { scenario, replay };
@@ -93,6 +98,39 @@ t.test(
     replay();
     await scenario.advance(300);
     t.equal(countCopies(scenario, payment), 1);
+  },
+);
+
+t.test(
+  'ordered once: an enlarged window with two copies is the same in an orderer that has restarted',
+  async (t) => {
+    const profile = {
+      faultModel: 'hybrid',
+      n: 3,
+      settings: { ...settings, strictBlocks: false },
+    } as const;
+    const { scenario, replay } = await startWithReplay({ profile }, 3);
+    const payment = scenario.clients.createEnvelope();
+    void submit(scenario, 1, [payment]);
+    await orderBlocks(scenario, 5);
+    replay();
+    await scenario.advance(300);
+    t.equal(countCopies(scenario, payment), 2, 'the first copy had left the window');
+
+    submitDuplicateWindow(scenario.cluster, 30);
+    await scenario.advance(300);
+    t.equal(scenario.channelOf(1).config.settings.duplicateWindow, 30);
+    // The first copy leaves the enlarged window, and the second one stays in it.
+    await orderBlocks(scenario, 6);
+    scenario.orderers[1]!.kill();
+    await scenario.startAndWait(1);
+    await scenario.advance(1000);
+    const { decided } = scenario.replicaOf(1);
+    replay();
+    await scenario.advance(300);
+    t.ok(scenario.replicaOf(1).decided > decided, 'the batch with the third copy is decided');
+    await scenario.recover();
+    t.equal(countCopies(scenario, payment), 2);
   },
 );
 

@@ -105,6 +105,11 @@ export function submitFaultModel(cluster: SimulatedCluster, faultModel: FaultMod
   return submitChange(cluster, model, 0);
 }
 
+export function submitDuplicateWindow(cluster: SimulatedCluster, duplicateWindow: number): boolean {
+  const window: ConfigChanger = () => ({ settings: { duplicateWindow } });
+  return submitChange(cluster, window, 0);
+}
+
 /** Switches `strictBlocks` on through this orderer, which may be a faulty one. */
 export function submitStrictBlocks(cluster: SimulatedCluster, orderer: SimulatedOrderer): boolean {
   const strictBlocks: ConfigChanger = () => ({ settings: { strictBlocks: true } });
