@@ -115,6 +115,19 @@ t.test('counter: the rules depend on no clock, locale or randomness', async (t) 
   );
 });
 
+t.test(
+  'signals: code for Node combines them only in `base/signals.ts`, which loses no timeout',
+  async (t) => {
+    const others = all.filter(
+      ({ path }) => !fits(path, ['base/signals.ts', 'api/dashboard/browser/']),
+    );
+    t.strictSame(
+      others.flatMap((source) => matchingLines(source, [/\bAbortSignal\.any\b/])),
+      [],
+    );
+  },
+);
+
 t.test('files: every source file is imported or started', async (t) => {
   const imported = new Set([
     ...entries,

@@ -3,6 +3,7 @@
  * restored from a backup: they continue with other blocks under the same numbers. A channel that is
  * removed and added again does the same.
  */
+import { anySignal } from '../../base/signals.ts';
 import type { HeaderJson } from '../json-types.ts';
 import type { KnownBlock } from '../positions.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
@@ -88,7 +89,7 @@ export class LastBlock {
   /** Resolves when all orderers have said whether they have the block, or enough have denied it. */
   async askAll(signal: AbortSignal | undefined): Promise<void> {
     const decided = new AbortController();
-    const signals = signal ? AbortSignal.any([signal, decided.signal]) : decided.signal;
+    const signals = anySignal(signal, decided.signal);
     const questions = this.#ranking.orderers.map(async (orderer) => {
       await this.#ask(orderer, headerTimeoutMs, signals);
       if (this.#isAbandoned) decided.abort();

@@ -1,5 +1,6 @@
 /** Requests for which the response of one orderer is not enough, because it cannot be verified. */
 
+import { anySignal } from '../../base/signals.ts';
 import { sleep } from '../../base/waits.ts';
 import { type Attempt, hedgedRequest } from './hedged-request.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
@@ -25,7 +26,7 @@ export async function askAll<T>(
   ];
   const responses = new Map([await hedgedRequest(ranking, named, retryMs, signal)]);
   const finished = new AbortController();
-  const signals = AbortSignal.any(signal ? [signal, finished.signal] : [finished.signal]);
+  const signals = anySignal(signal, finished.signal);
   const others = ranking.orderers
     .filter((orderer) => !responses.has(orderer))
     .map(async (orderer) => {

@@ -3,6 +3,7 @@
  * response. Some orderers may be Byzantine: not respond, reject without a reason or return an invalid
  * response.
  */
+import { anySignal } from '../../base/signals.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
 import { isRejection, isTemporary, type ProblemError, totalFailure } from './request.ts';
 import { pause, retryPauseMs } from './retry-pause.ts';
@@ -41,7 +42,7 @@ export async function hedgedRequest<T>(
   signal?: AbortSignal,
 ): Promise<T> {
   const finished = new AbortController();
-  const signals = AbortSignal.any(signal ? [signal, finished.signal] : [finished.signal]);
+  const signals = anySignal(signal, finished.signal);
   const startedAt = performance.now();
   const untried = ranking.list();
   /** By orderer, in the order of their start. */
@@ -149,7 +150,7 @@ async function waitForSettled<T>(
 ): Promise<T | undefined> {
   if (timeoutMs === Infinity) return Promise.race(pending);
   const settled = new AbortController();
-  const timeout = pause(timeoutMs, AbortSignal.any([signal, settled.signal]));
+  const timeout = pause(timeoutMs, anySignal(signal, settled.signal));
   try {
     return await Promise.race([...pending, timeout.then(() => undefined)]);
   } finally {

@@ -2,6 +2,8 @@
  * Reads the chain of one orderer, for another orderer that follows it (`chain-follower.ts`). The
  * size of every response is bounded; the caller verifies the blocks.
  */
+import { setMaxListeners } from 'node:events';
+import { withTimeout } from '../../base/signals.ts';
 import type { ChainJson } from '../json-types.ts';
 import { type Fetch, ProblemError, parseJson, readBody, request } from './request.ts';
 import { fetchStoredBlocks } from './stored-blocks.ts';
@@ -28,6 +30,8 @@ export class RemoteChain {
   readonly #closed = new AbortController();
 
   constructor(name: string, channel: string, fetch?: Fetch) {
+    // Each pending request listens to it.
+    setMaxListeners(0, this.#closed.signal);
     this.#fetch = fetch;
     this.name = name;
     this.#base = `${name.replace(/\/$/, '')}/v1/channels/${encodeURIComponent(channel)}`;
@@ -40,8 +44,7 @@ export class RemoteChain {
   async height(known: number): Promise<number> {
     const url = `${this.#base}/chain?minHeight=${known + 1}&timeout=${longPollSeconds}`;
     try {
-      const options = { fetch: this.#fetch, signal: this.#createSignal() };
-      const body = await readBody(await request(url, options), chainBytesMax);
+      const body = await this.#read(url, responseTimeoutMs);
       const { height, oldest } = parseJson<Partial<ChainJson>>(body);
       if (!isNumber(height)) throw new Error('the response has no valid height');
       this.oldest = isNumber(oldest) ? Number(oldest) : 0;
@@ -58,8 +61,7 @@ export class RemoteChain {
    */
   async confirmedHeight(): Promise<number> {
     const url = `${this.#base}/blocks/${Number.MAX_SAFE_INTEGER}/header`;
-    const options = { fetch: this.#fetch, signal: this.#createSignal(confirmationTimeoutMs) };
-    const error = await request(url, options).catch((error: unknown) => error);
+    const error = await this.#read(url, confirmationTimeoutMs).catch((error: unknown) => error);
     const isDenial = error instanceof ProblemError && error.code === 'no-such-block';
     const height = isDenial ? error.problem['height'] : undefined;
     if (!isNumber(height)) throw new Error(`${this.name} has not confirmed its height`);
@@ -68,12 +70,9 @@ export class RemoteChain {
 
   /** Stored blocks from a number on, as many as fit into one response; none if it was pruned. */
   blocks(from: number, countMax: number, bytesMax: number): Promise<Uint8Array[]> {
-    return fetchStoredBlocks(this.#base, from, {
-      fetch: this.#fetch,
-      countMax,
-      bytesMax,
-      signal: this.#createSignal(),
-    }).catch((error) => {
+    return withTimeout(this.#closed.signal, responseTimeoutMs, (signal) =>
+      fetchStoredBlocks(this.#base, from, { fetch: this.#fetch, countMax, bytesMax, signal }),
+    ).catch((error) => {
       if (error instanceof ProblemError && error.code === 'pruned') return [];
       throw error;
     });
@@ -84,7 +83,9 @@ export class RemoteChain {
     this.#closed.abort();
   }
 
-  #createSignal(timeoutMs = responseTimeoutMs): AbortSignal {
-    return AbortSignal.any([this.#closed.signal, AbortSignal.timeout(timeoutMs)]);
+  #read(url: string, timeoutMs: number): Promise<Uint8Array> {
+    return withTimeout(this.#closed.signal, timeoutMs, async (signal) =>
+      readBody(await request(url, { fetch: this.#fetch, signal }), chainBytesMax),
+    );
   }
 }

@@ -1,3 +1,6 @@
+/** A time limit for the silence within a request. */
+import { anySignal } from '../../base/signals.ts';
+
 /**
  * Aborts a request when no data arrives for some time. The time that the caller spends on received
  * data does not count.
@@ -8,7 +11,7 @@ export class StallTimer {
   readonly signal: AbortSignal;
 
   constructor(signal?: AbortSignal) {
-    this.signal = signal ? AbortSignal.any([signal, this.#stalled.signal]) : this.#stalled.signal;
+    this.signal = anySignal(signal, this.#stalled.signal);
   }
 
   async waitFor<T>(data: Promise<T>, timeoutMs: number): Promise<T> {

@@ -3,6 +3,7 @@
  * derived from block 0 and the config blocks between them, which orderers keep when they prune. Later
  * config blocks come with the stream.
  */
+import { anySignal } from '../../base/signals.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import type { BlockJson, HeaderJson } from '../json-types.ts';
 import {
@@ -72,7 +73,7 @@ export class StreamVerifier {
     const { fetch, time, signal } = this.#start;
     const timeoutMs = this.#timeoutMs;
     const timeout = AbortSignal.timeout(timeoutMs);
-    const options = { fetch, signal: signal ? AbortSignal.any([signal, timeout]) : timeout };
+    const options = { fetch, signal: anySignal(signal, timeout) };
     const readHeader = (number: number) => fetchHeader(orderer, number, { ...options, timeoutMs });
     try {
       const verifier = new ChainVerifier(this.#trust);

@@ -4,6 +4,7 @@
  * because those of an abandoned chain stay valid. That takes more orderers than may be Byzantine.
  */
 
+import { withTimeout } from '../../base/signals.ts';
 import { toHex } from '../../base/text.ts';
 import { headerHash, parseRawDataBlock } from '../../ledger/block.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
@@ -110,23 +111,3 @@ const hashOf = ({ sha256 }: Crypto, block: Uint8Array | undefined): string | und
 
 const lastConfigOf = (block: Uint8Array): number | undefined =>
   parseCertificate(parseRawDataBlock(block)?.metadata ?? [])?.lastConfig;
-
-/** The signal of `work` aborts with `closed`, or after the time. */
-export async function withTimeout<T>(
-  closed: AbortSignal,
-  timeoutMs: number,
-  work: (signal: AbortSignal) => Promise<T>,
-): Promise<T> {
-  closed.throwIfAborted();
-  // Not `AbortSignal.any`: in Node 20, a timeout in it is lost to the garbage collector.
-  const controller = new AbortController();
-  const abort = (): void => controller.abort(new Error('the orderer has not responded in time'));
-  const timer = setTimeout(abort, timeoutMs).unref();
-  closed.addEventListener('abort', abort);
-  try {
-    return await work(controller.signal);
-  } finally {
-    clearTimeout(timer);
-    closed.removeEventListener('abort', abort);
-  }
-}

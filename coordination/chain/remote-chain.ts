@@ -3,7 +3,9 @@
  * A Byzantine orderer can choose neither the chain nor its configs. Slow answers gain it little: it is asked
  * again only when each correct orderer has taken as much time, or has failed.
  */
+
 import { setMaxListeners } from 'node:events';
+import { withTimeout } from '../../base/signals.ts';
 import { parseRawDataBlock } from '../../ledger/block.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import {
@@ -20,7 +22,6 @@ import {
   isForkingBlock,
   numberOf,
   type OrdererOutline,
-  withTimeout,
 } from './chain-outline.ts';
 import { describeError } from './log.ts';
 import { isPruned, type OrdererConnection } from './orderer-selector.ts';

@@ -1,0 +1,40 @@
+/**
+ * Combines abort signals. In Node 20, `AbortSignal.any` has two faults. It lets the garbage collector take an
+ * `AbortSignal.timeout`, which then never aborts. And each call leaves some bytes in its signals, as long as they live.
+ */
+
+/** Keeps the sources of a combined signal alive for as long as that signal. */
+const sourcesOf = new WeakMap<AbortSignal, readonly AbortSignal[]>();
+
+/** Aborts with the first of these signals. Any number of calls may share one signal without a warning of Node. */
+export function anySignal(...signals: readonly (AbortSignal | undefined)[]): AbortSignal {
+  const sources = signals.filter((signal) => signal !== undefined);
+  if (sources.length === 1) return sources[0]!;
+  const combined = AbortSignal.any(sources);
+  sourcesOf.set(combined, sources);
+  return combined;
+}
+
+/**
+ * The signal of `work` aborts with `closed`, or after the time. It leaves nothing in `closed`, which may therefore
+ * live as long as the process.
+ */
+export async function withTimeout<T>(
+  closed: AbortSignal,
+  timeoutMs: number,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  closed.throwIfAborted();
+  const controller = new AbortController();
+  const onClosed = (): void => controller.abort(closed.reason);
+  const timer = setTimeout(() => {
+    controller.abort(new Error('the orderer has not responded in time'));
+  }, timeoutMs);
+  closed.addEventListener('abort', onClosed);
+  try {
+    return await work(controller.signal);
+  } finally {
+    clearTimeout(timer);
+    closed.removeEventListener('abort', onClosed);
+  }
+}
