@@ -52,6 +52,8 @@ const list = (envelopes: readonly Envelope[], isLast: boolean): Request => ({
 });
 const found = ({ number, hash }: Block) => ({ kind: 'found', number, hash }) as const;
 const absent = { kind: 'absent', oldest: 0 } as const;
+const idConflict = { kind: 'rejected', code: 'identity-conflict' } as const;
+const rivalOfC = signEnvelope(privateKey, 'main', 'rival', c.nonce);
 const elsewhere = { orderer: 2, process: 'p2' };
 
 type Doctoring = {
@@ -138,6 +140,12 @@ const violations: readonly (readonly [Violation['kind'], string, Doctoring])[] =
     'an envelope that was only refused',
     { ...adding(at(30, submit(lost, refusal))), blocks: [third(lost)] },
   ],
+  ['false rejection', 'a conflict without a rival', adding(at(15, submit(c, idConflict)))],
+  [
+    'false rejection',
+    'a conflict after the envelope was certified',
+    adding(at(14, submit(rivalOfC, { kind: 'unknown' })), at(51, submit(c, idConflict))),
+  ],
   ['broken stream', 'a gap', adding(at(60, { kind: 'stream', from: 0, numbers: [0, 2] }))],
   [
     'broken stream',
@@ -185,4 +193,9 @@ t.test('history: clients and checker import nothing but each other and Node', as
     imports.flatMap(({ to }) => (/^(node:|test\/history\/)/.test(to) ? [] : `${path}: ${to}`)),
   );
   t.strictSame(foreign, []);
+});
+
+t.test('history checker: an envelope may be ordered after its rival is gone', async (t) => {
+  const operations = [at(14, submit(rivalOfC, { kind: 'unknown' })), at(15, submit(c, idConflict))];
+  t.strictSame(kindsOf({ operations }), []);
 });

@@ -131,11 +131,18 @@ function* reads(chain: Chain, operations: readonly Operation[]): Iterable<Findin
   }
 }
 
-/** An envelope is in no block if it was rejected, or if each request with it was refused. */
+/**
+ * An envelope is in no block if it was rejected, or if each request with it was refused. But a *rival*, another
+ * envelope with its id, is in its way only until the rival is lost or pruned. Then another request can order it.
+ */
 function* rejections(chain: Chain, operations: readonly Operation[]): Iterable<Finding> {
   const submissions = new Map<string, (Operation & { kind: 'submit' })[]>();
+  const labelsById = new Map<string, string[]>();
   for (const operation of operations) {
-    if (operation.kind === 'submit') addTo(submissions, operation.label, operation);
+    if (operation.kind === 'submit') {
+      addTo(submissions, operation.label, operation);
+      if (operation.id !== undefined) addTo(labelsById, operation.id, operation.label);
+    }
     if (operation.kind !== 'stream' && operation.answer.kind === 'internal')
       yield ['internal error', show(operation)];
   }
@@ -145,9 +152,18 @@ function* rejections(chain: Chain, operations: readonly Operation[]): Iterable<F
     // After its block was pruned, another envelope can take its id.
     const isKnownAt = ({ end }: Operation): boolean =>
       places.some(({ number }) => !chain.mayBePruned(number, chain.knownHeight.before(end)));
+    const mayBeAccepted = all.some(({ answer }) => !['refused', 'rejected'].includes(answer.kind));
+    const isDueToRival = ({ answer, id = '', start }: (typeof all)[number]): boolean =>
+      answer.kind === 'rejected' &&
+      answer.code === 'identity-conflict' &&
+      mayBeAccepted &&
+      (labelsById.get(id) ?? []).some((other) => other !== label) &&
+      places.every(({ number }) => number >= chain.knownHeight.before(start));
     const denial = areAllRefused
       ? all[0]
-      : all.find((each) => each.answer.kind === 'rejected' && isKnownAt(each));
+      : all.find(
+          (each) => each.answer.kind === 'rejected' && isKnownAt(each) && !isDueToRival(each),
+        );
     if (places.length > 0 && denial !== undefined)
       yield ['false rejection', `${show(places)}: ${show(denial)}`];
   }
