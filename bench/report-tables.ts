@@ -150,7 +150,6 @@ async function measureDefault(
 
 /** A variant that names a fault model also gets a time of failover. */
 const variants: readonly (readonly [label: string, settings: Partial<VariantOptions>])[] = [
-  ['default', { faultModel: defaults.faultModel }],
   ['`writers`: `anyone`', { writers: 'anyone' }],
   ['`wait`: `decided`', { wait: 'decided' }],
   ['`faultModel`: `crash`', { faultModel: 'crash' }],
@@ -160,35 +159,32 @@ const variants: readonly (readonly [label: string, settings: Partial<VariantOpti
 ];
 
 /**
- * The table has ratios, so that the report has only one figure for each load of the default network.
- * Each variant gets a network of its own, because a shared one would get more load, and be warmer.
+ * The figures of a variant as multiples of those of a default network of its own. With all variants in one
+ * contest, some would pause for half a minute, after which an orderer is slow for a second.
  */
-async function measureSettings(base: Run, options: ReportOptions): Promise<Content> {
-  const runs = variants.map(([, settings]) => ({
-    ...base,
-    ...settings,
-    orderers: ordererCountOf(settings),
-  }));
-  const contenders = (await Promise.all(runs.map((run) => findContenders(run, {})))).flat();
-  const results = await measureContest(
+async function compareVariant(base: Run, variant: Run, options: ReportOptions): Promise<string[]> {
+  const contenders = [...(await findContenders(base, {})), ...(await findContenders(variant, {}))];
+  const [baseOne, variantOne, baseLists, variantLists] = await measureContest(
     [oneClient, lists].flatMap((turn) => contenders.map((each) => withTurn(each, turn))),
     { warmupSeconds: options.warmup, seconds: options.duration },
     options.rounds,
   );
-  const [ofOne, ofLists] = [results.slice(0, contenders.length), results.slice(contenders.length)];
-  const rows: Row[] = [];
-  for (const [index, [label, settings]] of variants.entries()) {
-    const ratio = (all: readonly Figures[], name: keyof Figures) =>
-      formatRatio(all[index]![name], all[0]![name]);
-    const failoverMs =
-      settings.faultModel && (await measureFailoverMs(runs[index]!, options.rounds));
-    rows.push([
-      label,
-      ratio(ofOne, 'p50Ms'),
-      ratio(ofOne, 'cpuMicrosPerTransaction'),
-      ratio(ofLists, 'transactionsPerSecond'),
-      formatNumber(failoverMs, 2),
-    ]);
+  return [
+    formatRatio(variantOne!.p50Ms, baseOne!.p50Ms),
+    formatRatio(variantOne!.cpuMicrosPerTransaction, baseOne!.cpuMicrosPerTransaction),
+    formatRatio(variantLists!.transactionsPerSecond, baseLists!.transactionsPerSecond),
+  ];
+}
+
+/** The table has ratios, so that the report has only one figure for each load of the default network. */
+async function measureSettings(base: Run, options: ReportOptions): Promise<Content> {
+  const failoverOf = async (run: Run) =>
+    formatNumber(await measureFailoverMs(run, options.rounds), 2);
+  const rows: Row[] = [['default', '1', '1', '1', await failoverOf(base)]];
+  for (const [label, settings] of variants) {
+    const run = { ...base, ...settings, orderers: ordererCountOf(settings) };
+    const ratios = await compareVariant(base, run, options);
+    rows.push([label, ...ratios, settings.faultModel ? await failoverOf(run) : '']);
   }
   const header = [
     'setting',
