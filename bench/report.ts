@@ -56,7 +56,7 @@ async function report(options: Options): Promise<void> {
 
 export const reportCommand = new Command('report')
   .description(
-    'measure the tables of docs/performance.md, and print them as Markdown; with all other programs, this takes about a quarter of an hour',
+    'measure the tables of docs/performance.md, and print them as Markdown; with all other programs, this takes about twenty minutes',
   )
   .option('--compare-etcd <path>', 'measure three servers of this executable `etcd`, too')
   .option('--compare-fabric <path>', 'the same for four orderers of this executable `orderer`')

@@ -5,7 +5,7 @@ import { encodeSeekRange } from '../../fabric/channels/seek-info.ts';
 import { headerTypes } from '../../ledger/envelope.ts';
 import { fromUtf8, getBytes, getRepeatedBytes, getUint } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
-import { encodeMessage, type GrpcConnection } from '../harness/grpc-connection.ts';
+import { encodeMessage, type GrpcCall, type GrpcConnection } from '../harness/grpc-connection.ts';
 import type { Envelopes } from './envelopes.ts';
 
 const broadcastPath = '/orderer.AtomicBroadcast/Broadcast';
@@ -14,10 +14,13 @@ const deliverPath = '/orderer.AtomicBroadcast/Deliver';
 /** A long stream gets further transactions in portions of at least this many. */
 const portionMin = 128;
 
-/** Undefined if the transaction was accepted. */
+const isAccepted = (response: Uint8Array): boolean =>
+  getUint(response, proto.BroadcastResponse.status) === 200;
+
+/** Undefined if the transaction was accepted, now or before. */
 function refusalIn(response: Uint8Array): string | undefined {
+  if (isAccepted(response)) return undefined;
   const status = getUint(response, proto.BroadcastResponse.status);
-  if (status === 200) return undefined;
   const info = fromUtf8(getBytes(response, proto.BroadcastResponse.info));
   return isDuplicateAnswer(info) ? undefined : `Broadcast answered ${status} ${info}`;
 }
@@ -40,10 +43,13 @@ export function broadcast(
 /**
  * Sends each transaction on one long stream of each connection, until `isStopping`. A transaction is unanswered
  * until all have responded. Resolves when none is left.
+ *
+ * An orderer that lags may find a transaction ordered already, and ends its stream with that answer. It then gets a
+ * new stream. The transactions that it has skipped are not repeated, because the others have them.
  */
 export function broadcastOnStreams(
-  connections: readonly GrpcConnection[],
-  envelopes: Envelopes,
+  connections: readonly Pick<GrpcConnection, 'call'>[],
+  envelopes: Pick<Envelopes, 'take'>,
   unansweredMax: number,
   isStopping: () => boolean,
 ): Promise<void> {
@@ -55,17 +61,22 @@ export function broadcastOnStreams(
       for (const call of calls) call.write(messages);
       sent += count;
     };
-    const calls = connections.map((connection, index) =>
-      connection.call(broadcastPath, (response) => {
+    const open = (index: number): GrpcCall =>
+      connections[index]!.call(broadcastPath, (response) => {
         const refusal = refusalIn(response);
         if (refusal !== undefined) throw new Error(refusal);
-        answered[index]!++;
+        if (isAccepted(response)) answered[index]!++;
+        else {
+          calls[index]!.cancel();
+          calls[index] = open(index);
+          answered[index] = sent;
+        }
         const unanswered = sent - Math.min(...answered);
         if (isStopping()) {
           if (unanswered === 0) resolve();
         } else if (unansweredMax - unanswered >= portionMin) send(unansweredMax - unanswered);
-      }),
-    );
+      });
+    const calls = connections.map((_, index) => open(index));
     send(unansweredMax);
   });
 }

@@ -4,10 +4,13 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { describeFabric } from '../../bench/fabric/bench.ts';
+import { broadcastOnStreams } from '../../bench/fabric/calls.ts';
 import { Envelopes } from '../../bench/fabric/envelopes.ts';
 import { clientIdentity, createNetwork } from '../../bench/fabric/network.ts';
 import { blockFile } from '../../cli/fabric/home.ts';
+import { accepted, toSubmissionResult } from '../../fabric/channels/order-result.ts';
 import { MessageReader } from '../../fabric/grpc/http2/message-reader.ts';
+import { encodeBroadcastResponse } from '../../fabric/grpc/responses.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { headerTypes, parseEnvelope, parseHeaders } from '../../ledger/envelope.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
@@ -61,6 +64,31 @@ t.test('fabric load: tops up its transactions, and counts those signed late', as
   envelopes.take(6);
   t.equal(signedLate, 2, 'another chain gets all that were signed in advance');
 });
+
+t.test(
+  'fabric load: opens a new stream to an orderer that has answered with a duplicate',
+  async (t) => {
+    const streams: { respond: (response: Uint8Array) => void; writtenCount: number }[] = [];
+    const connection = {
+      call(_path: string, respond: (response: Uint8Array) => void) {
+        const stream = { respond, writtenCount: 0 };
+        streams.push(stream);
+        const write = ({ length }: Uint8Array): void => {
+          stream.writtenCount += length;
+        };
+        return { write, end: write, cancel() {} };
+      },
+    };
+    const envelopes = { take: (count: number) => new Uint8Array(count) };
+    void broadcastOnStreams([connection, connection], envelopes, 128, () => false);
+    streams[1]!.respond(encodeBroadcastResponse(toSubmissionResult({ kind: 'ordered' })));
+    for (let left = 128; left > 0; left--) streams[0]!.respond(encodeBroadcastResponse(accepted));
+    t.strictSame(
+      streams.map(({ writtenCount }) => writtenCount),
+      [256, 128, 128],
+    );
+  },
+);
 
 t.test('bench --fabric: measures orderers of a temporary network and removes it', async (t) => {
   const tempFolder = await makeTempFolder(t);
