@@ -77,7 +77,7 @@ t.test(
 
 t.test('gateway: kazoo authenticates', { skip: skipReason(...python) }, async (t) => {
   const driver = startProgram(t, ['/usr/bin/python3', driverFile('kazoo_sasl.py'), second.address]);
-  t.strictSame(await driver.readUntil(/^wrong/), ['read: one', 'wrong password: refused']);
+  t.strictSame(await driver.readUntil(/^wrong/), ['read: one', 'wrong password: AUTH_FAILED']);
 });
 
 t.test('gateway: Prometheus accepts its metrics', { skip: skipReason(promtool) }, async (t) => {
