@@ -1,9 +1,9 @@
 """Authenticates with SASL, with the right password and with a wrong one."""
+import queue
 import sys
-import time
 
 from kazoo.client import KazooClient
-from kazoo.protocol.states import KeeperState
+from kazoo.protocol.states import KazooState
 from kazoo.security import make_acl
 
 WAIT_SECONDS = 60
@@ -21,8 +21,14 @@ print("read:", client.get("/kazoo")[0].decode(), flush=True)
 
 # Not `start`, which reports a timeout if the refusal arrives before its thread has woken up.
 stranger = make_client("guess")
+causes = queue.Queue()
+
+
+def on_state(state):
+    if state == KazooState.LOST:
+        causes.put(stranger.client_state)
+
+
+stranger.add_listener(on_state)
 stranger.start_async()
-deadline = time.monotonic() + WAIT_SECONDS
-while stranger.client_state != KeeperState.AUTH_FAILED and time.monotonic() < deadline:
-    time.sleep(0.02)
-print("wrong password:", stranger.client_state, flush=True)
+print("wrong password:", causes.get(timeout=WAIT_SECONDS), flush=True)
