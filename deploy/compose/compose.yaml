@@ -17,7 +17,7 @@ x-hardened: &hardened
 
 x-job: &job
   <<: *hardened
-  image: ${VERBATIM_IMAGE:-verbatim:0.3.0}
+  image: ${VERBATIM_IMAGE:-verbatim:0.5.0}
   # `init` builds it. A registry may have another project's image under this name.
   pull_policy: never
   network_mode: none
@@ -42,7 +42,7 @@ x-seed: &seed
 
 x-orderer: &orderer
   <<: *hardened
-  image: ${VERBATIM_IMAGE:-verbatim:0.3.0}
+  image: ${VERBATIM_IMAGE:-verbatim:0.5.0}
   pull_policy: never
   restart: unless-stopped
   # `verbatim backup` and `verbatim restore` need it for a pruned ledger.
@@ -241,7 +241,7 @@ services:
   gateway:
     <<: *hardened
     extends: {file: sizes.yaml, service: "gateway-of-${VERBATIM_ORDERERS:-4}"}
-    image: ${VERBATIM_IMAGE:-verbatim:0.3.0}
+    image: ${VERBATIM_IMAGE:-verbatim:0.5.0}
     pull_policy: never
     profiles: [coordination]
     restart: unless-stopped
@@ -268,7 +268,7 @@ services:
   # The command line, with all keys: docker compose run --rm verbatim status
   verbatim:
     <<: *hardened
-    image: ${VERBATIM_IMAGE:-verbatim:0.3.0}
+    image: ${VERBATIM_IMAGE:-verbatim:0.5.0}
     pull_policy: never
     profiles: [tools]
     entrypoint: [verbatim]

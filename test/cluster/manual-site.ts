@@ -156,7 +156,7 @@ export async function installArchive(site: Site, id: number): Promise<Machine> {
 }
 
 /** The versions that the manual installs. */
-export const checkouts = { 'verbatim-0.3.0': root, 'verbatim-next': root };
+export const checkouts = { 'verbatim-0.5.0': root, 'verbatim-next': root };
 
 export async function requireOrdering(t: Test, site: Site, when: string): Promise<void> {
   await site.untilReady();

@@ -9,7 +9,7 @@ const skip = skipReason();
 
 /** "Install" for a machine without systemd. */
 async function startWithoutSystemd(site: Site, machine: Machine, id: number): Promise<void> {
-  await machine.run('ln -sf /opt/verbatim-0.3.0/deploy/verbatim.mjs /usr/local/bin/verbatim');
+  await machine.run('ln -sf /opt/verbatim-0.5.0/deploy/verbatim.mjs /usr/local/bin/verbatim');
   site.move(`orderer${id}.tgz`, site.administrator, machine);
   await site.pasteOn(machine, id, 'Without systemd', 2);
 }
