@@ -1,7 +1,7 @@
 /** The table of `verbatim bench report` about the transparency log: its CPU time, and the time until a proof. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Client } from '../api/client/client.ts';
 import { apiUrl } from '../cli/network/home.ts';
+import { Client } from '../client/client.ts';
 import { findContenders, type Run, withTurn } from './contenders.ts';
 import { measureContest } from './harness/contest.ts';
 import { Histogram } from './harness/histogram.ts';

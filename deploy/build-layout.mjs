@@ -7,6 +7,7 @@ export const productFolders = [
   'base',
   'bench',
   'cli',
+  'client',
   'coordination',
   'counter',
   'deploy',

@@ -227,7 +227,7 @@ async function javascript() {
 
 async function dashboard(out) {
   const inputs = async () => {
-    const folders = ['api', 'base', 'ledger', 'proofs'];
+    const folders = ['api', 'base', 'client', 'ledger', 'proofs'];
     const files = await Promise.all(folders.map((name) => listFiles(join(root, name))));
     const sources = files.flat().filter((file) => /\.(ts|mjs|css)$/.test(file));
     return [join(root, 'package-lock.json'), ...sources];

@@ -1,11 +1,11 @@
 /** As `node.ts`, for browsers. It has no keys: a browser signs with its own `Signer`. */
 // biome-ignore-all lint/performance/noBarrelFile: the public interface of the package
 
-export { AbandonedBlockError } from '../api/client/abandoned-blocks.ts';
-export { ChainVerifier } from '../api/client/chain-verifier.ts';
-export { Client } from '../api/client/client.ts';
-export { createEnvelope } from '../api/client/create-envelope.ts';
-export { ProblemError } from '../api/client/request.ts';
+export { AbandonedBlockError } from '../client/abandoned-blocks.ts';
+export { ChainVerifier } from '../client/chain-verifier.ts';
+export { Client } from '../client/client.ts';
+export { createEnvelope } from '../client/create-envelope.ts';
+export { ProblemError } from '../client/request.ts';
 export { portableCrypto as defaultCrypto } from '../ledger/crypto/portable.ts';
 export { verifyReceipt } from '../ledger/verify/receipt.ts';
 export { verifyCheckpoint } from '../proofs/checkpoint.ts';

@@ -5,29 +5,6 @@
  */
 // biome-ignore-all lint/performance/noBarrelFile: the public interface of the package
 
-export { AbandonedBlockError } from '../api/client/abandoned-blocks.ts';
-export type { BlockName } from '../api/client/arguments.ts';
-export type { StreamOptions } from '../api/client/block-stream.ts';
-export type {
-  ChainVerdict,
-  Trust,
-  VerifiedBlock,
-  VerifiedHeader,
-  VerifiedTransaction,
-} from '../api/client/chain-verifier.ts';
-export { ChainVerifier } from '../api/client/chain-verifier.ts';
-export type { DataOptions, SubmitOptions } from '../api/client/client.ts';
-export { Client } from '../api/client/client.ts';
-export type { EnvelopeOptions } from '../api/client/create-envelope.ts';
-export { createEnvelope } from '../api/client/create-envelope.ts';
-export type { Credentials } from '../api/client/credentials.ts';
-export { createFetch } from '../api/client/credentials.ts';
-export type { HistoryVerdict } from '../api/client/history-check.ts';
-export type { ClientOptions } from '../api/client/options.ts';
-export type { Fetch } from '../api/client/request.ts';
-export { ProblemError } from '../api/client/request.ts';
-export type { TransactionStreamOptions } from '../api/client/streams.ts';
-export type { TransactionQuery } from '../api/client/transaction-pages.ts';
 export type {
   BlockJson,
   ChainJson,
@@ -40,6 +17,29 @@ export type {
   ProblemJson,
   TransactionJson,
 } from '../api/json-types.ts';
+export { AbandonedBlockError } from '../client/abandoned-blocks.ts';
+export type { BlockName } from '../client/arguments.ts';
+export type { StreamOptions } from '../client/block-stream.ts';
+export type {
+  ChainVerdict,
+  Trust,
+  VerifiedBlock,
+  VerifiedHeader,
+  VerifiedTransaction,
+} from '../client/chain-verifier.ts';
+export { ChainVerifier } from '../client/chain-verifier.ts';
+export type { DataOptions, SubmitOptions } from '../client/client.ts';
+export { Client } from '../client/client.ts';
+export type { EnvelopeOptions } from '../client/create-envelope.ts';
+export { createEnvelope } from '../client/create-envelope.ts';
+export type { Credentials } from '../client/credentials.ts';
+export { createFetch } from '../client/credentials.ts';
+export type { HistoryVerdict } from '../client/history-check.ts';
+export type { ClientOptions } from '../client/options.ts';
+export type { Fetch } from '../client/request.ts';
+export { ProblemError } from '../client/request.ts';
+export type { TransactionStreamOptions } from '../client/streams.ts';
+export type { TransactionQuery } from '../client/transaction-pages.ts';
 export { CoordinationClient } from '../coordination/client/client.ts';
 export type {
   CoordinationOptions,

@@ -71,6 +71,7 @@ const belowCli = [
   'proofs/',
   'coordination/',
   'counter/',
+  'client/',
   'api/',
   'ledger/',
   'base/',
@@ -83,6 +84,7 @@ const forFabric = ['fabric/', 'orderer/', 'counter/', 'api/', 'ledger/', 'base/'
 const ofHost = [
   'orderer/',
   'counter/',
+  'client/',
   'api/',
   'proofs/',
   'ledger/',
@@ -94,7 +96,9 @@ const pureCoordination = ['coordination/state/', 'coordination/wire/', ...pureLe
 
 /** From top to bottom. Whatever a rule names, a folder may import only folders further down. */
 const layers: Readonly<Record<string, Rule>> = {
-  package: { imports: ['deploy', 'coordination/', 'api/', 'proofs', 'ledger/', 'base/', 'out/'] },
+  package: {
+    imports: ['deploy', 'coordination/', 'client/', 'api/', 'proofs', 'ledger/', 'base/', 'out/'],
+  },
   deploy: { imports: ['bench', 'cli', 'cli/commands/', 'api/dashboard/', 'node:'] },
 
   bench: driver,
@@ -202,7 +206,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'coordination/import/': { imports: ['coordination/', 'base/io/', 'node:'] },
   'coordination/chain/': {
     imports: [...pureCoordination, 'base/io/', 'node:'],
-    types: ['api/client/'],
+    types: ['client/'],
   },
   'coordination/sasl/': { imports: ['node:crypto'] },
   'coordination/state/': { imports: pureCoordination },
@@ -213,7 +217,6 @@ const layers: Readonly<Record<string, Rule>> = {
   'counter/process/': { imports: ['counter', 'node:'] },
   counter: { imports: [] },
 
-  'api/client/': { imports: ['api', 'proofs', ...pureLedger, 'ledger/crypto/', 'undici', 'node:'] },
   'api/rest/': {
     imports: [
       'api/',
@@ -234,6 +237,7 @@ const layers: Readonly<Record<string, Rule>> = {
     imports: ['api/dashboard/', 'api', 'proofs', ...pureLedger, 'ledger/crypto/'],
   },
   'api/dashboard/': { imports: ['api', 'node:'] },
+  'client/': { imports: ['api', 'proofs', ...pureLedger, 'ledger/crypto/', 'undici', 'node:'] },
   api: { imports: pureLedger, types: ['proofs', 'ledger/store/'] },
 
   'proofs/log/': { imports: ['proofs', 'ledger/', 'base/io/', 'native', 'node:zlib'] },

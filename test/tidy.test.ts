@@ -28,7 +28,7 @@ const coordinationBase: Paths = ['coordination/state/', 'coordination/wire/'];
 /** Programs and the client library: no other file imports them. */
 const entries = [
   'api/answers.ts',
-  'api/client/client.ts',
+  'client/client.ts',
   'api/dashboard/browser/boot.ts',
   'api/dashboard/browser/main.ts',
   'package/browser.ts',

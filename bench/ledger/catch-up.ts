@@ -4,11 +4,11 @@
  */
 import { closeSync, openSync } from 'node:fs';
 import { join } from 'node:path';
-import { RemoteChain } from '../../api/client/remote-chain.ts';
 import { diskFolder } from '../../base/io/disk.ts';
 import { apiUrl, type Network } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { integerParser } from '../../cli/terminal/output.ts';
+import { RemoteChain } from '../../client/remote-chain.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { createStore, openStore } from '../../ledger/store/disk-store.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';

@@ -1,12 +1,12 @@
 /** The REST network that a benchmark or a test uses: a new one in a temporary folder, on free ports. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Client } from '../../api/client/client.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { initNetwork, type NetworkOptions } from '../../cli/network/create-network.ts';
 import { apiUrl, counterHome, type Network, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import type { LaunchOptions } from '../../cli/supervisor/supervisor.ts';
+import { Client } from '../../client/client.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { type Confinement, confineToOneCore } from '../harness/one-core.ts';
 import { requirePid } from '../harness/servers.ts';

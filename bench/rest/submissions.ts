@@ -1,7 +1,7 @@
 /** The requests that submit lists of transactions to orderers, and their responses. */
 
-import { type HttpResponse, headerIn, ResponseReader } from '../../api/client/http-response.ts';
 import type { ItemJson } from '../../api/json-types.ts';
+import { type HttpResponse, headerIn, ResponseReader } from '../../client/http-response.ts';
 import { openSocket } from '../harness/load.ts';
 import {
   type Connection,

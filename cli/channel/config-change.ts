@@ -4,13 +4,13 @@
  */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { channelBases } from '../../api/client/arguments.ts';
-import { isBlockNumber } from '../../api/client/block-stream.ts';
-import { Client } from '../../api/client/client.ts';
-import { type Attempt, hedgedRequest } from '../../api/client/hedged-request.ts';
-import { OrdererRanking } from '../../api/client/orderer-ranking.ts';
-import { ProblemError } from '../../api/client/request.ts';
 import { toHex } from '../../base/text.ts';
+import { channelBases } from '../../client/arguments.ts';
+import { isBlockNumber } from '../../client/block-stream.ts';
+import { Client } from '../../client/client.ts';
+import { type Attempt, hedgedRequest } from '../../client/hedged-request.ts';
+import { OrdererRanking } from '../../client/orderer-ranking.ts';
+import { ProblemError } from '../../client/request.ts';
 import { identityPem } from '../../ledger/config/approval.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';

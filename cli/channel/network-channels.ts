@@ -3,9 +3,9 @@
 import { existsSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { ProblemError } from '../../api/client/request.ts';
 import type { ChannelJson } from '../../api/json-types.ts';
 import { syncEntry } from '../../base/io/durable-folder.ts';
+import { ProblemError } from '../../client/request.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';

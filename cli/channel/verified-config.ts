@@ -3,12 +3,13 @@
  * follows, and an administrator's key is often valid in several channels. So a faulty orderer that served
  * the config of another channel would get an update that it could submit there.
  */
-import { isBlockNumber } from '../../api/client/block-stream.ts';
-import { fetchBody, parseJson } from '../../api/client/request.ts';
-import { fetchStoredBlock } from '../../api/client/stored-blocks.ts';
+
 import type { HeaderJson } from '../../api/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { toHex } from '../../base/text.ts';
+import { isBlockNumber } from '../../client/block-stream.ts';
+import { fetchBody, parseJson } from '../../client/request.ts';
+import { fetchStoredBlock } from '../../client/stored-blocks.ts';
 import { hashData, parseBlock } from '../../ledger/block.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';

@@ -1,6 +1,6 @@
 /** The writers of a channel: their description, and the changes of their list. */
 import { existsSync } from 'node:fs';
-import { Client } from '../../api/client/client.ts';
+import { Client } from '../../client/client.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';

@@ -1,7 +1,7 @@
 /** Reads and verifies a chain, from a folder or from orderers, for `verbatim verify chain`. */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { fetchStoredBlock, fetchStoredBlocks } from '../../api/client/stored-blocks.ts';
+import { fetchStoredBlock, fetchStoredBlocks } from '../../client/stored-blocks.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';

@@ -3,16 +3,16 @@
  */
 import { existsSync } from 'node:fs';
 import { type CommandUnknownOpts, Option } from 'commander';
-import { AbandonedBlockError } from '../../api/client/abandoned-blocks.ts';
-import { channelBases } from '../../api/client/arguments.ts';
-import { Client } from '../../api/client/client.ts';
+import { attempt, succeeds } from '../../base/attempt.ts';
+import { AbandonedBlockError } from '../../client/abandoned-blocks.ts';
+import { channelBases } from '../../client/arguments.ts';
+import { Client } from '../../client/client.ts';
 import {
   hasUnknownOutcome,
   isTlsFailure,
   ProblemError,
   ResponseError,
-} from '../../api/client/request.ts';
-import { attempt, succeeds } from '../../base/attempt.ts';
+} from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';

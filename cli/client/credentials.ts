@@ -1,7 +1,7 @@
 /** The token and the certificates with which commands use orderers. */
 import { existsSync } from 'node:fs';
-import { type Credentials, createFetch } from '../../api/client/credentials.ts';
-import { globalFetch, setDefaultFetch, withToken } from '../../api/client/request.ts';
+import { type Credentials, createFetch } from '../../client/credentials.ts';
+import { globalFetch, setDefaultFetch, withToken } from '../../client/request.ts';
 import {
   isToken,
   readCertificates,

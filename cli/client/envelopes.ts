@@ -4,7 +4,7 @@
 import { accessSync, constants, createReadStream, existsSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { createEnvelope, type EnvelopeOptions } from '../../api/client/create-envelope.ts';
+import { createEnvelope, type EnvelopeOptions } from '../../client/create-envelope.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { utf16Encoding } from '../../orderer/files/text-file.ts';
 import { clientMsp, findNetwork, keyFile, networkHome } from '../network/home.ts';

@@ -1,7 +1,7 @@
 /** Finds the orderers of a channel by their APIs, and requests what each has on its machine. */
 import { randomBytes } from 'node:crypto';
-import { ProblemError } from '../../api/client/request.ts';
 import type { ClusterJson, InstallationJson } from '../../api/json-types.ts';
+import { ProblemError } from '../../client/request.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { keyProofMessage } from '../../ledger/key-proof.ts';

@@ -1,10 +1,11 @@
 /** The orderers as sources of a chain. One that does not serve the blocks that it has reported is excluded. */
-import { askAll, askMedian } from '../../api/client/ask-all.ts';
-import { isBlockNumber } from '../../api/client/block-stream.ts';
-import { type Attempt, hedgedRequest, slowResponseMsMax } from '../../api/client/hedged-request.ts';
-import { OrdererRanking } from '../../api/client/orderer-ranking.ts';
-import { fetchSmallJson, isRejection, ResponseError, reasonOf } from '../../api/client/request.ts';
+
 import type { ChainJson } from '../../api/json-types.ts';
+import { askAll, askMedian } from '../../client/ask-all.ts';
+import { isBlockNumber } from '../../client/block-stream.ts';
+import { type Attempt, hedgedRequest, slowResponseMsMax } from '../../client/hedged-request.ts';
+import { OrdererRanking } from '../../client/orderer-ranking.ts';
+import { fetchSmallJson, isRejection, ResponseError, reasonOf } from '../../client/request.ts';
 
 /** The blocks that an orderer claims to have. */
 type Range = { readonly oldest: number; readonly height: number };

@@ -4,9 +4,10 @@
  * the id of the first transaction. A repeat has another timestamp and signature, so the orderers report a
  * conflict and name the place of the first one. The data there shows whether the input is the same.
  */
-import type { Client } from '../../api/client/client.ts';
+
 import type { ItemJson, PlaceJson } from '../../api/json-types.ts';
 import { toHex } from '../../base/text.ts';
+import type { Client } from '../../client/client.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId, headerViews } from '../../ledger/envelope.ts';

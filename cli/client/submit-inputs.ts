@@ -3,10 +3,10 @@
  * has them in their order. The next inputs are read and signed meanwhile.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Client } from '../../api/client/client.ts';
-import { hasUnknownOutcome } from '../../api/client/request.ts';
 import type { TransactionStage } from '../../api/json-types.ts';
 import { toHex } from '../../base/text.ts';
+import type { Client } from '../../client/client.ts';
+import { hasUnknownOutcome } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { Failure } from '../terminal/failure.ts';

@@ -2,8 +2,8 @@
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { Command, type OptionValues } from 'commander';
-import { NodeConnection } from '../../api/client/node-connection.ts';
 import { toHex } from '../../base/text.ts';
+import { NodeConnection } from '../../client/node-connection.ts';
 import type { FollowerOptions } from '../../coordination/chain/follower.ts';
 import type { Log } from '../../coordination/chain/log.ts';
 import { isOrdererIdentity } from '../../coordination/state/apply.ts';

@@ -1,7 +1,7 @@
 /** Lists, joins and leaves the channels of one REST orderer. */
 
-import { defaultFetch, type FetchInit, readProblem } from '../../api/client/request.ts';
 import type { ChannelJson } from '../../api/json-types.ts';
+import { defaultFetch, type FetchInit, readProblem } from '../../client/request.ts';
 import { channelNameError } from '../../ledger/fabric/config-map.ts';
 import { Failure } from '../terminal/failure.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';

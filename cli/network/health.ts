@@ -1,5 +1,5 @@
 /** Queries the status and readiness of orderers, as they report it themselves. */
-import { defaultFetch, readBody, request } from '../../api/client/request.ts';
+
 import type {
   ChainJson,
   ClusterJson,
@@ -7,6 +7,7 @@ import type {
   MemberJson,
   ProblemJson,
 } from '../../api/json-types.ts';
+import { defaultFetch, readBody, request } from '../../client/request.ts';
 import { fromUtf8 } from '../../ledger/protobuf.ts';
 import { isUnusableCounter, type Providers } from '../supervisor/orderer-state.ts';
 import { inChannelOf } from './home.ts';

@@ -1,7 +1,7 @@
 /** What the supervisor needs to know about REST orderers: their program, and their state. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { reasonOf } from '../../api/client/request.ts';
+import { reasonOf } from '../../client/request.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import { faultModelIn } from '../machine/network-file.ts';
 import { restPorts } from '../machine/ports.ts';

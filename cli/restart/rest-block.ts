@@ -1,8 +1,8 @@
 /** Signs the block with which one channel of a REST network continues, and hands it to the orderers. */
 import { randomBytes } from 'node:crypto';
-import { Client } from '../../api/client/client.ts';
-import { ProblemError, request } from '../../api/client/request.ts';
 import { toHex } from '../../base/text.ts';
+import { Client } from '../../client/client.ts';
+import { ProblemError, request } from '../../client/request.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import {

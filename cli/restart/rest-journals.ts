@@ -1,6 +1,7 @@
 /** The requests with which a restart reads the journal of a REST orderer, and has its voted blocks signed. */
-import { readBody, request } from '../../api/client/request.ts';
+
 import { toHex } from '../../base/text.ts';
+import { readBody, request } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { encodeList } from '../../ledger/envelope.ts';

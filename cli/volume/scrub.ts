@@ -6,9 +6,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Client } from '../../api/client/client.ts';
-import { ProblemError, request } from '../../api/client/request.ts';
 import { diskFolder } from '../../base/io/disk.ts';
+import { Client } from '../../client/client.ts';
+import { ProblemError, request } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { openStore } from '../../ledger/store/disk-store.ts';
 import { furtherChannelsIn, listChannels as listChannelFolders } from '../backup/location.ts';

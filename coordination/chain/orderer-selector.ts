@@ -3,7 +3,7 @@
  * sends an invalid block, or lets an envelope wait is left for the next one.
  */
 
-import type { NodeConnection } from '../../api/client/node-connection.ts';
+import type { NodeConnection } from '../../client/node-connection.ts';
 import { type FaultModel, faultModelOf } from '../../ledger/fault-model.ts';
 import { describeError, escapeControls, type Log } from './log.ts';
 

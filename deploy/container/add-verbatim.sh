@@ -12,7 +12,7 @@ packages=$(node -p '
     .join(" ")')
 # shellcheck disable=SC2086
 cp --parents -R $packages LICENSE package.json deploy/container/verbatim.sh deploy/container/orderer.sh \
-  out/api out/base out/bench out/bundles out/cli out/coordination out/counter out/deploy out/fabric \
+  out/api out/base out/bench out/bundles out/cli out/client out/coordination out/counter out/deploy out/fabric \
   out/ledger out/native out/orderer out/package out/proofs out/rdma-binding \
   rdma-binding/build/rdma.node native/build/native.node "$target"
 

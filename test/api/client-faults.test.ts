@@ -1,9 +1,9 @@
 /** One faulty orderer neither fools nor stops the client library. `fetch` is a mock. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
-import { Client } from '../../api/client/client.ts';
-import { readEvents } from '../../api/client/event-reader.ts';
-import type { FetchInit } from '../../api/client/request.ts';
+import { Client } from '../../client/client.ts';
+import { readEvents } from '../../client/event-reader.ts';
+import type { FetchInit } from '../../client/request.ts';
 import { splitList } from '../../ledger/envelope.ts';
 import { toUtf8 } from '../../ledger/protobuf.ts';
 import { makeEvidence } from '../../ledger/verify/evidence.ts';

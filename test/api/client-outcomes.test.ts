@@ -1,8 +1,8 @@
 /** The client library reports no rejection for a transaction that may be ordered. `fetch` is a mock. */
 import t from 'tap';
-import { Client } from '../../api/client/client.ts';
-import { type FetchInit, hasUnknownOutcome, ProblemError } from '../../api/client/request.ts';
 import { requestFailure } from '../../cli/client/connection.ts';
+import { Client } from '../../client/client.ts';
+import { type FetchInit, hasUnknownOutcome, ProblemError } from '../../client/request.ts';
 import { transactionIdOf, Writer } from '../support/fake-port.ts';
 
 type Orderer = (init: FetchInit) => Response | Promise<Response>;

@@ -1,8 +1,8 @@
 /** Streams of the client library when the orderers are restored to an earlier block. `fetch` is a mock. */
 import t from 'tap';
-import { AbandonedBlockError } from '../../api/client/abandoned-blocks.ts';
-import { Client } from '../../api/client/client.ts';
 import { requestFailure } from '../../cli/client/connection.ts';
+import { AbandonedBlockError } from '../../client/abandoned-blocks.ts';
+import { Client } from '../../client/client.ts';
 
 /** A chain is a text with the hash of each block: one digit, which is repeated. */
 const hashOf = (chain: string, number: number): string => (chain[number] ?? '0').repeat(64);

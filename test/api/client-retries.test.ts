@@ -3,8 +3,8 @@ import { createServer, type RequestListener } from 'node:http';
 import { type AddressInfo, connect, createServer as createTcpServer, type Socket } from 'node:net';
 import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
-import { Client } from '../../api/client/client.ts';
 import type { BlockJson } from '../../api/json-types.ts';
+import { Client } from '../../client/client.ts';
 import { FakePort, transactionIdOf, Writer } from '../support/fake-port.ts';
 import { createTestApi, startTestApi, until } from '../support/test-api.ts';
 

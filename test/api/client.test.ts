@@ -1,10 +1,10 @@
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import t from 'tap';
-import { Client } from '../../api/client/client.ts';
-import { createEnvelope } from '../../api/client/create-envelope.ts';
-import { RemoteChain } from '../../api/client/remote-chain.ts';
-import { ProblemError } from '../../api/client/request.ts';
+import { Client } from '../../client/client.ts';
+import { createEnvelope } from '../../client/create-envelope.ts';
+import { RemoteChain } from '../../client/remote-chain.ts';
+import { ProblemError } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { FakePort, transactionIdOf, Writer } from '../support/fake-port.ts';
 import { createTestApi, startTestApi, until } from '../support/test-api.ts';

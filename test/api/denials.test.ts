@@ -1,6 +1,6 @@
 import t from 'tap';
-import { isSafeToRetry, ProblemError } from '../../api/client/request.ts';
 import { ChannelStoppedError } from '../../api/port.ts';
+import { isSafeToRetry, ProblemError } from '../../client/request.ts';
 import { Writer } from '../support/fake-port.ts';
 import { createTestApi } from '../support/test-api.ts';
 

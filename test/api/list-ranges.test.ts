@@ -1,6 +1,6 @@
 /** Lists that end at a block or a time, and lists that run from the newest block. */
 import t from 'tap';
-import { Client } from '../../api/client/client.ts';
+import { Client } from '../../client/client.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import { Writer } from '../support/fake-port.ts';
 import { createTestApi, startTestApi, type TestApi } from '../support/test-api.ts';

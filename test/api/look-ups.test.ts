@@ -1,6 +1,6 @@
 /** Tests what the API answers from the ledger's database: headers, times and creators. */
 import t from 'tap';
-import { Client } from '../../api/client/client.ts';
+import { Client } from '../../client/client.ts';
 import { describeCreator } from '../../ledger/creator.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { Writer } from '../support/fake-port.ts';

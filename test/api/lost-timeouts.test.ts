@@ -6,8 +6,8 @@ import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import t, { type Test } from 'tap';
-import { RemoteChain } from '../../api/client/remote-chain.ts';
 import { anySignal, withTimeout } from '../../base/signals.ts';
+import { RemoteChain } from '../../client/remote-chain.ts';
 
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;

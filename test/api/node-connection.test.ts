@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { type AddressInfo, createServer as createTcpServer } from 'node:net';
 import t from 'tap';
-import { NodeConnection } from '../../api/client/node-connection.ts';
+import { NodeConnection } from '../../client/node-connection.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { SeededRandom } from '../simulation/seeded-random.ts';
 import { Writer } from '../support/fake-port.ts';

@@ -3,8 +3,8 @@ import { createServer } from 'node:http';
 import { type AddressInfo, createServer as createTcpServer, type Server } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
-import { type HttpResponse, headerIn, ResponseReader } from '../../api/client/http-response.ts';
 import { createSubmissionSender, prepareSubmission } from '../../bench/rest/submissions.ts';
+import { type HttpResponse, headerIn, ResponseReader } from '../../client/http-response.ts';
 
 const response = (status: string, body: string, ...headers: string[]): string =>
   [`HTTP/1.1 ${status}`, ...headers, `Content-Length: ${body.length}`, '', body].join('\r\n');

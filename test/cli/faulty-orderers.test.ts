@@ -2,10 +2,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { Client } from '../../api/client/client.ts';
 import { toHex } from '../../base/text.ts';
 import { fetchConfigBlock } from '../../cli/channel/config-change.ts';
 import { verifyChain } from '../../cli/client/block-source.ts';
+import { Client } from '../../client/client.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { concat, toUtf8 } from '../../ledger/protobuf.ts';

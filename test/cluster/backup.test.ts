@@ -3,11 +3,11 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { Client } from '../../api/client/client.ts';
 import { auditNetwork } from '../../bench/rest/audit.ts';
 import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { apiUrl, counterHome, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
+import { Client } from '../../client/client.ts';
 import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 

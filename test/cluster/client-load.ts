@@ -4,10 +4,10 @@
  */
 import { EventEmitter, once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Client } from '../../api/client/client.ts';
-import { ProblemError } from '../../api/client/request.ts';
 import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
 import { apiUrl, clientMsp, keyFile, type Network } from '../../cli/network/home.ts';
+import { Client } from '../../client/client.ts';
+import { ProblemError } from '../../client/request.ts';
 
 const envelopesPerList = 10;
 /** Pause between two lists of a client. Keeps the chain short, since tests read all of it. */

@@ -18,12 +18,12 @@ import {
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { Client } from '../../api/client/client.ts';
-import { ProblemError, request } from '../../api/client/request.ts';
 import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { writePidFile } from '../../cli/machine/processes.ts';
 import { apiUrl, genesisFile, ordererHome } from '../../cli/network/home.ts';
 import { ordererProgram, supervise } from '../../cli/network/orderers.ts';
+import { Client } from '../../client/client.ts';
+import { ProblemError, request } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { fillerByte } from '../../orderer/journal/segment-files.ts';
 import { Auditor } from '../support/auditor.ts';

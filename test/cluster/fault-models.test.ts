@@ -1,10 +1,10 @@
 /** Five orderers under load: two crash, and the channel then changes between all three fault models. */
 import { readFileSync } from 'node:fs';
 import t from 'tap';
-import { Client } from '../../api/client/client.ts';
 import { waitUntilAllVote } from '../../bench/rest/failover.ts';
 import { clientOf } from '../../bench/rest/network.ts';
 import { apiUrl, genesisFile, openNetwork, ordererHome } from '../../cli/network/home.ts';
+import { Client } from '../../client/client.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { kill, startLoadedNetwork } from './loaded-network.ts';
 

@@ -13,10 +13,10 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
-import { Client } from '../../api/client/client.ts';
 import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { apiPort, apiUrl, joiningFile, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
+import { Client } from '../../client/client.ts';
 import { verbatim } from '../support/command-line.ts';
 
 const own = await startBenchNetwork({ writers: 'listed', durability: 'sync', keep: false });

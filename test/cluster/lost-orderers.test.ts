@@ -2,11 +2,11 @@
 
 import { rmSync } from 'node:fs';
 import t from 'tap';
-import { Client } from '../../api/client/client.ts';
 import { auditNetwork } from '../../bench/rest/audit.ts';
 import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { apiUrl, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
+import { Client } from '../../client/client.ts';
 import { verbatim } from '../support/command-line.ts';
 
 const own = await startBenchNetwork({ writers: 'listed', durability: 'sync', keep: false });

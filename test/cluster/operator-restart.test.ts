@@ -4,11 +4,11 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
-import { Client } from '../../api/client/client.ts';
 import { auditNetwork } from '../../bench/rest/audit.ts';
 import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { apiUrl, ordererHome } from '../../cli/network/home.ts';
 import { ordererProgram, supervise } from '../../cli/network/orderers.ts';
+import { Client } from '../../client/client.ts';
 import { verbatim } from '../support/command-line.ts';
 
 const own = await startBenchNetwork({

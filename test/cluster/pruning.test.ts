@@ -3,13 +3,13 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
-import { Client } from '../../api/client/client.ts';
-import { request } from '../../api/client/request.ts';
 import { createBenchNetwork } from '../../bench/rest/network.ts';
 import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
 import { apiUrl, clientMsp, genesisFile, keyFile, ordererHome } from '../../cli/network/home.ts';
 import { readSettingsFile, settingsFile } from '../../cli/network/orderer-settings.ts';
 import { supervise } from '../../cli/network/orderers.ts';
+import { Client } from '../../client/client.ts';
+import { request } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { verbatim } from '../support/command-line.ts';
 

@@ -4,12 +4,12 @@ import { execFileSync } from 'node:child_process';
 import { renameSync, rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { Client } from '../../api/client/client.ts';
 import { auditNetwork } from '../../bench/rest/audit.ts';
 import { startBenchNetwork } from '../../bench/rest/network.ts';
 import { fetchHealth } from '../../cli/network/health.ts';
 import { apiUrl, ordererHome } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
+import { Client } from '../../client/client.ts';
 import { verbatim } from '../support/command-line.ts';
 import { copyLiveFolder } from '../support/live-copy.ts';
 

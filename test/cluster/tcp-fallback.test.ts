@@ -1,11 +1,11 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { Client } from '../../api/client/client.ts';
 import { waitUntilAllVote } from '../../bench/rest/failover.ts';
 import { createBenchNetwork } from '../../bench/rest/network.ts';
 import { apiUrl, ordererHome, transportAddresses } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
+import { Client } from '../../client/client.ts';
 
 t.test('fallback: an orderer that shm does not reach is connected by tcp (X23)', async (t) => {
   const own = await createBenchNetwork({

@@ -2,7 +2,6 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
-import { Client } from '../../api/client/client.ts';
 import { auditNetwork } from '../../bench/rest/audit.ts';
 import { waitUntilAllVote } from '../../bench/rest/failover.ts';
 import { createBenchNetwork } from '../../bench/rest/network.ts';
@@ -10,6 +9,7 @@ import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
 import { apiUrl, clientMsp, keyFile, type Provider } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { exitCodes, Failure } from '../../cli/terminal/failure.ts';
+import { Client } from '../../client/client.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';

@@ -10,9 +10,6 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream';
-import { createEnvelope } from '../../api/client/create-envelope.ts';
-import { NodeConnection } from '../../api/client/node-connection.ts';
-import { RemoteChain } from '../../api/client/remote-chain.ts';
 import { pidFileIn } from '../../cli/machine/launch.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { writePidFile } from '../../cli/machine/processes.ts';
@@ -26,6 +23,9 @@ import {
 } from '../../cli/network/home.ts';
 import { settingsFile } from '../../cli/network/orderer-settings.ts';
 import { supervise } from '../../cli/network/orderers.ts';
+import { createEnvelope } from '../../client/create-envelope.ts';
+import { NodeConnection } from '../../client/node-connection.ts';
+import { RemoteChain } from '../../client/remote-chain.ts';
 import { writeBundleHeader, writeOperation } from '../../coordination/state/operations.ts';
 import { opcodes } from '../../coordination/wire/protocol.ts';
 import { parseBlock } from '../../ledger/block.ts';

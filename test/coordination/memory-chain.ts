@@ -1,6 +1,6 @@
 /** Orderers in memory: they certify each submitted envelope in a block of its own, with real keys. */
 import { randomBytes } from 'node:crypto';
-import { ProblemError } from '../../api/client/request.ts';
+import { ProblemError } from '../../client/request.ts';
 import type { OrdererConnection } from '../../coordination/chain/orderer-selector.ts';
 import type { Credentials } from '../../coordination/chain/snapshot-file.ts';
 import { channelConfig } from '../../ledger/config/config.ts';

@@ -4,7 +4,6 @@ import { Agent } from 'node:https';
 import { join } from 'node:path';
 import t from 'tap';
 import { hashToken } from '../../api/access/client-list.ts';
-import { createEnvelope } from '../../api/client/create-envelope.ts';
 import { createConfigBlock } from '../../cli/fabric/config-block.ts';
 import { createFabricNetwork, readOrderer } from '../../cli/fabric/create-network.ts';
 import {
@@ -17,6 +16,7 @@ import {
 import { parseOrganisations } from '../../cli/fabric/options.ts';
 import { portsOf } from '../../cli/fabric/orderers.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { createEnvelope } from '../../client/create-envelope.ts';
 import { type FabricRegistrar, openRegistrar } from '../../fabric/channels/registrar.ts';
 import { LogLevels } from '../../fabric/operations/log-levels.ts';
 import { startOrderer } from '../../fabric/orderer.ts';

@@ -1,11 +1,11 @@
 /** Submits transactions, and records those that an orderer has reported as certified or decided. */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Client } from '../../api/client/client.ts';
 import { waitUntil } from '../../bench/harness/servers.ts';
 import { auditNetwork } from '../../bench/rest/audit.ts';
 import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
 import { apiUrl, clientMsp, genesisFile, keyFile, type Network } from '../../cli/network/home.ts';
+import { Client } from '../../client/client.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 
 export type ReportedTransaction = {

@@ -1,5 +1,5 @@
 import t from 'tap';
-import { RemoteChain as RestChain } from '../../api/client/remote-chain.ts';
+import { RemoteChain as RestChain } from '../../client/remote-chain.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { ConfigHistory } from '../../orderer/epoch/config-history.ts';

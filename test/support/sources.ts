@@ -24,6 +24,7 @@ export const productFolders = [
   'base',
   'bench',
   'cli',
+  'client',
   'coordination',
   'counter',
   'deploy',

@@ -4,10 +4,10 @@
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { RemoteChain } from '../../../api/client/remote-chain.ts';
-import type { Fetch } from '../../../api/client/request.ts';
 import { diskFolder } from '../../../base/io/disk.ts';
 import { makeDurable } from '../../../base/io/durable-folder.ts';
+import { RemoteChain } from '../../../client/remote-chain.ts';
+import type { Fetch } from '../../../client/request.ts';
 import type { Consenter } from '../../../ledger/config/membership.ts';
 import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
 import { readGenesis } from '../../../ledger/verify/audit.ts';

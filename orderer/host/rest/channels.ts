@@ -3,9 +3,9 @@
  * thread, so that its requests need no hand-over. Further ones run in the threads of the host.
  */
 import { join } from 'node:path';
-import type { Fetch } from '../../../api/client/request.ts';
 import { type ChannelSummary, type Check, passesAll } from '../../../api/port.ts';
 import { version } from '../../../base/version.ts';
+import type { Fetch } from '../../../client/request.ts';
 import type { ApiDependencies } from '../../api-adapter/dependencies.ts';
 import type { Log } from '../../observability/log.ts';
 import type { OrdererConfig } from '../../settings/config.ts';

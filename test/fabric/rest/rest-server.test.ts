@@ -2,10 +2,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { Client } from '../../../api/client/client.ts';
-import { createEnvelope } from '../../../api/client/create-envelope.ts';
 import { buildServer } from '../../../api/rest/server.ts';
 import { version } from '../../../base/version.ts';
+import { Client } from '../../../client/client.ts';
+import { createEnvelope } from '../../../client/create-envelope.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { verifyReceipt } from '../../../ledger/verify/receipt.ts';

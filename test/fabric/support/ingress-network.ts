@@ -7,7 +7,6 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Test } from 'tap';
-import { createEnvelope } from '../../../api/client/create-envelope.ts';
 import { createFabricNetwork, createOrderer } from '../../../cli/fabric/create-network.ts';
 import {
   adminPort,
@@ -21,6 +20,7 @@ import {
 import { parseOrganisations } from '../../../cli/fabric/options.ts';
 import { portsOf } from '../../../cli/fabric/orderers.ts';
 import { findFreeBasePort } from '../../../cli/machine/ports.ts';
+import { createEnvelope } from '../../../client/create-envelope.ts';
 import type { readinessOf } from '../../../fabric/operations/health.ts';
 import { loadLocalMsp } from '../../../fabric/settings/local-msp.ts';
 import { toolEnvironment, until } from '../../deployment/tools.ts';

@@ -5,7 +5,6 @@ import { readFile } from 'node:fs/promises';
 import type { Server } from 'node:net';
 import { join } from 'node:path';
 import type { Test } from 'tap';
-import { createEnvelope } from '../../../api/client/create-envelope.ts';
 import { createFabricNetwork } from '../../../cli/fabric/create-network.ts';
 import {
   administratorMspFolder,
@@ -20,6 +19,7 @@ import { parseOrganisations } from '../../../cli/fabric/options.ts';
 import { portsOf } from '../../../cli/fabric/orderers.ts';
 import { createIdentity, identityFolder } from '../../../cli/fabric/organisation.ts';
 import { findFreeBasePort } from '../../../cli/machine/ports.ts';
+import { createEnvelope } from '../../../client/create-envelope.ts';
 import {
   type FabricRegistrar,
   openRegistrar,

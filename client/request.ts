@@ -1,6 +1,7 @@
 /** Sends one request to one orderer and classifies its failures. */
-import { concat, fromUtf8 } from '../../ledger/protobuf.ts';
-import type { ProblemJson } from '../json-types.ts';
+
+import type { ProblemJson } from '../api/json-types.ts';
+import { concat, fromUtf8 } from '../ledger/protobuf.ts';
 import { StallTimer } from './stall-timer.ts';
 
 /** Maximum size of a problem, and of other responses without blocks or lists. */

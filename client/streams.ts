@@ -1,7 +1,7 @@
 /** The streams of a client: blocks, headers and transactions, which it verifies if it has `trust`. */
-import { matchesFilter } from '../envelope-content.ts';
-import type { BlockJson, FullTransactionJson, HeaderEventJson } from '../json-types.ts';
-import { type KnownBlock, parsePosition } from '../positions.ts';
+import { matchesFilter } from '../api/envelope-content.ts';
+import type { BlockJson, FullTransactionJson, HeaderEventJson } from '../api/json-types.ts';
+import { type KnownBlock, parsePosition } from '../api/positions.ts';
 import {
   defaultStallMs,
   followChain,

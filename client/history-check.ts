@@ -5,10 +5,10 @@
  * After a restore, a faulty orderer can go on showing the history that was lost, with valid signatures. So the
  * checkpoints of 2b+1 orderers are compared, and b+1 must agree.
  */
-import { formatPolicy, identifyLog } from '../../proofs/chain-policy.ts';
-import { type Checkpoint, parseCheckpoint, verifyCheckpoint } from '../../proofs/checkpoint.ts';
-import { type Consistency, checkConsistency } from '../../proofs/consistency.ts';
-import { toVerdict } from '../../proofs/text-format.ts';
+import { formatPolicy, identifyLog } from '../proofs/chain-policy.ts';
+import { type Checkpoint, parseCheckpoint, verifyCheckpoint } from '../proofs/checkpoint.ts';
+import { type Consistency, checkConsistency } from '../proofs/consistency.ts';
+import { toVerdict } from '../proofs/text-format.ts';
 import type { VerifiedConfig } from './config-blocks.ts';
 import { type LogReader, throwNotLogged } from './log-reader.ts';
 import { ResponseError, totalFailure } from './request.ts';

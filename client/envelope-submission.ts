@@ -3,10 +3,10 @@
  * orderers, so some can reject it while another one has admitted it. Its outcome is unknown then.
  */
 
-import { toHex } from '../../base/text.ts';
-import { computeEnvelopeId, encodeList } from '../../ledger/envelope.ts';
-import { portableSha256 } from '../../ledger/portable-hashes.ts';
-import type { ItemJson, ProblemJson, TransactionJson } from '../json-types.ts';
+import type { ItemJson, ProblemJson, TransactionJson } from '../api/json-types.ts';
+import { toHex } from '../base/text.ts';
+import { computeEnvelopeId, encodeList } from '../ledger/envelope.ts';
+import { portableSha256 } from '../ledger/portable-hashes.ts';
 import { type Attempt, hedgedRequest } from './hedged-request.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
 import {

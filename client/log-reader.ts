@@ -1,14 +1,14 @@
 /** Reads the transparency log of a channel: proofs, checkpoints, and the policy that its configs give. */
-import { toHex } from '../../base/text.ts';
-import { computeEnvelopeId } from '../../ledger/envelope.ts';
-import { fromUtf8 } from '../../ledger/protobuf.ts';
-import { readGenesis } from '../../ledger/verify/audit.ts';
-import { formatPolicy, proofsOffCause } from '../../proofs/chain-policy.ts';
-import { parseCheckpoint, verifyCheckpoint } from '../../proofs/checkpoint.ts';
-import { parseProof, proofBytesMax, verifyProof } from '../../proofs/proof.ts';
-import { noteBytesMax } from '../../proofs/signed-note.ts';
-import { type Rejected, toVerdict } from '../../proofs/text-format.ts';
-import { formatTilePath, servedBytesOf, type Tile } from '../../proofs/tiles.ts';
+import { toHex } from '../base/text.ts';
+import { computeEnvelopeId } from '../ledger/envelope.ts';
+import { fromUtf8 } from '../ledger/protobuf.ts';
+import { readGenesis } from '../ledger/verify/audit.ts';
+import { formatPolicy, proofsOffCause } from '../proofs/chain-policy.ts';
+import { parseCheckpoint, verifyCheckpoint } from '../proofs/checkpoint.ts';
+import { parseProof, proofBytesMax, verifyProof } from '../proofs/proof.ts';
+import { noteBytesMax } from '../proofs/signed-note.ts';
+import { type Rejected, toVerdict } from '../proofs/text-format.ts';
+import { formatTilePath, servedBytesOf, type Tile } from '../proofs/tiles.ts';
 import { askAll } from './ask-all.ts';
 import type { Trust } from './chain-verifier.ts';
 import { fetchConfigs, fetchHeader, lastConfigOf, type VerifiedConfig } from './config-blocks.ts';

@@ -1,6 +1,6 @@
 /** Reads `/blocks/stored/stream` of one orderer, and hands each block over in the read that completes it. */
 import type { Socket } from 'node:net';
-import { empty, readVarint } from '../../ledger/protobuf.ts';
+import { empty, readVarint } from '../ledger/protobuf.ts';
 import type { Credentials } from './credentials.ts';
 import { toFailure } from './http-response.ts';
 import { beginRequest, openHttpSocket } from './http-socket.ts';

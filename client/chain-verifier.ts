@@ -3,21 +3,22 @@
  * `ledger/verify/audit.ts`. This file rebuilds the stored form from JSON, and compares the other members of
  * the JSON with what was verified.
  */
-import { fromBase64, fromHex, toHex } from '../../base/text.ts';
-import { type Block, encodeBlock, parseBlock } from '../../ledger/block.ts';
+
+import { readContent } from '../api/envelope-content.ts';
+import type { BlockJson, CreatorJson, HeaderEventJson, HeaderJson } from '../api/json-types.ts';
+import { formatPosition } from '../api/positions.ts';
+import { fromBase64, fromHex, toHex } from '../base/text.ts';
+import { type Block, encodeBlock, parseBlock } from '../ledger/block.ts';
 import {
   certificateMetadata,
   parseCertificate,
   parseConsenterMetadata,
-} from '../../ledger/certificate.ts';
-import { describeCreator } from '../../ledger/creator.ts';
-import type { Crypto } from '../../ledger/crypto-interface.ts';
-import { computeEnvelopeId } from '../../ledger/envelope.ts';
-import { equalBytes } from '../../ledger/protobuf.ts';
-import { auditBlock, auditHeader, type ChainHead, readGenesis } from '../../ledger/verify/audit.ts';
-import { readContent } from '../envelope-content.ts';
-import type { BlockJson, CreatorJson, HeaderEventJson, HeaderJson } from '../json-types.ts';
-import { formatPosition } from '../positions.ts';
+} from '../ledger/certificate.ts';
+import { describeCreator } from '../ledger/creator.ts';
+import type { Crypto } from '../ledger/crypto-interface.ts';
+import { computeEnvelopeId } from '../ledger/envelope.ts';
+import { equalBytes } from '../ledger/protobuf.ts';
+import { auditBlock, auditHeader, type ChainHead, readGenesis } from '../ledger/verify/audit.ts';
 
 /** `genesis`: block 0 in stored form, from a source that the application trusts. */
 export type Trust = { readonly crypto: Crypto; readonly genesis: Uint8Array };

@@ -1,6 +1,6 @@
 /** Pauses between attempts at orderers that do not respond. */
 
-import { sleep } from '../../base/waits.ts';
+import { sleep } from '../base/waits.ts';
 import { ProblemError } from './request.ts';
 
 const pauseMsMin = 100;

@@ -1,5 +1,5 @@
 /** Submits data that an orderer signs. Two orderers would make two transactions of it. */
-import type { TransactionJson } from '../json-types.ts';
+import type { TransactionJson } from '../api/json-types.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
 import {
   type FetchOptions,

@@ -1,7 +1,7 @@
 /** Requests for which the response of one orderer is not enough, because it cannot be verified. */
 
-import { anySignal } from '../../base/signals.ts';
-import { sleep } from '../../base/waits.ts';
+import { anySignal } from '../base/signals.ts';
+import { sleep } from '../base/waits.ts';
 import { type Attempt, hedgedRequest } from './hedged-request.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
 

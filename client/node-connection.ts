@@ -2,7 +2,7 @@
  * A connection to one orderer, for programs in Node that submit a transaction and read a block every
  * few milliseconds: `fetch` takes several times the CPU for each. It repeats and verifies nothing.
  */
-import type { ChainJson } from '../json-types.ts';
+import type { ChainJson } from '../api/json-types.ts';
 import { type Credentials, createFetch } from './credentials.ts';
 import { toFailure } from './http-response.ts';
 import { PostSocket } from './post-socket.ts';

@@ -1,5 +1,5 @@
 /** Detects an orderer that lags behind or is partitioned, by the heights of the others. */
-import type { ChainJson } from '../json-types.ts';
+import type { ChainJson } from '../api/json-types.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
 import { type Fetch, fetchSmallJson } from './request.ts';
 import { pause } from './retry-pause.ts';

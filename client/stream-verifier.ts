@@ -3,9 +3,10 @@
  * derived from block 0 and the config blocks between them, which orderers keep when they prune. Later
  * config blocks come with the stream.
  */
-import { anySignal } from '../../base/signals.ts';
-import { readGenesis } from '../../ledger/verify/audit.ts';
-import type { BlockJson, HeaderJson } from '../json-types.ts';
+
+import type { BlockJson, HeaderJson } from '../api/json-types.ts';
+import { anySignal } from '../base/signals.ts';
+import { readGenesis } from '../ledger/verify/audit.ts';
 import {
   type ChainVerdict,
   ChainVerifier,

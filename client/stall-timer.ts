@@ -1,5 +1,5 @@
 /** A time limit for the silence within a request. */
-import { anySignal } from '../../base/signals.ts';
+import { anySignal } from '../base/signals.ts';
 
 /**
  * Aborts a request when no data arrives for some time. The time that the caller spends on received

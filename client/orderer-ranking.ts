@@ -2,7 +2,7 @@
  * Remembers which orderers did not respond, so that later requests begin with another one. The
  * requests and streams of one client share it.
  */
-import { faultModelOf } from '../../ledger/fault-model.ts';
+import { faultModelOf } from '../ledger/fault-model.ts';
 
 /** How long an orderer comes last after its first failure. Doubles with each further one. */
 const demotionMs = 15_000;

@@ -3,7 +3,7 @@
  * response. Some orderers may be Byzantine: not respond, reject without a reason or return an invalid
  * response.
  */
-import { anySignal } from '../../base/signals.ts';
+import { anySignal } from '../base/signals.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
 import { isRejection, isTemporary, type ProblemError, totalFailure } from './request.ts';
 import { pause, retryPauseMs } from './retry-pause.ts';

@@ -3,9 +3,10 @@
  * restored from a backup: they continue with other blocks under the same numbers. A channel that is
  * removed and added again does the same.
  */
-import { anySignal } from '../../base/signals.ts';
-import type { HeaderJson } from '../json-types.ts';
-import type { KnownBlock } from '../positions.ts';
+
+import type { HeaderJson } from '../api/json-types.ts';
+import type { KnownBlock } from '../api/positions.ts';
+import { anySignal } from '../base/signals.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
 import { type Fetch, fetchSmallJson, ProblemError, ResponseError } from './request.ts';
 

@@ -1,9 +1,10 @@
 /** Finds the config blocks of a chain at an orderer. Each header names the newest config block up to itself. */
-import { parseBlock } from '../../ledger/block.ts';
-import type { ChannelConfig } from '../../ledger/config/config.ts';
-import { isOperatorRestart } from '../../ledger/config/operator-restart.ts';
-import { auditBlock, readGenesis } from '../../ledger/verify/audit.ts';
-import type { HeaderJson } from '../json-types.ts';
+
+import type { HeaderJson } from '../api/json-types.ts';
+import { parseBlock } from '../ledger/block.ts';
+import type { ChannelConfig } from '../ledger/config/config.ts';
+import { isOperatorRestart } from '../ledger/config/operator-restart.ts';
+import { auditBlock, readGenesis } from '../ledger/verify/audit.ts';
 import { isBlockNumber } from './block-stream.ts';
 import type { Trust } from './chain-verifier.ts';
 import { type Fetch, fetchBody, parseJson, ResponseError } from './request.ts';

@@ -3,8 +3,7 @@
  * respond, rejects it or returns an invalid response, the next one is tried. While no orderer
  * responds, the request is repeated. Resubmitting an envelope is safe: it is ordered only once.
  */
-import type { Evidence } from '../../ledger/verify/evidence.ts';
-import { type Receipt, verifyReceipt } from '../../ledger/verify/receipt.ts';
+
 import type {
   BlockJson,
   ChainJson,
@@ -15,7 +14,9 @@ import type {
   ListedTransactionJson,
   TransactionJson,
   TransactionStage,
-} from '../json-types.ts';
+} from '../api/json-types.ts';
+import type { Evidence } from '../ledger/verify/evidence.ts';
+import { type Receipt, verifyReceipt } from '../ledger/verify/receipt.ts';
 import {
   type BlockName,
   channelBases,

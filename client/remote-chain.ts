@@ -3,8 +3,8 @@
  * size of every response is bounded; the caller verifies the blocks.
  */
 import { setMaxListeners } from 'node:events';
-import { withTimeout } from '../../base/signals.ts';
-import type { ChainJson } from '../json-types.ts';
+import type { ChainJson } from '../api/json-types.ts';
+import { withTimeout } from '../base/signals.ts';
 import { type Fetch, ProblemError, parseJson, readBody, request } from './request.ts';
 import { fetchStoredBlocks } from './stored-blocks.ts';
 

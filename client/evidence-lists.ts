@@ -1,5 +1,5 @@
 /** Reads and merges the evidence of several orderers. The caller verifies each item. */
-import type { Evidence } from '../../ledger/verify/evidence.ts';
+import type { Evidence } from '../ledger/verify/evidence.ts';
 import { parseJson, type ResponseContent, ResponseError } from './request.ts';
 
 /** Copies only the known members, so that no item is nested too deeply to be compared or printed. */

@@ -1,6 +1,6 @@
 /** Creates signed transactions, for applications and the command line. */
-import type { Signer } from '../../ledger/crypto-interface.ts';
-import { headerTypes, serializedIdentity, signedEnvelope } from '../../ledger/envelope.ts';
+import type { Signer } from '../ledger/crypto-interface.ts';
+import { headerTypes, serializedIdentity, signedEnvelope } from '../ledger/envelope.ts';
 import { requireBytes } from './arguments.ts';
 
 export type EnvelopeOptions = {

@@ -1,5 +1,5 @@
 /** Fetches a range of blocks in stored form. The caller verifies them. */
-import { splitList } from '../../ledger/envelope.ts';
+import { splitList } from '../ledger/envelope.ts';
 import { type Fetch, fetchBody, ResponseError } from './request.ts';
 
 /** Orderers end a response at about 4 MiB; only a single larger block exceeds that. */
