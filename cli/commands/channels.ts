@@ -11,7 +11,7 @@ import {
 } from '../channel/network-channels.ts';
 import { requireChannelName } from '../network/channels.ts';
 import { channelFile, genesisFile } from '../network/home.ts';
-import { describeMissingStrictBlocks, restRemedy } from '../network/strict-blocks.ts';
+import { describeMissingStrictBlocks, restRemedy } from '../network/recommended-settings.ts';
 import { listInstances } from '../restart/rest-block.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import {

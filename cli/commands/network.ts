@@ -26,7 +26,7 @@ import {
 } from '../network/home.ts';
 import { fetchNetworkState, supervise } from '../network/orderers.ts';
 import { assignToThisMachine, describeInstallation } from '../network/other-machines.ts';
-import { restRemedy, strictBlocksNotes } from '../network/strict-blocks.ts';
+import { restRemedy, strictBlocksNotes } from '../network/recommended-settings.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import {
   describeFaultModel,

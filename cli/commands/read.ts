@@ -24,7 +24,7 @@ import { fetchMedianHeight } from '../client/orderer-blocks.ts';
 import { PositionFile } from '../client/position-file.ts';
 import { faultModelNotes, isOrdering, statusNotes, statusRows } from '../client/status-report.ts';
 import { fetchOrdererStates } from '../network/health.ts';
-import { fabricRemedy, restRemedy, strictBlocksNotes } from '../network/strict-blocks.ts';
+import { fabricRemedy, restRemedy, strictBlocksNotes } from '../network/recommended-settings.ts';
 import { exitCodes, Failure } from '../terminal/failure.ts';
 import { exampleHelp, integerParser, printJson, printTable } from '../terminal/output.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';

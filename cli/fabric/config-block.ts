@@ -14,10 +14,7 @@ import {
   suitsTypeBft,
 } from '../../ledger/fabric/fault-model-policy.ts';
 import { capability, newChannelGroup, newGroup } from '../../ledger/fabric/new-group.ts';
-import {
-  strictBlocksPolicy,
-  strictBlocksPolicyName,
-} from '../../ledger/fabric/strict-blocks-policy.ts';
+import { strictBlocksPolicy, strictBlocksPolicyName } from '../../ledger/fabric/switch-policies.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 import { empty } from '../../ledger/protobuf.ts';

@@ -31,7 +31,7 @@ import {
   statedStrictBlocks,
   strictBlocksPolicy,
   strictBlocksPolicyName,
-} from '../../ledger/fabric/strict-blocks-policy.ts';
+} from '../../ledger/fabric/switch-policies.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { concat, empty, equalBytes, getBytes, getRepeatedBytes } from '../../ledger/protobuf.ts';
 import { layouts } from '../../ledger/protobuf-layouts.ts';

@@ -22,7 +22,7 @@ import { readCountersInForce } from '../fabric/counters-in-force.ts';
 import { parseConfigEnvelope } from '../fabric/envelopes.ts';
 import { hasConsenterIdentities } from '../fabric/raft.ts';
 import { isSignedRestart, readRestart } from '../fabric/restart.ts';
-import { statedStrictBlocks } from '../fabric/strict-blocks-policy.ts';
+import { statedStrictBlocks } from '../fabric/switch-policies.ts';
 import { type FaultModel, faultModelOf } from '../fault-model.ts';
 import {
   empty,

@@ -1,6 +1,6 @@
 /**
  * The channel settings `strictBlocks` and `proofs` as fields of ConsensusType.metadata, in a channel under
- * Verbatim's rules. Under Fabric's rules a policy states the first (`../fabric/strict-blocks-policy.ts`), and
+ * Verbatim's rules. Under Fabric's rules a policy states the first (`../fabric/switch-policies.ts`), and
  * the second does not exist.
  */
 

@@ -25,7 +25,7 @@ import { faultModelPolicyName, findFaultModelPolicy } from './fault-model-policy
 import { checkMaintenance } from './maintenance.ts';
 import { ConfigError, inContext, Message } from './message.ts';
 import { checkRaftConfig, checkRaftIdentities } from './raft-rules.ts';
-import { checkStrictBlocksKept } from './strict-blocks-policy.ts';
+import { checkStrictBlocksKept } from './switch-policies.ts';
 import { checkTransition } from './transition.ts';
 
 export type UpdateFailure = {

@@ -1,7 +1,7 @@
 import t from 'tap';
 import { faultModelNotes, statusNotes, statusRows } from '../../cli/client/status-report.ts';
 import type { OrdererStatus } from '../../cli/network/health.ts';
-import { restRemedy, strictBlocksNotes } from '../../cli/network/strict-blocks.ts';
+import { restRemedy, strictBlocksNotes } from '../../cli/network/recommended-settings.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
 import { verbatim } from '../support/command-line.ts';
 import { startTestApi } from '../support/test-api.ts';

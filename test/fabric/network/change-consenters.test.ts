@@ -35,7 +35,7 @@ import { parseConfig } from '../../../ledger/fabric/config-tree.ts';
 import { countersOf } from '../../../ledger/fabric/counters-in-force.ts';
 import { parseConfigUpdate } from '../../../ledger/fabric/envelopes.ts';
 import { hasFastPath } from '../../../ledger/fabric/fast-path-field.ts';
-import { statedStrictBlocks } from '../../../ledger/fabric/strict-blocks-policy.ts';
+import { statedStrictBlocks } from '../../../ledger/fabric/switch-policies.ts';
 import { proposeUpdate } from '../../../ledger/fabric/update.ts';
 import type { FabricConsenter } from '../../../ledger/fabric/values.ts';
 import type { FaultModelName } from '../../../ledger/fault-model.ts';
