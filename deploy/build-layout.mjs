@@ -1,6 +1,6 @@
 /** The folders that are compiled, and the compiled files that earlier versions had elsewhere. */
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 
 export const productFolders = [
   'api',
@@ -20,8 +20,13 @@ export const productFolders = [
   'rdma-binding',
 ];
 
-/** The manual of version 0.2 told users of a checkout to import `out/api/package/node.js`. */
+/** The manuals of versions 0.1 and 0.2 told users of a checkout to import these modules from `out/api/`. */
+const releasedModules = ['client/client.js', 'package/node.js'];
+
 export function writeReleasedModules(out) {
-  mkdirSync(join(out, 'api/package'), { recursive: true });
-  writeFileSync(join(out, 'api/package/node.js'), "export * from '../../package/node.js';\n");
+  for (const name of releasedModules) {
+    const file = join(out, 'api', name);
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(file, `export * from '../../${name}';\n`);
+  }
 }
