@@ -305,6 +305,10 @@ export const cluster = object(
       bool,
       'The channel setting: the orderers keep a transparency log, and give proofs of single transactions. Earlier versions, which do not know it, omit it.',
     ),
+    hardened: described(
+      bool,
+      'The channel setting: the orderers apply the rules of version 0.5 against faulty orderers. Earlier versions, which do not know it, omit it.',
+    ),
     members: arrayOf(member),
     disk: described(
       object({ freeBytes: uint64, totalBytes: uint64 }),
@@ -326,6 +330,7 @@ export const cluster = object(
     'counter',
     'fastPath',
     'strictBlocks',
+    'hardened',
     'proofs',
     'disk',
     'certificateExpires',

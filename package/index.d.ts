@@ -1,5 +1,281 @@
 // Generated from node.ts by `npm run build`. Do not edit.
 
+/** `transactions`: ids, ids with envelopes, or absent, depending on `?transactions=`. */
+type BlockJson = HeaderJson & {
+    readonly bytes: string;
+    readonly count: number;
+    readonly transactions?: readonly string[] | readonly FullTransactionJson[];
+};
+
+/** All a light client needs of a block. The genesis block has no time, sequence or signatures. */
+type HeaderJson = {
+    readonly number: string;
+    readonly hash: string;
+    readonly previousHash: string;
+    readonly dataHash: string;
+    readonly time: string | null;
+    readonly sequence: string | null;
+    readonly kind: 'config' | 'transactions';
+    /** `listed`: the orderers verified the signature of each transaction. `anyone`: they did not, so its creator may be forged. Absent in version 0.1. */
+    readonly writers?: 'listed' | 'anyone';
+    readonly certificate: CertificateJson;
+};
+
+type CertificateJson = {
+    readonly lastConfig: string;
+    /** The last config block and the time of the block, in protobuf. All signers sign the same value. */
+    readonly metadataValue: string;
+    readonly signatures: readonly SignatureJson[];
+};
+
+type SignatureJson = {
+    /** A copy of the id in `identifierHeader`; 0 if that names the signer by its identity. */
+    readonly consenter: number;
+    /** The id of the signer and a nonce, in protobuf. */
+    readonly identifierHeader: string;
+    /** Over `metadataValue` ‖ `identifierHeader` ‖ the header in DER. */
+    readonly signature: string;
+};
+
+type FullTransactionJson = {
+    readonly id: string;
+    readonly envelope: string;
+};
+
+type ChainJson = {
+    readonly channel: string;
+    readonly height: string;
+    readonly tip: string;
+    readonly genesis: string;
+    readonly lastConfigBlock: string;
+    readonly oldest: string;
+    readonly time: string | null;
+    /** True while other orderers have newer blocks that this one is still fetching. Absent in version 0.1. */
+    readonly catchingUp?: boolean;
+};
+
+/** Earlier versions have neither `disk` nor `warnings`. */
+type ClusterJson = {
+    readonly self: number;
+    readonly n: number;
+    readonly f: number;
+    readonly quorum: number;
+    /** The fault model in force. Earlier versions, which know only `byzantine`, omit it. */
+    readonly faultModel?: {
+        readonly name: 'byzantine' | 'hybrid' | 'crash';
+        /** The number of orderers. */
+        readonly n: number;
+        /** How many of them may be faulty. */
+        readonly f: number;
+        /** How many of the faulty ones may be Byzantine. */
+        readonly b: number;
+        /** How many of them decide, and certify a block. */
+        readonly quorum: number;
+        /** Sentences that say which faults the channel tolerates. */
+        readonly tolerance: string;
+    };
+    readonly view: string;
+    readonly primary: number;
+    readonly role: 'primary' | 'backup' | 'changing' | 'recovering' | 'following';
+    /** Transactions certified at this orderer, averaged over the last ten seconds. */
+    readonly transactionsPerSecond: number;
+    readonly provider: string;
+    readonly durability: 'sync' | 'memory';
+    /** The channel setting: one round of votes decides when all orderers vote alike. It has an effect only in the fault model `byzantine`. Earlier versions, which do not know it, omit it. */
+    readonly fastPath?: boolean;
+    /** The channel setting: the signatures of a block must name its chain and epoch, and no block repeats a transaction. Earlier versions, which do not know it, omit it. */
+    readonly strictBlocks?: boolean;
+    /** The channel setting: the orderers keep a transparency log, and give proofs of single transactions. Earlier versions, which do not know it, omit it. */
+    readonly proofs?: boolean;
+    /** The channel setting: the orderers apply the rules of version 0.5 against faulty orderers. Earlier versions, which do not know it, omit it. */
+    readonly hardened?: boolean;
+    readonly members: readonly MemberJson[];
+    /** The disk of the ledger. Absent if it cannot be read. */
+    readonly disk?: {
+        readonly freeBytes: string;
+        readonly totalBytes: string;
+    };
+    /** The earliest expiry in the TLS certificate chain. */
+    readonly certificateExpires?: string;
+    /** Equal at orderers that have the same clients. Present if `api.access` is `clients`. */
+    readonly clientsDigest?: string;
+    /** The trusted counter of this orderer, if the fault model is `hybrid` or it is reachable. */
+    readonly counter?: {
+        readonly isReachable: boolean;
+        /** Its Ed25519 key, in hex. */
+        readonly key?: string;
+        /** Its present instance for this channel, in hex. */
+        readonly instance?: string;
+        /** True for the moment in which it opens an epoch or is renewed, so that the instance may still change. */
+        readonly isPending?: boolean;
+        /** True if it runs as the user of the orderer, and so is no protection against a subverted one. */
+        readonly isSameUser?: boolean;
+        /** Why the orderer cannot reach it, or cannot vote with it. */
+        readonly problem?: string;
+    };
+    readonly warnings?: readonly WarningJson[];
+};
+
+type MemberJson = {
+    readonly id: number;
+    readonly mspId: string;
+    readonly endpoint: string;
+    readonly publicKey: string;
+    readonly connected: boolean;
+    /** Version of its program; empty if it is unknown. */
+    readonly version: string;
+    /** Version of the protocol between it and this orderer; of this orderer: the newest one it supports. */
+    readonly protocol: number;
+    readonly height: string;
+    readonly lag: string;
+    readonly view: string;
+    readonly role: 'primary' | 'backup' | 'changing' | 'recovering' | 'unreachable';
+    /** What carries the connection to it. */
+    readonly provider: string;
+    /** Its faults that this orderer has counted since its start. */
+    readonly suspicions: readonly {
+        readonly reason: string;
+        readonly count: number;
+    }[];
+    /** True if it is the primary, and this orderer suspects it. */
+    readonly isSuspected: boolean;
+    /** True if it does not vote because it cannot use its trusted counter. Otherwise absent. */
+    readonly lacksCounter?: boolean;
+    /** Why it is not ready, as far as this orderer can see. */
+    readonly notReady: readonly string[];
+    /** A code for each sentence of `notReady`: the name of the readiness check that it concerns, or `connection` or `status`. Earlier versions omit it. */
+    readonly notReadyCodes?: readonly string[];
+};
+
+/** A fault of this orderer's files or settings. It does not affect readiness. */
+type WarningJson = {
+    readonly code: 'file-rejected' | 'certificate-invalid' | 'setting-ignored' | 'disk-limit' | 'memory-limit';
+    /** The path of the file, the name of the setting, or `memory`. */
+    readonly subject: string;
+    /** Sentences with the cause and the remedy. */
+    readonly detail: string;
+};
+
+type FaultModelJson = {
+    readonly name: 'byzantine' | 'hybrid' | 'crash';
+    /** The number of orderers. */
+    readonly n: number;
+    /** How many of them may be faulty. */
+    readonly f: number;
+    /** How many of the faulty ones may be Byzantine. */
+    readonly b: number;
+    /** How many of them decide, and certify a block. */
+    readonly quorum: number;
+    /** Sentences that say which faults the channel tolerates. */
+    readonly tolerance: string;
+};
+
+/** An event of the stream of headers. */
+type HeaderEventJson = {
+    readonly number: string;
+    readonly hash: string;
+    readonly previousHash: string;
+    readonly dataHash: string;
+    readonly time: string | null;
+    readonly sequence: string | null;
+    readonly kind: 'config' | 'transactions';
+    /** `listed`: the orderers verified the signature of each transaction. `anyone`: they did not, so its creator may be forged. Absent in version 0.1. */
+    readonly writers?: 'listed' | 'anyone';
+    readonly certificate: CertificateJson;
+    /** common.Block, if the kind is `config`. */
+    readonly configBlock?: string;
+};
+
+/** Result of one item of a list. `status` is the HTTP status that a single submission would have had. */
+type ItemJson = {
+    readonly index: number;
+    /** For lines of JSON: the number of the line, from 1. */
+    readonly line?: number;
+    readonly status: number;
+    readonly id?: string;
+    readonly duplicate?: boolean;
+    readonly block?: PlaceJson;
+    readonly problem?: {
+        readonly code: string;
+        readonly detail: string;
+        /** This is no rejection: the transaction may be ordered, or may have been. */
+        readonly outcome?: 'unknown';
+    };
+} & {
+    readonly problem?: {
+        readonly code: RejectionCode | 'schema' | 'idempotency-conflict';
+    };
+};
+
+/** Position of a transaction in the chain. `hash` and `time` are present once the block is certified. */
+type PlaceJson = {
+    readonly number: string;
+    readonly index: number;
+    readonly hash?: string;
+    readonly time?: string;
+};
+
+/** Reasons to reject an envelope. `api/http/errors.ts` has status, title and remedy for each. */
+type RejectionCode = 'bad-envelope' | 'wrong-type' | 'no-such-channel' | 'too-large' | 'bad-signature' | 'not-a-writer' | 'identity-conflict' | 'pool-full' | 'recovering' | 'catching-up' | 'shutting-down' | 'not-a-consenter' | 'config-outdated' | 'config-unauthorised' | 'config-invalid' | 'restart-too-soon' | 'too-many-waiters';
+
+/** A transaction in a list. `block` is absent in the list of one block. */
+type ListedTransactionJson = {
+    readonly id: string;
+    readonly index: number;
+    /** Name of common.HeaderType, such as `MESSAGE`. */
+    readonly type: string;
+    readonly creator: CreatorJson;
+    /** As the creator wrote it; orderers do not verify it. */
+    readonly time: string | null;
+    /** Bytes of the envelope. */
+    readonly size: number;
+    /** Present with `decode`: base64, text, or any JSON value. */
+    readonly data?: unknown;
+    readonly block?: PlaceJson;
+    /** Replaces `data` that does not have the requested form. */
+    readonly dataError?: string;
+};
+
+type CreatorJson = {
+    readonly mspId: string;
+    /** SHA-256 of the public key in DER. */
+    readonly fingerprint: string;
+};
+
+/** RFC 9457. Extension members hold the details: `limit`, `size`, `id`, `block`, `errors` … */
+type ProblemJson = {
+    readonly type: string;
+    readonly title: string;
+    readonly status: number;
+    readonly code: string;
+    readonly detail: string;
+    readonly instance: string;
+    readonly [extension: string]: unknown;
+};
+
+/**
+ * Status of one transaction. `duplicate` is present only in responses to a submission, the content
+ * only with `?decode=`, once the transaction is certified.
+ */
+type TransactionJson = {
+    readonly id: string;
+    readonly status: TransactionStage;
+    readonly duplicate?: boolean;
+    readonly block?: PlaceJson;
+    /** Name of common.HeaderType, such as `MESSAGE`. */
+    readonly type?: string;
+    readonly creator?: CreatorJson;
+    /** As the creator wrote it; orderers do not verify it. */
+    readonly time?: string | null;
+    /** Bytes of the envelope. */
+    readonly size?: number;
+    /** Present with `decode`: base64, text, or any JSON value. */
+    readonly data?: unknown;
+};
+
+/** Stages of a transaction, in this order. A client chooses for which one to wait. */
+type TransactionStage = 'admitted' | 'decided' | 'certified';
+
 /** A stream has ended, because the orderers' chain lacks the last block that it has yielded. */
 declare class AbandonedBlockError extends Error {
     readonly name = "AbandonedBlockError";
@@ -151,12 +427,6 @@ type VerifiedTransaction = {
     readonly position: string;
 };
 
-type CreatorJson = {
-    readonly mspId: string;
-    /** SHA-256 of the public key in DER. */
-    readonly fingerprint: string;
-};
-
 /**
  * Takes blocks or headers in ascending order. Blocks may be left out, except config blocks, because these
  * name the signers of the following ones. The link of a block is verified if it directly follows the last
@@ -172,64 +442,6 @@ declare class ChainVerifier {
     verifyHeader(json: HeaderEventJson): ChainVerdict<VerifiedHeader>;
 }
 
-/** `transactions`: ids, ids with envelopes, or absent, depending on `?transactions=`. */
-type BlockJson = HeaderJson & {
-    readonly bytes: string;
-    readonly count: number;
-    readonly transactions?: readonly string[] | readonly FullTransactionJson[];
-};
-
-/** All a light client needs of a block. The genesis block has no time, sequence or signatures. */
-type HeaderJson = {
-    readonly number: string;
-    readonly hash: string;
-    readonly previousHash: string;
-    readonly dataHash: string;
-    readonly time: string | null;
-    readonly sequence: string | null;
-    readonly kind: 'config' | 'transactions';
-    /** `listed`: the orderers verified the signature of each transaction. `anyone`: they did not, so its creator may be forged. Absent in version 0.1. */
-    readonly writers?: 'listed' | 'anyone';
-    readonly certificate: CertificateJson;
-};
-
-type CertificateJson = {
-    readonly lastConfig: string;
-    /** The last config block and the time of the block, in protobuf. All signers sign the same value. */
-    readonly metadataValue: string;
-    readonly signatures: readonly SignatureJson[];
-};
-
-type SignatureJson = {
-    /** A copy of the id in `identifierHeader`; 0 if that names the signer by its identity. */
-    readonly consenter: number;
-    /** The id of the signer and a nonce, in protobuf. */
-    readonly identifierHeader: string;
-    /** Over `metadataValue` ‖ `identifierHeader` ‖ the header in DER. */
-    readonly signature: string;
-};
-
-type FullTransactionJson = {
-    readonly id: string;
-    readonly envelope: string;
-};
-
-/** An event of the stream of headers. */
-type HeaderEventJson = {
-    readonly number: string;
-    readonly hash: string;
-    readonly previousHash: string;
-    readonly dataHash: string;
-    readonly time: string | null;
-    readonly sequence: string | null;
-    readonly kind: 'config' | 'transactions';
-    /** `listed`: the orderers verified the signature of each transaction. `anyone`: they did not, so its creator may be forged. Absent in version 0.1. */
-    readonly writers?: 'listed' | 'anyone';
-    readonly certificate: CertificateJson;
-    /** common.Block, if the kind is `config`. */
-    readonly configBlock?: string;
-};
-
 type DataOptions = SubmitOptions & {
     /** With a key, such as a UUID, the data is sent again to the same orderer if there is no response. */
     readonly idempotencyKey?: string;
@@ -241,9 +453,6 @@ type SubmitOptions = {
     readonly timeoutSeconds?: number;
     readonly signal?: AbortSignal;
 };
-
-/** Stages of a transaction, in this order. A client chooses for which one to wait. */
-type TransactionStage = 'admitted' | 'decided' | 'certified';
 
 /**
  * All methods throw a ProblemError if the request is rejected, and an AggregateError if no orderer
@@ -357,58 +566,6 @@ type FetchInit = {
     readonly signal?: AbortSignal;
 };
 
-/**
- * Status of one transaction. `duplicate` is present only in responses to a submission, the content
- * only with `?decode=`, once the transaction is certified.
- */
-type TransactionJson = {
-    readonly id: string;
-    readonly status: TransactionStage;
-    readonly duplicate?: boolean;
-    readonly block?: PlaceJson;
-    /** Name of common.HeaderType, such as `MESSAGE`. */
-    readonly type?: string;
-    readonly creator?: CreatorJson;
-    /** As the creator wrote it; orderers do not verify it. */
-    readonly time?: string | null;
-    /** Bytes of the envelope. */
-    readonly size?: number;
-    /** Present with `decode`: base64, text, or any JSON value. */
-    readonly data?: unknown;
-};
-
-/** Position of a transaction in the chain. `hash` and `time` are present once the block is certified. */
-type PlaceJson = {
-    readonly number: string;
-    readonly index: number;
-    readonly hash?: string;
-    readonly time?: string;
-};
-
-/** Result of one item of a list. `status` is the HTTP status that a single submission would have had. */
-type ItemJson = {
-    readonly index: number;
-    /** For lines of JSON: the number of the line, from 1. */
-    readonly line?: number;
-    readonly status: number;
-    readonly id?: string;
-    readonly duplicate?: boolean;
-    readonly block?: PlaceJson;
-    readonly problem?: {
-        readonly code: string;
-        readonly detail: string;
-        /** This is no rejection: the transaction may be ordered, or may have been. */
-        readonly outcome?: 'unknown';
-    };
-} & {
-    readonly problem?: {
-        readonly code: RejectionCode | 'schema' | 'idempotency-conflict';
-    };
-};
-
-/** Reasons to reject an envelope. `api/http/errors.ts` has status, title and remedy for each. */
-type RejectionCode = 'bad-envelope' | 'wrong-type' | 'no-such-channel' | 'too-large' | 'bad-signature' | 'not-a-writer' | 'identity-conflict' | 'pool-full' | 'recovering' | 'catching-up' | 'shutting-down' | 'not-a-consenter' | 'config-outdated' | 'config-unauthorised' | 'config-invalid' | 'restart-too-soon' | 'too-many-waiters';
-
 type TransactionQuery = {
     /** A fingerprint in hex, or an MSP id. The orderer reads only the blocks of this creator. */
     readonly creator?: string | undefined;
@@ -423,24 +580,6 @@ type TransactionQuery = {
     /** With it, each transaction has its `data`. */
     readonly decode?: 'base64' | 'text' | 'json' | undefined;
     readonly signal?: AbortSignal;
-};
-
-/** A transaction in a list. `block` is absent in the list of one block. */
-type ListedTransactionJson = {
-    readonly id: string;
-    readonly index: number;
-    /** Name of common.HeaderType, such as `MESSAGE`. */
-    readonly type: string;
-    readonly creator: CreatorJson;
-    /** As the creator wrote it; orderers do not verify it. */
-    readonly time: string | null;
-    /** Bytes of the envelope. */
-    readonly size: number;
-    /** Present with `decode`: base64, text, or any JSON value. */
-    readonly data?: unknown;
-    readonly block?: PlaceJson;
-    /** Replaces `data` that does not have the requested form. */
-    readonly dataError?: string;
 };
 
 /**
@@ -543,118 +682,6 @@ type TransactionStreamOptions = Pick<StreamOptions, 'until' | 'stallMs' | 'retry
     readonly type?: string | undefined;
 };
 
-type ChainJson = {
-    readonly channel: string;
-    readonly height: string;
-    readonly tip: string;
-    readonly genesis: string;
-    readonly lastConfigBlock: string;
-    readonly oldest: string;
-    readonly time: string | null;
-    /** True while other orderers have newer blocks that this one is still fetching. Absent in version 0.1. */
-    readonly catchingUp?: boolean;
-};
-
-/** Earlier versions have neither `disk` nor `warnings`. */
-type ClusterJson = {
-    readonly self: number;
-    readonly n: number;
-    readonly f: number;
-    readonly quorum: number;
-    /** The fault model in force. Earlier versions, which know only `byzantine`, omit it. */
-    readonly faultModel?: {
-        readonly name: 'byzantine' | 'hybrid' | 'crash';
-        /** The number of orderers. */
-        readonly n: number;
-        /** How many of them may be faulty. */
-        readonly f: number;
-        /** How many of the faulty ones may be Byzantine. */
-        readonly b: number;
-        /** How many of them decide, and certify a block. */
-        readonly quorum: number;
-        /** Sentences that say which faults the channel tolerates. */
-        readonly tolerance: string;
-    };
-    readonly view: string;
-    readonly primary: number;
-    readonly role: 'primary' | 'backup' | 'changing' | 'recovering' | 'following';
-    /** Transactions certified at this orderer, averaged over the last ten seconds. */
-    readonly transactionsPerSecond: number;
-    readonly provider: string;
-    readonly durability: 'sync' | 'memory';
-    /** The channel setting: one round of votes decides when all orderers vote alike. It has an effect only in the fault model `byzantine`. Earlier versions, which do not know it, omit it. */
-    readonly fastPath?: boolean;
-    /** The channel setting: the signatures of a block must name its chain and epoch, and no block repeats a transaction. Earlier versions, which do not know it, omit it. */
-    readonly strictBlocks?: boolean;
-    /** The channel setting: the orderers keep a transparency log, and give proofs of single transactions. Earlier versions, which do not know it, omit it. */
-    readonly proofs?: boolean;
-    readonly members: readonly MemberJson[];
-    /** The disk of the ledger. Absent if it cannot be read. */
-    readonly disk?: {
-        readonly freeBytes: string;
-        readonly totalBytes: string;
-    };
-    /** The earliest expiry in the TLS certificate chain. */
-    readonly certificateExpires?: string;
-    /** Equal at orderers that have the same clients. Present if `api.access` is `clients`. */
-    readonly clientsDigest?: string;
-    /** The trusted counter of this orderer, if the fault model is `hybrid` or it is reachable. */
-    readonly counter?: {
-        readonly isReachable: boolean;
-        /** Its Ed25519 key, in hex. */
-        readonly key?: string;
-        /** Its present instance for this channel, in hex. */
-        readonly instance?: string;
-        /** True for the moment in which it opens an epoch or is renewed, so that the instance may still change. */
-        readonly isPending?: boolean;
-        /** True if it runs as the user of the orderer, and so is no protection against a subverted one. */
-        readonly isSameUser?: boolean;
-        /** Why the orderer cannot reach it, or cannot vote with it. */
-        readonly problem?: string;
-    };
-    readonly warnings?: readonly WarningJson[];
-};
-
-type MemberJson = {
-    readonly id: number;
-    readonly mspId: string;
-    readonly endpoint: string;
-    readonly publicKey: string;
-    readonly connected: boolean;
-    /** Version of its program; empty if it is unknown. */
-    readonly version: string;
-    /** Version of the protocol between it and this orderer; of this orderer: the newest one it supports. */
-    readonly protocol: number;
-    readonly height: string;
-    readonly lag: string;
-    readonly view: string;
-    readonly role: 'primary' | 'backup' | 'changing' | 'recovering' | 'unreachable';
-    /** What carries the connection to it. */
-    readonly provider: string;
-    /** Its faults that this orderer has counted since its start. */
-    readonly suspicions: readonly {
-        readonly reason: string;
-        readonly count: number;
-    }[];
-    /** True if it is the primary, and this orderer suspects it. */
-    readonly isSuspected: boolean;
-    /** True if it does not vote because it cannot use its trusted counter. Otherwise absent. */
-    readonly lacksCounter?: boolean;
-    /** Why it is not ready, as far as this orderer can see. */
-    readonly notReady: readonly string[];
-    /** A code for each sentence of `notReady`: the name of the readiness check that it concerns, or `connection` or `status`. Earlier versions omit it. */
-    readonly notReadyCodes?: readonly string[];
-};
-
-/** A fault of this orderer's files or settings. It does not affect readiness. */
-type WarningJson = {
-    readonly code: 'file-rejected' | 'certificate-invalid' | 'setting-ignored' | 'disk-limit' | 'memory-limit';
-    /** The path of the file, the name of the setting, or `memory`. */
-    readonly subject: string;
-    /** Sentences with the cause and the remedy. */
-    readonly detail: string;
-};
-
 type EnvelopeOptions = {
     readonly channel: string;
     /** MSP id, the organisation of the key. Default `ClientMSP`, as in a local network. */
@@ -707,31 +734,6 @@ declare class ProblemError extends Error {
     readonly retryAfterMs: number | undefined;
     constructor(problem: ProblemJson, retryAfterMs?: number);
 }
-
-/** RFC 9457. Extension members hold the details: `limit`, `size`, `id`, `block`, `errors` … */
-type ProblemJson = {
-    readonly type: string;
-    readonly title: string;
-    readonly status: number;
-    readonly code: string;
-    readonly detail: string;
-    readonly instance: string;
-    readonly [extension: string]: unknown;
-};
-
-type FaultModelJson = {
-    readonly name: 'byzantine' | 'hybrid' | 'crash';
-    /** The number of orderers. */
-    readonly n: number;
-    /** How many of them may be faulty. */
-    readonly f: number;
-    /** How many of the faulty ones may be Byzantine. */
-    readonly b: number;
-    /** How many of them decide, and certify a block. */
-    readonly quorum: number;
-    /** Sentences that say which faults the channel tolerates. */
-    readonly tolerance: string;
-};
 
 /**
  * A session with the coordination service. Requests take effect in the order of the calls. While the
@@ -1191,6 +1193,11 @@ type ChannelSettings = {
      * consenters with Ed25519 keys. Only orderers that know this setting may take part.
      */
     readonly proofs: boolean;
+    /**
+     * True if the orderers apply the rules of version 0.5 that all of them must apply alike. These build on
+     * `strictBlocks`, so the setting is off while that one is. Only orderers that know this setting may take part.
+     */
+    readonly hardened: boolean;
 };
 
 /**
@@ -1242,6 +1249,7 @@ type Place = {
 /** Verifies a proof against the text of a trusted policy. Invalid input returns a reason, and never throws. */
 declare function verifyProof(crypto: Crypto, proof: string, policy: string): ProofVerdict;
 
+export type { BlockJson, ChainJson, ClusterJson, FaultModelJson, HeaderEventJson, HeaderJson, ItemJson, ListedTransactionJson, ProblemJson, TransactionJson };
 export { AbandonedBlockError };
 export type { BlockName };
 export type { StreamOptions };
@@ -1259,7 +1267,6 @@ export type { Fetch };
 export { ProblemError };
 export type { TransactionStreamOptions };
 export type { TransactionQuery };
-export type { BlockJson, ChainJson, ClusterJson, FaultModelJson, HeaderEventJson, HeaderJson, ItemJson, ListedTransactionJson, ProblemJson, TransactionJson };
 export { CoordinationClient };
 export type { CoordinationOptions, CreateOptions, Lock, NodeChange, TransactionPart, WatchOptions };
 export { CoordinationError };

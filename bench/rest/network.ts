@@ -24,7 +24,7 @@ export type BenchNetwork = {
 
 export type BenchNetworkOptions = Pick<
   NetworkOptions,
-  'writers' | 'durability' | 'provider' | 'faultModel' | 'strictBlocks' | 'proofs'
+  'writers' | 'durability' | 'provider' | 'faultModel' | 'strictBlocks' | 'proofs' | 'hardened'
 > & {
   /** Default: the fewest that tolerate a fault, 4 in `byzantine` and otherwise 3. */
   readonly orderers?: number;
@@ -99,6 +99,7 @@ export function createBenchNetwork(options: BenchNetworkOptions): Promise<BenchN
           writerKeys: writerKeys.map(({ signer }) => signer.publicKeyPem),
           ...(fastPath !== undefined && { fastPath }),
           strictBlocks: options.strictBlocks ?? true,
+          hardened: options.hardened ?? true,
           proofs: options.proofs ?? true,
         })
       : initOtherNetwork(build, home.path, basePort, {

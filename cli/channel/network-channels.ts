@@ -240,6 +240,7 @@ async function createGenesis(
     clientKey: findClientKey(survey.home),
     fastPath: fastPath ?? (isFastPathDefault && isSupported('fastPath')),
     strictBlocks: isSupported('strictBlocks'),
+    hardened: isSupported('hardened'),
     proofs: isSupported('proofs') && consenters.every(({ key }) => key.algorithm === 'ed25519'),
     faultModel: faultModel.name,
   });

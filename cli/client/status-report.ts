@@ -109,7 +109,7 @@ function notesOf(state: Reachable, nowMs: number): string[] {
 
 /** An earlier version does not report a later setting, and cannot report why the others refuse it. */
 function describeRefusedVersions(states: readonly Reachable[]): string[] {
-  const inForce = (['proofs', 'strictBlocks', 'fastPath'] as const).filter((name) =>
+  const inForce = (['hardened', 'proofs', 'strictBlocks', 'fastPath'] as const).filter((name) =>
     states.some((state) => state[name]),
   );
   return states.flatMap((state) => {

@@ -11,7 +11,7 @@ import {
 } from '../channel/network-channels.ts';
 import { requireChannelName } from '../network/channels.ts';
 import { channelFile, genesisFile } from '../network/home.ts';
-import { describeMissingStrictBlocks, restRemedy } from '../network/recommended-settings.ts';
+import { describeMissingSettings, restRemedy } from '../network/recommended-settings.ts';
 import { listInstances } from '../restart/rest-block.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import {
@@ -75,8 +75,8 @@ const add = new Command('add')
         name,
         options,
         (config, joined) => {
-          if (!config.settings.strictBlocks)
-            console.log(describeMissingStrictBlocks(restRemedy(name)));
+          if (!config.settings.hardened)
+            console.log(describeMissingSettings(config.settings, restRemedy(name)));
           return listInstances(administration, config, joined);
         },
       );

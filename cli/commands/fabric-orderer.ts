@@ -290,4 +290,5 @@ export const orderer = new Command('orderer')
   .addCommand(replace)
   .addCommand(switchCommand('fast-path', 'fastPath', 'fast path'))
   .addCommand(switchCommand('strict-blocks', 'strictBlocks', 'setting strictBlocks'))
+  .addCommand(switchCommand('hardened', 'hardened', 'setting hardened'))
   .addCommand(faultModel);

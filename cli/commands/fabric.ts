@@ -35,7 +35,7 @@ import { requireFreePorts } from '../machine/ports.ts';
 import { requireChannelName } from '../network/channels.ts';
 import { createOwnClients } from '../network/clients.ts';
 import { networkBasePort, type Provider } from '../network/home.ts';
-import { fabricRemedy, strictBlocksNotes } from '../network/recommended-settings.ts';
+import { fabricRemedy, missingSettingNotes } from '../network/recommended-settings.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import {
   describeFaultModel,
@@ -246,7 +246,7 @@ async function fetchNotes(): Promise<string[]> {
     isSameUser: states[at]?.counter?.isSameUser,
   }));
   return [
-    ...strictBlocksNotes(
+    ...missingSettingNotes(
       states.filter(({ state }) => state === 'ready'),
       fabricRemedy,
     ),

@@ -26,7 +26,7 @@ import {
 } from '../network/home.ts';
 import { fetchNetworkState, supervise } from '../network/orderers.ts';
 import { assignToThisMachine, describeInstallation } from '../network/other-machines.ts';
-import { restRemedy, strictBlocksNotes } from '../network/recommended-settings.ts';
+import { missingSettingNotes, restRemedy } from '../network/recommended-settings.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import {
   describeFaultModel,
@@ -198,7 +198,7 @@ async function fetchNotes(): Promise<string[]> {
   const states = await fetchOrdererStates(urls).catch(() => []);
   const notes = faultModelNotes(states);
   return [
-    ...strictBlocksNotes(states, restRemedy()),
+    ...missingSettingNotes(states, restRemedy()),
     ...(notes.length > 0 ? notes : [describeFaultModel(faultModelIn(network))]),
   ];
 }

@@ -24,7 +24,7 @@ import { fetchMedianHeight } from '../client/orderer-blocks.ts';
 import { PositionFile } from '../client/position-file.ts';
 import { faultModelNotes, isOrdering, statusNotes, statusRows } from '../client/status-report.ts';
 import { fetchOrdererStates } from '../network/health.ts';
-import { fabricRemedy, restRemedy, strictBlocksNotes } from '../network/recommended-settings.ts';
+import { fabricRemedy, missingSettingNotes, restRemedy } from '../network/recommended-settings.ts';
 import { exitCodes, Failure } from '../terminal/failure.ts';
 import { exampleHelp, integerParser, printJson, printTable } from '../terminal/output.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
@@ -243,7 +243,7 @@ const status = new Command('status')
       const remedy = `${restRemedy(channelOfUrl(urls[0]!))}, or for Fabric with ${fabricRemedy}`;
       const notes = [
         ...statusNotes(states, Date.now()),
-        ...strictBlocksNotes(states, remedy),
+        ...missingSettingNotes(states, remedy),
         ...faultModelNotes(states),
       ];
       if (notes.length > 0 && !json) console.log(`\n${notes.join('\n')}`);

@@ -26,7 +26,12 @@ import { fetchLastListedConfig, writersAfterAnyone } from '../channel/writers.ts
 import { findResponders } from '../client/installations.ts';
 import { recordMembers } from '../members/addresses.ts';
 import { unverifiedSettings } from '../network/create-network.ts';
-import { findUnconnected, type LaterSetting, requireVersions } from '../network/versions.ts';
+import {
+  findUnconnected,
+  type LaterSetting,
+  requireVersions,
+  withImpliedSettings,
+} from '../network/versions.ts';
 import { Failure } from '../terminal/failure.ts';
 import { countersOption, exampleHelp, printTable } from '../terminal/output.ts';
 import { waitOut } from '../terminal/progress.ts';
@@ -108,7 +113,7 @@ async function changeSettings(
   const previous = before.settings;
   const { faultModel = previous.faultModel } = requested;
   if (requested.pruning === 'allowed') await requirePruningSupport(access);
-  for (const name of ['proofs', 'strictBlocks', 'fastPath'] as const)
+  for (const name of ['hardened', 'proofs', 'strictBlocks', 'fastPath'] as const)
     if (requested[name] && !previous[name]) await requireSupport(access, name);
   if (faultModel !== 'byzantine' && previous.faultModel === 'byzantine')
     await requireSupport(access, 'faultModel');
@@ -185,6 +190,7 @@ const enumValues = {
   fastPath: [true, false],
   faultModel: faultModelNames,
   strictBlocks: [true, false],
+  hardened: [true, false],
   proofs: [true, false],
 } as const;
 
@@ -193,7 +199,7 @@ const enumValues = {
  * value of the wrong type. The channel checks the range.
  */
 export function parseSettings(assignments: readonly string[]): Partial<ChannelSettings> {
-  return Object.fromEntries(assignments.map(parseSetting));
+  return withImpliedSettings(Object.fromEntries(assignments.map(parseSetting)));
 }
 
 function parseSetting(assignment: string): [string, string | number | boolean] {

@@ -10,6 +10,7 @@ import { empty, equalBytes } from '../../ledger/protobuf.ts';
 import { findConsenter } from '../channel/administration.ts';
 import { formatAddress } from '../machine/addresses.ts';
 import { requireRemovable, requireRoom } from '../machine/orderer-ids.ts';
+import { withImpliedSettings } from '../network/versions.ts';
 import { Failure } from '../terminal/failure.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { type ConsenterChange, createConsenterUpdate, signConfigUpdate } from './config-update.ts';
@@ -153,7 +154,7 @@ export function replaceConsenter(
 }
 
 /** The channel settings that are on or off. */
-export type Switch = 'fastPath' | 'strictBlocks';
+export type Switch = 'fastPath' | 'strictBlocks' | 'hardened';
 
 export const switchSetting = (
   config: FabricConfig,
@@ -161,7 +162,7 @@ export const switchSetting = (
   isOn: boolean,
 ): ConsenterChange => ({
   ...noChange(config),
-  [setting]: isOn,
+  ...withImpliedSettings({ [setting]: isOn }),
 });
 
 export const switchFaultModel = (

@@ -14,7 +14,7 @@ import {
   suitsTypeBft,
 } from '../../ledger/fabric/fault-model-policy.ts';
 import { capability, newChannelGroup, newGroup } from '../../ledger/fabric/new-group.ts';
-import { strictBlocksPolicy, strictBlocksPolicyName } from '../../ledger/fabric/switch-policies.ts';
+import { switchPolicy, switchPolicyNames } from '../../ledger/fabric/switch-policies.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 import { empty } from '../../ledger/protobuf.ts';
@@ -48,6 +48,7 @@ export type ChannelOptions = {
   readonly fastPath?: boolean;
   /** The same. */
   readonly strictBlocks?: boolean;
+  readonly hardened?: boolean;
   /** Default: `byzantine`. In `hybrid`, each consenter has a counter. */
   readonly faultModel?: FaultModelName | undefined;
   readonly timestampMs: number;
@@ -145,7 +146,8 @@ function ordererGroup(options: ChannelOptions): ConfigGroup {
     policies: {
       ...metaPolicies,
       BlockValidation: blockValidationPolicy(consenters, faultModel),
-      ...(options.strictBlocks && { [strictBlocksPolicyName]: strictBlocksPolicy(true) }),
+      ...(options.strictBlocks && { [switchPolicyNames.strictBlocks]: switchPolicy(true) }),
+      ...(options.hardened && { [switchPolicyNames.hardened]: switchPolicy(true) }),
       ...(faultModel !== 'byzantine' && {
         [faultModelPolicyName]: faultModelPolicy({
           name: faultModel,

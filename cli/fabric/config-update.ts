@@ -1,7 +1,7 @@
 /**
  * Creates config updates that change the consenters of a channel: the list of consenters, the policy
  * BlockValidation, which must name the same ones, and the endpoints of their organisations. Such an update
- * may also switch the fast path or `strictBlocks`, or change the fault model.
+ * may also switch the fast path, `strictBlocks` or `hardened`, or change the fault model.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -28,9 +28,10 @@ import {
   type StatedFaultModel,
 } from '../../ledger/fabric/fault-model-policy.ts';
 import {
-  statedStrictBlocks,
-  strictBlocksPolicy,
-  strictBlocksPolicyName,
+  policySwitches,
+  statedSwitch,
+  switchPolicy,
+  switchPolicyNames,
 } from '../../ledger/fabric/switch-policies.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { concat, empty, equalBytes, getBytes, getRepeatedBytes } from '../../ledger/protobuf.ts';
@@ -50,6 +51,7 @@ export type ConsenterChange = {
   readonly fastPath?: boolean;
   /** The same. */
   readonly strictBlocks?: boolean;
+  readonly hardened?: boolean;
   /** Default: the model in force, with the counters of `consenters`. */
   readonly faultModel?: StatedFaultModel;
 };
@@ -90,7 +92,7 @@ function changedValues(
 const missing = (name: string): Failure =>
   new Failure('rejected', `The channel config has no ${name} for its orderers. Add it first.`);
 
-/** The policies that depend on the consenters, the fault model and `strictBlocks`, if they differ. */
+/** The policies that depend on the consenters, the fault model and the switches, if they differ. */
 function changedPolicies(
   config: FabricConfig,
   orderer: ConfigGroup,
@@ -105,9 +107,11 @@ function changedPolicies(
     policies.set('BlockValidation', blockValidationPolicy(consenters, model.name));
   if (model.name !== 'byzantine' || orderer.policies.has(faultModelPolicyName))
     policies.set(faultModelPolicyName, faultModelPolicy(model));
-  const isStrict = statedStrictBlocks(config.channelGroup) === true;
-  if ((change.strictBlocks ?? isStrict) !== isStrict)
-    policies.set(strictBlocksPolicyName, strictBlocksPolicy(!isStrict));
+  for (const setting of policySwitches) {
+    const isOn = statedSwitch(config.channelGroup, setting) === true;
+    if ((change[setting] ?? isOn) !== isOn)
+      policies.set(switchPolicyNames[setting], switchPolicy(!isOn));
+  }
   const changed = [...policies].flatMap(([name, policy]) => {
     const previous = orderer.policies.get(name);
     if (equalBytes(previous?.policy?.value ?? empty, policy.value)) return [];

@@ -91,6 +91,7 @@ async function createFiles(
     peerOrganisations,
     fastPath,
     strictBlocks: true,
+    hardened: true,
     faultModel: options.faultModel,
     timestampMs: Date.now(),
     nonce: randomBytes(24),

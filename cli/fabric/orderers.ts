@@ -121,7 +121,9 @@ export async function fetchFabricState(
   network: FabricNetwork,
   id: number,
   channel = network.channel,
-): Promise<OrdererState & Pick<ChannelState, 'faultModel' | 'strictBlocks' | 'counter'>> {
+): Promise<
+  OrdererState & Pick<ChannelState, 'faultModel' | 'strictBlocks' | 'hardened' | 'counter'>
+> {
   try {
     const client = participationClient(network, id);
     const info = await client.find(channel);
@@ -134,7 +136,7 @@ export async function fetchFabricState(
     if (state === undefined)
       return { state: 'ready', why: 'its version does not report whether it can order', height };
     const why = describeFailedChecks(state);
-    const { isRecovering, providers, faultModel, strictBlocks, counter } = state;
+    const { isRecovering, providers, faultModel, strictBlocks, hardened, counter } = state;
     return {
       state: isRecovering ? 'recovering' : why ? 'not ready' : 'ready',
       why,
@@ -144,6 +146,7 @@ export async function fetchFabricState(
       needsConfig: !isRecovering && reachesUnusableCounter(state),
       faultModel,
       strictBlocks,
+      hardened,
       counter,
     };
   } catch (error) {

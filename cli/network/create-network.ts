@@ -63,6 +63,8 @@ export type NetworkOptions = Pick<Network, 'channel' | 'basePort' | 'hosts' | 'f
   readonly strictBlocks?: boolean;
   /** Default: true. */
   readonly proofs?: boolean;
+  /** Default: true. */
+  readonly hardened?: boolean;
   /** Public keys of further listed clients, in PEM. */
   readonly writerKeys?: readonly string[];
 };
@@ -121,6 +123,7 @@ async function createFiles(folder: string, home: string, options: NetworkOptions
     fastPath,
     faultModel,
     strictBlocks: options.strictBlocks ?? true,
+    hardened: options.hardened ?? true,
     proofs: options.proofs ?? true,
   });
   await writeFile(genesisFile(folder), block);
@@ -147,10 +150,11 @@ export function createGenesisBlock(options: {
   readonly fastPath: boolean;
   readonly faultModel: FaultModelName;
   readonly strictBlocks: boolean;
+  readonly hardened: boolean;
   readonly proofs: boolean;
 }): Uint8Array {
   const { channel, writers, consenters, administrators, clientKey } = options;
-  const { fastPath, faultModel, strictBlocks, proofs } = options;
+  const { fastPath, faultModel, strictBlocks, hardened, proofs } = options;
   const further = (options.writerKeys ?? []).map((key) => serializedIdentity(clientMsp, key));
   return makeGenesis({
     channel,
@@ -162,6 +166,7 @@ export function createGenesisBlock(options: {
       fastPath,
       faultModel,
       strictBlocks,
+      hardened,
       proofs,
       ...(writers === 'anyone' && unverifiedSettings),
     },

@@ -38,6 +38,7 @@ type ReachableOrderer = Pick<
   | 'transactionsPerSecond'
   | 'fastPath'
   | 'strictBlocks'
+  | 'hardened'
   | 'proofs'
   | 'faultModel'
   | 'counter'
@@ -117,7 +118,7 @@ async function fetchOrdererStatus(
   // Version 0.1 does not list versions, and uses protocol 1.
   const { height = '0', version = await fetchVersion(url), protocol = 1 } = own;
   const readiness = readinessOf(health);
-  const { fastPath, strictBlocks, proofs, faultModel, counter } = cluster;
+  const { fastPath, strictBlocks, hardened, proofs, faultModel, counter } = cluster;
   const { disk, certificateExpires, clientsDigest, warnings } = cluster;
   const peers = members.filter((member) => member.connected && member.id !== id);
   const providers = Object.fromEntries(peers.map((peer) => [peer.id, peer.provider]));
@@ -127,6 +128,7 @@ async function fetchOrdererStatus(
     ...(why && { why }),
     ...(fastPath !== undefined && { fastPath }),
     ...(strictBlocks !== undefined && { strictBlocks }),
+    ...(hardened !== undefined && { hardened }),
     ...(proofs !== undefined && { proofs }),
     ...(faultModel && { faultModel }),
     ...(counter && { counter }),

@@ -4,7 +4,13 @@ import { type ChannelSettings, defaultSettings } from '../../ledger/config/setti
 import { Failure } from '../terminal/failure.ts';
 
 /** The protocol between orderers that each setting needs, unless it has its default. The newest first. */
-const protocols = { proofs: 10, strictBlocks: 9, faultModel: 5, fastPath: 4 } as const;
+const protocols = {
+  hardened: 11,
+  proofs: 10,
+  strictBlocks: 9,
+  faultModel: 5,
+  fastPath: 4,
+} as const;
 
 export type LaterSetting = keyof typeof protocols;
 
@@ -17,6 +23,17 @@ export const laterSettingsOf = (settings: ChannelSettings): LaterSetting[] =>
 /** True if every version that can take part in a channel with these settings knows `setting`. */
 export const impliesSupport = (settings: ChannelSettings, setting: LaterSetting): boolean =>
   laterSettingsOf(settings).some((name) => protocols[name] >= protocols[setting]);
+
+/** `hardened` builds on `strictBlocks`, so it switches that setting on, and is switched off with it. */
+export function withImpliedSettings<Requested extends Partial<ChannelSettings>>(
+  requested: Requested,
+): Requested {
+  const { hardened, strictBlocks } = requested;
+  if (hardened === true && strictBlocks === false)
+    throw new Failure('usage', 'hardened=true needs strictBlocks=true.');
+  if (hardened === true) return { ...requested, strictBlocks: true };
+  return strictBlocks === false ? { ...requested, hardened: false } : requested;
+}
 
 /** What an orderer reports about a channel. `self`: its number as a consenter. */
 export type VersionReport = { readonly self: number } & {

@@ -23,6 +23,7 @@ export type RestartState = {
   readonly faultModel?: FaultModel | undefined;
   /** The channel setting. Earlier versions do not report it. */
   readonly strictBlocks?: boolean | undefined;
+  readonly hardened?: boolean | undefined;
   /** Defined if the channel needs a trusted counter, or this orderer has one. */
   readonly counter?: CounterJson | undefined;
   readonly isRecovering: boolean;
@@ -69,6 +70,7 @@ function describe({ epochs, store }: Dependencies): RestartState {
     quorum: faultModel.quorum,
     faultModel,
     strictBlocks: settings.strictBlocks,
+    hardened: settings.hardened,
     ...(hasCounter(epochs) && { counter: counterStatus(epochs) }),
     isRecovering: channel.consensus.recovering,
     hasVotingQuorum: hasVotingQuorum(channel),

@@ -22,7 +22,7 @@ import { readCountersInForce } from '../fabric/counters-in-force.ts';
 import { parseConfigEnvelope } from '../fabric/envelopes.ts';
 import { hasConsenterIdentities } from '../fabric/raft.ts';
 import { isSignedRestart, readRestart } from '../fabric/restart.ts';
-import { statedStrictBlocks } from '../fabric/switch-policies.ts';
+import { statedSwitch } from '../fabric/switch-policies.ts';
 import { type FaultModel, faultModelOf } from '../fault-model.ts';
 import {
   empty,
@@ -233,7 +233,8 @@ function readFabricChannel(crypto: Crypto, headers: Headers, timeMs: number): Ne
     : readUsableConsenters(crypto, entries);
   const settings = fabricSettings(fabric.batchSize, fabric.consensus.metadata, {
     faultModel: fabric.faultModel.name,
-    strictBlocks: statedStrictBlocks(fabric.channelGroup) === true,
+    strictBlocks: statedSwitch(fabric.channelGroup, 'strictBlocks') === true,
+    hardened: statedSwitch(fabric.channelGroup, 'hardened') === true,
   });
   // Earlier versions did not check the window of a config with unsupported keys, and their chains
   // must stay valid.

@@ -6,7 +6,7 @@ import { type FaultModelName, faultModelNames } from '../fault-model.ts';
 import { concat, getUint, uintField } from '../protobuf.ts';
 import type { Fields } from '../protobuf-messages.ts';
 import { statedFaultModel, withFaultModel } from './fault-model-field.ts';
-import { readSwitches, withSwitches } from './switch-fields.ts';
+import { readSwitches, type Switches, withSwitches } from './switch-fields.ts';
 
 export type ChannelSettings = {
   /**
@@ -64,10 +64,15 @@ export type ChannelSettings = {
    * consenters with Ed25519 keys. Only orderers that know this setting may take part.
    */
   readonly proofs: boolean;
+  /**
+   * True if the orderers apply the rules of version 0.5 that all of them must apply alike. These build on
+   * `strictBlocks`, so the setting is off while that one is. Only orderers that know this setting may take part.
+   */
+  readonly hardened: boolean;
 };
 
 /** The settings whose encoding depends on their values in the config before. */
-export type PreviousSettings = Pick<ChannelSettings, 'faultModel' | 'strictBlocks' | 'proofs'>;
+export type PreviousSettings = Pick<ChannelSettings, 'faultModel'> & Switches;
 
 const mebibyte = 1024 * 1024;
 
@@ -95,6 +100,7 @@ export const defaultSettings: ChannelSettings = {
   faultModel: 'byzantine',
   strictBlocks: false,
   proofs: false,
+  hardened: false,
 };
 
 /**
@@ -176,12 +182,12 @@ const blockBytesLimit = 16 * mebibyte;
 
 /**
  * The settings of a channel under Fabric's rules. Its limits are lowered to what orderers can
- * forward, but never raised. Policies state its fault model and `strictBlocks`.
+ * forward, but never raised. Policies state its fault model, `strictBlocks` and `hardened`.
  */
 export function fabricSettings(
   { maxMessageCount, absoluteMaxBytes, preferredMaxBytes }: Fields<'BatchSize'>,
   metadata: Uint8Array,
-  stated: Partial<Pick<ChannelSettings, 'faultModel' | 'strictBlocks'>> = {},
+  stated: Partial<Pick<ChannelSettings, 'faultModel' | 'strictBlocks' | 'hardened'>> = {},
 ): ChannelSettings {
   const largestBatch = absoluteMaxBytes + envelopeFramingBytes + batchHeaderBytes;
   const batchBytesMax = Math.min(largestBatch, frameContentBytesMax);
@@ -213,6 +219,7 @@ export function completeSettings(overrides: Partial<ChannelSettings>): ChannelSe
     blockBytesPreferred: Math.min(defaultSettings.blockBytesPreferred, blockBytesMax),
     envelopeBytesMax: batchBytesMax - batchHeaderBytes,
     ...overrides,
+    hardened: overrides.hardened === true && overrides.strictBlocks === true,
   };
   const violated = settingConstraints(settings).find(([isValid]) => !isValid);
   if (violated) throw new Error(`channel settings: ${violated[1]}`);

@@ -1,12 +1,12 @@
 /**
- * The channel settings `strictBlocks` and `proofs` as fields of ConsensusType.metadata, in a channel under
- * Verbatim's rules. Under Fabric's rules a policy states the first (`../fabric/switch-policies.ts`), and
- * the second does not exist.
+ * The channel settings `strictBlocks`, `proofs` and `hardened` as fields of ConsensusType.metadata, in a channel
+ * under Verbatim's rules. Under Fabric's rules `proofs` does not exist, and policies state the other two
+ * (`../fabric/switch-policies.ts`).
  */
 
 import { getUint, withUintField } from '../protobuf.ts';
 
-const fields = { strictBlocks: 1014, proofs: 1015 } as const;
+const fields = { strictBlocks: 1014, proofs: 1015, hardened: 1016 } as const;
 const values = { absent: 0, on: 1, off: 2 } as const;
 const names = Object.keys(fields) as (keyof typeof fields)[];
 
@@ -15,6 +15,7 @@ export type Switches = { readonly [Name in keyof typeof fields]: boolean };
 export const readSwitches = (metadata: Uint8Array): Switches => ({
   strictBlocks: getUint(metadata, fields.strictBlocks) === values.on,
   proofs: getUint(metadata, fields.proofs) === values.on,
+  hardened: getUint(metadata, fields.hardened) === values.on,
 });
 
 /**

@@ -25,7 +25,7 @@ import { faultModelPolicyName, findFaultModelPolicy } from './fault-model-policy
 import { checkMaintenance } from './maintenance.ts';
 import { ConfigError, inContext, Message } from './message.ts';
 import { checkRaftConfig, checkRaftIdentities } from './raft-rules.ts';
-import { checkStrictBlocksKept } from './switch-policies.ts';
+import { checkSwitchesKept } from './switch-policies.ts';
 import { checkTransition } from './transition.ts';
 
 export type UpdateFailure = {
@@ -64,7 +64,7 @@ export function proposeUpdate(
       () => checkMaintenance(current, next, updateEnvelope),
     );
     inContext(context, () => checkFaultModel(current, next));
-    inContext(context, () => checkStrictBlocksKept(current.channelGroup, next.channelGroup));
+    inContext(context, () => checkSwitchesKept(current.channelGroup, next.channelGroup));
     inContext(context, () => checkRaftIdentities(current, next));
     if (current.consensus.type === 'BFT') {
       status = 503;

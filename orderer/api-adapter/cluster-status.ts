@@ -29,6 +29,7 @@ export function clusterStatus(dependencies: ApiDependencies): ClusterJson {
     durability,
     fastPath: config.settings.fastPath,
     strictBlocks: config.settings.strictBlocks,
+    hardened: config.settings.hardened,
     proofs: config.settings.proofs,
     ...(hasCounter(epochs) && { counter: counterStatus(epochs) }),
     members: members(dependencies),

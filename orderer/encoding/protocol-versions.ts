@@ -14,6 +14,7 @@
  *     9  supports the channel setting `strictBlocks`, signs every batch, answers echoes (`replica/round-timer.ts`),
  *        and tells its read index (`deliver/read-index.ts`)
  *    10  supports the channel setting `proofs`, and cosigns checkpoints of its log (`proofs/log/messages.ts`)
+ *    11  supports the channel setting `hardened`
  *
  * An orderer treats unknown bytes as an attack, so a change of the protocol follows three rules.
  * `test/cluster/upgrade.test.ts` upgrades a running network to a made-up version that follows them.
@@ -29,7 +30,7 @@ import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 import { recordKinds } from './record-kinds.ts';
 
-export const newestProtocol = 10;
+export const newestProtocol = 11;
 export const oldestProtocol = 1;
 
 /** The first protocol with the fast path and block signatures on demand. */
@@ -51,6 +52,7 @@ export const echoProtocolMin = 9;
 export const readIndexProtocolMin = 9;
 
 type GatedSettings = {
+  readonly hardened: boolean;
   readonly proofs: boolean;
   readonly strictBlocks: boolean;
   readonly faultModel: FaultModelName;
@@ -71,6 +73,8 @@ export type VersionGate = {
 
 /** The newest first. A version that passes one gate passes all that follow it here. */
 export const versionGates: readonly VersionGate[] = [
+  // An earlier version would sign other checkpoints, and could assemble other blocks.
+  { setting: 'hardened', earlierValue: false, protocolMin: 11, recordKind: recordKinds.hardened },
   // An earlier version would refuse every config that has the field, and ban the senders of the log's frames.
   { setting: 'proofs', earlierValue: false, protocolMin: 10, recordKind: recordKinds.proofs },
   // An earlier version would sign blocks that verifiers refuse, and could assemble other blocks.

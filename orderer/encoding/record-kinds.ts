@@ -21,4 +21,5 @@ export const recordKinds = {
   faultModel: 13,
   strictBlocks: 18,
   proofs: 21,
+  hardened: 22,
 } as const;

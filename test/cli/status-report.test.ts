@@ -1,7 +1,7 @@
 import t from 'tap';
 import { faultModelNotes, statusNotes, statusRows } from '../../cli/client/status-report.ts';
 import type { OrdererStatus } from '../../cli/network/health.ts';
-import { restRemedy, strictBlocksNotes } from '../../cli/network/recommended-settings.ts';
+import { missingSettingNotes, restRemedy } from '../../cli/network/recommended-settings.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
 import { verbatim } from '../support/command-line.ts';
 import { startTestApi } from '../support/test-api.ts';
@@ -49,13 +49,18 @@ t.test('status: names an earlier version that strict blocks keep out', async (t)
   t.match(statusNotes(states, nowMs), [/^Orderer 2 runs an earlier version, .* strictBlocks/]);
 });
 
-t.test('status: says how to switch strict blocks on if the newest config lacks them', async (t) => {
-  const notes = (...states: OrdererStatus[]) => strictBlocksNotes(states, restRemedy('trade'));
-  const strict = { id: 1, ...ready, height: '2', strictBlocks: true };
-  const advice = /lacks the setting strictBlocks.*settings --channel trade strictBlocks=true/;
-  t.match(notes({ ...strict, strictBlocks: false }), [advice]);
+t.test('status: says how to switch on a setting that the newest config lacks', async (t) => {
+  const notes = (...states: OrdererStatus[]) => missingSettingNotes(states, restRemedy('trade'));
+  const strict = { id: 1, ...ready, height: '2', strictBlocks: true, hardened: true };
+  const advice = /lacks the setting strictBlocks.*settings --channel trade hardened=true/;
+  t.match(notes({ ...strict, hardened: false }), [/lacks the setting hardened.*hardened=true/]);
+  t.match(notes({ ...strict, strictBlocks: false, hardened: false }), [advice]);
   t.match(notes({ id: 1, ...earlier }), [advice], 'an earlier version');
-  t.match(notes(strict, { ...strict, strictBlocks: false }), [advice], 'one that disagrees');
+  t.match(
+    notes(strict, { ...strict, strictBlocks: false, hardened: false }),
+    [advice],
+    'one that disagrees',
+  );
   t.strictSame(notes(strict, { id: 2, ...ready, strictBlocks: false }), [], 'one that lags');
   t.strictSame(notes({ id: 1, readiness: 'unreachable' }), []);
 });

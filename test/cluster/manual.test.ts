@@ -227,6 +227,7 @@ t.test('manual: the steps for systemd work as pasted', { skip }, async (t) => {
   t.match(await atAdministrator(site, switchOff), { code: 0 });
   await site.paste('The fast path');
   await site.paste('Strict blocks');
+  await site.paste('Hardened channels');
   await rekey(t, site);
   await replace(t, site);
   await addAndRemove(t, site);

@@ -17,6 +17,7 @@ import { createBenchNetwork } from '../../bench/rest/network.ts';
 import { fetchConfigBlock, findAdministrator } from '../../cli/channel/config-change.ts';
 import { apiUrl, keyFile } from '../../cli/network/home.ts';
 import { ordererProgram, supervise } from '../../cli/network/orderers.ts';
+import { withImpliedSettings } from '../../cli/network/versions.ts';
 import { Client } from '../../client/client.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { configOf, configUpdate } from '../../ledger/updates/update.ts';
@@ -83,7 +84,7 @@ async function submitSwitch(id: number, setting: string): Promise<unknown> {
   const update = configUpdate(
     nodeCrypto,
     block,
-    { settings: { [setting]: true } },
+    { settings: withImpliedSettings({ [setting]: true }) },
     [signer],
     options,
   );
@@ -113,6 +114,7 @@ async function offences(): Promise<string[]> {
 const known = await clusterOf(1);
 const gates = (
   [
+    ['hardened', 22],
     ['proofs', 21],
     ['strictBlocks', 18],
     ['fastPath', 12],
@@ -133,7 +135,7 @@ t.test('upgrade: later settings are switched on after the last orderer', async (
     await t.rejects(submitSwitch(1, setting), { message: /orderer 4 runs an earlier version/ });
   }
   await restart(4, ordererProgram);
-  t.match(await verbatim(['status'], environment), { stdout: /lacks the setting strictBlocks/ });
+  t.match(await verbatim(['status'], environment), { stdout: /lacks the setting .*hardened=true/ });
   for (const [setting] of gates.toReversed()) {
     t.match(await switchSetting(setting, true), {
       code: 0,
@@ -143,7 +145,7 @@ t.test('upgrade: later settings are switched on after the last orderer', async (
     await load.waitForProgress();
     for (const id of ids) t.equal((await clusterOf(id))[setting], true);
   }
-  t.notMatch(await verbatim(['status'], environment), { stdout: /strictBlocks/ });
+  t.notMatch(await verbatim(['status'], environment), { stdout: /lacks the setting/ });
   if (buildFolder !== undefined) {
     const args = [join(buildFolder, 'deploy/verbatim.mjs'), 'verify', 'chain'];
     const { stdout } = await promisify(execFile)(process.execPath, args, {

@@ -101,7 +101,11 @@ export function drawProfile(random: SeededRandom, overrides: ProfileOverrides = 
   const drawn = faultModel === 'byzantine' ? common : withTwoPhaseFaults(random, common);
   const { faultRates, ...profile } = { ...drawn, ...overrides };
   const incidents = overrides.incidents ?? drawIncidents(random, { ...profile, faultRates });
-  const switches = { fastPath: random.chance(0.7), strictBlocks: random.chance(0.8) };
+  const switches = {
+    fastPath: random.chance(0.7),
+    strictBlocks: random.chance(0.8),
+    hardened: random.chance(0.8),
+  };
   const settings = { ...drawn.settings, ...switches, ...overrides.settings };
   // Only a change of the consenters can use a spare orderer.
   const spares = incidents.some(({ fault }) => fault === 'reconfigure') ? 1 : 0;

@@ -44,6 +44,7 @@ function calmProfile(n: number): ProfileOverrides {
       verify: 'weak-quorum',
       fastPath: true,
       strictBlocks: true,
+      hardened: true,
     },
   };
 }

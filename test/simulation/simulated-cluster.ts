@@ -226,7 +226,7 @@ export class SimulatedCluster {
   /** The parts of a channel config that the checker needs. */
   checkedConfigOf(
     consenters: readonly ConsenterEntry[],
-    { faultModel, duplicateWindow, fastPath, strictBlocks, pruning }: ChannelSettings,
+    { faultModel, duplicateWindow, fastPath, strictBlocks, hardened, pruning }: ChannelSettings,
   ): CheckedConfig {
     return {
       members: consenters.map(({ id }) => id - 1),
@@ -234,6 +234,7 @@ export class SimulatedCluster {
       duplicateWindow,
       fastPath,
       strictBlocks,
+      hardened,
       pruning,
       isSignedBy: (orderer, message, signature) => {
         const { identity = '' } = consenters.find(({ id }) => id === orderer + 1) ?? {};

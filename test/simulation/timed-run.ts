@@ -23,7 +23,7 @@ export function timedProfile(faultModel: FaultModelName, n: number) {
   return {
     faultModel,
     n,
-    settings: { ...settings, fastPath: true, strictBlocks: true },
+    settings: { ...settings, fastPath: true, strictBlocks: true, hardened: true },
     isTimed: true,
     isUndisturbed: true,
     mode: 'sync',

@@ -9,6 +9,7 @@ export type CheckedConfig = {
   readonly fastPath: boolean;
   /** True if an envelope is ordered once also beyond the duplicate window. */
   readonly strictBlocks?: boolean;
+  readonly hardened?: boolean;
   readonly pruning?: 'forbidden' | 'allowed';
   /** True if this orderer made the signature. */
   readonly isSignedBy: (orderer: number, message: Uint8Array, signature: Uint8Array) => boolean;

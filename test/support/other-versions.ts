@@ -93,6 +93,7 @@ const earlierChanges: readonly Change[] = [
   ['encoding/protocol-versions', 'gate?.protocolMin ?? ', ''],
   ['api-adapter/cluster-status', 'fastPath: config.settings.fastPath,', ''],
   ['api-adapter/cluster-status', 'strictBlocks: config.settings.strictBlocks,', ''],
+  ['api-adapter/cluster-status', 'hardened: config.settings.hardened,', ''],
   ['api-adapter/cluster-status', 'proofs: config.settings.proofs,', ''],
   ['recovery/journal-replay', 'recordKind === replayed.kind', 'false'],
 ];

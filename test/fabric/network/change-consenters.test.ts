@@ -35,7 +35,7 @@ import { parseConfig } from '../../../ledger/fabric/config-tree.ts';
 import { countersOf } from '../../../ledger/fabric/counters-in-force.ts';
 import { parseConfigUpdate } from '../../../ledger/fabric/envelopes.ts';
 import { hasFastPath } from '../../../ledger/fabric/fast-path-field.ts';
-import { statedStrictBlocks } from '../../../ledger/fabric/switch-policies.ts';
+import { statedSwitch } from '../../../ledger/fabric/switch-policies.ts';
 import { proposeUpdate } from '../../../ledger/fabric/update.ts';
 import type { FabricConsenter } from '../../../ledger/fabric/values.ts';
 import type { FaultModelName } from '../../../ledger/fault-model.ts';
@@ -139,11 +139,11 @@ for (const peers of ['3', '2.5'] as const) {
         undefined,
       );
       const added = apply(config, addConsenter(config, await createOrderer(5)));
-      t.equal(statedStrictBlocks(added.channelGroup), true);
+      t.equal(statedSwitch(added.channelGroup, 'strictBlocks'), true);
       const off = apply(added, switchSetting(added, 'strictBlocks', false));
-      t.equal(statedStrictBlocks(off.channelGroup), false);
+      t.equal(statedSwitch(off.channelGroup, 'strictBlocks'), false);
       const on = apply(off, switchSetting(off, 'strictBlocks', true));
-      t.equal(statedStrictBlocks(on.channelGroup), true);
+      t.equal(statedSwitch(on.channelGroup, 'strictBlocks'), true);
     },
   );
 }

@@ -72,6 +72,7 @@ t.test('channel config: has every setting of the genesis options', async (t) => 
     pruning: 'allowed',
     fastPath: true,
     strictBlocks: true,
+    hardened: true,
     proofs: false,
     faultModel: 'crash',
   } as const;

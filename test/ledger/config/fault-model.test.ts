@@ -108,7 +108,7 @@ t.test('config update: only the return to byzantine differs from earlier version
   }
   const restated = encodeConfig(
     { ...chain.config, sequence: 2 },
-    { faultModel: 'crash', strictBlocks: false, proofs: false },
+    { faultModel: 'crash', strictBlocks: false, proofs: false, hardened: false },
   );
   t.match(chain.validate(approved(chain, restated)), { why: /not canonically encoded/ });
 });

@@ -75,6 +75,7 @@ function drawSummary({ cluster }: Status): Child {
     ['Durability', durability],
     ['Fast path', fastPath && model === 'byzantine' ? 'on' : 'off'],
     ['Strict blocks', strictBlocks ? 'on' : 'off'],
+    ['Hardened', cluster.hardened ? 'on' : 'off'],
   ] as const;
   return h(
     'dl.card.summary',
