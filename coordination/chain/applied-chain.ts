@@ -13,6 +13,8 @@ export class AppliedChain {
   head: ChainHead;
   /** Number of envelopes in the blocks that this object has applied. */
   envelopeCount = 0;
+  /** Size of the newest block without its certificate, whose size differs between orderers. */
+  lastDataBytes = 0;
   readonly #crypto: Crypto;
 
   constructor(crypto: Crypto, head: ChainHead, configBlocks: Uint8Array[], state: State) {
@@ -42,6 +44,7 @@ export class AppliedChain {
     const content = readBlockContent(config, audited);
     for (const event of apply(this.state, content)) onEvent(event);
     this.envelopeCount += content.envelopeCount;
+    this.lastDataBytes = audited.data.length;
     this.head = audited.head;
     if (this.head.config.block !== config.block) this.configBlocks.push(Uint8Array.from(bytes));
     onApplied?.(content);

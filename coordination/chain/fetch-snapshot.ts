@@ -10,9 +10,9 @@ import { randomUUID } from 'node:crypto';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describeCreator } from '../../ledger/creator.ts';
-import { equalBytes } from '../../ledger/protobuf.ts';
 import { fromBlob, toBlob } from '../wire/jute.ts';
 import type { AppliedChain } from './applied-chain.ts';
+import { numberOf } from './chain-outline.ts';
 import { describeError } from './log.ts';
 import { isPruned } from './orderer-selector.ts';
 import {
@@ -146,12 +146,17 @@ async function download(
   const file = join(snapshotFolder, `fetched.snapshot.${randomUUID()}.unfinished`);
   try {
     await writeFile(file, readBytes(chain, snapshot), { mode: 0o600 });
-    const { appliedChain, digest } = await readSnapshot(file, credentials).catch((error) => {
-      // An error of the own disk says nothing about the writer.
-      throw error.errno === undefined ? unusable(describeError(error)) : error;
-    });
-    const hasConfig = equalBytes(appliedChain.head.config.hash, snapshot.head.config.hash);
-    if (digest !== snapshot.digest || !hasConfig) throw unusable('it does not fit the chain');
+    const configBlocks = chain.outline.configBlocks.filter(
+      (block) => numberOf(block) < snapshot.height,
+    );
+    const position = { head: snapshot.head, configBlocks };
+    const { appliedChain, digest } = await readSnapshot(file, credentials, position).catch(
+      (error) => {
+        // An error of the own disk says nothing about the writer.
+        throw error.errno === undefined ? unusable(describeError(error)) : error;
+      },
+    );
+    if (digest !== snapshot.digest) throw unusable('it does not fit the chain');
     return appliedChain;
   } finally {
     await rm(file, { force: true });

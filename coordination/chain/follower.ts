@@ -148,7 +148,7 @@ export class Follower {
     if (why !== undefined) return why;
     this.sequencer.onBlockEnd();
     this.#listener?.onBlockEnd();
-    this.snapshots.onBlock(this.appliedChain, block.length);
+    this.snapshots.onBlock(this.appliedChain);
     if (this.#hasCaughtUp) this.#logImportObstacle();
     return undefined;
   }

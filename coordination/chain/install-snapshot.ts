@@ -45,10 +45,12 @@ export async function installSnapshot(
   request: InstallRequest = {},
 ): Promise<InstalledSnapshot> {
   const { credentials, snapshotFolder } = options;
-  const { appliedChain, digest } = await readSnapshot(source, credentials).catch((error) => {
-    throw new OperatorError(`${source}: ${describeError(error)}`);
-  });
-  if (request.digest !== undefined && request.digest !== digest)
+  const { appliedChain, digest, signedDigest } = await readSnapshot(source, credentials).catch(
+    (error) => {
+      throw new OperatorError(`${source}: ${describeError(error)}`);
+    },
+  );
+  if (request.digest !== undefined && ![digest, signedDigest].includes(request.digest))
     throw new OperatorError(`${source} has the digest ${digest}, not ${request.digest}`);
   const skipped = request.acceptLoss ? await skipPrunedBlocks(appliedChain, options) : undefined;
   if (skipped !== undefined) return skipped;

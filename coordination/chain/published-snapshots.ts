@@ -20,7 +20,7 @@ export type SnapshotSource = {
 };
 
 export type PublishedSnapshot = SnapshotSource & {
-  /** In hex. */
+  /** The one that gateways compare (`snapshot-digests.ts`). */
   readonly digest: string;
   /** Of the chain, at the height of the snapshot. */
   readonly head: ChainHead;
@@ -97,9 +97,9 @@ export class PublishedSnapshots {
       ofCreator.set(keyOf(piece), snapshot);
       return undefined;
     }
-    const digest = toHex(piece.digest);
-    if (snapshot.check.finish() !== digest) return undefined;
-    return { creator, gateway, height, digest, head: snapshot.head };
+    const digests = snapshot.check.finish();
+    if (digests?.signedDigest !== toHex(piece.digest)) return undefined;
+    return { creator, gateway, height, digest: digests.digest, head: snapshot.head };
   }
 }
 

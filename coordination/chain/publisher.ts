@@ -176,13 +176,18 @@ export class Publisher {
     let index = 0;
     for (const { bytes, isLast } of cut(snapshot.parts, this.#pieceBytes())) {
       if (this.#turn !== turn) return;
-      const digest = Buffer.from(isLast ? snapshot.digest() : '', 'hex');
+      const digest = Buffer.from(isLast ? snapshot.digests().signedDigest : '', 'hex');
       const piece = { session: 0, height, index: index++, digest, bytes };
       await new Promise((resolve) =>
         sequencer.submit(this.#lane, { kind: 'snapshotPiece', ...piece }, resolve),
       );
     }
-    log({ level: 'info', message: 'snapshot published', height, digest: snapshot.digest() });
+    log({
+      level: 'info',
+      message: 'snapshot published',
+      height,
+      digest: snapshot.digests().digest,
+    });
   }
 
   /** Larger than preferred if the pieces would otherwise fill much of what the orderers keep. */

@@ -7,10 +7,10 @@
  * they cannot use it.
  *
  * The first chunk has the hash of block 0, the height, the hash of the newest block, and all config
- * blocks. The others are those of `state/snapshot.ts`. The digest is SHA-256 of all chunks with their
- * lengths; it is the same for all gateways.
+ * blocks. The others are those of `state/snapshot.ts`. `snapshot-digests.ts` says what is signed, and
+ * what gateways compare.
  */
-import { createHash, randomUUID } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 import { type FileHandle, open } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -26,6 +26,7 @@ import { addNodes, decodeState, encodeState } from '../state/snapshot.ts';
 import type { State } from '../state/state.ts';
 import { JuteReader, JuteWriter } from '../wire/jute.ts';
 import { AppliedChain } from './applied-chain.ts';
+import { type SnapshotDigests, SnapshotHash } from './snapshot-digests.ts';
 
 /** What a gateway trusts, and how it signs. */
 export type Credentials = {
@@ -40,24 +41,27 @@ export type Credentials = {
 export const magicBytes = 4;
 export const magicPattern = /^VZS[12]$/;
 const magicOf = ({ limits }: State): string => (areDefaultLimits(limits) ? 'VZS1' : 'VZS2');
-const signedBytes = (digest: Uint8Array): Uint8Array =>
-  Buffer.concat([Buffer.from('verbatim/coordination-snapshot/1'), digest]);
+const signedBytes = ({ signedDigest }: SnapshotDigests): Uint8Array =>
+  Buffer.concat([
+    Buffer.from('verbatim/coordination-snapshot/1'),
+    Buffer.from(signedDigest, 'hex'),
+  ]);
 
 export function isSnapshotSignature(
   crypto: Crypto,
   creator: Uint8Array,
-  digest: Uint8Array,
+  digests: SnapshotDigests,
   signature: Uint8Array,
 ): boolean {
   const key = crypto.publicKey(parseSerializedIdentity(creator)?.idBytes ?? '');
-  return key?.verify(signedBytes(digest), signature) ?? false;
+  return key?.verify(signedBytes(digests), signature) ?? false;
 }
 
 export type EncodedSnapshot = {
   /** The bytes of the file. They are encoded during the iteration, which is possible only once. */
   readonly parts: Iterable<Uint8Array>;
-  /** In hex, after the iteration of `parts` has ended. */
-  digest(): string;
+  /** Call after the iteration of `parts` has ended. */
+  digests(): SnapshotDigests;
 };
 
 /** Writes the state as it is at the time of this call. Resolves to the digest in hex. */
@@ -66,9 +70,9 @@ export async function writeSnapshot(
   appliedChain: AppliedChain,
   credentials: Credentials,
 ): Promise<string> {
-  const { parts, digest } = encodeSnapshot(appliedChain, credentials);
+  const { parts, digests } = encodeSnapshot(appliedChain, credentials);
   await storeSnapshot(file, parts);
-  return digest();
+  return digests().digest;
 }
 
 /** The state as it is at the time of this call. */
@@ -81,58 +85,63 @@ export function encodeSnapshot(
   position.list(configBlocks, (writer, block) => writer.buffer(block));
   const chunks = [[position.finish()], encodeState(state)];
   const magic = magicOf(state);
-  const hash = createHash('sha256');
+  const hash = new SnapshotHash();
   function* encodeFile(): Generator<Uint8Array> {
     yield Buffer.from(magic);
     for (const part of chunks) {
       for (const chunk of part) {
         const bytes = new JuteWriter(4 + chunk.length).buffer(chunk).finish();
-        hash.update(bytes);
+        hash.add(bytes);
         yield bytes;
       }
     }
-    const signature = signer.sign(signedBytes(hash.copy().digest()));
+    const signature = signer.sign(signedBytes(hash.digests));
     yield new JuteWriter().int(0).buffer(creator).buffer(signature).finish();
   }
-  return { parts: encodeFile(), digest: () => hash.copy().digest('hex') };
+  return { parts: encodeFile(), digests: () => hash.digests };
 }
 
 /** Resolves to the digest in hex. It yields between the parts, so that clients are served meanwhile. */
 export async function computeDigest(snapshot: EncodedSnapshot): Promise<string> {
   for (const _ of snapshot.parts) await nextTurn();
-  return snapshot.digest();
+  return snapshot.digests().digest;
 }
 
 /** A crash leaves no file with this name, or a complete one. Other gateways may write the same file. */
 export const storeSnapshot = (file: string, content: Iterable<Uint8Array> | Readable) =>
   replaceFile(file, `${file}.${randomUUID()}.unfinished`, content, 0o600);
 
-/** Throws an Error with the reason unless the file is an intact snapshot of a trusted gateway. */
+/**
+ * Throws an Error with the reason unless the file is an intact snapshot of a trusted gateway. `position`: its
+ * place in the chain, if that is known. It replaces the config blocks in the file, which no other gateway has compared.
+ */
 export async function readSnapshot(
   file: string,
   credentials: Credentials,
-): Promise<{ readonly appliedChain: AppliedChain; readonly digest: string }> {
+  position?: Pick<AppliedChain, 'head' | 'configBlocks'>,
+): Promise<SnapshotDigests & { readonly appliedChain: AppliedChain }> {
   const handle = await open(file, 'r');
   try {
     const chunks = new ChunkReader(handle, (await handle.stat()).size);
     const magic = (await chunks.read(magicBytes)).toString('latin1');
     if (!magicPattern.test(magic))
       throw new Error('the file is not a snapshot of a gateway, or one of a later version');
-    const { head, configBlocks } = readPosition(await chunks.nextHashed(), credentials);
+    const first = await chunks.nextHashed();
+    const { head, configBlocks } = position ?? readPosition(first, credentials);
     const state = decodeState(await chunks.nextHashed());
     if (state === undefined || magicOf(state) !== magic) throw new Error(damaged);
     for (let chunk = await chunks.nextHashed(); chunk.length > 0; chunk = await chunks.nextHashed())
       if (!addNodes(state, chunk)) throw new Error(damaged);
-    const digest = chunks.hash.digest();
+    const { digests } = chunks.hash;
     const [creator, signature] = [await chunks.next(), await chunks.next()];
-    if (!isSnapshotSignature(credentials.crypto, creator, digest, signature))
+    if (!isSnapshotSignature(credentials.crypto, creator, digests, signature))
       throw new Error(damaged);
     if (!equalBytes(creator, credentials.creator) && !isListedGateway(head.config, creator))
       throw new Error(
         'the snapshot was signed with a key that the channel does not list as a client',
       );
     const appliedChain = new AppliedChain(credentials.crypto, head, configBlocks, state);
-    return { appliedChain, digest: digest.toString('hex') };
+    return { appliedChain, ...digests };
   } finally {
     await handle.close();
   }
@@ -170,7 +179,7 @@ function readPosition(chunk: Uint8Array, { crypto, genesis }: Credentials) {
 }
 
 class ChunkReader {
-  readonly hash = createHash('sha256');
+  readonly hash = new SnapshotHash();
   readonly #handle: FileHandle;
   #remaining: number;
 
@@ -194,8 +203,9 @@ class ChunkReader {
   /** The empty chunk at the end is not hashed. */
   async nextHashed(): Promise<Buffer> {
     const chunk = await this.next();
-    if (chunk.length > 0)
-      this.hash.update(new JuteWriter(4).int(chunk.length).finish()).update(chunk);
+    if (chunk.length === 0) return chunk;
+    this.hash.add(new JuteWriter(4).int(chunk.length).finish());
+    this.hash.add(chunk);
     return chunk;
   }
 }

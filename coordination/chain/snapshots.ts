@@ -130,8 +130,8 @@ export class Snapshots {
   }
 
   /** Call after each block. */
-  onBlock(appliedChain: AppliedChain, blockBytes: number): void {
-    this.#bytesSinceLast += blockBytes + certificateBytes;
+  onBlock(appliedChain: AppliedChain): void {
+    this.#bytesSinceLast += appliedChain.lastDataBytes + certificateBytes;
     const isDue =
       this.#bytesSinceLast >= Math.max(this.#bytesMin, this.#treeBytesAtLast / 4) ||
       shareOfKeptBlocks(appliedChain, this.#lastDue) >= dueShare;

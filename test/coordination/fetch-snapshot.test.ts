@@ -38,7 +38,11 @@ function applyAll({ blocks, credentials: { crypto, genesis } }: MemoryChain): Ap
   return applied;
 }
 
-type Changes = { readonly balance?: string; readonly damage?: (file: Buffer) => void };
+type Changes = {
+  readonly balance?: string;
+  readonly lacksConfigs?: boolean;
+  readonly damage?: (file: Buffer) => void;
+};
 
 /** Writes a snapshot into the chain as a gateway does. */
 function publish(chain: MemoryChain, credentials: Credentials, changes: Changes = {}): void {
@@ -57,13 +61,14 @@ function publish(chain: MemoryChain, credentials: Credentials, changes: Changes 
   const applied = applyAll(chain);
   const node = applied.state.tree.get('/balance')!;
   if (changes.balance) applied.state.tree.replace(node, { ...node, data: changes.balance });
+  if (changes.lacksConfigs) applied.configBlocks.length = 0;
   const snapshot = encodeSnapshot(applied, credentials);
   const file = Buffer.concat([...snapshot.parts]);
   changes.damage?.(file);
   // The pieces divide the magic number, the position and the signature.
   const ends = [2, 50, file.length - 10, file.length];
   const pieces = ends.map((end, index): Operation => {
-    const digest = Buffer.from(end === file.length ? snapshot.digest() : '', 'hex');
+    const digest = Buffer.from(end === file.length ? snapshot.digests().signedDigest : '', 'hex');
     const bytes = file.subarray(ends[index - 1] ?? 0, end);
     return { kind: 'snapshotPiece', session: 0, height: applied.head.height, index, digest, bytes };
   });
@@ -95,6 +100,48 @@ t.test('fetching a snapshot: one that another writer contradicts is not used', a
   await t.rejects(fetchTree(t, chain), /contradict each other/);
   chain.restore(chain.blocks.length, { writers: [chain.credentials.creator] });
   t.equal(balanceOf(await fetchTree(t, chain)), 'genuine', 'after that writer was removed');
+});
+
+t.test('fetching a snapshot: its configs are those of the chain', async (t) => {
+  const chain = await makeChain(t);
+  displace(chain);
+  publish(chain, chain.otherCredentials, { lacksConfigs: true });
+  t.match(await fetchTree(t, chain), {
+    head: { config: { block: 1 } },
+    configBlocks: { length: 1 },
+  });
+});
+
+t.test('fetching a snapshot: the search covers all blocks that orderers must keep', async (t) => {
+  const { chain, client, stop } = await startWriter(t, { duplicateWindow: 400 });
+  await client.create('/balance', 'genuine');
+  await stop();
+  publish(chain, chain.credentials);
+  chain.extend(300);
+  publish(chain, chain.otherCredentials, { balance: 'forgery' });
+  await t.rejects(fetchTree(t, chain), /contradict each other/);
+});
+
+t.test('fetching a snapshot: one orderer cannot shorten the search', async (t) => {
+  const chain = await makeChain(t);
+  const height = chain.blocks.length;
+  publish(chain, chain.otherCredentials, { balance: 'forgery' });
+  /** An orderer that does not serve the blocks with the genuine snapshot. */
+  const failing = (code: string, oldest: number): OrdererConnection => {
+    const correct = chain.connect();
+    return {
+      ...correct,
+      state: async (signal) => ({ ...(await correct.state(signal)), oldest }),
+      blocks: (from, ...rest) =>
+        from > 1 && from < height
+          ? Promise.reject(Object.assign(new Error(code), { code }))
+          : correct.blocks(from, ...rest),
+    };
+  };
+  const liar = failing('pruned', height);
+  await t.rejects(fetchTree(t, chain, [liar, ...correctOrderers(chain, 3)]), /contradict/);
+  const busy = [height, chain.oldest, chain.oldest].map((oldest) => failing('busy', oldest));
+  await t.rejects(fetchTree(t, chain, [liar, ...busy]), /busy|pruned/);
 });
 
 t.test('fetching a snapshot: that of a replaced key is used if there is no other', async (t) => {

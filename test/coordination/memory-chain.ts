@@ -1,4 +1,7 @@
-/** Orderers in memory: they certify each submitted envelope in a block of its own, with real keys. */
+/**
+ * Orderers in memory: they certify each submitted envelope in a block of its own, with real keys. Each
+ * connection serves other valid certificates than the one before.
+ */
 import { randomBytes } from 'node:crypto';
 import { ProblemError } from '../../client/request.ts';
 import type { OrdererConnection } from '../../coordination/chain/orderer-selector.ts';
@@ -10,7 +13,8 @@ import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { fastestCrypto, fastestSigner } from '../../ledger/crypto/sodium.ts';
 import { headerTypes, serializedIdentity, signedEnvelope } from '../../ledger/envelope.ts';
-import { certifiedBlock } from '../support/certified-block.ts';
+import { type ConfigChange, configUpdate } from '../../ledger/updates/update.ts';
+import { certifiedBlock, copyAtOrderer } from '../support/certified-block.ts';
 
 const newSigner = () => fastestSigner(generateSigner('ed25519').privateKeyPem);
 
@@ -32,6 +36,7 @@ export class MemoryChain {
   #configBlocks = [0];
   /** Counts the restores. Each ends all streams. */
   #restores = 0;
+  #connections = 0;
   readonly #ordered = new Set<string>();
   readonly #readers = new Set<() => void>();
   /** Envelopes that wait during a pause. */
@@ -71,9 +76,17 @@ export class MemoryChain {
   /** Appends a block, also if the chain has these envelopes already. */
   append(...envelopes: readonly Uint8Array[]): void {
     const options = { lastConfig: this.#configBlocks.at(-1)!, timeMs: this.clock() };
-    const signers = this.#consenters.slice(0, 3);
-    this.blocks.push(certifiedBlock(this.blocks.at(-1)!, envelopes, signers, options));
+    this.blocks.push(certifiedBlock(this.blocks.at(-1)!, envelopes, this.#consenters, options));
     for (const read of this.#readers) setImmediate(read);
+  }
+
+  reconfigure(change: ConfigChange): void {
+    const { signer } = this.#administrator;
+    const approver = { signer, identity: serializedIdentity('AdminMSP', signer.publicKeyPem) };
+    const current = this.blocks[this.#configBlocks.at(-1)!]!;
+    const options = { timestampMs: this.clock(), nonce: randomBytes(24) };
+    this.#configBlocks.push(this.blocks.length);
+    this.append(configUpdate(fastestCrypto, current, change, [approver], options));
   }
 
   /** Appends transactions that are not of the service, each in a block. */
@@ -84,16 +97,20 @@ export class MemoryChain {
       this.append(signedEnvelope(signer, { ...fields, nonce: randomBytes(24), data: creator }));
   }
 
-  /** Goes back to this height, as after a restore of all orderers, and continues with a restart block. */
-  restore(height: number, change: RestartChange = {}): void {
+  /**
+   * Goes back to this height, as after a restore of all orderers, and continues with a restart block.
+   * `keptCount`: the number of new blocks that the restart puts before its own.
+   */
+  restore(height: number, change: RestartChange = {}, keptCount = 0): void {
     this.blocks.length = height;
-    const earlier = this.#configBlocks.filter((number) => number < height);
-    const config = channelConfig(fastestCrypto, this.blocks[earlier.at(-1)!]!);
+    this.#configBlocks = this.#configBlocks.filter((number) => number < height);
+    this.extend(keptCount);
+    const config = channelConfig(fastestCrypto, this.blocks[this.#configBlocks.at(-1)!]!);
     const signers = [this.#administrator];
     this.blocks.push(
       operatorRestartBlock(fastestCrypto, config, this.blocks.at(-1)!, signers, change),
     );
-    this.#configBlocks = [...earlier, height];
+    this.#configBlocks.push(height + keptCount);
     this.#restores++;
     for (const read of this.#readers) setImmediate(read);
   }
@@ -139,6 +156,9 @@ export class MemoryChain {
   connect(url = 'memory', isCutOff = () => false): OrdererConnection {
     const pruned = () =>
       new ProblemError({ code: 'pruned', detail: 'pruned', status: 410 } as never);
+    // Gateways take four connections each, and their first ones must differ, too.
+    const index = this.#connections++ % 3;
+    const copy = (block: Uint8Array): Uint8Array => copyAtOrderer(block, index, 3);
     return {
       url,
       submit: async (envelope) => {
@@ -152,16 +172,16 @@ export class MemoryChain {
             listener.onEnd(new Error('stopped'));
           if (next < this.oldest && this.#readers.delete(read)) listener.onEnd(pruned());
           while (this.#readers.has(read) && next < this.blocks.length && !isCutOff())
-            listener.onBlock(this.blocks[next++]!);
+            listener.onBlock(copy(this.blocks[next++]!));
         };
         this.#readers.add(read);
         setImmediate(read);
         return () => this.#readers.delete(read);
       },
       blocks: async (from, countMax) => {
-        if (from >= this.oldest) return this.blocks.slice(from, from + countMax);
+        if (from >= this.oldest) return this.blocks.slice(from, from + countMax).map(copy);
         if (this.#configBlocks.some((number) => from === number || from === number - 1))
-          return [this.blocks[from]!];
+          return [copy(this.blocks[from]!)];
         throw pruned();
       },
       state: async () => ({ isReady: true, height: this.blocks.length, oldest: this.oldest }),

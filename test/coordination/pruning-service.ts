@@ -26,6 +26,8 @@ export async function startWriter(
   snapshotFolder?: string,
 ) {
   const chain = new MemoryChain({ ...settings, ...more });
+  // A snapshot then has a config block, whose certificate differs between the orderers.
+  chain.reconfigure({ settings: { checkpointInterval: 1 } });
   const started = await startGateway(t, chain, { snapshotFolder });
   const client = await connectClient(t, [started], { sessionTimeoutMs: 60_000 });
   /** Afterwards the orderers prune all that they may. */

@@ -127,6 +127,17 @@ t.test(
   },
 );
 
+t.test('published snapshots: a replayed bundle does not take the turn to write one', async (t) => {
+  const writer = await startWriter(t);
+  while (published(writer).length === 0) await writer.write(1);
+  const { chain } = writer;
+  const start = chain.blocks[Number(published(writer)[0]!['height']) - 1]!;
+  chain.append(...parseBlock(start)!.data);
+  const replayHeight = chain.blocks.length;
+  while (published(writer).length === 1) await writer.write(1);
+  t.ok(Number(published(writer)[1]!['height']) > replayHeight);
+});
+
 t.test('published snapshots: that in the chain of format 16 is found', async (t) => {
   const vector = await readFile(join(root, 'test/vectors/released/coordination-16.json.br'));
   const { blocks, publishedDigest } = JSON.parse(brotliDecompressSync(vector).toString());

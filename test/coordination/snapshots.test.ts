@@ -3,9 +3,13 @@ import { join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import t, { type Test } from 'tap';
 import { AppliedChain } from '../../coordination/chain/applied-chain.ts';
+import { installSnapshot } from '../../coordination/chain/install-snapshot.ts';
+import { SnapshotHash } from '../../coordination/chain/snapshot-digests.ts';
 import { readSnapshot, writeSnapshot } from '../../coordination/chain/snapshot-file.ts';
+import { Snapshots } from '../../coordination/chain/snapshots.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
+import { SeededRandom } from '../simulation/seeded-random.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { until } from '../support/test-api.ts';
@@ -88,6 +92,50 @@ t.test('snapshots: the config block of another chain lists no gateway for this o
   const file = join(await makeTempFolder(t), 'snapshot');
   await writeSnapshot(file, forged, credentials);
   await t.rejects(readSnapshot(file, { ...credentials, creator: new Uint8Array(1) }), /damaged/);
+});
+
+t.test('snapshots: their digests and heights do not depend on the certificates', async (t) => {
+  const chain = new MemoryChain();
+  chain.reconfigure({ settings: { window: 512 } });
+  chain.extend(199);
+  const { credentials } = chain;
+  const readFrom = async (orderer = chain.connect()) => {
+    const options = { snapshotFolder: await makeTempFolder(t), snapshotBytes: 800_000 };
+    const snapshots = new Snapshots(options, credentials, () => {});
+    const applied = await snapshots.load();
+    for (const block of await orderer.blocks(1, 200, new AbortController().signal)) {
+      applied.append(block, () => {});
+      snapshots.onBlock(applied);
+    }
+    await snapshots.close();
+    return { ...snapshots.newest!, ...(await readSnapshot(snapshots.newest!.file, credentials)) };
+  };
+  const [first, second] = [await readFrom(), await readFrom()];
+  t.not(first.signedDigest, second.signedDigest);
+  t.strictSame([first.height, first.digest], [second.height, second.digest]);
+  const options = {
+    credentials,
+    orderers: [chain.connect()],
+    snapshotFolder: await makeTempFolder(t),
+  };
+  // Gateways of version 0.4 log the signed digest.
+  for (const digest of [second.digest, first.signedDigest])
+    await t.resolves(installSnapshot(first.file, options, { digest }));
+});
+
+t.test('snapshots: the digests do not depend on how the bytes are divided', async (t) => {
+  const random = new SeededRandom(1n, 'digests');
+  for (let round = 0; round < 200; round++) {
+    const bytes = Buffer.from(Array.from({ length: 300 }, () => 256 * random.next()));
+    bytes.writeUInt32BE(2 * round);
+    const [whole, divided] = [new SnapshotHash(), new SnapshotHash()];
+    whole.add(bytes);
+    for (let start = 0, end = 0; start < bytes.length; start = end) {
+      end += Math.floor(100 * random.next());
+      divided.add(bytes.subarray(start, end));
+    }
+    t.strictSame(divided.digests, whole.digests);
+  }
 });
 
 t.test('snapshots: a tree that only grows gets them, too', async (t) => {

@@ -4,6 +4,7 @@ import { brokenPromises } from './broken-promises.ts';
 import { counterBugs } from './counter.ts';
 import { falseProofs } from './false-proofs.ts';
 import { fastPathBugs } from './fast-path.ts';
+import { gatewayTrust } from './gateway-trust.ts';
 import { knownBugs } from './known-bugs.ts';
 import type { Mutant } from './mutant.ts';
 import { omittedGuards } from './omitted-guards.ts';
@@ -23,6 +24,7 @@ export const allMutants: readonly Mutant[] = [
   ...omittedRules,
   ...omittedGuards,
   ...coordinationRights,
+  ...gatewayTrust,
   ...fabricRights,
   ...apiRights,
   ...fastPathBugs,

@@ -4,6 +4,7 @@ import {
   certificateMetadata,
   consenterMetadata,
   metadataValue,
+  parseCertificate,
   signBlock,
 } from '../../ledger/certificate.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -47,4 +48,18 @@ export function certifiedBlock(
   );
   const metadata = certificateMetadata(value, signatures, lastConfig);
   return encodeBlock({ header, data: envelopes, metadata });
+}
+
+/**
+ * The block as the orderer with this index has stored it. Real orderers keep the signatures that reach them
+ * first, so their copies differ in the signers, in their order, and in their number.
+ */
+export function copyAtOrderer(bytes: Uint8Array, index: number, quorum?: number): Uint8Array {
+  const block = parseBlock(bytes);
+  const certificate = block && parseCertificate(block.metadata);
+  if (!block || !certificate?.signatures.length) return bytes;
+  const { value, signatures, lastConfig } = certificate;
+  const rotated = signatures.map((_, at) => signatures[(at + index) % signatures.length]!);
+  const kept = index % 2 === 0 ? rotated.slice(0, quorum) : rotated;
+  return encodeBlock({ ...block, metadata: certificateMetadata(value, kept, lastConfig) });
 }
