@@ -7,8 +7,8 @@ import type { Replica } from '../../orderer/consensus/pbft/state.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
 import { startViewChange } from '../../orderer/consensus/pbft/view-change.ts';
 import { dropBatches } from '../../orderer/consensus/shared/batch-pool.ts';
+import { slowTicksMax, timeoutTicks } from '../../orderer/consensus/shared/primary-watch.ts';
 import { isIdle } from '../../orderer/consensus/shared/progress.ts';
-import { slowTicksMax, timeoutTicks } from '../../orderer/consensus/shared/suspicion.ts';
 import { batch, config, genesis } from './fixtures.ts';
 
 const backup = (): Replica => initialState(config, { certificate: genesis });

@@ -3,7 +3,7 @@ import t from 'tap';
 import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
 import type { Replica } from '../../orderer/consensus/pbft/state.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
-import { countSuspicions, suspect } from '../../orderer/consensus/shared/suspicion.ts';
+import { countSuspicions, suspect } from '../../orderer/consensus/shared/primary-watch.ts';
 import { requestView } from '../../orderer/consensus/shared/views.ts';
 import { config, genesis } from './fixtures.ts';
 

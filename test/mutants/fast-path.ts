@@ -186,7 +186,7 @@ export const fastPathBugs: readonly Mutant[] = [
   {
     id: 'M181',
     bug: 'lets the view timeout ignore a slow network',
-    file: 'orderer/consensus/shared/suspicion',
+    file: 'orderer/consensus/shared/primary-watch',
     was: 'roundsPerTimeout * roundTicks',
     becomes: '0',
     tests: ['consensus/suspicion'],

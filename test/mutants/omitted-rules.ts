@@ -210,7 +210,7 @@ export const omittedRules: readonly Mutant[] = [
   {
     id: 'M79',
     bug: 'does not suspect a primary that leaves out one batch of an origin',
-    file: 'orderer/consensus/shared/suspicion',
+    file: 'orderer/consensus/shared/primary-watch',
     was: 'timers.oldestDue >= dueShare * timeout',
     becomes: 'false',
     tests: ['consensus/transcripts'],
@@ -268,7 +268,7 @@ export const omittedRules: readonly Mutant[] = [
   {
     id: 'M87',
     bug: 'leaves a replica alone in a higher view',
-    file: 'orderer/consensus/shared/suspicion',
+    file: 'orderer/consensus/shared/primary-watch',
     was: 'state.highestSuspectedView = state.requestedView;',
     becomes: '',
     tests: ['consensus/transcripts'],
@@ -276,7 +276,7 @@ export const omittedRules: readonly Mutant[] = [
   {
     id: 'M88',
     bug: 'lets a Byzantine replica raise the view without a limit',
-    file: 'orderer/consensus/shared/suspicion',
+    file: 'orderer/consensus/shared/primary-watch',
     was: 'highestSuspectedView < view',
     becomes: 'false',
     tests: ['consensus/view-sync'],

@@ -3,8 +3,8 @@
  * state.
  */
 
+import { hasPendingWork } from '../shared/primary-watch.ts';
 import { findSlot, isViewActive, primaryOf } from '../shared/state.ts';
-import { hasPendingWork } from '../shared/suspicion.ts';
 import { countViewRequests } from '../shared/views.ts';
 import { countEqualVotes } from './board.ts';
 import { boardOf } from './slot.ts';

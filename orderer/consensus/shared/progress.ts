@@ -7,11 +7,11 @@ import { onCaughtUp } from './catch-up.ts';
 import { onAssembled, onCertified } from './checkpoint.ts';
 import { assert, unreachable } from './invariants.ts';
 import type { Outbox } from './message.ts';
+import { hasPendingWork, measureTimeout } from './primary-watch.ts';
 import { awaitReturningClients } from './proposing.ts';
 import { beginRecovering } from './rollback-check.ts';
 import { isViewActive, type Peer, type SharedSlot, type SharedState } from './state.ts';
 import { askForStatus } from './status.ts';
-import { hasPendingWork, measureTimeout } from './suspicion.ts';
 
 export type Tick = Extract<Input<never>, { kind: 'tick' }>;
 

@@ -3,9 +3,9 @@
 import type { ConsensusStatus } from '../status.ts';
 import type { Digest, ReplicaId, Sequence, View } from '../types.ts';
 import { isFree } from './batch-pool.ts';
+import { certificateTimeouts, slowTicksMax, timeoutTicks } from './primary-watch.ts';
 import { isIdle } from './progress.ts';
 import { primaryOf, type SharedState } from './state.ts';
-import { certificateTimeouts, slowTicksMax, timeoutTicks } from './suspicion.ts';
 
 /** The parts of `ConsensusStatus` that each protocol derives from its own state. */
 export type ProtocolStatus = {

@@ -6,9 +6,9 @@
 
 import type { ReplicaId } from '../types.ts';
 import type { Outbox, SharedMessage, Status } from './message.ts';
+import { timeoutTicks } from './primary-watch.ts';
 import { lastReceivedVotes } from './rollback-check.ts';
 import { findSlot, type Peer, type SharedState } from './state.ts';
-import { timeoutTicks } from './suspicion.ts';
 
 function currentStatus(state: SharedState): Status {
   const status: Status = {

@@ -1,7 +1,8 @@
 /** Finds out why the order stands still, for the debug log only (`trace.ts`). Changes nothing in the state. */
+
+import { hasPendingWork } from '../shared/primary-watch.ts';
 import { nonVotingReason } from '../shared/rollback-check.ts';
 import { isViewActive, primaryOf } from '../shared/state.ts';
-import { hasPendingWork } from '../shared/suspicion.ts';
 import type { Replica } from './state.ts';
 
 /** Call once per status interval: explains why nothing was decided since the last status. */

@@ -8,17 +8,17 @@ import { requestStateTransfer } from '../shared/catch-up.ts';
 import { onCheckpoint, onCheckpointCertificate } from '../shared/checkpoint.ts';
 import { assert, checkInvariants, unreachable } from '../shared/invariants.ts';
 import { watchLaggingPeers } from '../shared/null-requests.ts';
-import { applySharedInput, passTime, type Tick } from '../shared/progress.ts';
-import { checkForRollback, onChainsChecked } from '../shared/rollback-check.ts';
-import { isViewActive, primaryOf } from '../shared/state.ts';
-import { onStatus, sendStatus } from '../shared/status.ts';
 import {
   countSuspicions,
   hasPendingWork,
   suspect,
   timeoutTicks,
   watchPrimary,
-} from '../shared/suspicion.ts';
+} from '../shared/primary-watch.ts';
+import { applySharedInput, passTime, type Tick } from '../shared/progress.ts';
+import { checkForRollback, onChainsChecked } from '../shared/rollback-check.ts';
+import { isViewActive, primaryOf } from '../shared/state.ts';
+import { onStatus, sendStatus } from '../shared/status.ts';
 import { countViewRequests, requestView } from '../shared/views.ts';
 import type { ReplicaId, View } from '../types.ts';
 import { onReady, onVotable } from './completeness.ts';

@@ -1,11 +1,11 @@
 /** What strategies against any protocol share: the common state, and the common messages on the wire. */
 import type { Checkpoint, SharedMessage } from '../../../orderer/consensus/shared/message.ts';
+import { timeoutTicks } from '../../../orderer/consensus/shared/primary-watch.ts';
 import {
   isViewActive,
   primaryOf,
   type SharedState,
 } from '../../../orderer/consensus/shared/state.ts';
-import { timeoutTicks } from '../../../orderer/consensus/shared/suspicion.ts';
 import {
   beginSignedBody,
   writeCheckpointBody,
