@@ -65,7 +65,10 @@ function members(dependencies: ApiDependencies): MemberJson[] {
       suspicions: suspicions
         .filter(([[, orderer]]) => orderer === String(id))
         .map(([[reason = ''], count]) => ({ reason, count })),
-      isSuspected: consensus.primary === peer && consensus.suspectedView >= consensus.view,
+      isSuspected:
+        consensus.primary === peer &&
+        consensus.suspectedView >= consensus.view &&
+        consensus.suspicionCause !== undefined,
       ...(connected && status?.lacksCounter === true && { lacksCounter: true }),
       notReady: reasons.map(({ text }) => text),
       notReadyCodes: reasons.map(({ code }) => code),

@@ -20,6 +20,8 @@ export type ReplicaConfig = FaultModel & {
   readonly uncertifiedBytesMax: number;
   /** True if a proposal for which all n replicas vote is decided after one round of votes. */
   readonly fastPath?: boolean | undefined;
+  /** The channel setting. With it, suspicions are journalled. */
+  readonly strictBlocks?: boolean | undefined;
   /** Local: T₀, and the interval between proposals that are not full, in ticks. */
   readonly viewTimeoutTicks: number;
   readonly paceTicks: number;

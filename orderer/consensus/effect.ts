@@ -17,12 +17,15 @@ import type {
   FaultReport,
   Reference,
   ReplicaId,
+  View,
 } from './types.ts';
 
 /** The records of every protocol. Recovery and the trimming of the journal depend on them. */
 export type CommonRecord =
   /** The low watermark has risen to this checkpoint. */
   | { readonly kind: 'stable'; readonly certificate: CheckpointCertificate }
+  /** This replica suspects this view and all before it. */
+  | { readonly kind: 'suspicion'; readonly view: View }
   /** This replica may have forgotten votes, and does not vote from here on. */
   | { readonly kind: 'recovering' };
 

@@ -34,7 +34,7 @@ export type ConsensusStatus = PeerStatus & {
   /** The primary of `view`. */
   readonly primary: ReplicaId;
   primaryOf(view: View): ReplicaId;
-  /** Why the primary of `suspectedView` is suspected, for the log. */
+  /** Why the primary of `suspectedView` is suspected. Undefined if there has been no cause for a while. */
   readonly suspicionCause: string | undefined;
   /** True if the primary delays batches, but not for long enough to be suspected. */
   readonly isPrimarySlow: boolean;

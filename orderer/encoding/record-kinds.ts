@@ -2,9 +2,14 @@
 export const recordKinds = {
   /** A stored batch, as it is sent. */
   batch: 1,
-  /** The two records that every protocol writes (`CommonRecord`). */
+  /** The three records that every protocol writes (`CommonRecord`). */
   stable: 6,
   recovering: 7,
+  /**
+   * Its view is the one after the suspected view, and so never 0. It shares its number with the gate `strictBlocks`,
+   * whose records version 0.4 skips. So it is written only with that setting, and does not hinder a downgrade.
+   */
+  suspicion: 18,
   /** The channel state after a checkpoint. Precedes its signature, and its `stable` record. */
   state: 8,
   /** The config block that begins an epoch. All records before it are void. */

@@ -46,7 +46,8 @@ export class JournalReplay {
   #batches: JournalRecord[] = [];
 
   visit(replayed: JournalRecord): void {
-    if (versionGates.some(({ recordKind }) => recordKind === replayed.kind)) return;
+    const isSuspicion = replayed.kind === recordKinds.suspicion && replayed.view > 0;
+    if (!isSuspicion && versionGates.some(({ recordKind }) => recordKind === replayed.kind)) return;
     const record = { ...replayed, bytes: Uint8Array.from(replayed.bytes) };
     const { kind, sequence, bytes } = record;
     if (kind === recordKinds.epochStart) this.#clear();

@@ -64,10 +64,12 @@ t.test('boundaries: only the selection of the protocol imports one', async (t) =
 t.test(
   'boundaries: the frames and records of a protocol have other kinds than the stages',
   async (t) => {
+    const { suspicion, ...distinctRecordKinds } = recordKinds;
+    t.equal(suspicion, recordKinds.strictBlocks, 'so version 0.4 skips a suspicion');
     for (const tables of [
       [frameKinds, { logFrameKind }, pbftFrameKinds],
       [frameKinds, { logFrameKind }, twoPhaseFrameKinds],
-      [recordKinds, pbftRecordKinds, twoPhaseRecordKinds],
+      [distinctRecordKinds, pbftRecordKinds, twoPhaseRecordKinds],
     ]) {
       const kinds = tables.flatMap((table) => Object.values(table));
       t.equal(new Set(kinds).size, kinds.length);

@@ -47,6 +47,8 @@ export function describeRecord(record: CoreRecord): string {
       return `stable ${record.certificate.sequence}`;
     case 'learned':
       return `learned ${record.sequence}`;
+    case 'suspicion':
+      return `suspicion ${record.view}`;
     case 'recovering':
       return 'recovering';
   }

@@ -1,4 +1,4 @@
-/** View timeouts, suspicions and their withdrawal. */
+/** View timeouts, and the causes of a suspicion. */
 import t from 'tap';
 import type { Input } from '../../orderer/consensus/pbft/effect.ts';
 import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
@@ -127,7 +127,7 @@ t.test(
   },
 );
 
-t.test('suspicion: withdrawn without new cause', async (t) => {
+t.test('suspicion: outlasts its cause, which operators are shown for a while', async (t) => {
   const state = backup();
   const reference = { origin: 2, incarnation: 1, number: 1, digest: 'a', count: 1, bytes: 1 };
   step(state, { kind: 'ready', reference });
@@ -135,12 +135,14 @@ t.test('suspicion: withdrawn without new cause', async (t) => {
   t.equal(state.suspectedView, 0);
   dropBatches(state, [reference]);
   tick(state, 78);
-  t.equal(state.suspectedView, 0);
+  t.ok(state.suspicionCause);
   tick(state, 1);
-  t.equal(state.suspectedView, -1);
+  t.equal(state.suspicionCause, undefined);
+  t.equal(state.suspectedView, 0);
+  t.ok(isIdle(state));
 });
 
-t.test('suspicion: missed ticks count for the withdrawal only', async (t) => {
+t.test('suspicion: missed ticks count only for the age of a cause', async (t) => {
   const state = backup();
   const reference = batch(2, 1);
   step(state, { kind: 'ready', reference });
@@ -150,7 +152,7 @@ t.test('suspicion: missed ticks count for the withdrawal only', async (t) => {
   t.equal(state.suspectedView, 0);
   dropBatches(state, [reference]);
   tick(state, 8, 9);
-  t.equal(state.suspectedView, -1);
+  t.equal(state.suspicionCause, undefined);
 });
 
 t.test(

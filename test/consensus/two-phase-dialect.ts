@@ -125,6 +125,8 @@ export class TwoPhaseDialect implements Dialect<Replica, Message, CoreRecord> {
         return this.#reportText(record.report);
       case 'stable':
         return `stable ${record.certificate.sequence}`;
+      case 'suspicion':
+        return `suspicion ${record.view}`;
       case 'recovering':
         return 'recovering';
     }

@@ -1,4 +1,5 @@
 /** All mutants, and the sample of them that CI runs. */
+
 import type { SeededRandom } from '../simulation/seeded-random.ts';
 import { brokenPromises } from './broken-promises.ts';
 import { counterBugs } from './counter.ts';
@@ -18,10 +19,12 @@ import { twoPhaseForks } from './two-phase-forks.ts';
 import { twoPhaseRules } from './two-phase-rules.ts';
 import { twoPhaseStalls } from './two-phase-stalls.ts';
 import { unequalReplicas } from './unequal-replicas.ts';
+import { viewSyncBugs } from './view-sync.ts';
 
 export const allMutants: readonly Mutant[] = [
   ...knownBugs,
   ...omittedRules,
+  ...viewSyncBugs,
   ...omittedGuards,
   ...coordinationRights,
   ...gatewayTrust,

@@ -286,7 +286,7 @@ export const knownBugs: readonly Mutant[] = [
   {
     id: 'M42',
     bug: 'stops the timers after a state transfer',
-    file: `${shared}/suspicion`,
+    file: `${shared}/primary-watch`,
     was: 'if (timers.behindCheckpoint > 0 || state.transferTarget > 0)',
     becomes:
       'if (timers.behindCheckpoint > 0 || state.newestCheckpoint.sequence > state.epochStart)',

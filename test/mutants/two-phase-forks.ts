@@ -116,7 +116,7 @@ export const twoPhaseForks: readonly Mutant[] = [
     id: 'M226',
     bug: 'crash: a trim of the journal loses the last report',
     file: `${core}/restore`,
-    was: "[{ kind: 'view', report: own }]",
+    was: "[{ kind: 'view', report: state.own }, ...suspicionRecords(state)]",
     becomes: '[]',
   },
   {

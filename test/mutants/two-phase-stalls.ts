@@ -86,7 +86,7 @@ export const twoPhaseStalls: readonly Mutant[] = [
     id: 'M241',
     bug: 'suspicion: a primary does not give up a view that a backup has left',
     file: `${core}/step`,
-    was: "suspect(state, 'no progress');",
+    was: "suspect(state, view, 'no progress', out);",
     becomes: ';',
   },
   {

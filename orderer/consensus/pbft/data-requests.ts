@@ -18,8 +18,6 @@ import { getOrCreateSlot } from './slot.ts';
 import type { Replica, Slot } from './state.ts';
 
 const tooManyRequests = 'too many requests in this status interval';
-/** Backups that are asked for one view-change at a time. If all were, n² long answers would arrive. */
-const askedBackupsMax = 2;
 
 /** Tries all blocked sequences again, and requests what they still lack. */
 export function requestMissing(state: Replica, out: Effect[]): void {
@@ -31,35 +29,33 @@ export function requestMissing(state: Replica, out: Effect[]): void {
     if (slot !== undefined && state.blockedSequences.has(sequence))
       requestMissingFor(state, slot, out);
   }
+  requestViewChanges(state, out);
   if (state.ticks % state.config.statusTicks !== 0) return;
   for (const peer of state.peers) {
     peer.viewChangesSent = 0;
     peer.proposalsSent = 0;
   }
-  for (const newView of state.newViews)
-    if (newView !== undefined) requestViewChanges(state, newView, out);
 }
 
 /**
- * Requests the view-changes that a new-view refers to and that are not here: from its primary, which may
- * be the only correct replica that has them, and from other backups in each status interval.
+ * Requests the view-changes that a new-view refers to and that are not here. A correct sender of the new-view has them.
+ * Only the sender that has waited longest is asked in one tick. If all were, n² long answers would arrive.
  */
-function requestViewChanges(state: Replica, { view, viewChanges }: NewView, out: Effect[]): void {
-  const { config, peers, ticks } = state;
-  const primary = primaryOf(state, view);
-  const backups = [...peers.keys()].filter(
-    (replica) => replica !== config.self && replica !== primary && peers[replica]?.connected,
-  );
-  for (const { replica, digest } of viewChanges) {
-    if (findViewChange(state, replica, digest) !== undefined) continue;
-    const message = { kind: 'view-change-request', replica, digest } as const;
-    if (backups.length <= askedBackupsMax || primary === config.self) {
-      out.push({ kind: 'multicast', message });
-      continue;
-    }
-    const first = (replica + (askedBackupsMax * ticks) / config.statusTicks) % backups.length;
-    const asked = [...backups, ...backups].slice(first, first + askedBackupsMax);
-    for (const to of [primary, ...asked]) out.push({ kind: 'send', to, message });
+function requestViewChanges(state: Replica, out: Effect[]): void {
+  const { newViews, viewChangeRequestAt, ticks, config } = state;
+  let to: ReplicaId | undefined;
+  let earliest = ticks + 1;
+  for (let sender = 0; sender < config.n; sender++) {
+    const dueAt = viewChangeRequestAt[sender] as number;
+    if ((newViews[sender]?.view ?? -1) < state.requestedView || dueAt >= earliest) continue;
+    to = sender;
+    earliest = dueAt;
+  }
+  if (to === undefined) return;
+  viewChangeRequestAt[to] = ticks + config.statusTicks;
+  for (const { replica, digest } of (newViews[to] as NewView).viewChanges) {
+    if (findViewChange(state, replica, digest) === undefined)
+      out.push({ kind: 'send', to, message: { kind: 'view-change-request', replica, digest } });
   }
 }
 
@@ -99,7 +95,7 @@ function findHolders(state: Replica, slot: Slot, digest: Digest): ReplicaId[] {
     const hasProposal =
       votedDigest(board.prepares[replica], state.view, sequence) === digest ||
       reportedDecisions[replica] === digest ||
-      replica === state.view % n ||
+      replica === primaryOf(state, state.view) ||
       state.evidence.some(
         ({ from, prePrepared }) =>
           from === replica && prePrepared.some((entry) => entry.digest === digest),

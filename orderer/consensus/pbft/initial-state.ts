@@ -22,6 +22,7 @@ export function initialState(
     viewChanges: listOf(n, none),
     newViews: listOf(n, none),
     newViewRejectedAt: listOf(n, () => -1),
+    viewChangeRequestAt: listOf(n, () => 0),
     referencedViewChanges: new Map(),
     draftedView: 0,
     boards: listOf(window, () => ({

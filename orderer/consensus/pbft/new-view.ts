@@ -58,20 +58,23 @@ export function draftNewView(state: Replica, out: Effect[]): void {
   out.push({ kind: 'sign', message });
 }
 
-/** Handles a new-view from any sender, or our own after signing. */
-export function onNewView(state: Replica, message: NewView): void {
+/**
+ * Handles a new-view from any sender, or our own after signing. It cannot be checked before its view-changes are here,
+ * so each sender has a place of its own. Otherwise a faulty primary could sign a false new-view for a later view, and so
+ * displace the valid one that a correct replica forwards.
+ */
+export function onNewView(state: Replica, from: ReplicaId, message: NewView): void {
   const { view, viewChanges } = message;
-  const signer = primaryOf(state, view);
   let reason: string | undefined;
   if (view <= state.view || view < state.requestedView) reason = 'it is for an earlier view';
   else if (viewChanges.length < state.quorum) reason = 'it refers to too few view-changes';
-  else if (view <= (state.newViews[signer]?.view ?? 0)) reason = 'this one or a later one is known';
-  else if (state.newViewRejectedAt[signer] === state.ticks) reason = 'its last one was invalid';
+  else if (view <= (state.newViews[from]?.view ?? 0)) reason = 'this one or a later one is known';
+  else if (state.newViewRejectedAt[from] === state.ticks) reason = 'its last one was invalid';
   if (reason !== undefined) {
-    state.config.trace?.('new-view ignored', { reason, replica: signer, view });
+    state.config.trace?.('new-view ignored', { reason, replica: from, view });
     return;
   }
-  state.newViews[signer] = message;
+  state.newViews[from] = message;
   pruneReferenced(state);
 }
 
@@ -98,7 +101,7 @@ export function findViewChange(
 
 /** Enters each view whose new-view is complete and valid. */
 export function processNewViews(state: Replica, out: Effect[]): void {
-  for (const message of state.newViews) {
+  for (const [from, message] of state.newViews.entries()) {
     if (message === undefined || message.view <= state.view || message.view < state.requestedView)
       continue;
     const { view, viewChanges } = message;
@@ -117,8 +120,8 @@ export function processNewViews(state: Replica, out: Effect[]): void {
       continue;
     }
     const signer = primaryOf(state, view);
-    state.newViews[signer] = undefined;
-    state.newViewRejectedAt[signer] = state.ticks;
+    state.newViews[from] = undefined;
+    state.newViewRejectedAt[from] = state.ticks;
     out.push({ kind: 'report', fault: { code: 'bad-new-view', replica: signer, view } });
   }
 }
@@ -175,8 +178,8 @@ export function installView(
   state.chosenAbove = checkpoint.sequence;
   state.chosenTo = checkpoint.sequence + choices.length;
   state.fastPath.isFaster = false;
-  state.newViews.forEach((newView, signer) => {
-    if ((newView?.view ?? 0) <= state.view) state.newViews[signer] = undefined;
+  state.newViews.forEach((newView, from) => {
+    if ((newView?.view ?? 0) <= state.view) state.newViews[from] = undefined;
   });
   pruneReferenced(state);
 }

@@ -7,6 +7,7 @@
 import { applyCommonRecord } from '../shared/initial-state.ts';
 import { assert } from '../shared/invariants.ts';
 import type { Peer } from '../shared/state.ts';
+import { suspicionRecords } from '../shared/synchronizer.ts';
 import type { CheckpointCertificate, Digest } from '../types.ts';
 import { recordPrepared } from './commit.ts';
 import type { CoreConfig } from './config.ts';
@@ -138,7 +139,7 @@ function applyNewView(
 
 /**
  * The records to write again before the journal is trimmed: the current view with its evidence, the
- * requested view, and whether this replica is recovering.
+ * requested view, the suspicion, and whether this replica is recovering.
  */
 export function retainedRecords(state: Replica): readonly CoreRecord[] {
   const records: CoreRecord[] = state.recovering ? [{ kind: 'recovering' }] : [];
@@ -146,5 +147,5 @@ export function retainedRecords(state: Replica): readonly CoreRecord[] {
   if (state.newView !== undefined) records.push({ kind: 'view', message: state.newView });
   const own = state.viewChanges[state.config.self]?.message;
   if (own !== undefined && own.view > state.view) records.push({ kind: 'view', message: own });
-  return records;
+  return [...records, ...suspicionRecords(state)];
 }

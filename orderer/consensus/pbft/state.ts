@@ -26,10 +26,12 @@ export type Replica = SharedState<Slot> & {
   chosenTo: Sequence;
   /** The latest view-change of each replica, and its digest. */
   readonly viewChanges: ({ readonly message: ViewChange; readonly digest: Digest } | undefined)[];
-  /** The latest new-view of each primary, while its view is not entered. */
+  /** By sender: the highest new-view that it has sent, while that view is not entered. */
   readonly newViews: (NewView | undefined)[];
-  /** By primary: the tick in which its last invalid new-view was found. Checking one can take milliseconds. */
+  /** By sender: the tick in which its last invalid new-view was found. Checking one can take milliseconds. */
   readonly newViewRejectedAt: number[];
+  /** By sender: the tick from which it may be asked again for the view-changes of its new-view. */
+  readonly viewChangeRequestAt: number[];
   /** View-changes that `newViews` refer to and that `viewChanges` may no longer hold. */
   readonly referencedViewChanges: Map<Digest, ViewChange>;
   /** The highest view for which this replica has drafted a new-view. */

@@ -9,12 +9,13 @@ import { requestStateTransfer } from '../shared/catch-up.ts';
 import { onCheckpoint, onCheckpointCertificate } from '../shared/checkpoint.ts';
 import { assert, checkInvariants, unreachable } from '../shared/invariants.ts';
 import { watchLaggingPeers } from '../shared/null-requests.ts';
-import { countSuspicions, hasPendingWork, watchPrimary } from '../shared/primary-watch.ts';
+import { hasPendingWork, watchPrimary } from '../shared/primary-watch.ts';
 import { applySharedInput, passTime, type Tick } from '../shared/progress.ts';
 import { mayProposeEarly } from '../shared/proposing.ts';
 import { checkForRollback, onChainsChecked } from '../shared/rollback-check.ts';
 import type { Peer } from '../shared/state.ts';
 import { onStatus, sendStatus } from '../shared/status.ts';
+import { synchronize } from '../shared/synchronizer.ts';
 import type { ReplicaId } from '../types.ts';
 import { advance, advanceFrom, onVote } from './advance.ts';
 import { emitDecisions, onDecided } from './commit.ts';
@@ -122,17 +123,17 @@ function onMessage(state: Replica, from: ReplicaId, message: Message, out: Effec
       peer.requestedView = Math.max(peer.requestedView, message.requestedView);
       retransmit(state, from, onStatus(state, from, message, out), message, out);
       beginVoting(state, out);
-      startViewChange(state, countSuspicions(state), out);
+      startViewChange(state, synchronize(state, out), out);
       return;
     }
     case 'view-change':
       if (!onViewChange(state, message, out)) return;
-      startViewChange(state, countSuspicions(state), out);
+      startViewChange(state, synchronize(state, out), out);
       draftNewView(state, out);
       processNewViews(state, out);
       return;
     case 'new-view':
-      onNewView(state, message);
+      onNewView(state, from, message);
       processNewViews(state, out);
       return;
     case 'view-change-request':
@@ -157,9 +158,9 @@ function beginVoting(state: Replica, out: Effect[]): void {
 function onTick(state: Replica, tick: Tick, out: Effect[]): void {
   const ticksPassed = passTime(state, tick);
   if (state.shouldResend) resendVotes(state, out);
-  watchPrimary(state, ticksPassed);
+  watchPrimary(state, ticksPassed, out);
   watchLaggingPeers(state, hasPendingWork(state));
-  startViewChange(state, countSuspicions(state), out);
+  startViewChange(state, synchronize(state, out), out);
   for (const sequence of watchHolds(state)) advance(state, sequence, out);
   requestMissing(state, out);
   requestStateTransfer(state, out);

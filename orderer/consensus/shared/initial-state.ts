@@ -29,7 +29,6 @@ export function initialSharedState<Config extends ReplicaConfig, Slot extends Sh
     requestedView: 0,
     suspectedView: -1,
     suspicionCause: undefined,
-    highestSuspectedView: -1,
     restoredView: -1,
     slots: listOf(window, none),
     pool: { batches: new Map(), waitingByOrigin: listOf(n, () => []), nextOrigin: 0 },
@@ -103,6 +102,10 @@ export function applyCommonRecord(state: SharedState, record: CommonRecord): voi
   if (record.kind === 'recovering') {
     state.recovering = true;
     state.isAwaitingPeerHistory = false;
+    return;
+  }
+  if (record.kind === 'suspicion') {
+    state.suspectedView = Math.max(state.suspectedView, record.view);
     return;
   }
   const { certificate } = record;

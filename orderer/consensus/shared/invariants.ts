@@ -23,7 +23,6 @@ function findBrokenInvariant(state: SharedState): string | undefined {
   if (state.newestCheckpoint.sequence < lowWatermark)
     return 'the newest checkpoint is not below the watermark';
   if (state.view > requestedView) return 'the requested view is not below the current one';
-  if (state.suspectedView > requestedView) return 'no view above the requested one is suspected';
   if (state.uncertifiedBytes < 0) return 'payload bytes are subtracted once';
   if (timers.measuredTimeout < 0 || timers.doublings < 0) return 'timers are not negative';
   return undefined;

@@ -1,30 +1,18 @@
 /**
- * Suspicion of the primary, and the timers of view changes (pbft/protocol.md §8). A replica that
- * suspects the primary says so in its status and continues to vote; the view ends when a quorum
- * suspects. The same holds for a view that does not begin, so no replica runs ahead of the others
- * by its own timer. Timeouts count only the ticks that this replica received, so a starved machine suspects
- * no primary. Missed ticks do count for the withdrawal of a suspicion.
+ * The timers by which a replica comes to suspect its view (pbft/protocol.md §8). `synchronizer.ts` decides when
+ * suspicions end that view. Timeouts count only the ticks that this replica received, so a starved machine suspects
+ * no primary.
  */
 
-import type { View } from '../types.ts';
 import { hasWaitingBatches, isFree } from './batch-pool.ts';
 import { countDueTicks } from './due-batches.ts';
-import { countVotes } from './quorum.ts';
-import { isNonVoting } from './rollback-check.ts';
-import {
-  isViewActive,
-  type Peer,
-  primaryOf,
-  type SharedState,
-  type SuspicionCause,
-} from './state.ts';
-import { countViewRequests, findViewToJoin, isUnreachable, timeoutDoublingsMax } from './views.ts';
+import type { Outbox } from './message.ts';
+import { isViewActive, primaryOf, type SharedState, type SuspicionCause } from './state.ts';
+import { suspect } from './synchronizer.ts';
+import { isRequestedByQuorum, isUnreachable, timeoutDoublingsMax } from './views.ts';
 
-/**
- * A suspicion without new cause is withdrawn after this many view timeouts. Otherwise replicas that
- * were busy at different times would add up to a quorum.
- */
-const suspicionExpiryTimeouts = 8;
+/** Operators are shown a suspicion until this many view timeouts have passed without a new cause. */
+const causeExpiryTimeouts = 8;
 /**
  * Durable writes, one after the other, that a decision may have to wait for: payload, pre-prepared
  * and prepared record, each behind a write that is under way; and the same again at its beginning.
@@ -84,21 +72,10 @@ function isPrimaryLost(state: SharedState): boolean {
   );
 }
 
-/**
- * A replica that has left the view cannot return: its view-change promised not to vote there. It left because a
- * quorum suspected the view, so those who have withdrawn their suspicion since then take it up again. A Byzantine
- * replica that only claims to have left moves no one else.
- */
-function hasLeftPeerAlone({ peers, view, highestSuspectedView }: SharedState): boolean {
-  if (highestSuspectedView < view) return false;
-  return peers.some(({ connected, requestedView }) => connected && requestedView > view);
-}
-
 /** The reason to suspect the primary of the active view, from this replica's own observations. */
 function findSuspicionCause(state: SharedState): SuspicionCause | undefined {
   const { timers, config } = state;
   const primary = primaryOf(state, state.view);
-  if (hasLeftPeerAlone(state)) return 'another orderer has left the view';
   if (primary === config.self) {
     // A primary that suspects itself ends the view for all, so the timers below are no cause for it.
     return state.recovering || state.view === state.restoredView ? 'restarted' : undefined;
@@ -153,8 +130,8 @@ function isNeglectingBatches(state: SharedState): boolean {
   return false;
 }
 
-/** Call once per tick, before `countSuspicions`. `ticksPassed`: 1 plus the missed ticks. */
-export function watchPrimary(state: SharedState, ticksPassed: number): void {
+/** Call once per tick, before `synchronize`. `ticksPassed`: 1 plus the missed ticks. */
+export function watchPrimary(state: SharedState, ticksPassed: number, out: Outbox): void {
   const { timers, peers } = state;
   let connections = 0;
   for (const { connected } of peers) if (connected) connections++;
@@ -163,18 +140,16 @@ export function watchPrimary(state: SharedState, ticksPassed: number): void {
     state.newestCheckpoint.sequence > state.decided ? timers.behindCheckpoint + 1 : 0;
   timers.primaryLost = isPrimaryLost(state) ? timers.primaryLost + 1 : 0;
   if (!isViewActive(state)) {
-    if (isViewLate(state)) suspect(state, 'the view does not begin');
+    if (isViewLate(state)) suspect(state, state.requestedView, 'the view does not begin', out);
     return;
   }
 
   updateTimers(state);
   const cause = findSuspicionCause(state);
-  if (cause !== undefined) suspect(state, cause);
+  if (cause !== undefined) suspect(state, state.view, cause, out);
   timers.unsuspected += ticksPassed;
   const timeout = timeoutTicks(state);
-  if (timers.unsuspected >= suspicionExpiryTimeouts * timeout) {
-    state.suspectedView = Math.min(state.suspectedView, state.view - 1);
-  }
+  if (timers.unsuspected >= causeExpiryTimeouts * timeout) state.suspicionCause = undefined;
   if (timers.unsuspected >= 100 * timeout) {
     timers.unsuspected = 0;
     timers.doublings = Math.max(0, timers.doublings - 1);
@@ -182,54 +157,14 @@ export function watchPrimary(state: SharedState, ticksPassed: number): void {
 }
 
 /**
- * Suspects the requested view, which may be active or not. That lasts until the view ends, or until it is
- * withdrawn. The replica continues to vote.
- */
-export function suspect(state: SharedState, cause: SuspicionCause): void {
-  if (state.suspectedView < state.requestedView) state.suspicionCause = cause;
-  state.suspectedView = state.requestedView;
-  state.highestSuspectedView = state.requestedView;
-  state.timers.unsuspected = 0;
-}
-
-/**
- * Counts the suspicions of the requested view: f+1 make this replica suspect too, and a quorum ends
- * the view. Returns the view to request, if any.
- */
-export function countSuspicions(state: SharedState): View | undefined {
-  const { config, requestedView: view } = state;
-  const joined = findViewToJoin(state);
-  if (joined !== undefined && !isNonVoting(state)) return joined;
-  if (!isViewActive(state) && countViewRequests(state, view) < state.quorum) return joined;
-  const primary = primaryOf(state, view);
-  let others = 0;
-  let hasPrimaryGivenUp = primary === config.self && state.suspectedView >= view;
-  for (let replica = 0; replica < config.n; replica++) {
-    const peer = state.peers[replica] as Peer;
-    const isSuspecting = peer.suspectedView >= view || peer.requestedView > view;
-    if (replica === config.self || !isSuspecting) continue;
-    others++;
-    hasPrimaryGivenUp ||= replica === primary;
-  }
-  // If the primary itself suspects, all others do.
-  if (hasPrimaryGivenUp || others >= state.weakQuorum) suspect(state, 'others suspect the primary');
-  const own = state.suspectedView >= view ? 1 : 0;
-  return others + own >= state.quorum ? view + 1 : joined;
-}
-
-/**
- * Advances the timer of the requested view. True if that view has not begun within T. The timer runs while a
- * quorum requests this view or a higher one, and stops when f+1 replicas have entered it: they will
- * send the new-view. If the next primary is unreachable and a quorum is connected, the timeout is T/3, and
- * not 0: others may still be connected to that primary and enter its view.
+ * Advances the timer of the requested view. True if that view has not begun within T. The timer starts when a
+ * quorum requests this view or a higher one, and only entering the view stops it. If the next primary is unreachable
+ * and a quorum is connected, the timeout is T/3, and not 0: others may still be connected to that primary and enter
+ * its view.
  */
 function isViewLate(state: SharedState): boolean {
-  const { timers, requestedView, peers, config } = state;
-  const isInView = (replica: number): boolean =>
-    (peers[replica]?.status?.view ?? 0) >= requestedView;
-  const hasBegun = countVotes(config.n, true, isInView) >= state.weakQuorum;
-  const isRequested = countViewRequests(state, requestedView) >= state.quorum && !hasBegun;
-  timers.viewChange = isRequested ? timers.viewChange + 1 : 0;
+  const { timers, requestedView } = state;
+  if (isRequestedByQuorum(state)) timers.viewChange++;
   const isPrimaryUnreachable =
     3 * timers.viewChange >= timeoutTicks(state) &&
     timers.quorumConnected > 0 &&

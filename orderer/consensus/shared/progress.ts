@@ -91,10 +91,10 @@ export function recordDecision(state: SharedState, slot: SharedSlot, proposal: P
 
 /** True if no timer is relevant at the moment, so that ticks may come less often. */
 export function isIdle(state: SharedState): boolean {
-  const { decided, certified, suspectedView, view, newestCheckpoint, lowWatermark } = state;
+  const { decided, certified, newestCheckpoint, lowWatermark } = state;
   return (
     certified === decided &&
-    suspectedView < view &&
+    (state.suspectedView < state.view || state.suspicionCause === undefined) &&
     state.timers.primaryLost === 0 &&
     newestCheckpoint.sequence === lowWatermark &&
     !state.shouldResend &&

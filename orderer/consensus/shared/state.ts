@@ -42,11 +42,10 @@ export type SharedState<Slot extends SharedSlot = SharedSlot> = {
   view: View;
   /** The view that it asked for last: equal to `view` unless a view change is under way. */
   requestedView: View;
-  /** The highest view whose primary it suspects, or −1; and the reason, for logs. */
+  /** The highest view that it suspects, or −1. It never falls. */
   suspectedView: View;
+  /** The cause of that suspicion, while it is recent. */
   suspicionCause: SuspicionCause | undefined;
-  /** As `suspectedView`, but a withdrawal does not lower it. */
-  highestSuspectedView: View;
   /** The view that the journal named at a restart, or −1: this replica proposes nothing in it. */
   restoredView: View;
   /** By sequence mod W. */
@@ -120,7 +119,7 @@ export type Peer = {
   lastViewChange: View;
   /** The highest view it entered or asked for. */
   requestedView: View;
-  /** The view whose primary it suspects, or −1. */
+  /** The highest view that it has suspected, or −1. */
   suspectedView: View;
   /** Its wall clock minus ours, ms. */
   clockOffset: number;
@@ -151,7 +150,7 @@ export type SuspicionCause =
   | 'no certificates'
   | 'a batch is overdue'
   | 'the view does not begin'
-  | 'another orderer has left the view'
+  | 'the primary has given up'
   | 'others suspect the primary';
 
 /** All in ticks, except the first two. */

@@ -104,7 +104,7 @@ export function onStatus(
   peer.status = status;
   // Earlier versions report the clock 0 until their first tick.
   peer.clockOffset = status.clock === 0 ? 0 : status.clock - state.clock;
-  peer.suspectedView = status.suspectedView;
+  peer.suspectedView = Math.max(peer.suspectedView, status.suspectedView);
   if (state.ticks - peer.checkedAt < state.config.statusTicks) return undefined;
   const { checkedStatus } = peer;
   peer.checkedStatus = status;

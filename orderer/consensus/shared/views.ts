@@ -4,7 +4,6 @@ import type { ReplicaId, Sequence, View } from '../types.ts';
 import { freeUndecided } from './batch-pool.ts';
 import { resetDueTicks } from './due-batches.ts';
 import { assert } from './invariants.ts';
-import { nthHighest } from './quorum.ts';
 import { nonVotingReason } from './rollback-check.ts';
 import { isViewActive, type Peer, primaryOf, type SharedState } from './state.ts';
 
@@ -41,11 +40,12 @@ export function requestView(state: SharedState, view: View): boolean {
   return true;
 }
 
-/** The (f+1)-th highest requested view, if it is above ours: a correct replica requested it or a higher one. */
-export function findViewToJoin(state: SharedState): View | undefined {
-  if (countViewRequests(state, state.requestedView + 1) < state.weakQuorum) return undefined;
-  const views = state.peers.map(({ requestedView }) => requestedView);
-  return nthHighest(views, state.weakQuorum);
+/**
+ * A view that has not begun is not suspected before this is true. In `hybrid`, a Byzantine replica could otherwise take
+ * one correct replica from view to view by suspicions alone, which are not signed, and the others could not follow.
+ */
+export function isRequestedByQuorum(state: SharedState): boolean {
+  return countViewRequests(state, state.requestedView) >= state.quorum;
 }
 
 /** The number of replicas that request this view or a higher one. */

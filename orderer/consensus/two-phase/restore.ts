@@ -8,6 +8,7 @@ import type { Report } from '../../../counter/interface.ts';
 import { compareVotes } from '../../../counter/report.ts';
 import type { Start } from '../interface.ts';
 import { applyCommonRecord, initialSharedState, listOf } from '../shared/initial-state.ts';
+import { suspicionRecords } from '../shared/synchronizer.ts';
 import type { CheckpointCertificate, Digest, ReplicaId } from '../types.ts';
 import { recordOwnReport } from './counter-calls.ts';
 import { adoptProof, proofOf } from './deciding.ts';
@@ -99,6 +100,7 @@ function applyRecord(state: Replica, record: Exclude<CoreRecord, { kind: 'view' 
  * The records to write again before the journal is trimmed. Links and proofs above the checkpoint stay
  * in the journal by their sequences.
  */
-export function retainedRecords({ recovering, own }: Replica): readonly CoreRecord[] {
-  return recovering ? [{ kind: 'recovering' }] : [{ kind: 'view', report: own }];
+export function retainedRecords(state: Replica): readonly CoreRecord[] {
+  if (state.recovering) return [{ kind: 'recovering' }];
+  return [{ kind: 'view', report: state.own }, ...suspicionRecords(state)];
 }

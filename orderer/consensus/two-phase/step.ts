@@ -8,17 +8,12 @@ import { requestStateTransfer } from '../shared/catch-up.ts';
 import { onCheckpoint, onCheckpointCertificate } from '../shared/checkpoint.ts';
 import { assert, checkInvariants, unreachable } from '../shared/invariants.ts';
 import { watchLaggingPeers } from '../shared/null-requests.ts';
-import {
-  countSuspicions,
-  hasPendingWork,
-  suspect,
-  timeoutTicks,
-  watchPrimary,
-} from '../shared/primary-watch.ts';
+import { hasPendingWork, timeoutTicks, watchPrimary } from '../shared/primary-watch.ts';
 import { applySharedInput, passTime, type Tick } from '../shared/progress.ts';
 import { checkForRollback, onChainsChecked } from '../shared/rollback-check.ts';
 import { isViewActive, primaryOf } from '../shared/state.ts';
 import { onStatus, sendStatus } from '../shared/status.ts';
+import { suspect, synchronize } from '../shared/synchronizer.ts';
 import { countViewRequests, requestView } from '../shared/views.ts';
 import type { ReplicaId, View } from '../types.ts';
 import { onReady, onVotable } from './completeness.ts';
@@ -100,7 +95,7 @@ function onMessage(state: Replica, from: ReplicaId, message: Message, out: Effec
       return;
     case 'report':
       onReport(state, from, message.report, out);
-      if (message.report.view > state.view) leaveView(state, countSuspicions(state));
+      if (message.report.view > state.view) leaveView(state, synchronize(state, out));
       return;
     case 'proof':
       onProof(state, from, message.reports, out);
@@ -120,7 +115,7 @@ function onMessage(state: Replica, from: ReplicaId, message: Message, out: Effec
     case 'status':
       retransmit(state, from, onStatus(state, from, message, out), message, out);
       checkForRollback(state, state.own.view, out);
-      leaveView(state, countSuspicions(state));
+      leaveView(state, synchronize(state, out));
       return;
     default:
       unreachable(message);
@@ -139,10 +134,10 @@ function onTick(state: Replica, tick: Tick, out: Effect[]): void {
     state.shouldResend = false;
     out.push({ kind: 'multicast', message: { kind: 'report', report: state.own } });
   }
-  watchPrimary(state, ticksPassed);
-  watchOwnView(state);
+  watchPrimary(state, ticksPassed, out);
+  watchOwnView(state, out);
   watchLaggingPeers(state, hasPendingWork(state));
-  leaveView(state, countSuspicions(state));
+  leaveView(state, synchronize(state, out));
   requestStateTransfer(state, out);
   if (state.ticks % state.config.statusTicks === 0) explainStandstill(state);
   forgetMissing(state);
@@ -157,9 +152,9 @@ function onTick(state: Replica, tick: Tick, out: Effect[]): void {
  * A Byzantine replica can help one backup to leave a view, and then fall silent. Too few replicas
  * remain to decide, and too few may suspect the primary. So it gives up itself (protocol.md §5).
  */
-function watchOwnView(state: Replica): void {
+function watchOwnView(state: Replica, out: Effect[]): void {
   const { view, timers, config } = state;
   if (primaryOf(state, view) !== config.self || !isViewActive(state)) return;
   if (timers.noProgress >= timeoutTicks(state) && countViewRequests(state, view + 1) > 0)
-    suspect(state, 'no progress');
+    suspect(state, view, 'no progress', out);
 }

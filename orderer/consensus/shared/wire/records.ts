@@ -8,6 +8,13 @@ import { decodeCertificate, encodeCertificate } from './checkpoints.ts';
 export function encodeCommonRecord(record: CommonRecord): EncodedRecord {
   if (record.kind === 'recovering')
     return { kind: recordKinds.recovering, sequence: 0, view: 0, bytes: new Uint8Array(0) };
+  if (record.kind === 'suspicion')
+    return {
+      kind: recordKinds.suspicion,
+      sequence: 0,
+      view: record.view + 1,
+      bytes: new Uint8Array(0),
+    };
   const { certificate } = record;
   const bytes = encodeCertificate(certificate);
   return { kind: recordKinds.stable, sequence: certificate.sequence, view: 0, bytes };
@@ -16,9 +23,10 @@ export function encodeCommonRecord(record: CommonRecord): EncodedRecord {
 /** Undefined for a record of another kind, or if the bytes are invalid. */
 export function decodeCommonRecord(
   context: CodecContext,
-  { kind, bytes }: EncodedRecord,
+  { kind, view, bytes }: EncodedRecord,
 ): CommonRecord | undefined {
   if (kind === recordKinds.recovering) return { kind: 'recovering' };
+  if (kind === recordKinds.suspicion) return { kind: 'suspicion', view: view - 1 };
   const certificate = kind === recordKinds.stable ? decodeCertificate(context.n, bytes) : undefined;
   return certificate === undefined ? undefined : { kind: 'stable', certificate };
 }
