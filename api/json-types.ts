@@ -193,6 +193,25 @@ export const chain = object(
   ['catchingUp'],
 );
 
+/** What an orderer signs about its chain. */
+export type ClaimJson = ValueOf<typeof claim>;
+export const claim = object({
+  id: described(uint, 'Its number as a consenter; 0 if it only follows the chain.'),
+  height: uint64,
+  tip: digest,
+  oldest: uint64,
+  lastConfigBlock: uint64,
+  history: described(
+    digest,
+    'For each config block from block 0 on: SHA-256 of the last result in hex ‖ the header hash.',
+  ),
+  address: described(text, 'Its own URL in `api.endpoints`; empty if there is none.'),
+  signature: described(
+    base64,
+    'Of `verbatim/claim/1 <nonce> <id> <height> <tip> <oldest> <lastConfigBlock> <history> <address>`. Empty if `id` is 0.',
+  ),
+});
+
 export type MemberJson = ValueOf<typeof member>;
 export const member = object(
   {

@@ -13,6 +13,7 @@ import type { LogReads } from '../proofs/log-reads.ts';
 import type {
   BlockVerdictJson,
   CheckJson,
+  ClaimJson,
   ClusterJson,
   InstallationJson,
   RejectionCode,
@@ -198,6 +199,10 @@ export interface ChannelPort {
    */
   onHeight(callback: (height: number) => void): () => void;
   chain(): ChainStatus;
+  /** Undefined while the ledger has a config that this orderer has not read yet. */
+  claim(nonce: string): Promise<ClaimJson | undefined>;
+  /** The config blocks after this block, up to the one that reaches `bytesMax`, or up to a damaged one. */
+  configBlocks(after: BlockNumber, bytesMax: number): Promise<Uint8Array[]>;
   /** Without the members that follow from `LocalStatus`. */
   cluster(): Promise<ClusterJson>;
   /** The last ten minutes at most, oldest first. */

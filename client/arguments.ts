@@ -28,3 +28,7 @@ export function channelBases(orderers: readonly string[], channel: string | unde
   const base = channel === undefined ? 'v1' : `v1/channels/${encodeURIComponent(channel)}`;
   return [...new Set(orderers.map((orderer) => `${orderer.replace(/\/$/, '')}/${base}`))];
 }
+
+/** A decimal string that is exact as a number. */
+export const isBlockNumber = (number: string | undefined): boolean =>
+  typeof number === 'string' && /^\d{1,15}$/.test(number);

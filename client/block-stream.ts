@@ -5,7 +5,7 @@
 import type { HeaderJson } from '../api/json-types.ts';
 import type { KnownBlock } from '../api/positions.ts';
 import { LastBlock } from './abandoned-blocks.ts';
-import { type BlockName, encodeBlockName } from './arguments.ts';
+import { type BlockName, encodeBlockName, isBlockNumber } from './arguments.ts';
 import { readEvents } from './event-reader.ts';
 import { isBlockElsewhere } from './lag-check.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
@@ -137,10 +137,6 @@ export async function* followChain<Event extends HeaderJson, Item>(
     }
   }
 }
-
-/** A decimal string that is exact as a number. */
-export const isBlockNumber = (number: string | undefined): boolean =>
-  typeof number === 'string' && /^\d{1,15}$/.test(number);
 
 /** The number after this block. Throws if the block is not the expected one. */
 function followingNumber({ number }: HeaderJson, expected: BlockName): number {

@@ -14,6 +14,7 @@ import {
   parseCertificate,
   parseConsenterMetadata,
 } from '../ledger/certificate.ts';
+import type { ChannelConfig } from '../ledger/config/config.ts';
 import { describeCreator } from '../ledger/creator.ts';
 import type { Crypto } from '../ledger/crypto-interface.ts';
 import { computeEnvelopeId } from '../ledger/envelope.ts';
@@ -66,10 +67,18 @@ export class ChainVerifier {
   /** The chain that ends with the last valid block. */
   #head: ChainHead;
 
-  /** Throws if `genesis` is not a block 0. */
-  constructor(trust: Trust) {
+  /** Begins after the block of `config`, which must be trusted, or else after block 0. Throws if `genesis` is none. */
+  constructor(
+    trust: Trust,
+    config: ChannelConfig = readGenesis(trust.crypto, trust.genesis).config,
+  ) {
     this.#trust = trust;
-    this.#head = readGenesis(trust.crypto, trust.genesis).head;
+    this.#head = { height: config.block + 1, tip: config.hash, config };
+  }
+
+  /** The number of the newest valid config block. */
+  get lastConfigBlock(): number {
+    return this.#head.config.block;
   }
 
   /** `block`: common.Block, or the JSON of a block with `transactions=full`. */

@@ -16,7 +16,7 @@ import type {
   TransactionStage,
 } from '../api/json-types.ts';
 import type { Evidence } from '../ledger/verify/evidence.ts';
-import { type Receipt, verifyReceipt } from '../ledger/verify/receipt.ts';
+import type { Receipt } from '../ledger/verify/receipt.ts';
 import {
   type BlockName,
   channelBases,
@@ -25,8 +25,9 @@ import {
   requireUrls,
 } from './arguments.ts';
 import { askAll, askMedian } from './ask-all.ts';
-import { isBlockNumber, type StreamOptions } from './block-stream.ts';
+import type { StreamOptions } from './block-stream.ts';
 import type { VerifiedTransaction } from './chain-verifier.ts';
+import { CurrentChain } from './current-chain.ts';
 import { submitToOne } from './data-submission.ts';
 import { type Submission, submitEnvelope, submitEnvelopes } from './envelope-submission.ts';
 import { mergeEvidence, readEvidence } from './evidence-lists.ts';
@@ -59,6 +60,7 @@ import {
   readPage,
   type TransactionQuery,
 } from './transaction-pages.ts';
+import { blockNumberOf, checkReceipt } from './verified-reads.ts';
 
 export type SubmitOptions = {
   readonly wait?: TransactionStage;
@@ -73,6 +75,9 @@ export type DataOptions = SubmitOptions & {
 };
 
 type RequestContent = Pick<RequestOptions, 'accept' | 'type' | 'body'>;
+
+/** Throws if the response is invalid. */
+type Read<T> = (response: ResponseContent, orderer: string, signal: AbortSignal) => T | Promise<T>;
 
 const octetStreamType = 'application/octet-stream';
 /** A block with all envelopes in base64 is the largest response. */
@@ -94,6 +99,7 @@ export class Client {
   readonly #fetch: Fetch;
   readonly #trust: ClientOptions['trust'];
   readonly #log: LogReader;
+  #currentChain: CurrentChain | undefined;
 
   constructor({
     orderers,
@@ -111,7 +117,19 @@ export class Client {
     this.#fetch = withToken(token, fetch);
     this.#trust = trust;
     const getRetryMs = () => this.#retryMs;
-    this.#log = new LogReader({ ranking: this.#ranking, fetch: this.#fetch, trust, getRetryMs });
+    this.#log = new LogReader({
+      ranking: this.#ranking,
+      fetch: this.#fetch,
+      getChain: () => this.#chain,
+      getRetryMs,
+    });
+  }
+
+  /** Undefined without `trust`. An invalid block 0 is an error of the first call that needs it. */
+  get #chain(): CurrentChain | undefined {
+    this.#currentChain ??=
+      this.#trust && new CurrentChain(this.#trust, this.#ranking.orderers, this.#fetch);
+    return this.#currentChain;
   }
 
   get #retryMs(): number {
@@ -179,13 +197,9 @@ export class Client {
 
   /** With `trust`, an invalid receipt counts as a failed request, and the next orderer is tried. */
   receipt(id: string): Promise<Receipt> {
-    return this.#request(`transactions/${id}/receipt`, {}, ({ body }) => {
+    return this.#request(`transactions/${id}/receipt`, {}, async ({ body }) => {
       const receipt = parseJson<Receipt>(body);
-      if (this.#trust !== undefined) {
-        const verdict = verifyReceipt(this.#trust.crypto, receipt, this.#trust.genesis);
-        if (!verdict.ok) throw new ResponseError(`invalid receipt: ${verdict.why}`);
-        if (receipt.id !== id) throw new ResponseError('the receipt is for another transaction');
-      }
+      if (this.#chain !== undefined) await checkReceipt(this.#chain, id, receipt);
       return receipt;
     });
   }
@@ -280,17 +294,13 @@ export class Client {
       ranking: this.#ranking,
       fetch: this.#fetch,
       firstRetryMs: this.#limits.firstRetryMs,
-      trust: this.#trust,
+      chain: this.#chain,
       askNumber: (name, options) => this.#askNumber(name, options),
     };
   }
 
   #askNumber(name: string, { signal, retryMs = this.#retryMs }: StreamOptions): Promise<number> {
-    const read = ({ body }: ResponseContent): number => {
-      const { number } = parseJson<Partial<HeaderJson>>(body);
-      if (isBlockNumber(number)) return Number(number);
-      throw new ResponseError('the response has no valid block number');
-    };
+    const read: Read<number> = ({ body }) => blockNumberOf(parseJson(body));
     const attempt = this.#attempt(`blocks/${name}/header`, {}, read);
     return askMedian(this.#ranking, attempt, retryMs, signal);
   }
@@ -331,19 +341,14 @@ export class Client {
   #request<T>(
     path: string,
     content: RequestContent,
-    read: (response: ResponseContent) => T,
+    read: Read<T>,
     signal?: AbortSignal,
   ): Promise<T> {
     return hedgedRequest(this.#ranking, this.#attempt(path, content, read), this.#retryMs, signal);
   }
 
-  /** `read` throws if the response is invalid. The orderer may wait for `waitMs` before it responds. */
-  #attempt<T>(
-    path: string,
-    content: RequestContent,
-    read: (response: ResponseContent) => T,
-    waitMs = 0,
-  ): Attempt<T> {
+  /** The orderer may wait for `waitMs` before it responds. */
+  #attempt<T>(path: string, content: RequestContent, read: Read<T>, waitMs = 0): Attempt<T> {
     return async (orderer, signal, failedAttempts) => {
       const timeoutMs = waitMs + responseTimeoutMs * 2 ** failedAttempts;
       const options = {
@@ -353,7 +358,7 @@ export class Client {
         bytesMax: responseBytesMax,
         timeoutMs,
       };
-      return read(await fetchBody(`${orderer}/${path}`, options));
+      return read(await fetchBody(`${orderer}/${path}`, options), orderer, signal);
     };
   }
 }

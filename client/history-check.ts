@@ -7,9 +7,8 @@
  */
 import { formatPolicy, identifyLog } from '../proofs/chain-policy.ts';
 import { type Checkpoint, parseCheckpoint, verifyCheckpoint } from '../proofs/checkpoint.ts';
-import { type Consistency, checkConsistency } from '../proofs/consistency.ts';
 import { toVerdict } from '../proofs/text-format.ts';
-import type { VerifiedConfig } from './config-blocks.ts';
+import type { VerifiedConfig } from './light/configs.ts';
 import { type LogReader, throwNotLogged } from './log-reader.ts';
 import { ResponseError, totalFailure } from './request.ts';
 
@@ -35,15 +34,18 @@ export async function checkHistory(reader: LogReader, text: string): Promise<His
   const fault = checkSigners(reader, configs, text, earlier);
   if (fault !== undefined) return fault;
 
-  const { b } = configs.at(-1)!.faultModel;
-  const checkpoints = await reader.askSeveral(reader.fetchCheckpoint, 2 * b + 1);
+  const neededCount = reader.witnessCount(configs.at(-1)!);
+  const checkpoints = await reader.askSeveral(reader.fetchCheckpoint, 2 * neededCount - 1);
   const longer = checkpoints.filter(({ size }) => size >= earlier.size);
-  const results = await Promise.allSettled(longer.map((later) => compare(reader, earlier, later)));
+  const results = await Promise.allSettled(longer.map((later) => reader.compare(earlier, later)));
   const compared = results.map((result) =>
     result.status === 'fulfilled' ? result.value : undefined,
   );
-  const difference = compared.find((each) => each?.kind === 'replaced');
-  if (difference !== undefined) {
+  const differences = compared.filter((each) => each?.kind === 'replaced');
+  const shorter = checkpoints.filter((each) => !longer.includes(each));
+  // One difference is not enough: the checkpoint may be of today's history, and the other one of the lost history.
+  const [difference] = differences.sort((x, y) => y.block - x.block);
+  if (difference !== undefined && differences.length + shorter.length >= neededCount) {
     const { block } = difference;
     return replaced(
       `the chain differs from the checkpoint in block ${block} or before`,
@@ -51,9 +53,7 @@ export async function checkHistory(reader: LogReader, text: string): Promise<His
       block,
     );
   }
-  const extending = longer.filter((_, row) => compared[row] !== undefined);
-  const neededCount = Math.min(b + 1, reader.ordererCount);
-  const shorter = checkpoints.filter((each) => !longer.includes(each));
+  const extending = longer.filter((_, row) => compared[row] && compared[row].kind !== 'replaced');
   if (shorter.length >= neededCount) {
     const size = Math.max(...shorter.map((each) => each.size));
     return replaced(
@@ -66,7 +66,7 @@ export async function checkHistory(reader: LogReader, text: string): Promise<His
     const errors = results.flatMap((result) => (result.status === 'rejected' ? result.reason : []));
     throw errors[0] ?? totalFailure('the history cannot be checked', [new ResponseError(why)]);
   }
-  const { text: checkpoint, size } = extending.sort((x, y) => y.size - x.size)[0]!;
+  const { text: checkpoint, size } = await reader.selectLargest(extending);
   return { ok: true, checkpoint, size, earlierSize: earlier.size };
 }
 
@@ -98,21 +98,6 @@ function checkSigners(
     firstReason ??= verdict.why;
   }
   return invalid(`the checkpoint is valid under no config of the chain: ${firstReason}`);
-}
-
-/** Any orderer may have the tiles: that of the later checkpoint may have pruned them. */
-function compare(
-  reader: LogReader,
-  earlier: Checkpoint,
-  later: Checkpoint,
-): Promise<Exclude<Consistency, { kind: 'false-tiles' }>> {
-  return reader.askOne(async (orderer, signal) => {
-    const result = await checkConsistency(reader.trust.crypto, earlier, later, (tile) =>
-      reader.fetchTile(orderer, tile, signal),
-    );
-    if (result.kind !== 'false-tiles') return result;
-    throw new ResponseError('the tiles do not belong to the checkpoint');
-  });
 }
 
 /** After a restore from a backup, the first block that differs is the restart block. */

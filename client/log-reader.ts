@@ -1,25 +1,29 @@
 /** Reads the transparency log of a channel: proofs, checkpoints, and the policy that its configs give. */
 import { toHex } from '../base/text.ts';
 import { computeEnvelopeId } from '../ledger/envelope.ts';
-import { fromUtf8 } from '../ledger/protobuf.ts';
-import { readGenesis } from '../ledger/verify/audit.ts';
+import { equalBytes, fromUtf8 } from '../ledger/protobuf.ts';
 import { formatPolicy, proofsOffCause } from '../proofs/chain-policy.ts';
-import { parseCheckpoint, verifyCheckpoint } from '../proofs/checkpoint.ts';
+import { type Checkpoint, parseCheckpoint, verifyCheckpoint } from '../proofs/checkpoint.ts';
+import { type Consistency, checkConsistency } from '../proofs/consistency.ts';
 import { parseProof, proofBytesMax, verifyProof } from '../proofs/proof.ts';
 import { noteBytesMax } from '../proofs/signed-note.ts';
 import { type Rejected, toVerdict } from '../proofs/text-format.ts';
 import { formatTilePath, servedBytesOf, type Tile } from '../proofs/tiles.ts';
 import { askAll } from './ask-all.ts';
 import type { Trust } from './chain-verifier.ts';
-import { fetchConfigs, fetchHeader, lastConfigOf, type VerifiedConfig } from './config-blocks.ts';
+import type { CurrentChain } from './current-chain.ts';
 import { type Attempt, hedgedRequest, slowResponseMsMax } from './hedged-request.ts';
+import type { VerifiedConfig } from './light/configs.ts';
+import { witnessCount } from './light/witnesses.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
-import { type Fetch, fetchBody, ProblemError, ResponseError } from './request.ts';
+import { type Fetch, fetchBody, ProblemError, ResponseError, totalFailure } from './request.ts';
+import { readEnvelope } from './verified-reads.ts';
 
 export type LogReaderOptions = {
   readonly ranking: OrdererRanking;
   readonly fetch: Fetch;
-  readonly trust: Trust | undefined;
+  /** Undefined without `trust`. */
+  readonly getChain: () => CurrentChain | undefined;
   readonly getRetryMs: () => number;
 };
 
@@ -36,11 +40,14 @@ export class LogReader {
   }
 
   /** Throws unless the client has a valid block 0. */
+  get #chain(): CurrentChain {
+    const chain = this.#options.getChain();
+    if (chain === undefined) throw new TypeError('this call needs the option trust, with block 0');
+    return chain;
+  }
+
   get trust(): Trust {
-    const { trust } = this.#options;
-    if (trust === undefined) throw new TypeError('this call needs the option trust, with block 0');
-    readGenesis(trust.crypto, trust.genesis);
-    return trust;
+    return this.#chain.trust;
   }
 
   /** Returns the first valid response of an orderer. */
@@ -56,34 +63,17 @@ export class LogReader {
     return [...(await askAll(ranking, attempt, limits)).values()];
   }
 
-  get ordererCount(): number {
-    return this.#options.ranking.orderers.length;
+  /** So many orderers include a correct one, or are all that the client was given. */
+  witnessCount(config: VerifiedConfig): number {
+    const { length } = this.#options.ranking.orderers;
+    return Math.min(length, witnessCount(config, length));
   }
 
-  /** All configs of the chain. Every orderer is asked for its newest one, because a faulty one could hide it. */
+  /** All configs up to the one in force. */
   async readConfigs(): Promise<VerifiedConfig[]> {
-    const { trust } = this;
-    const optionsWith = (signal: AbortSignal) => ({
-      fetch: this.#options.fetch,
-      signal,
-      timeoutMs,
-    });
-    const claims = await this.askSeveral(async (orderer, signal) =>
-      lastConfigOf(await fetchHeader(orderer, 'latest', optionsWith(signal))),
-    );
-    let failure: unknown;
-    for (const newest of new Set(claims.sort((a, b) => b - a))) {
-      try {
-        const configs = await this.askOne((orderer, signal) =>
-          fetchConfigs(orderer, trust, newest, optionsWith(signal)),
-        );
-        this.#policy = formatPolicy(trust.crypto.sha256, configs);
-        return configs;
-      } catch (error) {
-        failure = error;
-      }
-    }
-    throw failure;
+    const configs = await this.#chain.readConfigs(this.#options.getRetryMs());
+    this.#policy = formatPolicy(this.trust.crypto.sha256, configs);
+    return configs;
   }
 
   async readPolicy(block = Number.POSITIVE_INFINITY): Promise<string> {
@@ -97,22 +87,60 @@ export class LogReader {
       const proof = fromUtf8(await this.#fetch(url, 'text/plain', proofBytesMax, signal));
       const { envelope, checkpoint } = requireValid(toVerdict(() => parseProof(proof)));
       requireValid(toVerdict(() => parseCheckpoint(checkpoint)));
-      const { trust } = this.#options;
+      const trust = this.#options.getChain()?.trust;
       if (trust === undefined) return proof;
       if (toHex(computeEnvelopeId(trust.crypto.sha256, envelope)) !== id)
         throw new ResponseError('the proof is for another transaction');
-      await this.#verify((policy) => verifyProof(trust.crypto, proof, policy));
+      const { block, index } = await this.#verify((policy) =>
+        verifyProof(trust.crypto, proof, policy),
+      );
+      if (await this.#chain.mayHaveAbandonedBlocks()) {
+        const place = { number: String(block), index };
+        if (!equalBytes(envelope, await readEnvelope(this.#chain, orderer, id, place, signal)))
+          throw new ResponseError('the proof is of a history that a restart has abandoned');
+      }
       return proof;
     });
   }
 
   /** A faulty orderer can serve an outdated checkpoint, so the largest of several is taken. */
   async readCheckpoint(): Promise<string> {
-    const checkpoints = await this.askSeveral(
-      this.fetchCheckpoint,
-      this.#options.ranking.witnessCount,
-    );
-    return checkpoints.sort((a, b) => b.size - a.size)[0]!.text;
+    const { witnessCount } = this.#options.ranking;
+    return (
+      await this.selectLargest(await this.askSeveral(this.fetchCheckpoint, 2 * witnessCount - 1))
+    ).text;
+  }
+
+  /** After a restart, the largest may be of the abandoned history. Then enough of the others must extend it. */
+  async selectLargest<Each extends Checkpoint>(checkpoints: readonly Each[]): Promise<Each> {
+    const descending = checkpoints.toSorted((a, b) => b.size - a.size);
+    if (!(await this.#options.getChain()?.mayHaveAbandonedBlocks())) return descending[0]!;
+    for (const candidate of descending) {
+      const longer = descending.filter(({ size }) => size >= candidate.size);
+      const results = await Promise.allSettled(
+        longer.map((later) => this.compare(candidate, later)),
+      );
+      const extending = results.filter(
+        (each) => each.status === 'fulfilled' && each.value.kind !== 'replaced',
+      );
+      if (extending.length >= this.#options.ranking.witnessCount) return candidate;
+    }
+    const why = new ResponseError('too few orderers have the same history', true);
+    throw totalFailure('no checkpoint is confirmed', [why]);
+  }
+
+  /** Any orderer may have the tiles: that of the later checkpoint may have pruned them. */
+  compare(
+    earlier: Checkpoint,
+    later: Checkpoint,
+  ): Promise<Exclude<Consistency, { kind: 'false-tiles' }>> {
+    return this.askOne(async (orderer, signal) => {
+      const result = await checkConsistency(this.trust.crypto, earlier, later, (tile) =>
+        this.#fetchTile(orderer, tile, signal),
+      );
+      if (result.kind !== 'false-tiles') return result;
+      throw new ResponseError('the tiles do not belong to the checkpoint');
+    });
   }
 
   /** With `trust`, the checkpoint is verified. */
@@ -120,22 +148,25 @@ export class LogReader {
     const url = `${orderer}/log/checkpoint`;
     const text = fromUtf8(await this.#fetch(url, 'text/plain', noteBytesMax, signal));
     const { origin, size, root } = requireValid(toVerdict(() => parseCheckpoint(text)));
-    const { trust } = this.#options;
+    const trust = this.#options.getChain()?.trust;
     if (trust) await this.#verify((policy) => verifyCheckpoint(trust.crypto, text, policy));
     return { origin, size, root, text };
   };
 
   /** The tile is not verified. */
-  fetchTile(orderer: string, tile: Tile, signal: AbortSignal): Promise<Uint8Array> {
+  #fetchTile(orderer: string, tile: Tile, signal: AbortSignal): Promise<Uint8Array> {
     const url = `${orderer}/log/tile/${formatTilePath(tile)}`;
     return this.#fetch(url, 'application/octet-stream', servedBytesOf(tile), signal);
   }
 
-  async #verify(verify: (policy: string) => { readonly ok: true } | Rejected): Promise<void> {
-    if (this.#policy !== undefined && verify(this.#policy).ok) return;
-    const verdict = verify(await this.readPolicy());
+  async #verify<Valid extends { readonly ok: true }>(
+    verify: (policy: string) => Valid | Rejected,
+  ): Promise<Valid> {
+    const known = this.#policy === undefined ? undefined : verify(this.#policy);
+    const verdict = known?.ok ? known : verify(await this.readPolicy());
+    if (verdict.ok) return verdict;
     // After a change of members, an orderer signs under the previous config for a moment.
-    if (!verdict.ok) throw new ResponseError(`verification failed: ${verdict.why}`, true);
+    throw new ResponseError(`verification failed: ${verdict.why}`, true);
   }
 
   async #fetch(url: string, accept: string, bytesMax: number, signal: AbortSignal) {

@@ -5,6 +5,7 @@
 import { setMaxListeners } from 'node:events';
 import type { ChainJson } from '../api/json-types.ts';
 import { withTimeout } from '../base/signals.ts';
+import { httpSource } from './http-source.ts';
 import { type Fetch, ProblemError, parseJson, readBody, request } from './request.ts';
 import { fetchStoredBlocks } from './stored-blocks.ts';
 
@@ -76,6 +77,11 @@ export class RemoteChain {
       if (error instanceof ProblemError && error.code === 'pruned') return [];
       throw error;
     });
+  }
+
+  configs(after: number): Promise<readonly Uint8Array[] | undefined> {
+    const { configs } = httpSource(this.name, this.#base, this.#fetch);
+    return withTimeout(this.#closed.signal, responseTimeoutMs, (signal) => configs(after, signal));
   }
 
   /** Aborts pending requests and fails later ones. */

@@ -8,7 +8,8 @@ import {
   type StreamOptions,
   type StreamSource,
 } from './block-stream.ts';
-import type { Trust, VerifiedTransaction } from './chain-verifier.ts';
+import type { VerifiedTransaction } from './chain-verifier.ts';
+import type { CurrentChain } from './current-chain.ts';
 import { StreamVerifier } from './stream-verifier.ts';
 
 export type TransactionStreamOptions = Pick<
@@ -26,7 +27,7 @@ export type TransactionStreamOptions = Pick<
 };
 
 export type ClientStreams = StreamSource & {
-  readonly trust: Trust | undefined;
+  readonly chain: CurrentChain | undefined;
   /** The number of that block, on which a single faulty orderer has no influence. */
   readonly askNumber: (name: 'oldest' | 'latest', options: StreamOptions) => Promise<number>;
 };
@@ -67,7 +68,7 @@ export async function* streamTransactions(
   client: ClientStreams,
   { position, from = 'oldest', creator, type, ...options }: TransactionStreamOptions,
 ): AsyncGenerator<VerifiedTransaction, void, void> {
-  if (client.trust === undefined)
+  if (client.chain === undefined)
     throw new TypeError('`transactionStream` verifies, so the client needs the option `trust`');
   const cursor = position === undefined || position === null ? undefined : readPosition(position);
   const { first, verifier } = await begin(client, cursor?.block ?? from, options);
@@ -90,11 +91,11 @@ export async function* streamTransactions(
  * that verifies also fixes `oldest`, because one orderer could skip blocks by calling them pruned.
  */
 async function begin(client: ClientStreams, from: From, options: StreamOptions) {
-  const { trust, fetch } = client;
+  const { chain } = client;
   const { stallMs: timeoutMs = defaultStallMs, signal } = options;
   const time = from instanceof Date ? from : undefined;
-  const verifier = trust && new StreamVerifier(trust, { fetch, time, timeoutMs, signal });
-  const isAsked = from === 'latest' || (from === 'oldest' && trust !== undefined);
+  const verifier = chain && new StreamVerifier(chain, { time, timeoutMs, signal });
+  const isAsked = from === 'latest' || (from === 'oldest' && chain !== undefined);
   return { first: isAsked ? await client.askNumber(from, options) : from, verifier };
 }
 
@@ -111,7 +112,7 @@ function readPosition(position: string) {
   throw new TypeError('`position` must be that of a transaction, such as 7:2@<hash of block 7>');
 }
 
-function withDetail(block: BlockJson, detail: StreamOptions['transactions']): BlockJson {
+export function withDetail(block: BlockJson, detail: StreamOptions['transactions']): BlockJson {
   if (detail === 'full') return block;
   const { transactions, ...others } = block;
   if (detail === 'none') return others;

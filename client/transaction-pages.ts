@@ -1,7 +1,6 @@
 /** The requests and responses with which a client reads `/transactions` page by page. */
 import type { ListedTransactionJson } from '../api/json-types.ts';
-import { type BlockName, encodeBlockName } from './arguments.ts';
-import { isBlockNumber } from './block-stream.ts';
+import { type BlockName, encodeBlockName, isBlockNumber } from './arguments.ts';
 import { parseJson, type ResponseContent, ResponseError } from './request.ts';
 
 export type TransactionQuery = {

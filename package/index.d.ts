@@ -434,13 +434,202 @@ type VerifiedTransaction = {
  */
 declare class ChainVerifier {
     #private;
-    /** Throws if `genesis` is not a block 0. */
-    constructor(trust: Trust);
+    /** Begins after the block of `config`, which must be trusted, or else after block 0. Throws if `genesis` is none. */
+    constructor(trust: Trust, config?: ChannelConfig);
+    /** The number of the newest valid config block. */
+    get lastConfigBlock(): number;
     /** `block`: common.Block, or the JSON of a block with `transactions=full`. */
     verifyBlock(block: Uint8Array | BlockJson): ChainVerdict<VerifiedBlock>;
     /** The header of a config block needs the member `configBlock`, as in the stream of headers. */
     verifyHeader(json: HeaderEventJson): ChainVerdict<VerifiedHeader>;
 }
+
+type ChannelConfig = NextConfig & {
+    /** The block that contains this config. */
+    readonly block: BlockNumber;
+    /** The header hash of that block. It identifies the chain, and the epoch that the config begins. */
+    readonly hash: Uint8Array;
+    /** True if Fabric's own orderers ordered that block, so that they may have ordered the next ones. */
+    readonly isOrderedByFabric: boolean;
+};
+
+/** A config whose block does not exist yet. */
+type NextConfig = ChannelRules & {
+    readonly channel: ChannelId;
+    /** Number of config changes since block 0. */
+    readonly sequence: number;
+    /** Empty if Fabric's Raft orderers have more consenters than Verbatim supports. */
+    readonly consenters: readonly Consenter[];
+    readonly faultModel: FaultModel;
+    /**
+     * True if a block with the signature of a single Raft orderer of Fabric is accepted, as it must be
+     * at the beginning of a chain that such orderers wrote. Orderers set this only for blocks whose
+     * hashes are already proven.
+     */
+    readonly acceptsRaftBlocks?: boolean;
+    readonly settings: ChannelSettings;
+    /** msp.SerializedIdentity of each writer; empty if anyone may write. */
+    readonly writers: readonly Uint8Array[];
+    /**
+     * msp.SerializedIdentity of each administrator. More than half of them must approve a config
+     * change.
+     */
+    readonly administrators: readonly Uint8Array[];
+};
+
+type ChannelRules = VerbatimRules | FabricRules;
+
+/** The lists `writers` and `administrators` decide what an identity may do. */
+type VerbatimRules = {
+    readonly kind: 'verbatim';
+    readonly fabricConfig?: undefined;
+};
+
+/** The policies in `fabricConfig`, a common.Config, decide that. Both lists are empty. */
+type FabricRules = {
+    readonly kind: 'fabric';
+    readonly fabricConfig: Uint8Array;
+};
+
+/** The name of a channel. Each channel has a chain of its own. */
+type ChannelId = string;
+
+type Consenter = {
+    /**
+     * Identifies the consenter in block signatures; at least 1. Its replica ID is its index in the
+     * list.
+     */
+    readonly id: number;
+    /**
+     * Address of its client API. Orderers that are not connected to any other download the chain
+     * there.
+     */
+    readonly host: string;
+    readonly port: number;
+    readonly mspId: string;
+    /** PEM of type PUBLIC KEY or CERTIFICATE. */
+    readonly identity: string;
+    /** Verifies nothing if the consenter cannot vote (`canVote`). */
+    readonly key: PublicKey;
+    /**
+     * msp.SerializedIdentity, in channels with peers of Fabric 2.5: block signatures name it instead of
+     * the id.
+     */
+    readonly creator?: Uint8Array | undefined;
+    /** The newest restart that it requested. */
+    readonly lastRestart?: Restart | undefined;
+    /** Its trusted counter, with the instance in force. Only in the fault model `hybrid`. */
+    readonly counter?: CounterEntry | undefined;
+};
+
+/**
+ * Readmits a consenter that may have lost its votes. Its messages from before the restart are void.
+ */
+type Restart = {
+    /** Random, chosen by the consenter for this restart. */
+    readonly nonce: Uint8Array;
+    /** Agreed time of the block that contains the restart. */
+    readonly timeMs: number;
+};
+
+type CounterEntry = {
+    /** The raw Ed25519 key that verifies its reports. */
+    readonly key: Uint8Array;
+    /** Drawn by the counter, and again whenever it may have lost its state. */
+    readonly instance: Uint8Array;
+};
+
+type FaultModel = {
+    readonly name: FaultModelName;
+    /** The number of consenters. */
+    readonly n: number;
+    /** The maximum number of faulty consenters. Among f + 1, at least one works. */
+    readonly f: number;
+    /** The maximum number of Byzantine ones among the f. Among b + 1, at least one tells the truth. */
+    readonly b: number;
+    /** The number of consenters whose votes decide a sequence, and whose signatures certify a block. */
+    readonly quorum: number;
+};
+
+/**
+ * `byzantine`: a faulty consenter may do anything. `hybrid`: so may its orderer, but not its trusted
+ * counter. `crash`: it may only stop.
+ */
+type FaultModelName = (typeof faultModelNames)[number];
+
+/**
+ * How many consenters may be faulty, in what way, and how many must agree. This is the only place that
+ * derives these numbers. Code that has a channel's config reads `ChannelConfig.faultModel`.
+ */
+declare const faultModelNames: readonly ['byzantine', 'hybrid', 'crash'];
+
+type ChannelSettings = {
+    /**
+     * W: number of sequences between the low and the high watermark; a power of two, at least 2·K.
+     */
+    readonly window: number;
+    /** K: number of sequences between two checkpoints. */
+    readonly checkpointInterval: number;
+    /** Maximum number of sequences that a primary keeps in flight. */
+    readonly depth: number;
+    readonly batchEnvelopesMax: number;
+    /** Maximum size of a batch, header and envelopes. */
+    readonly batchBytesMax: number;
+    /** Maximum number of batches in one proposal. */
+    readonly referencesMax: number;
+    readonly blockEnvelopesMax: number;
+    /** A proposal that has reached this size is full. */
+    readonly blockBytesPreferred: number;
+    readonly blockBytesMax: number;
+    readonly envelopeBytesMax: number;
+    /**
+     * Above this number of bytes that are decided and not yet certified, the primary makes no new
+     * proposals.
+     */
+    readonly uncertifiedBytesMax: number;
+    /**
+     * Number of newest envelope IDs that are checked for duplicates: an envelope is ordered once
+     * within this window.
+     */
+    readonly duplicateWindow: number;
+    /** Which orderers validate the envelopes of a batch: at least b+1 of them, or all. */
+    readonly verify: 'weak-quorum' | 'all';
+    /** Whether anyone may write, or only the identities that the config lists. */
+    readonly writers: 'anyone' | 'listed';
+    /**
+     * Whether orderers may delete old blocks. Once that is allowed, it cannot be forbidden again, and
+     * `duplicateWindow` cannot grow, because the blocks of a larger window may have been deleted.
+     */
+    readonly pruning: 'forbidden' | 'allowed';
+    /**
+     * True if one round of votes decides when all orderers vote alike. The view change must preserve
+     * such decisions, so only orderers that know this setting may take part. It has no effect unless
+     * the fault model is `byzantine`.
+     */
+    readonly fastPath: boolean;
+    /** The faults that the channel tolerates. They determine its protocol and its quorum. */
+    readonly faultModel: FaultModelName;
+    /**
+     * True if each signature of a block must name its chain and epoch, and if no block repeats a
+     * transaction, however old. Only orderers that know this setting may take part.
+     */
+    readonly strictBlocks: boolean;
+    /**
+     * True if the orderers keep a transparency log of the transactions from this config on (`proofs/`). It needs
+     * consenters with Ed25519 keys. Only orderers that know this setting may take part.
+     */
+    readonly proofs: boolean;
+    /**
+     * True if the orderers apply the rules of version 0.5 that all of them must apply alike. These build on
+     * `strictBlocks`, so the setting is off while that one is. Only orderers that know this setting may take part.
+     */
+    readonly hardened: boolean;
+};
+
+/**
+ * Position of a block in the chain; block 0 is the genesis block. A safe integer; u64 on the wire.
+ */
+type BlockNumber = number;
 
 type DataOptions = SubmitOptions & {
     /** With a key, such as a UUID, the data is sent again to the same orderer if there is no response. */
@@ -618,9 +807,6 @@ type Receipt = {
         readonly blocks: readonly string[];
     };
 };
-
-/** The name of a channel. Each channel has a chain of its own. */
-type ChannelId = string;
 
 /** A SHA-256 value as 64 lowercase hex digits: compares with `===`, keys a Map, prints well. */
 type Digest = string;
@@ -993,30 +1179,6 @@ declare const nodeCrypto: Crypto;
  */
 declare function signerFromPem(pem: string): Signer;
 
-type FaultModel = {
-    readonly name: FaultModelName;
-    /** The number of consenters. */
-    readonly n: number;
-    /** The maximum number of faulty consenters. Among f + 1, at least one works. */
-    readonly f: number;
-    /** The maximum number of Byzantine ones among the f. Among b + 1, at least one tells the truth. */
-    readonly b: number;
-    /** The number of consenters whose votes decide a sequence, and whose signatures certify a block. */
-    readonly quorum: number;
-};
-
-/**
- * `byzantine`: a faulty consenter may do anything. `hybrid`: so may its orderer, but not its trusted
- * counter. `crash`: it may only stop.
- */
-type FaultModelName = (typeof faultModelNames)[number];
-
-/**
- * How many consenters may be faulty, in what way, and how many must agree. This is the only place that
- * derives these numbers. Code that has a channel's config reads `ChannelConfig.faultModel`.
- */
-declare const faultModelNames: readonly ['byzantine', 'hybrid', 'crash'];
-
 type ReceiptVerdict = {
     readonly ok: true;
     readonly signatures: number;
@@ -1038,166 +1200,6 @@ type ReceiptVerdict = {
 } | {
     readonly ok: false;
     readonly why: string;
-};
-
-/**
- * Position of a block in the chain; block 0 is the genesis block. A safe integer; u64 on the wire.
- */
-type BlockNumber = number;
-
-type ChannelConfig = NextConfig & {
-    /** The block that contains this config. */
-    readonly block: BlockNumber;
-    /** The header hash of that block. It identifies the chain, and the epoch that the config begins. */
-    readonly hash: Uint8Array;
-    /** True if Fabric's own orderers ordered that block, so that they may have ordered the next ones. */
-    readonly isOrderedByFabric: boolean;
-};
-
-/** A config whose block does not exist yet. */
-type NextConfig = ChannelRules & {
-    readonly channel: ChannelId;
-    /** Number of config changes since block 0. */
-    readonly sequence: number;
-    /** Empty if Fabric's Raft orderers have more consenters than Verbatim supports. */
-    readonly consenters: readonly Consenter[];
-    readonly faultModel: FaultModel;
-    /**
-     * True if a block with the signature of a single Raft orderer of Fabric is accepted, as it must be
-     * at the beginning of a chain that such orderers wrote. Orderers set this only for blocks whose
-     * hashes are already proven.
-     */
-    readonly acceptsRaftBlocks?: boolean;
-    readonly settings: ChannelSettings;
-    /** msp.SerializedIdentity of each writer; empty if anyone may write. */
-    readonly writers: readonly Uint8Array[];
-    /**
-     * msp.SerializedIdentity of each administrator. More than half of them must approve a config
-     * change.
-     */
-    readonly administrators: readonly Uint8Array[];
-};
-
-type ChannelRules = VerbatimRules | FabricRules;
-
-/** The lists `writers` and `administrators` decide what an identity may do. */
-type VerbatimRules = {
-    readonly kind: 'verbatim';
-    readonly fabricConfig?: undefined;
-};
-
-/** The policies in `fabricConfig`, a common.Config, decide that. Both lists are empty. */
-type FabricRules = {
-    readonly kind: 'fabric';
-    readonly fabricConfig: Uint8Array;
-};
-
-type Consenter = {
-    /**
-     * Identifies the consenter in block signatures; at least 1. Its replica ID is its index in the
-     * list.
-     */
-    readonly id: number;
-    /**
-     * Address of its client API. Orderers that are not connected to any other download the chain
-     * there.
-     */
-    readonly host: string;
-    readonly port: number;
-    readonly mspId: string;
-    /** PEM of type PUBLIC KEY or CERTIFICATE. */
-    readonly identity: string;
-    /** Verifies nothing if the consenter cannot vote (`canVote`). */
-    readonly key: PublicKey;
-    /**
-     * msp.SerializedIdentity, in channels with peers of Fabric 2.5: block signatures name it instead of
-     * the id.
-     */
-    readonly creator?: Uint8Array | undefined;
-    /** The newest restart that it requested. */
-    readonly lastRestart?: Restart | undefined;
-    /** Its trusted counter, with the instance in force. Only in the fault model `hybrid`. */
-    readonly counter?: CounterEntry | undefined;
-};
-
-/**
- * Readmits a consenter that may have lost its votes. Its messages from before the restart are void.
- */
-type Restart = {
-    /** Random, chosen by the consenter for this restart. */
-    readonly nonce: Uint8Array;
-    /** Agreed time of the block that contains the restart. */
-    readonly timeMs: number;
-};
-
-type CounterEntry = {
-    /** The raw Ed25519 key that verifies its reports. */
-    readonly key: Uint8Array;
-    /** Drawn by the counter, and again whenever it may have lost its state. */
-    readonly instance: Uint8Array;
-};
-
-type ChannelSettings = {
-    /**
-     * W: number of sequences between the low and the high watermark; a power of two, at least 2·K.
-     */
-    readonly window: number;
-    /** K: number of sequences between two checkpoints. */
-    readonly checkpointInterval: number;
-    /** Maximum number of sequences that a primary keeps in flight. */
-    readonly depth: number;
-    readonly batchEnvelopesMax: number;
-    /** Maximum size of a batch, header and envelopes. */
-    readonly batchBytesMax: number;
-    /** Maximum number of batches in one proposal. */
-    readonly referencesMax: number;
-    readonly blockEnvelopesMax: number;
-    /** A proposal that has reached this size is full. */
-    readonly blockBytesPreferred: number;
-    readonly blockBytesMax: number;
-    readonly envelopeBytesMax: number;
-    /**
-     * Above this number of bytes that are decided and not yet certified, the primary makes no new
-     * proposals.
-     */
-    readonly uncertifiedBytesMax: number;
-    /**
-     * Number of newest envelope IDs that are checked for duplicates: an envelope is ordered once
-     * within this window.
-     */
-    readonly duplicateWindow: number;
-    /** Which orderers validate the envelopes of a batch: at least b+1 of them, or all. */
-    readonly verify: 'weak-quorum' | 'all';
-    /** Whether anyone may write, or only the identities that the config lists. */
-    readonly writers: 'anyone' | 'listed';
-    /**
-     * Whether orderers may delete old blocks. Once that is allowed, it cannot be forbidden again, and
-     * `duplicateWindow` cannot grow, because the blocks of a larger window may have been deleted.
-     */
-    readonly pruning: 'forbidden' | 'allowed';
-    /**
-     * True if one round of votes decides when all orderers vote alike. The view change must preserve
-     * such decisions, so only orderers that know this setting may take part. It has no effect unless
-     * the fault model is `byzantine`.
-     */
-    readonly fastPath: boolean;
-    /** The faults that the channel tolerates. They determine its protocol and its quorum. */
-    readonly faultModel: FaultModelName;
-    /**
-     * True if each signature of a block must name its chain and epoch, and if no block repeats a
-     * transaction, however old. Only orderers that know this setting may take part.
-     */
-    readonly strictBlocks: boolean;
-    /**
-     * True if the orderers keep a transparency log of the transactions from this config on (`proofs/`). It needs
-     * consenters with Ed25519 keys. Only orderers that know this setting may take part.
-     */
-    readonly proofs: boolean;
-    /**
-     * True if the orderers apply the rules of version 0.5 that all of them must apply alike. These build on
-     * `strictBlocks`, so the setting is off while that one is. Only orderers that know this setting may take part.
-     */
-    readonly hardened: boolean;
 };
 
 /**

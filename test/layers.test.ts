@@ -161,7 +161,7 @@ const layers: Readonly<Record<string, Rule>> = {
     types: ['orderer/', 'proofs', 'ledger/'],
   },
   'orderer/reconfiguration/': {
-    imports: ['orderer/', ...pureCounter, 'proofs/', 'ledger/', 'node:assert'],
+    imports: ['orderer/', ...pureCounter, 'client/light/', 'proofs/', 'ledger/', 'node:assert'],
   },
   'orderer/restart/': {
     imports: [...formats, 'orderer/blocks/'],
@@ -184,7 +184,10 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/journal/': { imports: ['node:zlib', 'ledger/bulk/', 'base/io/'] },
   'orderer/evidence/': { imports: [...formats, 'base/io/'] },
   // It chooses the protocol of an epoch.
-  'orderer/epoch/': { imports: [...formats, 'orderer/consensus/'], types: services },
+  'orderer/epoch/': {
+    imports: [...formats, 'orderer/consensus/'],
+    types: [...services, 'client/light/'],
+  },
   'orderer/observability/': { imports: [...formats, 'base/metrics/', 'node:'], types: ['api'] },
   'orderer/consensus/pbft/': protocol,
   'orderer/consensus/two-phase/': protocol,
@@ -234,10 +237,13 @@ const layers: Readonly<Record<string, Rule>> = {
   'api/access/': { imports: ['api/', 'base/limits/', 'ledger', 'node:'] },
   'api/http/': { imports: ['api/', 'base/limits/', 'node:'] },
   'api/dashboard/browser/': {
-    imports: ['api/dashboard/', 'api', 'proofs', ...pureLedger, 'ledger/crypto/'],
+    imports: ['api/dashboard/', 'client/', 'api', 'proofs', ...pureLedger, 'ledger/crypto/'],
   },
   'api/dashboard/': { imports: ['api', 'node:'] },
-  'client/': { imports: ['api', 'proofs', ...pureLedger, 'ledger/crypto/', 'undici', 'node:'] },
+  'client/': {
+    imports: ['client/light/', 'api', 'proofs', ...pureLedger, 'ledger/crypto/', 'undici', 'node:'],
+  },
+  'client/light/': { imports: pureLedger, types: ['ledger/store/'] },
   api: { imports: pureLedger, types: ['proofs', 'ledger/store/'] },
 
   'proofs/log/': { imports: ['proofs', 'ledger/', 'base/io/', 'native', 'node:zlib'] },

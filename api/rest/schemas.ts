@@ -39,6 +39,7 @@ export const schemas = {
   HeaderEvent: json.headerEvent,
   Block: json.block,
   Chain: json.chain,
+  Claim: json.claim,
   Cluster: json.cluster,
   Statistics: json.statistics,
   Channel: json.channel,

@@ -4,6 +4,8 @@
  */
 
 import { toHex } from '../../base/text.ts';
+import { verifyChainStart } from '../../client/light/chain-start.ts';
+import { lastConfigOf } from '../../client/light/configs.ts';
 import { parseRawDataBlock } from '../../ledger/block.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import type { ChainStart, NewBlock } from '../../ledger/store/store.ts';
@@ -13,7 +15,6 @@ import {
   type Genesis,
   readGenesis,
 } from '../../ledger/verify/audit.ts';
-import { verifyChainStart } from '../../orderer/epoch/chain-start.ts';
 import type { ChannelEntry } from './archive.ts';
 
 /** Finds out from the verified blocks whether a backup lacks something that a restore needs. */
@@ -42,7 +43,11 @@ export async function* checkChain(
   if (oldest > 1) {
     const kept = valid(await readKeptBlocks(oldest, read));
     const context = { crypto, config: head.config };
-    const start = valid(await verifyChainStart(context, 1, oldest, async (n) => kept.get(n)));
+    const listConfigs = async (after: number) =>
+      [...kept].flatMap(([n, bytes]) => (n > after && lastConfigOf(bytes) === n ? [bytes] : []));
+    const start = valid(
+      await verifyChainStart(context, 1, oldest, async (n) => kept.get(n), listConfigs),
+    );
     const first = valid(auditNextBlock(crypto, start.head, kept.get(oldest)!));
     head = first.head;
     for (const check of checks) check.add(first);

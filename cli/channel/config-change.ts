@@ -5,8 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toHex } from '../../base/text.ts';
-import { channelBases } from '../../client/arguments.ts';
-import { isBlockNumber } from '../../client/block-stream.ts';
+import { channelBases, isBlockNumber } from '../../client/arguments.ts';
 import { Client } from '../../client/client.ts';
 import { type Attempt, hedgedRequest } from '../../client/hedged-request.ts';
 import { OrdererRanking } from '../../client/orderer-ranking.ts';

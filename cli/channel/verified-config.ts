@@ -7,7 +7,7 @@
 import type { HeaderJson } from '../../api/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { toHex } from '../../base/text.ts';
-import { isBlockNumber } from '../../client/block-stream.ts';
+import { isBlockNumber } from '../../client/arguments.ts';
 import { fetchBody, parseJson } from '../../client/request.ts';
 import { fetchStoredBlock } from '../../client/stored-blocks.ts';
 import { hashData, parseBlock } from '../../ledger/block.ts';

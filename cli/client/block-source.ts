@@ -1,12 +1,12 @@
 /** Reads and verifies a chain, from a folder or from orderers, for `verbatim verify chain`. */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { type ReadBlock, verifyChainStart } from '../../client/light/chain-start.ts';
 import { fetchStoredBlock, fetchStoredBlocks } from '../../client/stored-blocks.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { auditNextBlock, type ChainHead, readGenesis } from '../../ledger/verify/audit.ts';
-import { type ReadBlock, verifyChainStart } from '../../orderer/epoch/chain-start.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import { Failure } from '../terminal/failure.ts';
 import { parseUrl, routeBases } from './connection.ts';

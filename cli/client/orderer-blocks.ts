@@ -1,8 +1,8 @@
 /** The orderers as sources of a chain. One that does not serve the blocks that it has reported is excluded. */
 
 import type { ChainJson } from '../../api/json-types.ts';
+import { isBlockNumber } from '../../client/arguments.ts';
 import { askAll, askMedian } from '../../client/ask-all.ts';
-import { isBlockNumber } from '../../client/block-stream.ts';
 import { type Attempt, hedgedRequest, slowResponseMsMax } from '../../client/hedged-request.ts';
 import { OrdererRanking } from '../../client/orderer-ranking.ts';
 import { fetchSmallJson, isRejection, ResponseError, reasonOf } from '../../client/request.ts';

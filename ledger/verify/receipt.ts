@@ -177,7 +177,7 @@ export function verifyReceipt(
 }
 
 /** Rebuilds the block from the receipt's JSON. */
-function rebuildBlock(receipt: unknown): Uint8Array {
+export function rebuildBlock(receipt: unknown): Uint8Array {
   const header = property(receipt, 'header');
   const number = property(header, 'number');
   const hash = (name: string) => fromHex(String(property(header, name))) ?? malformed(name);

@@ -15,7 +15,9 @@ import type {
   Unreadable,
 } from '../../api/port.ts';
 import { confirmNewestBlocks } from '../../api/waits.ts';
-import type { BlockRecord } from '../../ledger/block-record.ts';
+import { pollUntil } from '../../base/waits.ts';
+import { type BlockRecord, readSignedValue } from '../../ledger/block-record.ts';
+import { type Claim, createClaim } from '../../ledger/claim.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { unknownIndex } from '../../ledger/types.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
@@ -50,6 +52,9 @@ export interface MirroredPort extends ChannelPort {
   /** Calls back whenever the state may have changed. Returns the unsubscribe function. */
   onChange(listener: () => void): () => void;
 }
+
+/** An orderer that has appended a config block begins its epoch within this time. */
+const handoverWaitMs = 1_500;
 
 export class ChannelApi implements MirroredPort {
   readonly #changeListeners = new Set<() => void>();
@@ -278,6 +283,36 @@ export class ChannelApi implements MirroredPort {
       oldest: store.oldest,
       time: channel.state.timeMs,
     };
+  }
+
+  async claim(nonce: string): Promise<Claim | undefined> {
+    const { crypto, store, epochs, endpoints } = this.#dependencies;
+    const { height, oldest } = store;
+    const tip = Uint8Array.from(store.tip);
+    const [record] = await store.records(height - 1, 1);
+    const last = record === undefined ? 0 : readSignedValue(record.metadata).lastConfig;
+    const hasConfig = (): boolean => epochs.configs.at(height).block >= last;
+    if (!(await pollUntil(hasConfig, handoverWaitMs, this.stopped))) return undefined;
+    const { config, signer } = this.#activeChannel;
+    const own = config.consenters[epochs.self];
+    const address = (own && endpoints()[own.id]) ?? '';
+    const chain = { height, tip, oldest, configs: epochs.configs.upTo(height - 1), address };
+    return createClaim(crypto, nonce, chain, own && { id: own.id, signer });
+  }
+
+  async configBlocks(after: number, bytesMax: number): Promise<Uint8Array[]> {
+    const { store, epochs } = this.#dependencies;
+    const blocks: Uint8Array[] = [];
+    let bytes = 0;
+    for (const { block } of epochs.configs.upTo(store.height - 1)) {
+      if (block <= after) continue;
+      const found = await store.block(block);
+      if (found.kind !== 'block') break;
+      blocks.push(found.bytes);
+      bytes += found.bytes.length;
+      if (bytes >= bytesMax) break;
+    }
+    return blocks;
   }
 
   async evidence(): Promise<readonly Evidence[]> {

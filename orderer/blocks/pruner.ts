@@ -1,7 +1,7 @@
 /**
  * Deletes the oldest blocks of the ledger by age or size. Whatever the limits are, it keeps:
  *
- * - block 0, the config blocks, and the block before each (`orderer/epoch/chain-start.ts`)
+ * - block 0, the config blocks, and the block before each (`client/light/chain-start.ts`)
  * - the blocks from the stable checkpoint on, and before that checkpoint the duplicate window and the blocks
  *   that `stale-batches.ts` searches. An orderer needs them to continue after a start, and so does one that
  *   catches up from this one.

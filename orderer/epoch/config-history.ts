@@ -3,6 +3,8 @@
  * contains the number of the last config block, so that the configs can be found from the newest
  * block backwards.
  */
+
+import type { ChainStartContext } from '../../client/light/chain-start.ts';
 import { headerHash, parseBlock, parseRawDataBlock } from '../../ledger/block.ts';
 import { readEnvelopeIds } from '../../ledger/bulk/block-data-reader.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
@@ -10,7 +12,6 @@ import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
-import { type ChainStartContext, keptBlocks } from './chain-start.ts';
 
 export class ConfigHistory {
   /** Ascending. */
@@ -121,6 +122,15 @@ export class ConfigHistory {
     }
     return blocks;
   }
+}
+
+/** The blocks below `oldest` that an orderer keeps, ascending, given the numbers of all configs. */
+export function keptBlocks(
+  configBlocks: readonly BlockNumber[],
+  oldest: BlockNumber,
+): BlockNumber[] {
+  const numbers = new Set(configBlocks.flatMap((number) => [number - 1, number]));
+  return [...numbers].filter((number) => number >= 0 && number < oldest).sort((a, b) => a - b);
 }
 
 /** The newest block below `number` that was not pruned; 0 if there is none. */

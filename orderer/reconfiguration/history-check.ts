@@ -5,6 +5,8 @@
  * with newer blocks is enough, even one in a later epoch. But the same key signs the blocks of other
  * channels, so the block must be shown to belong to this chain.
  */
+
+import { type ChainStartContext, verifyChainStart } from '../../client/light/chain-start.ts';
 import { headerDer, parseRawDataBlock } from '../../ledger/block.ts';
 import {
   isSignerHeader,
@@ -15,7 +17,6 @@ import {
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { epochNamedBy } from '../../ledger/epoch-nonce.ts';
 import type { Sequence } from '../consensus/types.ts';
-import { type ChainStartContext, verifyChainStart } from '../epoch/chain-start.ts';
 import type { Log } from '../observability/log.ts';
 import type { RemoteChain, RemoteChains } from './chain-follower.ts';
 
@@ -153,8 +154,12 @@ export class HistoryCheck {
     const { height, readContext, log } = this.#dependencies;
     const context = await readContext();
     if (epochNamedBy(signerHeader, context.config.hash) === 'this') return;
-    const start = await verifyChainStart(context, height, number, async (other) =>
-      other === number ? bytes : (await chain.blocks(other, 1, bytesMax))[0],
+    const start = await verifyChainStart(
+      context,
+      height,
+      number,
+      async (other) => (other === number ? bytes : (await chain.blocks(other, 1, bytesMax))[0]),
+      (after) => chain.configs?.(after),
     );
     if (
       typeof start !== 'string' &&

@@ -3,16 +3,18 @@
  * this orderer needs (protocol.md §9). The chain follower then fetches all blocks from there on.
  */
 
+import { verifyChainStart } from '../../client/light/chain-start.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { BlockSource } from '../catch-up/download.ts';
-import { verifyChainStart } from '../epoch/chain-start.ts';
 import type { Services } from '../services/services.ts';
 
 export interface PrunedSource extends BlockSource {
   readonly name: string;
   /** First block that the source has not pruned, as claimed in the last poll. */
   readonly oldest?: BlockNumber;
+  /** The next config blocks after a block. Undefined if the source cannot list them. */
+  configs?(after: BlockNumber): Promise<readonly Uint8Array[] | undefined>;
 }
 
 export type PrunedGapDependencies = Pick<Services, 'crypto' | 'configs' | 'store' | 'log'> & {
@@ -131,8 +133,13 @@ export class PrunedGap {
     if (configs.unreadableBlocks.length > 0) return 'a config block in the ledger is damaged';
     const [from, oldest] = [store.height, source.oldest!];
     const context = await configs.contextAt(crypto, store, from);
-    const start = await verifyChainStart(context, from, oldest, async (number) =>
-      attempt.isAbandoned ? undefined : (await source.blocks(number, 1, responseBytesMax))[0],
+    const start = await verifyChainStart(
+      context,
+      from,
+      oldest,
+      async (number) =>
+        attempt.isAbandoned ? undefined : (await source.blocks(number, 1, responseBytesMax))[0],
+      (after) => (attempt.isAbandoned ? undefined : source.configs?.(after)),
     );
     if (typeof start === 'string') return start;
     const own = await configs.readBlocksToKeep(crypto, store, from, start.configBlocks);

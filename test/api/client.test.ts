@@ -219,7 +219,7 @@ t.test('client: an invalid receipt is ignored, and the next orderer tried (B36)'
   const genesis = await new Client({ orderers: [url] }).blockBytes(0);
   const trust = { crypto: nodeCrypto, genesis };
   t.same(await new Client({ orderers: [byzantine.url, url], trust }).receipt(id), receipt);
-  t.equal(byzantine.requestCount, 1);
+  t.equal(byzantine.requestCount, 2, 'one for the receipt, and one for its claim');
   await t.rejects(new Client({ orderers: [byzantine.url], trust }).receipt(id), AggregateError);
 });
 

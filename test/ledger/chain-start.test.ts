@@ -1,7 +1,8 @@
 import t from 'tap';
+import { verifyChainStart } from '../../client/light/chain-start.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
-import { keptBlocks, verifyChainStart } from '../../orderer/epoch/chain-start.ts';
+import { keptBlocks } from '../../orderer/epoch/config-history.ts';
 import { SignedChain } from '../support/signed-chain.ts';
 import { toNewBlock } from '../support/unsigned-chain.ts';
 

@@ -22,9 +22,13 @@ import type {
   TransactionStatus,
 } from '../../api/port.ts';
 import { toHex } from '../../base/text.ts';
+import { lastConfigOf } from '../../client/light/configs.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
+import { type Claim, createClaim } from '../../ledger/claim.ts';
+import { channelConfig } from '../../ledger/config/config.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
 import {
   computeEnvelopeId,
   encodeEnvelope,
@@ -356,6 +360,34 @@ export class FakeChannel implements ChannelPort {
       oldest: this.oldest,
       time,
     };
+  }
+
+  /** Signs the claims. A test that serves other blocks sets it. */
+  consenter: { readonly id: number; readonly signer: Signer } | undefined = {
+    id: 1,
+    signer: this.#consenters[0]!,
+  };
+
+  async claim(nonce: string): Promise<Claim> {
+    const { height, oldest } = this;
+    const [newest] = await this.blocks(height - 1, 1, 1);
+    const tip = headerHash(nodeCrypto.sha256, parseBlock(newest!)!.header);
+    const configs = (await this.configBlocks(-1)).map((bytes) => channelConfig(nodeCrypto, bytes));
+    return createClaim(
+      nodeCrypto,
+      nonce,
+      { height, tip, oldest, configs, address: '' },
+      this.consenter,
+    );
+  }
+
+  async configBlocks(after: number): Promise<Uint8Array[]> {
+    const blocks: Uint8Array[] = [];
+    for (let number = after + 1; number < this.height; number++) {
+      const found = await this.block(number);
+      if ('bytes' in found && lastConfigOf(found.bytes) === number) blocks.push(found.bytes);
+    }
+    return blocks;
   }
 
   async evidence(): Promise<readonly Evidence[]> {

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { channelConfig } from '../../ledger/config/config.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
-import { operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
+import { operatorRestartBlock, type RestartChange } from '../../ledger/config/operator-restart.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { headerTypes, signedEnvelope } from '../../ledger/envelope.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
@@ -13,6 +13,9 @@ import { administrator, members } from './model-chain.ts';
 export type TwinOptions = {
   readonly channel?: string;
   readonly strictBlocks?: boolean;
+  readonly hardened?: boolean;
+  /** The number of consenters. Default 4. */
+  readonly n?: number;
   readonly faultModel?: FaultModelName;
   /** True if its signatures name no epoch. */
   readonly isOfEarlierVersion?: boolean;
@@ -38,12 +41,17 @@ export class TwinChain {
   readonly #options: TwinOptions;
 
   constructor(options: TwinOptions = {}) {
-    const { channel = 'main', strictBlocks = false, faultModel = 'byzantine' } = options;
+    const {
+      channel = 'main',
+      hardened = false,
+      strictBlocks = hardened,
+      faultModel = 'byzantine',
+    } = options;
     this.#options = options;
     this.configBlock = makeGenesis({
-      ...{ channel, consenters: members.slice(0, 4), writers: 'anyone' },
+      ...{ channel, consenters: members.slice(0, options.n ?? 4), writers: 'anyone' },
       administrators: [administrator.identity],
-      settings: { strictBlocks, faultModel, pruning: 'allowed' },
+      settings: { strictBlocks, hardened, faultModel, pruning: 'allowed' },
       ...{ timestampMs: 0, nonce: randomBytes(24) },
     });
     this.blocks = [this.configBlock];
@@ -55,6 +63,12 @@ export class TwinChain {
 
   get config() {
     return channelConfig(nodeCrypto, this.configBlock);
+  }
+
+  /** A chain with the same blocks so far, as a backup has them. */
+  fork(): TwinChain {
+    const { blocks, configBlock } = this;
+    return Object.assign(new TwinChain(this.#options), { blocks: [...blocks], configBlock });
   }
 
   /** Appends blocks with one transaction each. */
@@ -84,15 +98,19 @@ export class TwinChain {
     return this;
   }
 
-  restart(): this {
-    this.configBlock = operatorRestartBlock(nodeCrypto, this.config, this.blocks.at(-1)!, [
-      administrator,
-    ]);
+  restart(change: RestartChange = {}): this {
+    this.configBlock = operatorRestartBlock(
+      nodeCrypto,
+      this.config,
+      this.blocks.at(-1)!,
+      [administrator],
+      change,
+    );
     this.blocks.push(this.configBlock);
     return this;
   }
 
-  /** The consenters 1 to 3 sign. */
+  /** The first three consenters sign. */
   #append(envelope: Uint8Array, lastConfig: number): void {
     const { isOfEarlierVersion, timeMs = 1_700_000_000_000 } = this.#options;
     const options = {
@@ -100,6 +118,7 @@ export class TwinChain {
       timeMs,
       epoch: isOfEarlierVersion ? undefined : this.config.hash,
     };
-    this.blocks.push(certifiedBlock(this.blocks.at(-1)!, [envelope], members.slice(0, 3), options));
+    const signers = this.config.consenters.slice(0, 3).map(({ id }) => members[id - 1]!);
+    this.blocks.push(certifiedBlock(this.blocks.at(-1)!, [envelope], signers, options));
   }
 }

@@ -1,11 +1,14 @@
 /** Routes that describe a channel: the state of its chain, its orderers, and its last minutes. */
 
+import { problem } from '../../http/errors.ts';
 import { jsonResponse, noCache, noStore } from '../../http/responses.ts';
+import { digest } from '../../json-schema.ts';
 import type { ChainJson, ClusterJson, StatisticsJson } from '../../json-types.ts';
 import type { App } from '../context.ts';
 import { returnsJson } from '../schemas/operations.ts';
-import { integerParameter, query } from '../schemas/parameters.ts';
+import { integerParameter, parameter, query } from '../schemas/parameters.ts';
 import { formatTime } from '../text.ts';
+import { createTurnQueue } from '../turn-queue.ts';
 
 export async function chainRoutes(app: App): Promise<void> {
   const { port } = app.api;
@@ -27,6 +30,25 @@ export async function chainRoutes(app: App): Promise<void> {
         catchingUp: isCatchingUp,
       };
       return jsonResponse(body, noCache);
+    },
+  });
+
+  // One signature in each turn of the event loop, however many clients ask. A limit that refused requests would
+  // let one client keep the others from their proofs.
+  const waitForTurn = createTurnQueue();
+  app.get('/claim', {
+    schema: {
+      operationId: 'getClaim',
+      summary:
+        'The number of this orderer and the state of its chain, signed with a nonce of the client',
+      querystring: query({ nonce: parameter('32 random bytes in hex', digest, '0'.repeat(64)) }),
+      response: returnsJson('Claim'),
+    },
+    async handler({ channel, query }) {
+      await waitForTurn();
+      const claim = await channel.port.claim(query.nonce);
+      if (claim !== undefined) return jsonResponse(claim, noStore);
+      return problem('catching-up', 'This orderer has not read its newest config yet.');
     },
   });
 

@@ -13,7 +13,13 @@ import type { App } from '../context.ts';
 import { checkKnownBlock } from '../position-check.ts';
 import { unconfirmedProblem } from '../read-waits.ts';
 import { responses } from '../schemas/operations.ts';
-import { blockStart, integerParameter, parameter, query } from '../schemas/parameters.ts';
+import {
+  blockStart,
+  integerParameter,
+  parameter,
+  query,
+  uint64Text,
+} from '../schemas/parameters.ts';
 
 /** A response ends with the block that reaches this size. */
 const responseBytesMax = 4 << 20;
@@ -37,6 +43,21 @@ export async function storedBlockRoutes(app: App): Promise<void> {
       const from = await resolveBlock(channel.port, query.from, 'from');
       if (typeof from === 'object') return from;
       return readStored(channel, from, query.limit);
+    },
+  });
+
+  app.get('/configs', {
+    schema: {
+      operationId: 'listConfigBlocks',
+      summary:
+        'The next config blocks in stored form, each preceded by its length as a varint. They are never pruned',
+      querystring: query({ after: parameter('The list begins after this block', uint64Text, '0') }),
+      response: responses({ [blocksType]: binary }),
+    },
+    config: { isLarge: true },
+    async handler({ channel, query }) {
+      const blocks = await channel.port.configBlocks(Number(query.after), partBytes);
+      return httpResponse(blocksType, encodeList(blocks), noStore);
     },
   });
 

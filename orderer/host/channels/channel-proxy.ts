@@ -136,6 +136,8 @@ export class ChannelProxy implements MirroredPort {
     proveEntry: this.#forward('proveEntry'),
     readTile: this.#forward('readTile'),
   };
+  readonly claim = this.#forward('claim');
+  readonly configBlocks = this.#forward('configBlocks');
   readonly cluster = this.#forward('cluster');
   readonly statistics = this.#forward('statistics');
   readonly evidence = this.#forward('evidence');

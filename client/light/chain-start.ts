@@ -1,8 +1,7 @@
 /**
  * Verifies the oldest block of a pruned chain without the blocks before it. Orderers keep each config
- * block and the block before it. Every block names the newest config block, so that all can be found
- * backwards; each is then verified under the previous config, like the config blocks of a receipt, and
- * compared with the verified block before it.
+ * block and the block before it. Each is verified under the config in force, and compared with the verified
+ * block before it.
  */
 import { headerHash, parseRawDataBlock } from '../../ledger/block.ts';
 import { parseCertificate, parseConsenterMetadata } from '../../ledger/certificate.ts';
@@ -10,8 +9,10 @@ import { type ChannelConfig, isSignedByFabric } from '../../ledger/config/config
 import { empty, equalBytes } from '../../ledger/protobuf.ts';
 import type { ChainStart, NewBlock } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
-import { type AuditedBlock, auditNextBlock, type ChainHead } from '../../ledger/verify/audit.ts';
+import { auditBlock, type ChainHead } from '../../ledger/verify/audit.ts';
 import type { BlockVerificationContext } from '../../ledger/verify/verify-blocks.ts';
+import { type ConfigSource, readBlock, readConfigBlocks, readLastConfig } from './configs.ts';
+import { requireValid, VerificationError } from './source.ts';
 
 export type VerifiedChainStart = ChainStart & {
   /** The numbers of the config blocks that were found, `oldest` included if it is one. */
@@ -30,18 +31,6 @@ export type ChainStartContext = BlockVerificationContext & {
   readonly previous?: Uint8Array | undefined;
 };
 
-/** Bounds the requests to a source that makes up config blocks. */
-const keptBlocksMax = 20_000;
-
-/** The blocks below `oldest` that an orderer keeps, ascending, given the numbers of all configs. */
-export function keptBlocks(
-  configBlocks: readonly BlockNumber[],
-  oldest: BlockNumber,
-): BlockNumber[] {
-  const numbers = new Set(configBlocks.flatMap((number) => [number - 1, number]));
-  return [...numbers].filter((number) => number >= 0 && number < oldest).sort((a, b) => a - b);
-}
-
 /**
  * Verifies the block `oldest`, and the kept blocks from `from` on. `context` has the config that
  * applies to block `from`. Returns the first error as a string.
@@ -51,33 +40,49 @@ export async function verifyChainStart(
   from: BlockNumber,
   oldest: BlockNumber,
   read: ReadBlock,
+  listConfigs?: (after: BlockNumber) => Promise<readonly Uint8Array[] | undefined> | undefined,
 ): Promise<VerifiedChainStart | string> {
-  const configBlocks = await findConfigBlocks(from, oldest, read);
-  if (typeof configBlocks === 'string') return configBlocks;
+  const source: ConfigSource = {
+    blocks: async (number) => [(await read(number)) ?? empty],
+    configs: async (after) => listConfigs?.(after),
+  };
+  // The caller ends the work by letting its reads fail.
+  const { signal } = new AbortController();
   const kept: NewBlock[] = [];
   const configs: ChannelConfig[] = [];
-  const verify = async (number: BlockNumber): Promise<AuditedBlock | string> => {
-    const bytes = (await read(number)) ?? empty;
-    const header = parseRawDataBlock(bytes)?.header;
-    const head = { height: number, tip: header?.previousHash ?? empty, config };
-    const audited = auditNextBlock(crypto, head, bytes);
-    if (typeof audited === 'string') return audited;
+  const configBlocks: BlockNumber[] = [];
+  const verify = (bytes: Uint8Array): void => {
+    const { newBlock, head } = requireValid(auditBlock(crypto, config, bytes));
     const error = previous && checkSuccession({ crypto, config }, previous, bytes);
+    if (error !== undefined) throw new VerificationError(error);
     previous = bytes;
-    return error ?? audited;
+    if (newBlock.number === oldest) return;
+    kept.push(newBlock);
+    config = head.config;
+    if (config.block === newBlock.number) configs.push(config);
   };
-  for (const number of keptBlocks(configBlocks, oldest).filter((number) => number >= from)) {
-    const audited = await verify(number);
-    if (typeof audited === 'string') return audited;
-    kept.push(audited.newBlock);
-    config = audited.head.config;
-    if (config.block === number) configs.push(config);
+  try {
+    // It is read first, because the source may prune it while the configs are verified.
+    const first = await readBlock(source, oldest, signal);
+    const last = await readLastConfig({ blocks: async () => [first] }, oldest, signal);
+    for await (const { header, bytes } of readConfigBlocks(source, from - 1, last, signal)) {
+      const before = header.number - 1;
+      if (before >= from && before > config.block) {
+        verify(await readBlock(source, before, signal));
+        // The ledger would otherwise lack the block before that config.
+        if (config.block === before) return `config block ${before} is not listed`;
+      }
+      configBlocks.push(header.number);
+      if (header.number < oldest) verify(bytes);
+    }
+    verify(first);
+    const { previousHash } = parseRawDataBlock(first)!.header;
+    const head = { height: oldest, tip: previousHash, config };
+    return { oldest, previousHash, kept, configBlocks, configs, head };
+  } catch (error) {
+    if (error instanceof VerificationError) return error.message;
+    throw error;
   }
-  const audited = await verify(oldest);
-  if (typeof audited === 'string') return audited;
-  const { previousHash } = parseRawDataBlock(audited.newBlock.parts[0]!)!.header;
-  const head = { height: oldest, tip: previousHash, config };
-  return { oldest, previousHash, kept, configBlocks, configs, head };
 }
 
 /**
@@ -106,23 +111,4 @@ function checkSuccession(
   if (before === undefined || after === undefined) return undefined;
   const isLater = after.sequence > before.sequence && after.timeMs >= before.timeMs;
   return isLater ? undefined : `block ${to} was ordered before block ${from} of this chain`;
-}
-
-/** The config blocks from `from` to `to`, inclusive, as the unverified blocks name them. */
-async function findConfigBlocks(
-  from: BlockNumber,
-  to: BlockNumber,
-  read: ReadBlock,
-): Promise<BlockNumber[] | string> {
-  const numbers: BlockNumber[] = [];
-  for (let number = to; number >= from; ) {
-    const block = parseRawDataBlock((await read(number)) ?? empty);
-    const lastConfig = block && parseCertificate(block.metadata)?.lastConfig;
-    if (lastConfig === undefined || lastConfig > number)
-      return `block ${number} is missing, or names no config block`;
-    if (lastConfig < from) break;
-    if (2 * numbers.push(lastConfig) > keptBlocksMax) return 'the chain has too many config blocks';
-    number = lastConfig - 1;
-  }
-  return numbers;
 }

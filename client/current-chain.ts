@@ -1,0 +1,178 @@
+/**
+ * Verifies single blocks for a client with `trust`, under the configs that the light client has found. So a block
+ * does not pass if a restart has abandoned it, or if it follows a restart that only a liar has.
+ */
+import { toHex } from '../base/text.ts';
+import { parseBlock } from '../ledger/block.ts';
+import { empty } from '../ledger/protobuf.ts';
+import {
+  type ChainVerdict,
+  ChainVerifier,
+  type Trust,
+  type VerifiedHeader,
+} from './chain-verifier.ts';
+import { type HttpSource, httpSource, systemRuntime } from './http-source.ts';
+import { configsUpTo, rootOf, type VerifiedConfig } from './light/configs.ts';
+import { LightClient, type Survey } from './light/light-client.ts';
+import { isPruned, VerificationError } from './light/source.ts';
+import { type Fetch, isRejection, isTemporary, ResponseError, totalFailure } from './request.ts';
+import { pause, retryPauseMs } from './retry-pause.ts';
+
+/** A survey is used for this long. A restore and a restart take longer. */
+const surveyAgeMsMax = 1_000;
+/** A block does not depend on later configs, so the wait for an orderer that could show one is short. */
+const objectionMs = 200;
+
+/** Verifies a block, with a verifier that has the config for it. */
+type Check<Verified> = (verifier: ChainVerifier) => ChainVerdict<Verified>;
+
+type Known = {
+  readonly survey: Survey<HttpSource>;
+  readonly configs: readonly VerifiedConfig[];
+  readonly atMs: number;
+};
+
+type StoredBlock = VerifiedHeader & {
+  readonly bytes: Uint8Array;
+  readonly envelopes: readonly Uint8Array[];
+};
+
+export class CurrentChain {
+  readonly trust: Trust;
+  readonly light: LightClient<HttpSource>;
+  readonly #sources: readonly HttpSource[];
+  /** The blocks that are being read, by orderer and number. Many submissions are answered with one block. */
+  readonly #reading = new Map<string, Promise<StoredBlock>>();
+  #known: Known | undefined;
+  /** Calls that run at the same time share one survey. */
+  #surveying: Promise<Known> | undefined;
+
+  /** Throws if the trusted block is not a block 0, so that no orderer is blamed for that. */
+  constructor(trust: Trust, bases: readonly string[], fetch: Fetch | undefined) {
+    const { crypto, genesis } = trust;
+    const sources = bases.map((base) => httpSource(base, base, fetch));
+    const root = rootOf(crypto, genesis);
+    this.trust = trust;
+    this.#sources = sources;
+    this.light = new LightClient({ crypto, root, sources, runtime: systemRuntime, lateMs: 0 });
+  }
+
+  sourceAt(orderer: string): HttpSource {
+    return this.#sources.find(({ url }) => url === orderer)!;
+  }
+
+  /** Throws like `verify`. */
+  readBlock(orderer: string, number: number, signal: AbortSignal): Promise<StoredBlock> {
+    const key = `${number} ${orderer}`;
+    const read = async (): Promise<StoredBlock> => {
+      const [bytes = empty] = await this.sourceAt(orderer).blocks(number, 1, signal);
+      const { hash, time } = await this.verify(number, (verifier) => verifier.verifyBlock(bytes));
+      return { number, hash, time, bytes, envelopes: parseBlock(bytes)!.data };
+    };
+    // The call that has begun a shared read may be aborted.
+    const shared = this.#reading.get(key)?.catch(read);
+    if (shared !== undefined) return shared;
+    const own = read().finally(() => this.#reading.delete(key));
+    this.#reading.set(key, own);
+    return own;
+  }
+
+  /** All configs up to the one in force. Throws an AggregateError unless enough orderers show it in time. */
+  async readConfigs(retryMs: number): Promise<VerifiedConfig[]> {
+    for (let count = 1, endMs = performance.now() + retryMs; ; await pause(retryPauseMs(count++))) {
+      try {
+        return configsUpTo((await this.light.current().catch(throwAsResponse)).config);
+      } catch (error) {
+        if (isRejection(error)) throw error;
+        if (!isTemporary(error) || performance.now() >= endMs)
+          throw totalFailure('the config in force is not known', [error]);
+      }
+    }
+  }
+
+  /** False if the chain has had no restart, so that all valid signatures are for its blocks. */
+  async mayHaveAbandonedBlocks(): Promise<boolean> {
+    return (this.#recent(surveyAgeMsMax) ?? (await this.#survey())).configs.some(
+      (each) => each.isRestart,
+    );
+  }
+
+  /** Throws a ResponseError unless `check` verifies the block that has this number in the current chain. */
+  async verify<Verified extends VerifiedHeader>(
+    number: number,
+    check: Check<Verified>,
+    ageMsMax = surveyAgeMsMax,
+  ): Promise<Verified> {
+    const recent = this.#recent(ageMsMax);
+    // It fails also if the chain has got another config since.
+    const verified = recent && (await this.#verifyIn(recent, number, check).catch(() => undefined));
+    return verified ?? this.#verifyIn(await this.#survey(), number, check);
+  }
+
+  async #verifyIn<Verified extends VerifiedHeader>(
+    { survey, configs }: Known,
+    number: number,
+    check: Check<Verified>,
+  ): Promise<Verified> {
+    const row = findRow(configs, number);
+    const [config, next] = [configs[row]!, configs[row + 1]];
+    const fail = (why: string, isTemporary = false) =>
+      new ResponseError(`verification failed: ${why}`, isTemporary);
+    const verifier = new ChainVerifier(this.trust, config);
+    const verdict = check(verifier);
+    if (!verdict.ok) throw fail(verdict.why, number >= survey.height);
+    if (verdict.number !== number) throw fail(`expected block ${number}, got ${verdict.number}`);
+    const abandoned = `block ${number} is not in the chain that the orderers have`;
+    if (number === next?.block) {
+      if (verdict.hash !== toHex(next.hash)) throw fail(abandoned);
+    } else if (verifier.lastConfigBlock !== config.block) throw fail(abandoned, next === undefined);
+    // A restart keeps blocks from the journals, which reach this far. Abandoned ones may have the same numbers.
+    else if (next?.isRestart && next.block - number <= 2 * config.settings.window) {
+      const hash = await this.light
+        .hashAt(survey, number)
+        .catch((error) => (isPruned(error) ? verdict.hash : throwAsResponse(error)));
+      if (hash !== verdict.hash) throw fail(abandoned);
+    }
+    return verdict;
+  }
+
+  #recent(ageMsMax: number): Known | undefined {
+    return this.#known && performance.now() - this.#known.atMs < ageMsMax ? this.#known : undefined;
+  }
+
+  #survey(): Promise<Known> {
+    this.#surveying ??= this.light
+      .survey(undefined, objectionMs)
+      .then((survey) => {
+        const { doubt, answers, config } = survey;
+        // Without any restart, the signatures suffice. So blocks can be read while most orderers are down.
+        if (doubt && answers.some((each) => configsUpTo(each.config).some((one) => one.isRestart)))
+          throw new ResponseError(doubt, true);
+        this.#known = { survey, configs: configsUpTo(config), atMs: performance.now() };
+        return this.#known;
+      }, throwAsResponse)
+      .finally(() => (this.#surveying = undefined));
+    return this.#surveying;
+  }
+}
+
+/** The position of the config under which this block is signed. A stream needs it for each block. */
+function findRow(configs: readonly VerifiedConfig[], number: number): number {
+  let low = 0;
+  for (let high = configs.length; high - low > 1; ) {
+    const middle = (low + high) >>> 1;
+    if (configs[middle]!.block < number) low = middle;
+    else high = middle;
+  }
+  return low;
+}
+
+/** Turns an error of the light client into one by which a request decides whether to try again. */
+function throwAsResponse(error: unknown): never {
+  if (error instanceof VerificationError) throw new ResponseError(error.message, true);
+  if (!(error instanceof AggregateError)) throw error;
+  const cause =
+    error.errors.find(isTemporary) ?? error.errors[0] ?? new ResponseError(error.message, true);
+  if (!(cause instanceof VerificationError)) throw cause;
+  throw new ResponseError(`verification failed: ${cause.message}`);
+}

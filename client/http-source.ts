@@ -1,0 +1,95 @@
+/** Connects the light client to the REST interface of orderers, and to the clock of Node or of a browser. */
+import type { ChainJson, ClaimJson, HeaderJson } from '../api/json-types.ts';
+import { toHex } from '../base/text.ts';
+import { splitList } from '../ledger/envelope.ts';
+import { isBlockNumber } from './arguments.ts';
+import type { Runtime, Source } from './light/source.ts';
+import {
+  type Fetch,
+  fetchBody,
+  fetchSmallJson,
+  ProblemError,
+  parseJson,
+  ResponseError,
+} from './request.ts';
+import { fetchStoredBlock, fetchStoredBlocks } from './stored-blocks.ts';
+
+export const systemRuntime: Runtime = {
+  now: () => performance.now(),
+  after(ms, onTime) {
+    const timer = setTimeout(onTime, ms);
+    return () => clearTimeout(timer);
+  },
+  nonce: () => toHex(crypto.getRandomValues(new Uint8Array(32))),
+};
+
+/** Time without any data after which a request fails. */
+const timeoutMs = 10_000;
+/** Enough for the largest certificate, in which each signature names its signer by an identity. */
+const headerBytesMax = 4 << 20;
+/** Orderers end a list of config blocks at 512 KiB. Only a single larger block exceeds that. */
+const configPage = { bytesMax: 64 << 20, countMax: 10_000 };
+
+export type HttpSource = Required<Source> & {
+  header(number: number, signal: AbortSignal): Promise<HeaderJson>;
+};
+
+/** `base`: the URL below which the orderer at `url` has the routes of the channel. */
+export function httpSource(url: string, base = `${url}/v1`, fetch?: Fetch): HttpSource {
+  const header: HttpSource['header'] = async (number, signal) => {
+    const options = { fetch, signal, timeoutMs, bytesMax: headerBytesMax };
+    return parseJson((await fetchBody(`${base}/blocks/${number}/header`, options)).body);
+  };
+  return {
+    url,
+    header,
+    async state(signal) {
+      const options = { fetch, signal, timeoutMs };
+      const { height, oldest = '0' } = await fetchSmallJson<ChainJson>(`${base}/chain`, options);
+      return { height: toNumber(height, 'height'), oldest: toNumber(oldest, 'oldest block') };
+    },
+    blocks: async (from, countMax, signal) =>
+      countMax === 1
+        ? [await fetchStoredBlock(base, from, signal, fetch)]
+        : fetchStoredBlocks(base, from, { fetch, countMax, signal }),
+    claim: (nonce, signal) =>
+      fetchSmallJson(`${base}/claim?nonce=${nonce}`, { fetch, signal, timeoutMs }).then(
+        readClaim,
+        ignoreUnknownRoute,
+      ),
+    async configs(after, signal) {
+      const accept = 'application/vnd.verbatim.blocks';
+      const options = { fetch, signal, timeoutMs, accept, bytesMax: configPage.bytesMax };
+      const page = await fetchBody(`${base}/configs?after=${after}`, options).catch(
+        ignoreUnknownRoute,
+      );
+      return page && (splitList(page.body, configPage.countMax) ?? []);
+    },
+    lastConfigAt: async (number, signal) =>
+      toNumber((await header(number, signal))?.certificate?.lastConfig, 'config block'),
+  };
+}
+
+/** Orderers of version 0.4 and earlier lack some routes. */
+function ignoreUnknownRoute(error: unknown): undefined {
+  if (error instanceof ProblemError && error.code === 'not-found') return undefined;
+  throw error;
+}
+
+function toNumber(text: string | undefined, what: string): number {
+  if (isBlockNumber(text)) return Number(text);
+  throw new ResponseError(`the response has no valid ${what}`);
+}
+
+/** Throws a ResponseError unless each member has its form. Otherwise two claims could have one signed text. */
+export function readClaim(json: object): ClaimJson {
+  const { id, height, tip, oldest, lastConfigBlock, history, address, signature } =
+    json as ClaimJson;
+  const isValid =
+    Number.isSafeInteger(id) &&
+    [height, oldest, lastConfigBlock].every(isBlockNumber) &&
+    [tip, history, address, signature].every((text) => typeof text === 'string') &&
+    [tip, history].every((text) => /^[\da-f]{64}$/.test(text));
+  if (isValid) return { id, height, tip, oldest, lastConfigBlock, history, address, signature };
+  throw new ResponseError('the response is not a claim');
+}

@@ -1,0 +1,182 @@
+/**
+ * Verifies the configs that a source shows, each under the one before it. That proves that a config was once
+ * signed. Whether the orderers still have it is another question, which `witnesses.ts` answers.
+ */
+import { headerHash, parseBlock, parseRawDataBlock } from '../../ledger/block.ts';
+import { parseCertificate } from '../../ledger/certificate.ts';
+import { extendHistory } from '../../ledger/claim.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { isOperatorRestart } from '../../ledger/config/operator-restart.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
+import { empty } from '../../ledger/protobuf.ts';
+import { auditBlock, readGenesis } from '../../ledger/verify/audit.ts';
+import { requireValid, type Source, VerificationError } from './source.ts';
+
+/** A root of trust, or a config that descends from one. */
+export type VerifiedConfig = ChannelConfig & {
+  /** Its block. The signatures in it differ between orderers. */
+  readonly bytes: Uint8Array;
+  /** The administrators have signed its block, as they do after a restore. */
+  readonly isRestart: boolean;
+  /** Identifies this config together with all before it (`ledger/claim.ts`). */
+  readonly history: string;
+  readonly previous: VerifiedConfig | undefined;
+};
+
+export type ConfigSource = Pick<Source, 'blocks' | 'configs' | 'lastConfigAt'>;
+
+/** The root of trust that a block 0 gives. Throws an Error if it is no block 0. */
+export function rootOf(crypto: Crypto, genesis: Uint8Array): VerifiedConfig {
+  const { config } = readGenesis(crypto, genesis);
+  const history = extendHistory(crypto, '', config.hash);
+  return { ...config, bytes: genesis, isRestart: false, history, previous: undefined };
+}
+
+/** From the root to this one. */
+export function configsUpTo(newest: VerifiedConfig): VerifiedConfig[] {
+  const configs = [newest];
+  for (let next = newest.previous; next; next = next.previous) configs.push(next);
+  return configs.reverse();
+}
+
+/** The config under which this block is signed, in the chain that has `newest`. */
+export function configAt(newest: VerifiedConfig, block: number): VerifiedConfig {
+  let config = newest;
+  while (config.block >= block && config.previous) config = config.previous;
+  return config;
+}
+
+/** True if the chain with `later` has `earlier`, too. They may be the same. */
+export const descendsFrom = (later: VerifiedConfig, earlier: VerifiedConfig): boolean =>
+  configAt(later, earlier.block + 1).history === earlier.history;
+
+/** In Fabric's channels the consenters sign a restart, so any config may be one. */
+export const mayFollowRestore = ({ isRestart, kind }: VerifiedConfig): boolean =>
+  isRestart || kind === 'fabric';
+
+/** The configs that sources have shown. They form a tree, because a restore abandons some. Each is verified once. */
+export class ConfigTree {
+  readonly root: VerifiedConfig;
+  readonly #crypto: Crypto;
+  readonly #byHistory = new Map<string, VerifiedConfig>();
+
+  constructor(crypto: Crypto, root: VerifiedConfig) {
+    this.#crypto = crypto;
+    this.root = root;
+    this.keepOnly([root]);
+  }
+
+  find(history: string): VerifiedConfig | undefined {
+    return this.#byHistory.get(history);
+  }
+
+  /** Forgets all branches but these. Whoever has the keys of an old config can make up any number. */
+  keepOnly(newest: readonly VerifiedConfig[]): void {
+    this.#byHistory.clear();
+    for (const config of newest.flatMap(configsUpTo)) this.#byHistory.set(config.history, config);
+  }
+
+  /** The config in block `last` of this source. Throws a VerificationError unless it descends from `from`. */
+  async read(
+    source: ConfigSource,
+    last: number,
+    signal: AbortSignal,
+    from = this.root,
+    onConfig?: (config: VerifiedConfig) => void,
+  ): Promise<VerifiedConfig> {
+    let config = from;
+    for await (const { header, bytes } of readConfigBlocks(source, from.block, last, signal)) {
+      const hash = headerHash(this.#crypto.sha256, header);
+      const history = extendHistory(this.#crypto, config.history, hash);
+      config = this.find(history) ?? this.#verify(config, Uint8Array.from(bytes), history);
+      onConfig?.(config);
+    }
+    if (config.block === last) return config;
+    throw new VerificationError(`block ${last} comes before the trusted config`);
+  }
+
+  #verify(previous: VerifiedConfig, bytes: Uint8Array, history: string): VerifiedConfig {
+    const { config } = requireValid(auditBlock(this.#crypto, previous, bytes)).head;
+    const isRestart = isOperatorRestart(this.#crypto, previous, parseBlock(bytes)!);
+    const verified = { ...config, bytes, isRestart, history, previous };
+    this.#byHistory.set(history, verified);
+    return verified;
+  }
+}
+
+/**
+ * Yields the config blocks after block `after` up to `last`, unverified. They come in ascending order, so the
+ * caller notices the first one that is made up, and their sequence numbers show if one is left out.
+ */
+export async function* readConfigBlocks(
+  source: ConfigSource,
+  after: number,
+  last: number,
+  signal: AbortSignal,
+) {
+  for (let reached = after; reached < last; ) {
+    const page = await source.configs?.(reached, signal);
+    if (page?.length === 0) throw new VerificationError(`config block ${last} is missing`);
+    for await (const bytes of page ?? searchBackwards(source, reached, last, signal)) {
+      signal.throwIfAborted();
+      const header = parseRawDataBlock(bytes)?.header;
+      if (header === undefined || header.number !== lastConfigOf(bytes))
+        throw new VerificationError(`the config block after block ${reached} is malformed`);
+      if (header.number <= reached || header.number > last)
+        throw new VerificationError(`config block ${header.number} was not requested`);
+      reached = header.number;
+      yield { header, bytes };
+      if (reached === last) return;
+    }
+  }
+}
+
+/** Nothing can be verified on the way back, so a source could make up blocks without end. */
+const backwardStepsMax = 10_000;
+
+/** For sources that cannot list their configs. Orderers that prune keep the block before each config block. */
+async function* searchBackwards(
+  source: ConfigSource,
+  after: number,
+  last: number,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array> {
+  const numbers: number[] = [];
+  for (let number = last; number > after; ) {
+    if (numbers.push(number) > backwardStepsMax)
+      throw new VerificationError(
+        `the orderer names more than ${backwardStepsMax} config blocks, and does not list them`,
+      );
+    number = number === after + 1 ? after : await readLastConfig(source, number - 1, signal);
+  }
+  for (const number of numbers.reverse()) yield await readBlock(source, number, signal);
+}
+
+/** The newest config block up to this block, as the source says. */
+export async function readLastConfig(
+  source: ConfigSource,
+  number: number,
+  signal: AbortSignal,
+): Promise<number> {
+  const last =
+    (await source.lastConfigAt?.(number, signal)) ??
+    lastConfigOf(await readBlock(source, number, signal));
+  if (last !== undefined && last <= number) return last;
+  throw new VerificationError(`block ${number} names no valid config block`);
+}
+
+/** Only the number of the block is checked. */
+export async function readBlock(
+  source: ConfigSource,
+  number: number,
+  signal: AbortSignal,
+): Promise<Uint8Array> {
+  signal.throwIfAborted();
+  const [bytes = empty] = await source.blocks(number, 1, signal);
+  if (parseRawDataBlock(bytes)?.header.number === number) return bytes;
+  const fault = bytes.length === 0 ? 'is missing or pruned' : 'is malformed, or another block';
+  throw new VerificationError(`block ${number} ${fault}`);
+}
+
+export const lastConfigOf = (bytes: Uint8Array): number | undefined =>
+  parseCertificate(parseRawDataBlock(bytes)?.metadata ?? [])?.lastConfig;

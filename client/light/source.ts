@@ -1,0 +1,41 @@
+/** What the light client is given. It has no I/O, clock or randomness of its own, so a simulation can repeat a run. */
+import type { Claim } from '../../ledger/claim.ts';
+
+/** An address at which an orderer may answer. Nothing that it returns is trusted, but all has the stated types. */
+export interface Source {
+  readonly url: string;
+  /** The blocks that the orderer says it has. */
+  state(signal: AbortSignal): Promise<{ readonly height: number; readonly oldest: number }>;
+  /** Stored blocks from a number on. The error for a block that was deleted has the code `pruned`. */
+  blocks(from: number, countMax: number, signal: AbortSignal): Promise<readonly Uint8Array[]>;
+  /**
+   * Undefined from an orderer of version 0.4 or earlier. A source without this method counts as one orderer in
+   * every channel, so its caller must know that it is one.
+   */
+  claim?(nonce: string, signal: AbortSignal): Promise<Claim | undefined>;
+  /** The next config blocks after a block. Undefined from an orderer of version 0.4 or earlier. */
+  configs?(after: number, signal: AbortSignal): Promise<readonly Uint8Array[] | undefined>;
+  /** The newest config block that a block names, if the source can tell that without sending the block. */
+  lastConfigAt?(number: number, signal: AbortSignal): Promise<number>;
+}
+
+export interface Runtime {
+  /** In ms. It never goes back. */
+  now(): number;
+  /** Returns the function that cancels the timer. */
+  after(ms: number, onTime: () => void): () => void;
+  /** 32 bytes that no orderer can predict, in hex. */
+  nonce(): string;
+}
+
+/** What a source has sent is false, or too few orderers confirm it. */
+export class VerificationError extends Error {
+  override readonly name = 'VerificationError';
+}
+
+export function requireValid<T extends object>(result: T | string): T {
+  if (typeof result === 'string') throw new VerificationError(result);
+  return result;
+}
+
+export const isPruned = (error: unknown): boolean => Object(error).code === 'pruned';

@@ -1,0 +1,126 @@
+/**
+ * Decides from the answers of the orderers which config is in force. Signatures alone cannot show that: those of a
+ * config that a restore has abandoned stay valid, and the administrators' keys can sign a restart that never happened.
+ */
+import { fromBase64 } from '../../base/text.ts';
+import { type Claim, claimMessage } from '../../ledger/claim.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { faultModelOf } from '../../ledger/fault-model.ts';
+import { empty } from '../../ledger/protobuf.ts';
+import { configsUpTo, descendsFrom, type VerifiedConfig } from './configs.ts';
+import type { Source } from './source.ts';
+
+/** What one source says about its chain. Only `config` is verified. */
+export type Answer<S extends Source = Source> = {
+  readonly source: S;
+  readonly height: number;
+  readonly oldest: number;
+  readonly config: VerifiedConfig;
+  readonly claim: Claim | undefined;
+  /** The consenter of that config whose key has signed the claim. */
+  readonly idIn: (config: ChannelConfig) => number | undefined;
+};
+
+export type Verdict = {
+  /** The newest config that enough orderers have. If there is none, the newest one that any has. */
+  readonly config: VerifiedConfig;
+  /** Why that config may not be in force. */
+  readonly doubt: string | undefined;
+  /** True if no further answer can change the verdict. */
+  readonly isFinal: boolean;
+};
+
+/** The consenter of this config that has signed the claim for this nonce. */
+export function provenId(
+  { consenters }: Pick<ChannelConfig, 'consenters'>,
+  nonce: string,
+  claim: Claim | undefined,
+): number | undefined {
+  const consenter = consenters.find(({ id }) => id === claim?.id);
+  if (claim === undefined || consenter === undefined) return undefined;
+  const signature = fromBase64(claim.signature) ?? empty;
+  return consenter.key.verify(claimMessage(nonce, claim), signature) ? claim.id : undefined;
+}
+
+/**
+ * So many orderers include a correct one. The config alone must not decide that: a liar could show an old or a
+ * forged one in which it is the only consenter. In no fault model are half of the orderers faulty.
+ */
+export const witnessCount = ({ faultModel }: ChannelConfig, sourceCount: number): number =>
+  1 + Math.max(faultModel.b, faultModelOf('hybrid', sourceCount).b, sourceCount === 2 ? 1 : 0);
+
+/** Orderers of version 0.4 prove nothing, and count by their addresses. A hardened channel has none of them. */
+function countOrderers(answers: readonly Answer[], config: ChannelConfig): number {
+  const names = answers.flatMap(({ source, idIn }) => {
+    const needsProof = config.settings.hardened && source.claim !== undefined;
+    return idIn(config) ?? (needsProof ? [] : source.url);
+  });
+  return new Set(names).size;
+}
+
+/** True if a correct orderer is among these, or if they are all that the reader was given. */
+export const areEnough = (
+  answers: readonly Answer[],
+  config: ChannelConfig,
+  sourceCount: number,
+): boolean =>
+  answers.length === sourceCount ||
+  countOrderers(answers, config) >= witnessCount(config, sourceCount);
+
+/** `shown`: the newest valid config of each source, even if it has not finished its answer. */
+export function judge(
+  answers: readonly Answer[],
+  shown: readonly VerifiedConfig[],
+  sourceCount: number,
+): Verdict {
+  const holdersOf = (config: VerifiedConfig) =>
+    answers.filter((answer) => descendsFrom(answer.config, config));
+  const candidates = [...new Set(answers.map(({ config }) => config))].sort(
+    (a, b) => b.sequence - a.sequence,
+  );
+  const witnessed = candidates.filter((each) => areEnough(holdersOf(each), each, sourceCount));
+  const config = witnessed[0] ?? candidates[0]!;
+  const doubtful = (doubt: string): Verdict => ({ config, doubt, isFinal: false });
+  const needed = witnessCount(config, sourceCount);
+  const describe = (each: VerifiedConfig): string =>
+    `${countOrderers(holdersOf(each), each)} of the orderers can show that they have the config of block ${each.block}, and ${needed} must`;
+  if (witnessed.length === 0) return doubtful(describe(config));
+  const rival = witnessed.find((other) => !descendsFrom(config, other));
+  if (rival !== undefined)
+    return doubtful(
+      `the orderers have different chains, with the configs of blocks ${config.block} and ${rival.block}`,
+    );
+
+  // A liar and an orderer that lags are enough witnesses of an outdated config. But a quorum has signed the next
+  // one, so only n − quorum + b orderers can deny it, unless they were restored.
+  const { n, quorum, b } = config.faultModel;
+  const deniers = answers.filter((answer) => answer.config.history === config.history);
+  const denierCount = countOrderers(deniers, config);
+  const isFinal = denierCount >= needed && denierCount > Math.max(n - quorum + b, sourceCount / 2);
+  const successor = shown
+    .flatMap((later) => findSuccessor(config, later) ?? [])
+    // No consenter has signed a restart, so it is no reason to doubt enough witnesses.
+    .find(({ isRestart }) => !isRestart || denierCount < needed);
+  if (successor !== undefined && !isFinal) return doubtful(describe(successor));
+  return { config, doubt: undefined, isFinal };
+}
+
+const findSuccessor = (config: VerifiedConfig, later: VerifiedConfig) =>
+  configsUpTo(later).find(({ previous }) => previous?.history === config.history);
+
+/** The greatest height that enough of these holders of a config have reached under it. */
+export function witnessedHeight(
+  holders: readonly Answer[],
+  config: VerifiedConfig,
+  sourceCount: number,
+): number {
+  const heightOf = (answer: Answer): number =>
+    findSuccessor(config, answer.config)?.block ?? answer.height;
+  const highest = holders.toSorted((a, b) => heightOf(b) - heightOf(a));
+  const last = highest.find((_, row) => areEnough(highest.slice(0, row + 1), config, sourceCount));
+  return last === undefined ? config.block + 1 : heightOf(last);
+}
+
+/** True if the orderer has signed that it is at this URL, or at one of which this names a channel. */
+export const isOwnAddress = (url: string, claim: Claim | undefined): boolean =>
+  !!claim?.address && `${url}/`.startsWith(`${claim.address.replace(/\/$/, '')}/`);

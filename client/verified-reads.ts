@@ -1,0 +1,94 @@
+/** Checks what an orderer says about a transaction or a header against a verified block. All throw a ResponseError. */
+import { readContent } from '../api/envelope-content.ts';
+import type { HeaderJson, PlaceJson, TransactionJson } from '../api/json-types.ts';
+import { attempt } from '../base/attempt.ts';
+import { toBase64, toHex } from '../base/text.ts';
+import { describeCreator } from '../ledger/creator.ts';
+import { computeEnvelopeId } from '../ledger/envelope.ts';
+import { type Receipt, rebuildBlock, verifyReceipt } from '../ledger/verify/receipt.ts';
+import { isBlockNumber } from './arguments.ts';
+import type { VerifiedHeader } from './chain-verifier.ts';
+import type { CurrentChain } from './current-chain.ts';
+import { ResponseError } from './request.ts';
+
+export function blockNumberOf(json: { readonly number?: string } | undefined): number {
+  if (isBlockNumber(json?.number)) return Number(json?.number);
+  throw new ResponseError('the response has no valid block number');
+}
+
+/** The header of a config block can be verified only together with its config. */
+export async function verifyHeader(
+  chain: CurrentChain,
+  orderer: string,
+  header: HeaderJson,
+  signal: AbortSignal,
+): Promise<VerifiedHeader> {
+  const number = blockNumberOf(header);
+  const config = header.kind === 'config' && (await chain.readBlock(orderer, number, signal));
+  const event = config ? { ...header, configBlock: toBase64(config.bytes) } : header;
+  return chain.verify(number, (verifier) => verifier.verifyHeader(event));
+}
+
+/** The envelope with this id at this place. */
+export async function readEnvelope(
+  chain: CurrentChain,
+  orderer: string,
+  id: string,
+  place: PlaceJson | undefined,
+  signal: AbortSignal,
+): Promise<Uint8Array> {
+  const block = await chain.readBlock(orderer, blockNumberOf(place), signal);
+  const { index, hash = block.hash, time = block.time } = place!;
+  const envelope = Number.isInteger(index) ? block.envelopes[index] : undefined;
+  const isThere = envelope && toHex(computeEnvelopeId(chain.trust.crypto.sha256, envelope)) === id;
+  if (isThere && hash === block.hash && time === (block.time ?? time)) return envelope;
+  throw new ResponseError('the transaction is not at the place that the orderer names');
+}
+
+/** The members that `?decode=` adds to a transaction. */
+export function decodeEnvelope(
+  { trust }: CurrentChain,
+  envelope: Uint8Array,
+  form: 'base64' | 'text' | 'json',
+): Partial<TransactionJson> {
+  const { content, data } = readContent(envelope, (creator) => ({
+    ...describeCreator(trust.crypto.sha256, creator),
+  }));
+  const decoded = attempt(() => {
+    if (form === 'base64') return toBase64(data);
+    const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: form === 'text' }).decode(data);
+    return form === 'text' ? text : JSON.parse(text);
+  });
+  if (decoded === undefined) throw new ResponseError(`the data of the transaction is not ${form}`);
+  return { ...content, data: decoded };
+}
+
+/** A receipt brings its own configs, and so would verify offline even if a restart has abandoned its block. */
+export async function checkReceipt(
+  chain: CurrentChain,
+  id: string,
+  receipt: Receipt,
+): Promise<void> {
+  const verdict = verifyReceipt(chain.trust.crypto, receipt, chain.trust.genesis);
+  if (!verdict.ok) throw new ResponseError(`invalid receipt: ${verdict.why}`);
+  if (receipt.id !== id) throw new ResponseError('the receipt is for another transaction');
+  await chain.verify(verdict.block, (verifier) => verifier.verifyBlock(rebuildBlock(receipt)));
+}
+
+/** A block without an agreed time counts as one of 1970, as it does at the orderers. */
+export async function checkFirstOfTime(
+  chain: CurrentChain,
+  orderer: string,
+  { number, time }: VerifiedHeader,
+  start: Date,
+  signal: AbortSignal,
+): Promise<void> {
+  if (new Date(time ?? 0) < start)
+    throw new ResponseError(`block ${number} is older than the requested time`);
+  if (number < 2) return;
+  // Only the block before it shows that the orderer has not begun too late.
+  const header = await chain.sourceAt(orderer).header(number - 1, signal);
+  const before = await verifyHeader(chain, orderer, header, signal);
+  if (before.number !== number - 1 || new Date(before.time ?? 0) >= start)
+    throw new ResponseError(`block ${number} is not the first one of the requested time`);
+}
