@@ -1,4 +1,5 @@
 /** The state of the protocol and of the chain with which a channel begins or continues an epoch. */
+
 import { counterKeyOf } from '../../ledger/verify/evidence.ts';
 import { ChannelState } from '../blocks/channel-state.ts';
 import type { CounterStart } from '../consensus/interface.ts';
@@ -7,6 +8,7 @@ import type { CheckpointCertificate } from '../consensus/types.ts';
 import { toHex } from '../encoding/bytes.ts';
 import { counterEpochOf } from '../epoch/counter-epoch.ts';
 import { codecContext } from '../epoch/epoch.ts';
+import { firstViewOf } from '../epoch/restart-pace.ts';
 import type { EquivocationDetector } from '../evidence/equivocation.ts';
 import type { RecoveredState } from '../recovery/journal-replay.ts';
 import type { ChannelDependencies, NodeOptions } from './dependencies.ts';
@@ -49,6 +51,7 @@ export function restoreReplica(
     ...options,
     ...faultModel,
     blockBytesMax,
+    firstView: firstViewOf(epoch),
     trace,
     isGathering: (options.gatheringMsMax ?? 0) > 0,
   };

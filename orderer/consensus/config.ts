@@ -2,7 +2,7 @@
 
 import type { FaultModel } from '../../ledger/fault-model.ts';
 import type { Trace } from './trace.ts';
-import type { ReplicaId } from './types.ts';
+import type { ReplicaId, View } from './types.ts';
 
 /** All replicas of a channel must have the same values, except `self` and those marked as local. */
 export type ReplicaConfig = FaultModel & {
@@ -22,6 +22,8 @@ export type ReplicaConfig = FaultModel & {
   readonly fastPath?: boolean | undefined;
   /** The channel setting. With it, suspicions are journalled. */
   readonly strictBlocks?: boolean | undefined;
+  /** The epoch skips the views below this one: no replica proposes or votes there. Default: 0. */
+  readonly firstView?: View;
   /** Local: T₀, and the interval between proposals that are not full, in ticks. */
   readonly viewTimeoutTicks: number;
   readonly paceTicks: number;

@@ -1,20 +1,31 @@
 /**
  * Limits how often one consenter can end the epoch by saying that it has lost its votes (protocol.md §9). Nobody can
- * check that claim, and each new epoch pauses the order and makes the first consenter the primary. So the interval
- * between two restarts of one consenter doubles with each further one within a day.
+ * check that claim, and each new epoch pauses the order. So the interval between two restarts of one consenter doubles
+ * with each further one within a day. No correct orderer admits or attests a config that breaks this rule.
  *
- * This is a rule for configs that are not ordered yet: no correct orderer admits or attests one that breaks it.
+ * The times of earlier restarts are those of their blocks, which the primary chooses. A faulty one could date each
+ * restart back, so that none counts as one of today. Therefore such epochs begin with each consenter as primary in turn.
  */
 
 import type { ChannelConfig, NextConfig } from '../../ledger/config/config.ts';
 import { hasSameContent } from '../../ledger/fabric/config-tree.ts';
-import { equalBytes } from '../../ledger/protobuf.ts';
+import type { View } from '../consensus/types.ts';
+import type { Epoch } from './epoch.ts';
 
 const dayMs = 24 * 60 * 60 * 1000;
 const firstIntervalMs = 10_000;
 
 /** A disk that fails, or an operator who tries several backups, causes a few restarts in a row. */
 const promptRestartsMax = 4;
+
+/** The view in which the replicas begin to order. It is 0 unless the restart of a consenter has begun the epoch. */
+export function firstViewOf({ config, timeMs }: Pick<Epoch, 'config' | 'timeMs'>): View {
+  const { consenters, faultModel, settings, sequence } = config;
+  // In `hybrid` the first view disregards earlier votes, so no replica may run a version that casts them.
+  const isRotating = faultModel.name === 'hybrid' ? settings.hardened : faultModel.b > 0;
+  const isRestart = consenters.some(({ lastRestart }) => lastRestart?.timeMs === timeMs);
+  return isRotating && isRestart ? sequence % consenters.length : 0;
+}
 
 /** Why the next config must not be ordered at this time; undefined if it may. `configs`: up to the one in force. */
 export function findRestartObstacle(
@@ -25,7 +36,8 @@ export function findRestartObstacle(
   const current = configs.at(-1) as ChannelConfig;
   const restarted = next.consenters.find(({ id, lastRestart }) => {
     const before = current.consenters.find((consenter) => consenter.id === id)?.lastRestart;
-    return lastRestart !== undefined && !(before && equalBytes(before.nonce, lastRestart.nonce));
+    // The time tells a new request, because a faulty consenter can repeat its nonce.
+    return lastRestart !== undefined && lastRestart.timeMs !== before?.timeMs;
   });
   if (restarted === undefined) {
     // Under Fabric's rules such an update needs the signature of no administrator.

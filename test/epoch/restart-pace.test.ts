@@ -1,7 +1,8 @@
 /** How often one consenter may end the epoch. */
 import t from 'tap';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import { findRestartObstacle } from '../../orderer/epoch/restart-pace.ts';
+import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
+import { findRestartObstacle, firstViewOf } from '../../orderer/epoch/restart-pace.ts';
 
 const dayMs = 24 * 60 * 60 * 1000;
 
@@ -46,8 +47,34 @@ t.test('restart pace: after four restarts, the interval of a consenter doubles',
 });
 
 t.test(
-  'restart pace: a consenter that never stops gets fewer than twenty restarts a day',
+  'restart pace: a consenter that never stops gets at most 16 restarts in any day',
   async (t) => {
-    t.ok(restartForMs(4 * dayMs).seconds.length < 4 * 20);
+    const { seconds } = restartForMs(4 * dayMs);
+    const countFrom = (from: number) =>
+      seconds.filter((at) => at >= from && at < from + dayMs / 1000).length;
+    t.equal(Math.max(...seconds.map(countFrom)), 16);
+  },
+);
+
+t.test(
+  'restart pace: the first primary rotates after a restart, where a primary may lie',
+  async (t) => {
+    const restartMs = 1000;
+    const viewOf = (name: FaultModelName, hardened: boolean, timeMs = restartMs) => {
+      const consenters = [1, 2, 3, 4].map((id) => ({ id }));
+      const config = {
+        consenters,
+        faultModel: faultModelOf(name, 4),
+        settings: { hardened },
+        sequence: 7,
+      };
+      return firstViewOf({
+        config: restarted(config as unknown as ChannelConfig, 1, restartMs),
+        timeMs,
+      });
+    };
+    t.strictSame([viewOf('byzantine', false), viewOf('hybrid', true)], [7 % 4, 7 % 4]);
+    t.strictSame([viewOf('hybrid', false), viewOf('crash', true)], [0, 0]);
+    t.equal(viewOf('byzantine', true, restartMs + 1), 0, 'a later config of the administrators');
   },
 );

@@ -51,4 +51,28 @@ export const viewSyncBugs: readonly Mutant[] = [
     becomes: 'false',
     tests: ['consensus/view-sync'],
   },
+  {
+    id: 'M345',
+    bug: 'V2: makes the first consenter the primary of every new epoch',
+    file: 'orderer/epoch/restart-pace',
+    was: 'isRotating && isRestart',
+    becomes: 'false',
+    tests: ['simulation/epoch-flood'],
+  },
+  {
+    id: 'M346',
+    bug: 'never checks the limit on epochs',
+    file: 'orderer/channel/proposed-configs',
+    was: 'findRestartObstacle(configs.upTo(epoch.config.block), next, timeMs)',
+    becomes: 'undefined',
+    tests: ['simulation/epoch-flood'],
+  },
+  {
+    id: 'M347',
+    bug: 'continues a vote from a view that the epoch skips',
+    file: 'orderer/consensus/two-phase/voting',
+    was: ' && !isForbidden(report)',
+    becomes: '',
+    tests: ['consensus/skipped-views'],
+  },
 ];

@@ -14,7 +14,7 @@ import {
   reasons,
   takeDueProposal,
 } from '../shared/proposing.ts';
-import { findSlot, primaryOf } from '../shared/state.ts';
+import { findSlot, isSkipped, primaryOf } from '../shared/state.ts';
 import type { Digest, Proposal, ReplicaId, Sequence } from '../types.ts';
 import { agreedDigest } from './board.ts';
 import type { Effect } from './effect.ts';
@@ -76,7 +76,7 @@ function proposedDigest(state: Replica, slot: Slot): Digest | undefined {
   const prePrepare = slot.board.prePrepares[primaryOf(state, state.view)];
   if (prePrepare?.view !== state.view || prePrepare.proposal.sequence !== sequence)
     return undefined;
-  if (sequence <= state.chosenTo) return undefined;
+  if (sequence <= state.chosenTo || isSkipped(state, state.view)) return undefined;
   // Another digest that we journalled may be prepared elsewhere: only f+1 PREPAREs override it.
   const isFresh = slot.prePrepared.every(({ digest }) => digest === prePrepare.digest);
   const isTimely = hasValidTime(state, prePrepare.proposal);

@@ -27,7 +27,7 @@ export function initialSharedState<Config extends ReplicaConfig, Slot extends Sh
     lastVoted: sequence,
     view: 0,
     requestedView: 0,
-    suspectedView: -1,
+    suspectedView: (config.firstView ?? 0) - 1,
     suspicionCause: undefined,
     restoredView: -1,
     slots: listOf(window, none),

@@ -13,7 +13,7 @@ import type { Proposal, Reference, Sequence } from '../types.ts';
 import { countFreeEnvelopes, fitsInBlock, hasFreeBatches, selectBatches } from './batch-pool.ts';
 import { nthHighest } from './quorum.ts';
 import { nonVotingReason } from './rollback-check.ts';
-import { isInWindow, isViewActive, primaryOf, type SharedState } from './state.ts';
+import { isInWindow, isSkipped, isViewActive, primaryOf, type SharedState } from './state.ts';
 
 /** Texts for the debug log. */
 export const reasons = {
@@ -129,6 +129,7 @@ function findObstacle(state: SharedState, sequence: Sequence): string | undefine
   const { view, decided, config } = state;
   const nonVoting = nonVotingReason(state);
   if (nonVoting !== undefined) return nonVoting;
+  if (isSkipped(state, view)) return 'the epoch skips this view';
   if (view === state.restoredView) return 'proposals before the restart may be forgotten';
   if (state.transferTarget > 0) return 'a state transfer is running';
   if (!isInWindow(state, sequence)) return 'the window is full';

@@ -215,6 +215,11 @@ export function primaryOf(state: SharedState, view: View): ReplicaId {
   return view % state.config.n;
 }
 
+/** True for a view that all replicas suspect from the start of the epoch (pbft/protocol.md §11). */
+export function isSkipped({ config }: SharedState, view: View): boolean {
+  return view < (config.firstView ?? 0);
+}
+
 /** False during a view change. Nothing is accepted in a view that this replica has left. */
 export function isViewActive(state: SharedState): boolean {
   return state.view === state.requestedView;

@@ -5,7 +5,7 @@ import { freeUndecided } from './batch-pool.ts';
 import { resetDueTicks } from './due-batches.ts';
 import { assert } from './invariants.ts';
 import { nonVotingReason } from './rollback-check.ts';
-import { isViewActive, type Peer, primaryOf, type SharedState } from './state.ts';
+import { isSkipped, isViewActive, type Peer, primaryOf, type SharedState } from './state.ts';
 
 /** Maximum number of times that the view timeout is doubled. */
 export const timeoutDoublingsMax = 6;
@@ -33,7 +33,8 @@ export function requestView(state: SharedState, view: View): boolean {
   // If a view did not begin because its primary is down, a longer timeout would not have helped.
   const lackedPrimary =
     !isViewActive(state) && isUnreachable(state, primaryOf(state, state.requestedView));
-  if (!lackedPrimary) timers.doublings = Math.min(timers.doublings + 1, timeoutDoublingsMax);
+  if (!lackedPrimary && !isSkipped(state, view - 1))
+    timers.doublings = Math.min(timers.doublings + 1, timeoutDoublingsMax);
   state.requestedView = view;
   timers.viewChange = 0;
   (state.peers[config.self] as Peer).requestedView = view;

@@ -11,7 +11,7 @@ import {
 } from '../../../counter/interface.ts';
 import { compareVotes } from '../../../counter/report.ts';
 import { isNonVoting } from '../shared/rollback-check.ts';
-import { findSlot, isViewActive, primaryOf } from '../shared/state.ts';
+import { findSlot, isSkipped, isViewActive, primaryOf } from '../shared/state.ts';
 import { findGap } from './completeness.ts';
 import type { HeldLink, Replica } from './state.ts';
 
@@ -39,6 +39,7 @@ function voteForProposals({ unvoted, view }: Replica): NextCall {
  * what it has decided: a Byzantine replica may have given its vote to this one only.
  */
 function findAccept(state: Replica): NextCall | undefined {
+  if (isSkipped(state, state.view)) return undefined;
   let report: Report | undefined = state.highest;
   while (report !== undefined && compareVotes(report, state.own) > 0) {
     const gap = findGap(state, report);
@@ -60,7 +61,12 @@ function findAccept(state: Replica): NextCall | undefined {
  */
 function findLead(state: Replica): NextCall | undefined {
   const { requestedView: view, quorum, config } = state;
-  const reports = state.reports.filter((report) => report.view === view).sort(compareVotes);
+  // Only a Byzantine replica votes for a proposal in a view that the epoch skips.
+  const isForbidden = ({ votedView, sequence }: Report): boolean =>
+    isSkipped(state, votedView) && sequence > state.epochStart;
+  const reports = state.reports
+    .filter((report) => report.view === view && !isForbidden(report))
+    .sort(compareVotes);
   for (let end = quorum; end <= reports.length; end++) {
     const { sequence, head } = reports[end - 1] as Report;
     if (findGap(state, reports[end - 1] as Report) !== undefined) continue;
