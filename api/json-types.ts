@@ -36,6 +36,7 @@ export type RejectionCode =
   | 'bad-signature'
   | 'not-a-writer'
   | 'identity-conflict'
+  | 'pruned'
   | 'pool-full'
   | 'recovering'
   | 'catching-up'

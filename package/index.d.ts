@@ -216,7 +216,7 @@ type PlaceJson = {
 };
 
 /** Reasons to reject an envelope. `api/http/errors.ts` has status, title and remedy for each. */
-type RejectionCode = 'bad-envelope' | 'wrong-type' | 'no-such-channel' | 'too-large' | 'bad-signature' | 'not-a-writer' | 'identity-conflict' | 'pool-full' | 'recovering' | 'catching-up' | 'shutting-down' | 'not-a-consenter' | 'config-outdated' | 'config-unauthorised' | 'config-invalid' | 'restart-too-soon' | 'too-many-waiters';
+type RejectionCode = 'bad-envelope' | 'wrong-type' | 'no-such-channel' | 'too-large' | 'bad-signature' | 'not-a-writer' | 'identity-conflict' | 'pruned' | 'pool-full' | 'recovering' | 'catching-up' | 'shutting-down' | 'not-a-consenter' | 'config-outdated' | 'config-unauthorised' | 'config-invalid' | 'restart-too-soon' | 'too-many-waiters';
 
 /** A transaction in a list. `block` is absent in the list of one block. */
 type ListedTransactionJson = {

@@ -96,6 +96,7 @@ function rejectionProblem({ code, detail, id, place }: RejectedItem, limit?: num
     ...(code === 'too-large' && { limit }),
     ...(place && place.index !== unknownIndex && { block: placeJson(place) }),
   };
+  if (code === 'pruned') return problem(code, detail, { ...extensions, outcome: 'unknown' });
   return code === 'catching-up'
     ? unknownOutcome(detail, extensions)
     : problem(code, detail, extensions);

@@ -45,8 +45,8 @@ export class Admission {
   readonly #incoming = { envelopes: 0, bytes: 0 };
   /** Set between two epochs. */
   #pause: { readonly over: Promise<undefined>; readonly end: () => void } | undefined;
-  readonly resubmitter = new Resubmitter((list) =>
-    this.submit(list, { wait: 'admitted', timeoutMs: 0 }),
+  readonly resubmitter = new Resubmitter(({ list, pending }) =>
+    this.submit(list, { wait: 'admitted', timeoutMs: 0 }, pending.searchedHeight),
   );
   /** Reads the chain of the current epoch. */
   readonly #chainView: ChainView;
@@ -110,9 +110,15 @@ export class Admission {
    * Admits a list at once, without the queue. The bytes must not change until the promise is settled. Undefined if
    * they cannot be split into envelopes.
    */
-  submit(list: Uint8Array, options: SubmitOptions): Promise<SubmissionResult | undefined> {
+  submit(
+    list: Uint8Array,
+    options: SubmitOptions,
+    searchedHeight?: Submission['searchedHeight'],
+  ): Promise<SubmissionResult | undefined> {
     return new Promise((resolve, reject) =>
-      this.admit([{ list, count: countExactItems(list), options, resolve, reject }]),
+      this.admit([
+        { list, count: countExactItems(list), options, searchedHeight, resolve, reject },
+      ]),
     );
   }
 
@@ -147,9 +153,17 @@ export class Admission {
 
   /** Why all envelopes of these submissions are rejected now, if they are. */
   #findObstacle(submissions: readonly Submission[]): RejectionCode | undefined {
+    if (this.#mayBePruned(submissions[0]!)) return 'pruned';
     const waiters = submissions.filter(({ options }) => options.wait !== 'admitted').length;
     const hasRoom = waiters === 0 || this.waiters + waiters <= waitersMax;
     return this.#dependencies.closedReason() ?? (hasRoom ? undefined : 'too-many-waiters');
+  }
+
+  /** True for a list that this orderer submits again, and that may be in a block that it cannot search. Such a list comes alone. */
+  #mayBePruned({ searchedHeight }: Submission): boolean {
+    return (
+      searchedHeight !== undefined && searchedHeight < this.#dependencies.chain.firstSearchable()
+    );
   }
 
   #verifySignatures(
@@ -221,12 +235,13 @@ export class Admission {
 
   /** Looks up the unresolved rows in the ledger, and admits those that are not in the chain. */
   async #admitPossibleDuplicates(
-    { list, options }: Submission,
+    submission: Submission,
     defects: ReadonlyMap<number, RejectionCode | undefined>,
     result: SubmissionResult,
   ): Promise<void> {
     const dependencies = this.#dependencies;
     const { chain, rows } = dependencies;
+    const { list, options } = submission;
     const searchedHeight = chain.storedHeight();
     const suspected = selectSuspectedRows(chain, [...defects.keys()], result);
     const { places } = await findPlaces(chain, suspected, result);
@@ -243,6 +258,8 @@ export class Admission {
     // Other lists have overwritten `rows` meanwhile.
     scanList(this.#dependencies, list);
     const isOutdated = dependencies !== this.#dependencies || this.#pause !== undefined;
+    // Blocks may have been pruned during the lookups.
+    const mayBePruned = this.#mayBePruned(submission);
     const isValid = (row: number): boolean =>
       defects.get(row) === undefined && rows.code[row] === validationCodes.valid;
     for (let at = 0; at < newRows.length; at++) {
@@ -250,6 +267,7 @@ export class Admission {
       const defect = defects.get(row);
       // Its verdicts belong to another config: the client has to submit it again.
       if (isOutdated) result.reject(row, 'pool-full');
+      else if (mayBePruned) result.reject(row, 'pruned');
       else if (defect !== undefined) result.reject(row, defect);
       else if (isValid(row)) {
         let end = row + 1;

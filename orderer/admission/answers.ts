@@ -9,11 +9,12 @@ import { StageWaits } from './stage-waits.ts';
 import type { Submission } from './submission-queue.ts';
 import type { SubmissionResult } from './submission-result.ts';
 
-/** These say nothing against an envelope. If it was sent to the others before, one of them may still carry it. */
+/** These say nothing against an envelope. If it was sent to the others before, they may order it, or have done so. */
 export const codesOfThisOrderer: ReadonlySet<RejectionCode> = new Set([
   'shutting-down',
   'recovering',
   'not-a-consenter',
+  'pruned',
 ]);
 
 export class Answers {
@@ -72,8 +73,8 @@ export class Answers {
     }
     const timeoutMs = hasTimedOut ? 0 : options.timeoutMs;
     for (const { row, place, code } of await findConflicts(chain, list, places, timeoutMs)) {
-      if (code === 'catching-up') result.markUnconfirmed(row);
-      else result.reject(row, code, place);
+      if (code === 'identity-conflict') result.reject(row, code, place);
+      else result.markUnconfirmed(row);
     }
     if (result.rejectedCount > earlyRejections) this.#logRejections(result);
     return result;

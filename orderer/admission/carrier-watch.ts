@@ -25,7 +25,7 @@ export type Carriers = 'earlier' | 'all';
 
 type Dependencies = Pick<Services, 'scanner' | 'rows' | 'transport' | 'metrics'> & {
   readonly consensus: ConsensusStatus;
-  readonly chain: Pick<ChainLookup, 'recentEnvelopeIds' | 'envelopes'>;
+  readonly chain: Pick<ChainLookup, 'recentEnvelopeIds' | 'envelopes' | 'isPruned'>;
   /** A wait has begun, and needs ticks. */
   readonly onBusy: () => void;
 };

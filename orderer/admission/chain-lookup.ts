@@ -23,6 +23,9 @@ export interface ChainView {
 export interface ChainLookup extends ChainView, Pick<Store, 'mayHave' | 'transaction'> {
   /** Number of blocks that `mayHave` and `transaction` search. */
   storedHeight(): number;
+  /** An envelope is found if a block from this one on has it. Earlier ones are pruned or damaged. */
+  firstSearchable(): number;
+  isPruned(block: number): boolean;
   /**
    * Resolves to the envelopes of a block once it is certified here; to undefined after the
    * time-out, or if the block cannot be read.
@@ -44,7 +47,7 @@ type Conflict = { readonly row: number; readonly place: Place; readonly code: Re
  * Returns the rows whose place in the chain has a different envelope, or one that cannot be read.
  */
 export async function findConflicts(
-  chain: Pick<ChainLookup, 'envelopes'>,
+  chain: Pick<ChainLookup, 'envelopes' | 'isPruned'>,
   list: Uint8Array,
   places: readonly (readonly [number, Place])[],
   timeoutMs: number,
@@ -59,7 +62,8 @@ export async function findConflicts(
       blocks.set(place.block, await chain.envelopes(place.block, timeoutMs));
     }
     const orderedEnvelope = blocks.get(place.block)?.[place.index];
-    if (orderedEnvelope === undefined) conflicts.push({ row, place, code: 'catching-up' });
+    if (orderedEnvelope === undefined)
+      conflicts.push({ row, place, code: chain.isPruned(place.block) ? 'pruned' : 'catching-up' });
     else if (!equalBytes(orderedEnvelope, items[row] as Uint8Array)) {
       conflicts.push({ row, place, code: 'identity-conflict' });
     }

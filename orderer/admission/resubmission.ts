@@ -2,6 +2,9 @@
  * Submits envelopes again that were admitted and are in no block: those of an earlier config, which the config
  * in force must validate, and those of a batch that is stale (`blocks/stale-batches.ts`) or obsolete. Clients that wait for the old
  * batch get the result of the new ones.
+ *
+ * While this orderer was cut off, the others may have ordered such an envelope and pruned its block. So admission takes
+ * it again only if it can search all blocks since the first time. Otherwise its client learns that the outcome is unknown.
  */
 import type { RejectionCode } from '../../api/json-types.ts';
 import type { EnvelopePool } from './envelope-pool.ts';
@@ -14,11 +17,11 @@ export type Resubmission = { readonly pending: PendingBatch; readonly list: Uint
 const retryableRejections: readonly RejectionCode[] = ['pool-full', 'catching-up'];
 
 export class Resubmitter {
-  readonly #submit: (list: Uint8Array) => Promise<SubmissionResult | undefined>;
+  readonly #submit: (resubmission: Resubmission) => Promise<SubmissionResult | undefined>;
   readonly #waiting: Resubmission[] = [];
   #isResubmitting = false;
 
-  constructor(submit: (list: Uint8Array) => Promise<SubmissionResult | undefined>) {
+  constructor(submit: (resubmission: Resubmission) => Promise<SubmissionResult | undefined>) {
     this.#submit = submit;
   }
 
@@ -42,7 +45,7 @@ export class Resubmitter {
     if (this.#isResubmitting) return;
     this.#isResubmitting = true;
     for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
-      const result = (await this.#submit(next.list)) as SubmissionResult;
+      const result = (await this.#submit(next)) as SubmissionResult;
       const rejections = rejectionsOf(result);
       if ([...rejections.values()].some((code) => retryableRejections.includes(code))) break;
       this.#waiting.shift();

@@ -13,6 +13,8 @@ export type Submission = {
   /** The number of its envelopes. */
   readonly count: number;
   readonly options: SubmitOptions;
+  /** Only for a list that this orderer submits again: it may have been ordered from this block on. */
+  readonly searchedHeight?: number | undefined;
   /** The result is undefined if the list cannot be split into envelopes. */
   readonly resolve: (result: SubmissionResult | undefined) => void;
   readonly reject: (error: unknown) => void;

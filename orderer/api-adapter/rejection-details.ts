@@ -26,6 +26,8 @@ const rejectionMessages: Record<RejectionCode, string> = {
   'bad-signature': 'The signature is not valid for the key of the creator',
   'not-a-writer': 'The creator is not a writer of the channel',
   'identity-conflict': 'Another envelope has the same creator and nonce, and was submitted first',
+  pruned:
+    'An envelope with the same creator and nonce was ordered, and cannot be compared with this one, because its block is pruned',
   'pool-full': 'Too many transactions wait to be ordered',
   'catching-up': 'This orderer cannot tell yet whether the transaction is or will be ordered',
   'too-many-waiters': 'Too many clients wait for results; submit without waiting, or later',

@@ -25,7 +25,7 @@ import {
 } from './certification.ts';
 import { ChannelState } from './channel-state.ts';
 import { DuplicateWindow, readNewestEnvelopeIds } from './duplicate-window.ts';
-import { StaleBatches } from './stale-batches.ts';
+import { StaleBatches, type StaleBatchesDependencies } from './stale-batches.ts';
 
 export type BlocksOptions = CertificationOptions & {
   readonly checkpointInterval: number;
@@ -35,6 +35,7 @@ export type BlocksOptions = CertificationOptions & {
 
 export type BlocksDependencies = AssemblerDependencies &
   Pick<Services, 'onProgress' | 'onFatal'> &
+  Pick<StaleBatchesDependencies, 'epoch' | 'configs'> &
   CertificationDependencies & { readonly port: BlocksPort };
 
 /** The result of a sequence. `state` is empty unless it can become a checkpoint. */
@@ -150,6 +151,17 @@ export class BlocksStage {
 
   get state(): ChannelState {
     return this.#state;
+  }
+
+  /** The ledger or the duplicate window knows the envelopes of all blocks from this one on. */
+  get firstSearchable(): BlockNumber {
+    const { store } = this.#dependencies;
+    // Without pruning, all replicas search the whole chain after each decision.
+    if (this.#options.pruning === 'forbidden') return store.oldest;
+    let first = store.oldest;
+    for (const number of store.unindexedBlocks()) first = Math.max(first, number + 1);
+    const windowEnd = this.#rebuiltFor?.chain.height ?? 0;
+    return windowEnd < first ? first : Math.min(first, windowEnd - this.duplicates.blockCount);
   }
 
   /** The chain's height after a sequence; 0 for one more than 2W sequences ago. */

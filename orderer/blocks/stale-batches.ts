@@ -7,7 +7,7 @@
  * envelopes without a read. To bound the reads that a faulty origin can cause, the search ends at its first stale batch
  * in a proposal, and its further batches there count as stale, too.
  *
- * If the channel allows pruning, only the blocks from a *horizon* on are searched, because every orderer keeps those.
+ * If the channel allows pruning, only the blocks from the horizon on are searched (`horizon.ts`).
  * For the older ones a batch names the height up to which its origin has searched its own ledger, and is stale if
  * that is below the horizon. A faulty origin can name any height. So it can repeat what lies below the horizon.
  */
@@ -15,16 +15,20 @@
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { unknownIndex } from '../../ledger/types.ts';
 import type { Decision, Digest, ReplicaId } from '../consensus/types.ts';
+import type { Epoch } from '../epoch/epoch.ts';
 import type { Batch } from '../payload/batch.ts';
 import type { Services } from '../services/services.ts';
 import type { ChainTip } from './channel-state.ts';
 import type { DuplicateWindow } from './duplicate-window.ts';
+import { horizonOf } from './horizon.ts';
 
-export type StaleBatchesOptions = Pick<ChannelSettings, 'pruning' | 'window'> & {
+export type StaleBatchesOptions = Pick<ChannelSettings, 'pruning'> & {
   readonly n: number;
 };
 
 export type StaleBatchesDependencies = Pick<Services, 'onFatal' | 'trace'> & {
+  readonly epoch: Pick<Epoch, 'config'>;
+  readonly configs: Pick<Services['configs'], 'at'>;
   readonly store: Pick<
     Services['store'],
     'height' | 'oldest' | 'mayHave' | 'transaction' | 'unindexedBlocks'
@@ -71,7 +75,8 @@ export class StaleBatches {
 
   /** Why no search can begin for the next decision now, if that is so. */
   obstacleAt(chain: ChainTip): string | undefined {
-    return this.#findObstacle(this.#rangeBelowWindow(chain));
+    const range = this.#rangeBelowWindow(chain);
+    return typeof range === 'string' ? range : undefined;
   }
 
   /**
@@ -85,10 +90,9 @@ export class StaleBatches {
   ): ReadonlySet<Digest> | undefined {
     if (this.#search?.decision === decision) return this.#search.stale;
     const range = this.#rangeBelowWindow(chain);
-    const obstacle = this.#findObstacle(range);
-    if (obstacle !== undefined) {
+    if (typeof range === 'string') {
       const { sequence } = decision;
-      this.#dependencies.trace?.('decision not assembled', { reason: obstacle, sequence });
+      this.#dependencies.trace?.('decision not assembled', { reason: range, sequence });
       return undefined;
     }
     const isPruned = this.#options.pruning === 'allowed';
@@ -113,14 +117,15 @@ export class StaleBatches {
     return undefined;
   }
 
-  /**
-   * With pruning, the horizon leaves a batch the time of one window of blocks to be ordered. No batch is older than
-   * its epoch, so a config that enlarges the window needs no blocks that were pruned before it.
-   */
-  #rangeBelowWindow({ height, lastConfigBlock }: ChainTip): BlockRange {
+  /** The blocks to search, or why that is not possible now. */
+  #rangeBelowWindow({ height, lastConfigBlock }: ChainTip): BlockRange | string {
+    const { epoch, configs } = this.#dependencies;
+    const horizon =
+      this.#options.pruning === 'forbidden' ? 1 : horizonOf(height, epoch.config, configs);
+    if (horizon === undefined && this.#canBeRepaired) return 'a config block is not repaired yet';
     const to = height - this.#duplicates.blockCount;
-    if (this.#options.pruning === 'forbidden') return { from: 1, to };
-    return { from: Math.min(to, Math.max(lastConfigBlock, height - this.#options.window)), to };
+    const range = { from: Math.min(to, horizon ?? lastConfigBlock), to };
+    return this.#findObstacle(range) ?? range;
   }
 
   /** Why the ledger cannot answer for these blocks now. */

@@ -183,6 +183,8 @@ export class Stages {
         height: () => this.blocks.certification.certifiedHeight,
         mayReportDecided: () => !this.consensus.recovering,
         storedHeight: () => store.height,
+        firstSearchable: () => this.blocks.firstSearchable,
+        isPruned: (block) => block < store.oldest,
         envelopes: (block, timeoutMs) => this.deliver.envelopes(block, timeoutMs),
       },
     };

@@ -28,6 +28,7 @@ export function createSecondAssembler(channel: Channel, { state, duplicates, blo
   let wake = (): void => {};
   const dependencies = {
     ...services,
+    epoch,
     store: extendLedger(services.store, blocks),
     validateConfig(envelope: Uint8Array, timeMs: number) {
       const verdict = validateUpdate(services.crypto, epoch.configBlock, envelope, timeMs);

@@ -9,6 +9,7 @@ import { ChannelState } from '../../orderer/blocks/channel-state.ts';
 import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
 import { noopEquivocationDetector } from '../support/noop-equivocation.ts';
 import { sealBatch } from '../support/seal-batch.ts';
+import { SignedChain } from '../support/signed-chain.ts';
 
 const n = 4;
 const window = 8;
@@ -61,6 +62,8 @@ function checkpointAt(sequence: number, height: number) {
   return [certificate, state.encode()] as const;
 }
 
+const { config } = new SignedChain(1);
+
 function createBlocks(store: Store, port: Partial<BlocksPort> = {}): BlocksStage {
   return new BlocksStage(
     {
@@ -83,7 +86,8 @@ function createBlocks(store: Store, port: Partial<BlocksPort> = {}): BlocksStage
       store,
       signer: generateSigner('ed25519').signer,
       signatories: [],
-      epoch: { id: new Uint8Array(32) },
+      epoch: { id: new Uint8Array(32), config },
+      configs: { at: () => config },
       equivocationDetector: noopEquivocationDetector(),
       validateConfig: () => undefined,
       port: port as BlocksPort,

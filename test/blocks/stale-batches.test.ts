@@ -2,10 +2,12 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { unknownIndex } from '../../ledger/types.ts';
 import { DuplicateWindow } from '../../orderer/blocks/duplicate-window.ts';
 import { StaleBatches } from '../../orderer/blocks/stale-batches.ts';
 import type { Decision } from '../../orderer/consensus/types.ts';
+import { ConfigHistory } from '../../orderer/epoch/config-history.ts';
 import type { Batch } from '../../orderer/payload/batch.ts';
 
 /** The envelope in block k has an ID of 32 bytes with the value k. */
@@ -19,8 +21,15 @@ const batchOf = (digest: string, origin: number, values: number[], searchedHeigh
     searchedHeight,
   }) as Batch;
 
+const configOf = (sequence: number, block: number, window = 16, hardened = true) =>
+  ({ sequence, block, settings: { window, hardened } }) as ChannelConfig;
+
 /** A chain of 50 blocks, of which the duplicate window has the last four. W is 16. */
-function createSearch({ pruning = 'forbidden' as 'forbidden' | 'allowed', n = 4 } = {}) {
+function createSearch({
+  pruning = 'forbidden' as 'forbidden' | 'allowed',
+  n = 4,
+  later = [] as ChannelConfig[],
+} = {}) {
   const duplicates = new DuplicateWindow(referenceBulk, 4, 4);
   duplicates.addBlocks(
     [45, 46, 47, 48, 49].map((number) => ({ number, envelopeIds: idsOf(number) })),
@@ -44,8 +53,17 @@ function createSearch({ pruning = 'forbidden' as 'forbidden' | 'allowed', n = 4 
       return block! >= from && block! < to ? { block: block!, index: 0 } : undefined;
     },
   };
-  const dependencies = { store, port: { scheduleTurn() {} }, onFatal: t.error.bind(t) };
-  const search = new StaleBatches({ pruning, window: 16, n }, dependencies, duplicates);
+  const configs = new ConfigHistory(configOf(0, 0));
+  for (const config of later) configs.add(config);
+  const epoch = { config: configs.newest };
+  const dependencies = {
+    store,
+    configs,
+    epoch,
+    port: { scheduleTurn() {} },
+    onFatal: t.error.bind(t),
+  };
+  const search = new StaleBatches({ pruning, n }, dependencies, duplicates);
   const chain = { height: 50, tip: '', lastConfigBlock: 0 };
   async function findStale(...batches: Batch[]): Promise<string[] | undefined> {
     const decision = { sequence: 1 } as Decision;
@@ -54,7 +72,7 @@ function createSearch({ pruning = 'forbidden' as 'forbidden' | 'allowed', n = 4 
     const stale = search.find(decision, batches, chain);
     return stale && [...stale];
   }
-  return { findStale, store, lookups, unindexed, damaged, chain };
+  return { findStale, store, lookups, unindexed, damaged };
 }
 
 t.test(
@@ -94,7 +112,7 @@ t.test('stale batches: one origin causes one read of a block in a proposal', asy
 t.test(
   'stale batches: with pruning, the search begins at the horizon, and older batches are stale',
   async (t) => {
-    const { findStale, chain } = createSearch({ pruning: 'allowed' });
+    const { findStale } = createSearch({ pruning: 'allowed' });
     const batches = [
       batchOf('below', 0, [33]),
       batchOf('at', 1, [34]),
@@ -102,10 +120,22 @@ t.test(
       batchOf('young', 3, [101], 34),
     ];
     t.strictSame(await findStale(...batches), ['old', 'at']);
-    chain.lastConfigBlock = 40;
-    t.strictSame(await findStale(batchOf('earlier epoch', 0, [39])), []);
   },
 );
+
+t.test('stale batches: with hardened, a new epoch does not move the horizon', async (t) => {
+  async function findHorizon(...later: ChannelConfig[]) {
+    const { findStale } = createSearch({ pruning: 'allowed', later });
+    const batches = Array.from({ length: 45 }, (_, block) => batchOf(`${block}`, block, [block]));
+    return (await findStale(...batches))?.map(Number)[0];
+  }
+  t.equal(await findHorizon(configOf(1, 38), configOf(2, 40)), 34);
+  t.equal(await findHorizon(configOf(1, 38, 64), configOf(2, 40, 64)), 23, 'nor a larger window');
+  t.equal(await findHorizon(configOf(1, 40, 8)), 42, 'a smaller window counts at once');
+  t.equal(await findHorizon(configOf(1, 40, 16, false)), 40, 'without the setting it does');
+  t.equal(await findHorizon(configOf(1, 9, 16, false), configOf(2, 38), configOf(3, 40)), 38);
+  t.equal(await findHorizon(configOf(2, 40)), undefined, 'a config is damaged');
+});
 
 t.test('stale batches: a ledger that cannot answer for a block gives no result', async (t) => {
   const fresh = batchOf('new', 0, [100]);

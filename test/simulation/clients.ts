@@ -118,7 +118,10 @@ export class SimulatedClients {
     const request = { orderer, startCount };
     if (isWaiting) this.#pendingReceipts.add(request);
     const options = isWaiting ? { wait, timeoutMs: 0 } : announce(wait);
+    const { store } = channel.services;
+    const { height } = store;
     const response = await channel.admission.submit(list, options);
+    for (const envelope of envelopes) checker.envelopeChecker.onAnswer(orderer.id, envelope);
     this.#pendingReceipts.delete(request);
     if (response === undefined) throw new Error('a valid list was not parsed');
     for (let index = 0; index < response.count; index++) {
@@ -138,6 +141,14 @@ export class SimulatedClients {
         this.#pendingReceipts.delete(receipt);
         for (let index = from; index < to; index++) {
           const id = Buffer.from(response.envelopeId(index)).toString('hex');
+          const isGivenUp = pending.rejections.get(id) === 'pruned' && !checker.isCertified(id);
+          if (
+            isGivenUp &&
+            orderer.isCorrect &&
+            store.oldest <= Math.min(height, pending.searchedHeight) &&
+            orderer.storage.isLedgerIntact
+          )
+            this.#cluster.addFailure(`orderer ${orderer.id} gave up ${id}, which it can look up`);
           // A batch has no block of its own if its envelopes were resubmitted in the next epoch.
           const own = pending.block?.number;
           // The place may be a later one, if the envelope was ordered again outside the duplicate window.
@@ -203,6 +214,8 @@ export class SimulatedClients {
     const waitOptions = announce('certified');
     this.#reportRequests(orderer, envelopes);
     const response = await orderer.channel?.admission.submit(encodeList(envelopes), waitOptions);
+    for (const envelope of envelopes)
+      this.#cluster.checker.envelopeChecker.onAnswer(orderer.id, envelope);
     if (response === undefined || response.rejectedCount > 0) return false;
     for (const { pending } of response.runs)
       await new Promise<void>((resolve) => pending.whenReached('certified', resolve));

@@ -19,6 +19,8 @@ export type EnvelopeContext = {
 type Requests = {
   unrejected: number;
   readonly rejections: { readonly ordererId: number; readonly code: string }[];
+  /** For each request: the oldest block of its orderer when that answered; undefined until then. */
+  readonly admissions: { readonly ordererId: number; oldest: number | undefined }[];
   /** The block that has the envelope. */
   number: number | undefined;
   envelopeId?: string;
@@ -41,6 +43,9 @@ export class EnvelopeChecker {
   /** By block number: the envelopes in the chain up to and including that block. */
   readonly #totals = [0];
   readonly #batches: { readonly origin: number; readonly bytes: Buffer }[] = [];
+  /** With pruning, no envelope of this block or a later one may be repeated. */
+  #horizon = 0;
+  #lastConfig = 0;
 
   constructor(context: EnvelopeContext) {
     this.#context = context;
@@ -67,6 +72,7 @@ export class EnvelopeChecker {
   onRequest(ordererId: number, envelope: Uint8Array): (code: string) => void {
     const requests = this.#requestsOf(hash(envelope));
     requests.unrejected++;
+    requests.admissions.push({ ordererId, oldest: undefined });
     let isRejected = false;
     return (code) => {
       if (isRejected || this.#context.isFaulty(ordererId)) return;
@@ -77,8 +83,16 @@ export class EnvelopeChecker {
     };
   }
 
+  /** The orderer has admitted or rejected the envelope of its first open request. */
+  onAnswer(ordererId: number, envelope: Uint8Array): void {
+    const open = this.#requestsOf(hash(envelope)).admissions.find(
+      (each) => each.ordererId === ordererId && each.oldest === undefined,
+    );
+    if (open !== undefined) open.oldest = this.#context.oldestOf(ordererId);
+  }
+
   #requestsOf(envelopeHash: string): Requests {
-    const none = { unrejected: 0, rejections: [], number: undefined };
+    const none = { unrejected: 0, rejections: [], admissions: [], number: undefined };
     const requests = this.#requests.get(envelopeHash) ?? none;
     this.#requests.set(envelopeHash, requests);
     return requests;
@@ -107,7 +121,9 @@ export class EnvelopeChecker {
   onBlock(ordererId: number, block: ReadBlock, config: CheckedConfig): string[] {
     const { number, envelopes } = block;
     this.#totals[number] = (this.#totals.at(-1) as number) + envelopes.length;
-    return envelopes.map((envelope) => {
+    const { window = Number.POSITIVE_INFINITY, hardened } = config;
+    this.#horizon = Math.max(this.#horizon, number - window, hardened ? 0 : this.#lastConfig);
+    const envelopeIds = envelopes.map((envelope) => {
       const envelopeHash = hash(envelope);
       const envelopeId = this.#submitted.get(envelopeHash) ?? envelopeIdOf(envelope);
       const problem =
@@ -123,6 +139,9 @@ export class EnvelopeChecker {
       this.#checkRejections(requests);
       return envelopeId;
     });
+    this.#lastConfig = block.lastConfig;
+    this.#horizon = Math.max(this.#horizon, number + 1 - window, hardened ? 0 : this.#lastConfig);
+    return envelopeIds;
   }
 
   #findForeign(envelopeHash: string, block: ReadBlock): string | undefined {
@@ -148,7 +167,8 @@ export class EnvelopeChecker {
 
   /**
    * No envelope ID is repeated within the duplicate window. With `strictBlocks`, none is repeated beyond it
-   * either, except where blocks may be pruned: by a faulty origin, or by one that has pruned the first.
+   * either, except below the horizon of a channel that allows pruning: by a faulty origin, or by a client that submits it
+   * to an orderer that has pruned the first.
    */
   #findRepetition(
     envelopeId: string,
@@ -164,12 +184,14 @@ export class EnvelopeChecker {
     if (envelopesSince <= duplicateWindow) return problem;
     if (strictBlocks !== true) return undefined;
     const { isFaulty, oldestOf } = this.#context;
+    const isOfLiar = this.#batches.some(
+      ({ origin, bytes }) => isFaulty(origin) && bytes.includes(envelope),
+    );
+    const isOfClient = this.#requestsOf(hash(envelope)).admissions.some(
+      ({ ordererId, oldest = oldestOf(ordererId) }) => oldest > first,
+    );
     const mayBeRepeated =
-      pruning === 'allowed' &&
-      this.#batches.some(
-        ({ origin, bytes }) =>
-          (isFaulty(origin) || oldestOf(origin) > first) && bytes.includes(envelope),
-      );
+      pruning === 'allowed' && first < this.#horizon && (isOfLiar || isOfClient);
     return mayBeRepeated ? undefined : `${problem}, which has left the duplicate window`;
   }
 }

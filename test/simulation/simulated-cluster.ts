@@ -226,11 +226,20 @@ export class SimulatedCluster {
   /** The parts of a channel config that the checker needs. */
   checkedConfigOf(
     consenters: readonly ConsenterEntry[],
-    { faultModel, duplicateWindow, fastPath, strictBlocks, hardened, pruning }: ChannelSettings,
+    {
+      faultModel,
+      window,
+      duplicateWindow,
+      fastPath,
+      strictBlocks,
+      hardened,
+      pruning,
+    }: ChannelSettings,
   ): CheckedConfig {
     return {
       members: consenters.map(({ id }) => id - 1),
       faultModel,
+      window,
       duplicateWindow,
       fastPath,
       strictBlocks,

@@ -6,6 +6,7 @@ export type CheckedConfig = {
   readonly members: readonly number[];
   readonly faultModel: 'byzantine' | 'hybrid' | 'crash';
   readonly duplicateWindow: number;
+  readonly window?: number;
   readonly fastPath: boolean;
   /** True if an envelope is ordered once also beyond the duplicate window. */
   readonly strictBlocks?: boolean;

@@ -90,6 +90,8 @@ export function createAdmission(
       transaction: async (envelopeId) => findPlace(envelopeId),
       mayReportDecided: () => true,
       storedHeight: () => 1,
+      firstSearchable: () => 0,
+      isPruned: () => false,
       height: () => chain.length + 1,
       envelopes: async (block) => chain.slice(block - 1, block),
     },
