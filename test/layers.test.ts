@@ -163,6 +163,10 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/reconfiguration/': {
     imports: ['orderer/', ...pureCounter, 'client/light/', 'proofs/', 'ledger/', 'node:assert'],
   },
+  'orderer/pruning/': {
+    imports: [...formats, 'orderer/blocks/', 'client/light/'],
+    types: [...services, 'orderer/catch-up/'],
+  },
   'orderer/restart/': {
     imports: [...formats, 'orderer/blocks/'],
     types: [...services, 'orderer/channel/', 'api'],

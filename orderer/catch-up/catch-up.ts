@@ -66,6 +66,11 @@ export class CatchUp {
     return this.#transfer.isActive;
   }
 
+  /** True if a peer has refused a block that the state transfer still needs. */
+  get hasRefusal(): boolean {
+    return this.#transfer.hasRefusal;
+  }
+
   /** True while there is work that depends on ticks. */
   get isBusy(): boolean {
     const isServing = this.#blockRequests.isBusy || this.#stateRequests.isBusy;

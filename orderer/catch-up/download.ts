@@ -4,7 +4,7 @@
  *
  * The missing blocks are divided into pieces, and each source works on one piece at a time. The source
  * that has been idle for longest gets the first open piece. A late piece is requested from a second
- * source as well, and the first response is used. Blocks are verified before they are appended.
+ * source as well, and each response is used for the blocks that are still missing. Blocks are verified before they are appended.
  * A source of invalid blocks is not asked again for a long time, and its other pieces are requested
  * from other sources.
  */
@@ -59,6 +59,8 @@ const pieceTimeoutTicks = 20;
 const requestTimeoutTicks = 300;
 /** Ticks for which a claimed height is credible without a response that bears it out. */
 const unprovenTicksMax = 300;
+/** Ticks for which a source is not asked again for a block that it has refused. */
+const refusalTicks = 40;
 /** Pause of a source after a failure or invalid blocks. Each consecutive one doubles it. */
 const backoffTicks = {
   failed: { first: 10, max: 80 },
@@ -78,6 +80,8 @@ type Holder<S> = {
   isSlow: boolean;
   /** Ticks until the source may be asked again. */
   waitTicks: number;
+  /** By block that it has refused: the tick from which on it is asked for that one again. */
+  readonly refusals: Map<number, number>;
   /** Consecutive failures. */
   failures: number;
   /** Ticks in which its claim was ahead of the ledger, since a response last bore it out. */
@@ -86,7 +90,7 @@ type Holder<S> = {
 
 /** The blocks from `from` to `to`, exclusive. */
 type Piece<S> = {
-  readonly from: number;
+  from: number;
   to: number;
   ticksSinceRequest: number;
   response: PieceResponse<S> | undefined;
@@ -109,6 +113,7 @@ export class Download<S extends BlockSource> {
   /** Mean size of the blocks that were appended last. */
   #blockBytes = 0;
   #responses = 0;
+  #ticks = 0;
   /** An error between two ticks. The next tick throws it, so that it ends this channel only. */
   #failure: Error | undefined;
   readonly #fail = (error: Error): void => {
@@ -143,15 +148,28 @@ export class Download<S extends BlockSource> {
         lastResponse: 0,
         waitTicks: 0,
         failures: 0,
+        refusals: new Map(),
       };
       this.#holders.set(source, { source, height, isSlow: false, unprovenTicks: 0, ...idle });
     }
     this.#advance();
   }
 
-  /** Number of blocks that the source claims to have, corrected if it did not return them. */
-  heightOf(source: S): number {
-    return this.#holders.get(source)?.height ?? 0;
+  /** True if the source claims to have the next block, and has not refused it. */
+  offersNext(source: S): boolean {
+    const holder = this.#holders.get(source);
+    const { height } = this.#port.store;
+    return holder !== undefined && holder.height > height && !holder.refusals.has(height);
+  }
+
+  /** True if the source offers the next block, and its last request has not failed. */
+  isDelivering(source: S): boolean {
+    return this.offersNext(source) && this.#holders.get(source)!.failures === 0;
+  }
+
+  /** True if a source has refused a block that the ledger still lacks. It may have pruned that. */
+  get hasRefusal(): boolean {
+    return [...this.#holders.values()].some(({ refusals }) => refusals.size > 0);
   }
 
   /** False if the source has long failed to deliver the blocks that it claims to have. */
@@ -161,10 +179,13 @@ export class Download<S extends BlockSource> {
 
   tick(): void {
     if (this.#failure !== undefined) throw this.#failure;
+    this.#ticks++;
     for (const piece of this.#pieces) piece.ticksSinceRequest++;
     for (const holder of this.#holders.values()) {
       holder.waitTicks--;
       holder.requestTicks++;
+      for (const number of holder.refusals.keys())
+        if (number < this.#port.store.height) holder.refusals.delete(number);
       if (holder.height > this.#port.store.height) holder.unprovenTicks++;
       if (holder.requested !== undefined && holder.requestTicks >= requestTimeoutTicks) {
         this.#port.onUnusedResponse?.(holder.source, 'no response', holder.requested.from);
@@ -198,6 +219,7 @@ export class Download<S extends BlockSource> {
       const { to, response } = first;
       // Other components may have appended these blocks meanwhile.
       if (port.store.height < to) {
+        if (response === undefined) first.from = Math.max(first.from, port.store.height);
         if (response?.run === undefined || port.store.waitingBytes >= waitingBytesMax) return;
         if (!this.#confirmConfig(first.from, response)) return;
         const { run } = response;
@@ -261,7 +283,10 @@ export class Download<S extends BlockSource> {
       .slice(0, piecesAheadMax)
       .find(
         ({ from, ticksSinceRequest, response }) =>
-          !response && ticksSinceRequest >= pieceTimeoutTicks && from < holder.height,
+          !response &&
+          ticksSinceRequest >= pieceTimeoutTicks &&
+          from < holder.height &&
+          this.#ticks >= (holder.refusals.get(from) ?? 0),
       );
     if (piece === undefined) return;
     const bytes = holder.isSlow ? pieceBytes / 2 : pieceBytes;
@@ -275,35 +300,53 @@ export class Download<S extends BlockSource> {
     holder.source
       .blocks(from, to - from, bytesMax)
       .then(
-        (blocks) => this.#onResponse(holder, piece, blocks),
-        () => this.#onResponse(holder, piece, undefined),
+        (blocks) => this.#onResponse(holder, piece, from, blocks.slice(0, to - from)),
+        () => this.#onResponse(holder, piece, from, undefined),
       )
       .catch(this.#fail);
   }
 
-  /** `blocks` is undefined if the request failed. */
-  #onResponse(holder: Holder<S>, piece: Piece<S>, blocks: readonly Uint8Array[] | undefined): void {
-    const { from, to } = piece;
-    const isNeeded = piece.response === undefined && this.#pieces.includes(piece);
-    if (blocks?.length === 0) holder.height = Math.min(holder.height, from);
+  /** `blocks` begin with the number `from`, and are undefined if the request failed. */
+  #onResponse(
+    holder: Holder<S>,
+    requested: Piece<S>,
+    from: number,
+    blocks: readonly Uint8Array[] | undefined,
+  ): void {
+    const piece = this.#takeMissing(from, from + (blocks?.length ?? 0));
+    const isRefusal = blocks?.length === 0;
+    if (isRefusal) holder.refusals.set(from, this.#ticks + refusalTicks);
     holder.lastResponse = ++this.#responses;
     holder.isSlow = holder.requestTicks >= slowResponseTicks;
     // Otherwise the request had timed out, and the source may be working on another piece.
-    if (holder.requested === piece) {
-      const isLate = !isNeeded && holder.requestTicks >= pieceTimeoutTicks;
-      if (!blocks?.length || isLate) this.#onFailure(holder);
+    if (holder.requested === requested) {
+      const isLate = piece === undefined && holder.requestTicks >= pieceTimeoutTicks;
+      if (isRefusal) requested.ticksSinceRequest = pieceTimeoutTicks;
+      else if (blocks === undefined || isLate) this.#onFailure(holder);
       holder.requested = undefined;
     }
-    if (!isNeeded || !blocks?.length) {
-      let reason = 'another source was faster';
-      if (isNeeded) reason = blocks === undefined ? 'the request failed' : 'the source has none';
+    if (piece !== undefined)
+      this.#verify(holder, piece, blocks!.slice(piece.from - from)).catch(this.#fail);
+    else {
+      let reason = isRefusal ? 'the source has none' : 'another source was faster';
+      if (blocks === undefined) reason = 'the request failed';
       this.#port.onUnusedResponse?.(holder.source, reason, from);
     }
-    if (isNeeded && blocks?.length) {
-      this.#split(piece, from + blocks.length);
-      this.#verify(holder, piece, blocks.slice(0, to - from)).catch(this.#fail);
-    }
     this.#advance();
+  }
+
+  /**
+   * Makes one piece of these blocks, from the first that no other response has brought. Otherwise a liar could void each
+   * response of a distant source, by sending its first block a moment earlier.
+   */
+  #takeMissing(from: number, to: number): Piece<S> | undefined {
+    const covered = this.#pieces.filter((piece) => from <= piece.from && piece.from < to);
+    const first = covered.find(({ response }) => response === undefined);
+    if (first === undefined) return undefined;
+    this.#split(covered.at(-1)!, to);
+    first.to = to;
+    this.#pieces = this.#pieces.filter((piece) => piece.from <= first.from || piece.from >= to);
+    return first;
   }
 
   async #verify(holder: Holder<S>, piece: Piece<S>, blocks: readonly Uint8Array[]): Promise<void> {

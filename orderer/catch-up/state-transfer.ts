@@ -44,6 +44,10 @@ export class StateTransfer {
     return this.#transfer !== undefined;
   }
 
+  get hasRefusal(): boolean {
+    return this.#transfer?.download.hasRefusal === true;
+  }
+
   /**
    * Begins a transfer, or moves the target of the current one. `from`: peers that signed the
    * certificate. `state`: the state at the certificate, if it is known and only blocks are missing.

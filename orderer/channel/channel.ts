@@ -300,6 +300,11 @@ export class Channel implements Receiver {
     return this.#stages.catchUp.isActive;
   }
 
+  /** See `CatchUp.hasRefusal`. */
+  get isTransferRefused(): boolean {
+    return this.#stages.catchUp.hasRefusal;
+  }
+
   /** Undefined until the peer has reported on its present connection: it may have lost its votes meanwhile. */
   currentStatusOf(peer: PeerId): PeerStatus | undefined {
     const status = this.consensus.peers[peer]?.status;

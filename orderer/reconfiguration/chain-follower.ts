@@ -9,9 +9,10 @@ import type { Consenter } from '../../ledger/config/membership.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import { Download } from '../catch-up/download.ts';
 import { type BlockTarget, type FetchListener, ledgerPort } from '../catch-up/ledger-port.ts';
+import type { PrunedSource } from '../pruning/proven-start.ts';
 import type { Services } from '../services/services.ts';
 import { verifyCopy } from '../verification/received-blocks.ts';
-import { PrunedGap, type PrunedGapDependencies, type PrunedSource } from './pruned-gap.ts';
+import { PrunedGap, type PrunedGapDependencies } from './pruned-gap.ts';
 
 /** The chain as another orderer serves it. */
 export interface RemoteChain extends PrunedSource {
@@ -95,7 +96,11 @@ export class ChainFollower {
     return configs.at(store.height);
   }
 
-  /** True while there is work that depends on ticks. */
+  get needsTicks(): boolean {
+    return this.isBusy || this.#prunedGap.isMeasuring;
+  }
+
+  /** True while known blocks are missing. */
   get isBusy(): boolean {
     return this.#lacksBlocks || this.#prunedGap.isBusy;
   }
@@ -107,11 +112,11 @@ export class ChainFollower {
   get #lacksBlocks(): boolean {
     const download = this.#download;
     if (!download.isBusy) return false;
-    const { store, port } = this.#dependencies;
+    const { port } = this.#dependencies;
     const ahead = new Set<string>();
     let isContradicted = false;
     for (const [address, { chain, height }] of this.#polledChains) {
-      if (download.heightOf(chain) <= store.height) isContradicted ||= height > 0;
+      if (!download.offersNext(chain)) isContradicted ||= height > 0;
       else if (download.isCredible(chain)) return true;
       else ahead.add(address);
     }
@@ -138,10 +143,9 @@ export class ChainFollower {
     const listed = this.#dependencies.port.addresses(this.config);
     const all = listed.flatMap((address) => this.#polledChains.get(address) ?? []);
     this.#prunedGap.tick(
-      all.map(({ chain }) => chain),
       all
-        .filter(({ height, failures }) => height === 1 && failures === 0)
-        .map(({ chain }) => chain),
+        .filter(({ failures }) => failures === 0)
+        .map(({ chain, height }) => ({ chain, height, hasNext: this.#download.offersNext(chain) })),
     );
   }
 
@@ -174,8 +178,7 @@ export class ChainFollower {
   async #poll(polled: PolledChain): Promise<void> {
     const { chain } = polled;
     const knownHeight = this.#dependencies.store.height;
-    if (polled.isPolling || polled.waitTicks > 0 || this.#download.heightOf(chain) > knownHeight)
-      return;
+    if (polled.isPolling || polled.waitTicks > 0 || this.#download.isDelivering(chain)) return;
     polled.isPolling = true;
     try {
       await this.#repairConfigs(chain);

@@ -12,8 +12,8 @@ import type { PeerStatus } from '../consensus/status.ts';
 import { ChainFollower, type ChainFollowerDependencies } from './chain-follower.ts';
 
 /**
- * Ticks without a new block until the mode begins: without a connected quorum that votes, and with
- * one while work is pending.
+ * Ticks until the mode begins. `isolated`: no quorum that votes is connected. New blocks do not reset that time,
+ * because a liar could send one now and then. `stalled`: work is pending, and there is no new block.
  */
 const stallTimeoutTicks = { isolated: 100, stalled: 1000 };
 /** Ticks without a connection to a consenter until its chain is followed. */
@@ -36,7 +36,9 @@ export class ObserverMode {
   #follower: ChainFollower | undefined;
   /** By consenter id: for how long it has not been connected, and the follower of its chain. */
   readonly #absent = new Map<number, { ticks: number; follower?: ChainFollower }>();
+  #isolatedTicks = 0;
   #stalledTicks = 0;
+  #mayHaveGap = false;
   #height = 0;
 
   constructor(dependencies: ChainFollowerDependencies) {
@@ -45,8 +47,8 @@ export class ObserverMode {
 
   /** True while there is work that depends on ticks. */
   get isBusy(): boolean {
-    for (const { follower } of this.#absent.values()) if (follower?.isBusy) return true;
-    return this.#follower?.isBusy ?? this.#stalledTicks > 0;
+    for (const { follower } of this.#absent.values()) if (follower?.needsTicks) return true;
+    return this.#follower?.needsTicks ?? this.#isolatedTicks + this.#stalledTicks > 0;
   }
 
   /**
@@ -66,16 +68,16 @@ export class ObserverMode {
     const { height } = this.#dependencies.store;
     const hasGrown = height !== this.#height;
     this.#height = height;
-    if (hasGrown && this.#follower === undefined) {
-      this.#stalledTicks = 0;
-      return;
-    }
     const isIsolated = !hasVotingQuorum(channel);
-    const isStalled = !hasGrown && (isIsolated || channel.isBusy);
-    this.#stalledTicks = isStalled ? this.#stalledTicks + 1 : 0;
-    if (this.#stalledTicks >= stallTimeoutTicks[isIsolated ? 'isolated' : 'stalled']) {
-      this.#follower ??= new ChainFollower(this.#dependencies);
-    } else if (!isIsolated && this.#follower?.isBusy === false) this.#stopFollowing();
+    this.#isolatedTicks = isIsolated ? this.#isolatedTicks + 1 : 0;
+    this.#stalledTicks = !hasGrown && channel.isBusy ? this.#stalledTicks + 1 : 0;
+    // Only the follower can skip pruned blocks. It stays until the transfer ends, whatever a liar sends meanwhile.
+    this.#mayHaveGap = channel.isCatchingUp && (this.#mayHaveGap || channel.isTransferRefused);
+    const isStalled =
+      this.#isolatedTicks >= stallTimeoutTicks.isolated ||
+      this.#stalledTicks >= stallTimeoutTicks.stalled;
+    if (isStalled || this.#mayHaveGap) this.#follower ??= new ChainFollower(this.#dependencies);
+    else if (!isIsolated && this.#follower?.isBusy === false) this.#stopFollowing();
     this.#follower?.tick();
   }
 

@@ -1,21 +1,16 @@
 /**
- * Continues the ledger at the oldest block of other orderers, if they have pruned the next one that
- * this orderer needs (protocol.md §9). The chain follower then fetches all blocks from there on.
+ * Continues the ledger at the oldest block of another orderer, if that one has pruned the next block that this orderer
+ * needs (protocol.md §9). The chain follower then fetches all blocks from there on.
+ *
+ * A skip deletes the own blocks, and a false claim could lead beyond what the assembly needs. So a claim is used at once
+ * only if b+1 orderers have pruned as far. Otherwise its source must prove it (`pruning/proven-start.ts`), and it is used
+ * only if the others do not close the gap in time. Each source has its own attempt, so a slow one delays no other.
  */
 
-import { verifyChainStart } from '../../client/light/chain-start.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
-import type { BlockSource } from '../catch-up/download.ts';
+import { type PrunedSource, proveStart, readStart } from '../pruning/proven-start.ts';
 import type { Services } from '../services/services.ts';
-
-export interface PrunedSource extends BlockSource {
-  readonly name: string;
-  /** First block that the source has not pruned, as claimed in the last poll. */
-  readonly oldest?: BlockNumber;
-  /** The next config blocks after a block. Undefined if the source cannot list them. */
-  configs?(after: BlockNumber): Promise<readonly Uint8Array[] | undefined>;
-}
 
 export type PrunedGapDependencies = Pick<Services, 'crypto' | 'configs' | 'store' | 'log'> & {
   readonly port: { addressesOf(consenter: Consenter): readonly string[] };
@@ -23,25 +18,39 @@ export type PrunedGapDependencies = Pick<Services, 'crypto' | 'configs' | 'store
   readonly mayPrune?: boolean | undefined;
 };
 
+/** A source claims to have the blocks from its `oldest` up to, and without, `height`. */
+export type Offer = {
+  readonly chain: PrunedSource;
+  readonly height: number;
+  /** True if that height is above the ledger's, and the source has not refused the next block. */
+  readonly hasNext: boolean;
+};
+
+/** The blocks between the ledger and the oldest block of one source. */
+type Gap = {
+  /** The height of the ledger when the source first claimed a gap, and the ticks since then. */
+  readonly from: BlockNumber;
+  ticks: number;
+  /** The next attempt may begin when `ticks` has reached this. */
+  dueTicks: number;
+  failures: number;
+};
+
+/** Other sources have this time to close a gap. After `firstTicks` they must keep the pace for that. */
+const closing = { firstTicks: 100, ticksMax: 1_000 };
 /** Pause after an attempt. Each consecutive failure doubles it. */
 const pauseTicks = { first: 2, max: 128 };
-/** After this time a slow attempt is abandoned. */
-const timeoutTicks = 3_000;
-/** Ticks to wait for further claims, before fewer than b+1 are believed or reported in the log. */
-const fewClaimsTicksMin = 20;
-/** For one block, under a config that is not known yet. */
-const responseBytesMax = 64 << 20;
 
 export class PrunedGap {
   readonly #dependencies: PrunedGapDependencies;
   readonly #onSkipped: () => void;
-  /** The running attempt. */
-  #attempt: { isAbandoned: boolean } | undefined;
-  #attempts = 0;
-  #failures = 0;
-  #waitTicks = 0;
+  readonly #gaps = new Map<PrunedSource, Gap>();
+  /** The sources with a running attempt. */
+  readonly #attempts = new Set<PrunedSource>();
+  #isConfirmed = false;
+  #isSkipping = false;
+  #isClosed = false;
   #hasWarned = false;
-  #fewClaimsTicks = 0;
 
   /** `onSkipped` is called when the ledger has its new height. */
   constructor(dependencies: PrunedGapDependencies, onSkipped: () => void) {
@@ -49,103 +58,112 @@ export class PrunedGap {
     this.#onSkipped = onSkipped;
   }
 
+  /** True while a skip is due that rests on more than the claims of liars. */
   get isBusy(): boolean {
-    return this.#attempt !== undefined;
+    return this.#isSkipping || this.#isConfirmed;
   }
 
-  /** `emptySources`: those that have answered that they have only block 0. */
-  tick(sources: readonly PrunedSource[], emptySources: readonly PrunedSource[] = []): void {
-    if (--this.#waitTicks > 0) return;
-    this.close();
-    const source = this.#selectSource(sources, emptySources);
-    if (source === undefined) return;
-    const attempt = { isAbandoned: false };
-    this.#attempt = attempt;
-    this.#waitTicks = timeoutTicks;
-    void this.#skip(source, attempt)
-      .catch((error: Error) => error.message)
-      .then((why) => {
-        if (attempt.isAbandoned) return;
-        this.#attempt = undefined;
-        this.#failures = why === undefined ? 0 : this.#failures + 1;
-        this.#waitTicks = Math.min(pauseTicks.first * 2 ** this.#failures, pauseTicks.max);
-        const message = 'chain follower: pruned blocks not skipped';
-        if (why !== undefined)
-          this.#dependencies.log({ level: 'warn', message, from: source.name, why });
-      });
+  /** True while the pace of the other sources is measured in ticks. */
+  get isMeasuring(): boolean {
+    return [...this.#gaps.values()].some(({ ticks }) => ticks < closing.ticksMax);
+  }
+
+  tick(offers: readonly Offer[]): void {
+    const { store, mayPrune = false } = this.#dependencies;
+    const pruned = offers.filter(({ chain: { oldest = 0 } }) => oldest > store.height);
+    for (const source of this.#gaps.keys())
+      if (source.oldest! <= store.height) this.#gaps.delete(source);
+    for (const gap of this.#gaps.values()) gap.ticks++;
+    this.#isConfirmed = mayPrune && this.#hasCorrect(pruned);
+    if (pruned.length === 0) return;
+    const isOffered = this.#hasCorrect(
+      offers.filter((offer) => offer.hasNext && !pruned.includes(offer)),
+    );
+    for (const offer of pruned) {
+      const { chain } = offer;
+      const gap = this.#gaps.get(chain) ?? {
+        from: store.height,
+        ticks: 0,
+        dueTicks: 0,
+        failures: 0,
+      };
+      this.#gaps.set(chain, gap);
+      if (this.#attempts.has(chain) || gap.ticks < gap.dueTicks) continue;
+      const isConfirmed = this.#hasCorrect(
+        pruned.filter((other) => other.chain.oldest! >= chain.oldest!),
+      );
+      const closedShare = (store.height - gap.from) / (chain.oldest! - gap.from);
+      const isSlow = closedShare < (gap.ticks - closing.firstTicks) / closing.ticksMax;
+      if (!isConfirmed && (isOffered || !isSlow)) continue;
+      if (mayPrune) void this.#attempt(offer, gap, isConfirmed);
+      else if (isConfirmed || closedShare === 0) this.#warnOnce();
+    }
   }
 
   close(): void {
-    if (this.#attempt !== undefined) this.#attempt.isAbandoned = true;
-    this.#attempt = undefined;
+    this.#isClosed = true;
   }
 
-  /**
-   * Selects the sources in turn, up to the (b+1)-th highest claim. Higher claims may be false, and
-   * the ledger would then lack blocks of the duplicate window.
-   */
-  #selectSource(
-    sources: readonly PrunedSource[],
-    emptySources: readonly PrunedSource[],
-  ): PrunedSource | undefined {
-    const { store, configs, log, mayPrune, port } = this.#dependencies;
+  /** True if these offers come from more orderers than may lie. An orderer may have several addresses. */
+  #hasCorrect(offers: readonly Offer[]): boolean {
+    const { store, configs, port } = this.#dependencies;
     const { consenters, faultModel } = configs.at(store.height);
-    const pruned = sources
-      .filter(({ oldest = 0 }) => oldest > store.height)
-      .sort((a, b) => a.oldest! - b.oldest!);
-    // An orderer may have several addresses. Its highest claim counts.
-    const ordererAt = (address: string) =>
-      consenters.find((consenter) => port.addressesOf(consenter).includes(address)) ?? address;
-    const claims = new Map(pruned.map(({ name, oldest }) => [ordererAt(name), oldest!]));
-    const descending = [...claims.values()].sort((a, b) => b - a);
-    const areTooFew = claims.size > 0 && claims.size <= faultModel.b;
-    this.#fewClaimsTicks = areTooFew ? this.#fewClaimsTicks + 1 : 0;
-    let limit = descending[faultModel.b];
-    if (this.#fewClaimsTicks >= fewClaimsTicksMin) {
-      // After most orderers were replaced by new ones, only the few survivors can have the chain.
-      const answered = new Set([...pruned, ...emptySources].map(({ name }) => ordererAt(name)));
-      const haveAllAnswered =
-        answered.size >= consenters.length - 1 &&
-        sources.every(({ name }) => answered.has(ordererAt(name)));
-      if (store.height === 1 && haveAllAnswered) limit = descending.at(-1);
-      else if (this.#fewClaimsTicks === fewClaimsTicksMin) {
-        const why = `${claims.size} of the other orderers claim to have pruned block ${store.height}, and ${faultModel.b + 1} must. Start those that are down`;
-        log({ level: 'warn', message: 'chain follower: pruned blocks not skipped', why });
-      }
-    }
-    if (limit === undefined) return undefined;
-    const candidates = pruned.filter(({ oldest }) => oldest! <= limit);
-    if (mayPrune) return candidates[this.#attempts++ % candidates.length];
-    if (!this.#hasWarned) {
-      const why = `they have pruned block ${store.height}. Unless one has the whole chain, set ledger.keepDays or ledger.keepGigabytes here, too`;
-      log({ level: 'warn', message: 'chain follower: other orderers lack the next block', why });
-    }
-    this.#hasWarned = true;
-    return undefined;
+    const orderers = offers.map(
+      ({ chain: { name } }) =>
+        consenters.find((consenter) => port.addressesOf(consenter).includes(name)) ?? name,
+    );
+    return new Set(orderers).size > faultModel.b;
   }
 
-  /** Returns why the ledger was not changed. */
+  #warnOnce(): void {
+    const { store, log } = this.#dependencies;
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    const why = `they have pruned block ${store.height}. Unless one has the whole chain, set ledger.keepDays or ledger.keepGigabytes here, too`;
+    log({ level: 'warn', message: 'chain follower: other orderers lack the next block', why });
+  }
+
+  async #attempt({ chain, height }: Offer, gap: Gap, isConfirmed: boolean): Promise<void> {
+    this.#attempts.add(chain);
+    const why = await this.#skip(chain, height, isConfirmed).catch((error: Error) => error.message);
+    this.#attempts.delete(chain);
+    gap.failures = why === undefined ? 0 : gap.failures + 1;
+    gap.dueTicks = gap.ticks + Math.min(pauseTicks.first * 2 ** gap.failures, pauseTicks.max);
+    // The first failures are no fault: the source has often pruned further since its claim.
+    if (gap.failures < 4 || !Number.isInteger(Math.log2(gap.failures)) || this.#isClosed) return;
+    const message = 'chain follower: pruned blocks not skipped';
+    this.#dependencies.log({ level: 'warn', message, from: chain.name, why });
+  }
+
+  /** Returns why the source could not be used. */
   async #skip(
     source: PrunedSource,
-    attempt: { readonly isAbandoned: boolean },
+    height: number,
+    isConfirmed: boolean,
   ): Promise<string | undefined> {
     const { crypto, configs, store, log } = this.#dependencies;
     if (configs.unreadableBlocks.length > 0) return 'a config block in the ledger is damaged';
     const [from, oldest] = [store.height, source.oldest!];
-    const context = await configs.contextAt(crypto, store, from);
-    const start = await verifyChainStart(
-      context,
+    const start = await readStart(
+      source,
+      await configs.contextAt(crypto, store, from),
       from,
       oldest,
-      async (number) =>
-        attempt.isAbandoned ? undefined : (await source.blocks(number, 1, responseBytesMax))[0],
-      (after) => (attempt.isAbandoned ? undefined : source.configs?.(after)),
     );
     if (typeof start === 'string') return start;
+    const doubt = isConfirmed
+      ? undefined
+      : await proveStart(this.#dependencies, source, start, height);
+    if (doubt !== undefined) return doubt;
     const own = await configs.readBlocksToKeep(crypto, store, from, start.configBlocks);
     if (own === undefined) return 'a block to keep is damaged in the ledger';
-    if (attempt.isAbandoned || store.height >= oldest) return undefined;
-    await store.prune({ ...start, kept: [...own, ...start.kept] });
+    if (this.#isClosed || this.#isSkipping || store.height >= oldest) return undefined;
+    this.#isSkipping = true;
+    try {
+      await store.prune({ ...start, kept: [...own, ...start.kept] });
+    } finally {
+      this.#isSkipping = false;
+    }
     for (const config of start.configs) configs.add(config);
     log({ level: 'info', message: 'chain follower: skipped pruned blocks', from, oldest });
     this.#onSkipped();

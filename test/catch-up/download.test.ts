@@ -161,7 +161,7 @@ t.test(
     // The first 256 blocks are already requested.
     store.height = 300;
     await ticks();
-    t.strictSame(appended, [512, 768, 999]);
+    t.strictSame(appended, [555, 811, 999]);
   },
 );
 
@@ -180,4 +180,38 @@ t.test('download: a piece fits into one response, and is halved for a slow sourc
     await new Promise(setImmediate);
   }
   t.strictSame(counts, [256, 256, 13, 6, 13], 'the first two precede any verified block');
+});
+
+t.test('download: a liar cannot void the responses of a distant source', async (t) => {
+  let now = 0;
+  const due = new Map<() => void, number>();
+  const after =
+    (ticks: number, respond: Respond): Respond =>
+    (...range) =>
+      new Promise((resolve) => due.set(() => resolve(respond(...range)), now + ticks));
+  let asked = 0;
+  const distant: Respond = (from, countMax) => {
+    asked = from;
+    return after(30, honest)(from, countMax);
+  };
+  const overtaking: Respond = (from, countMax) => (from === asked ? slow : empty)(from, countMax);
+  const { download, store } = startDownload([distant, overtaking], 2_000);
+  for (; now < 4 * ticksPerSecond; now++) {
+    for (const [respond, tick] of due) if (tick === now) respond();
+    await new Promise(setImmediate);
+    download.tick();
+  }
+  t.equal(store.height, 2_000);
+});
+
+t.test('download: a refusal excludes a source for that block only, and for a while', async (t) => {
+  const asked: number[] = [];
+  const damaged: Respond = (from, countMax) =>
+    (asked.push(from) === 1 ? empty : honest)(from, countMax);
+  const { ticks, download } = startDownload([damaged], 600);
+  await new Promise(setImmediate);
+  t.strictSame([asked, download.hasRefusal], [[1, 257, 513], true]);
+  t.equal(await ticks(), 40);
+  download.tick();
+  t.equal(download.hasRefusal, false);
 });

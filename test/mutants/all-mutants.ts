@@ -10,6 +10,7 @@ import { knownBugs } from './known-bugs.ts';
 import type { Mutant } from './mutant.ts';
 import { omittedGuards } from './omitted-guards.ts';
 import { omittedRules } from './omitted-rules.ts';
+import { pruningBugs } from './pruning.ts';
 import { rareCases } from './rare-cases.ts';
 import { restartBugs } from './restart.ts';
 import { apiRights } from './rights-api.ts';
@@ -36,6 +37,7 @@ export const allMutants: readonly Mutant[] = [
   ...twoPhaseStalls,
   ...twoPhaseRules,
   ...brokenPromises,
+  ...pruningBugs,
   ...rareCases,
   ...restartBugs,
   ...unequalReplicas,

@@ -156,7 +156,7 @@ t.test('chain follower: an address that is no longer listed claims no pruning', 
   });
   await reach(2);
   for (let ticks = 0; ticks < 30; ticks++) follower.tick();
-  t.match(reasons, [/^1 of the other orderers claim to have pruned block 2/]);
+  t.strictSame(reasons, [], 'two claims would be reported at once');
 });
 
 t.test('chain follower: follows a chain over REST, with another address unreachable', async (t) => {

@@ -40,3 +40,23 @@ t.test(
       t.strictSame(observe(model), ['open orderer 3', 'close orderer 3']);
   },
 );
+
+t.test('observer mode: single blocks do not keep an isolated orderer from following', async (t) => {
+  const config = { faultModel: faultModelOf('byzantine', 4), consenters: [] };
+  const peers = [true, true, false, false].map((connected) => ({ connected }));
+  const store = { height: 1 };
+  let followedFrom = 0;
+  const mode = new ObserverMode({
+    store,
+    configs: { at: () => config },
+    port: {
+      addresses() {
+        followedFrom ||= store.height;
+        return [];
+      },
+    },
+  } as unknown as ChainFollowerDependencies);
+  for (; store.height < 200; store.height++)
+    mode.tick({ config, consensus: { self: 0, peers } } as unknown as Channel);
+  t.equal(followedFrom, 100);
+});

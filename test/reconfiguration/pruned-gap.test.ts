@@ -4,124 +4,149 @@ import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
 import { createStore, openStore } from '../../ledger/store/disk-store.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { ConfigHistory } from '../../orderer/epoch/config-history.ts';
-import { PrunedGap, type PrunedSource } from '../../orderer/reconfiguration/pruned-gap.ts';
+import type { PrunedSource } from '../../orderer/pruning/proven-start.ts';
+import { PrunedGap } from '../../orderer/reconfiguration/pruned-gap.ts';
 import { SignedChain } from '../support/signed-chain.ts';
 import { toNewBlock } from '../support/unsigned-chain.ts';
 
-const chain = new SignedChain(4);
-for (let number = 1; number < 20; number++) {
-  if (number === 3 || number === 9) chain.reconfigure(4);
-  else chain.extend(`${number}`);
+/** 60 blocks with one envelope each. Those from 44 on are the newest two windows. */
+function createChain(changes: ConstructorParameters<typeof SignedChain>[2] = {}): SignedChain {
+  const chain = new SignedChain(4, 0, {
+    pruning: 'allowed',
+    window: 8,
+    blockEnvelopesMax: 4,
+    duplicateWindow: 4,
+    ...changes,
+  });
+  for (let number = 1; number < 60; number++) {
+    if (number === 3 || number === 9) chain.reconfigure(4);
+    else chain.extend(`${number}`);
+  }
+  return chain;
 }
 
+const usual = createChain();
+
 let addresses = 0;
-const source = (oldest: number, blocks = chain.blocks): PrunedSource => ({
+const source = (oldest: number, { blocks } = usual): PrunedSource => ({
   name: `address ${++addresses}`,
   oldest,
-  blocks: async (from) => blocks.slice(from, from + 1),
+  blocks: async (from, count) => blocks.slice(from, from + count),
 });
 
-/** Runs the gap with a ledger of `height` blocks, until it has skipped or has nothing to do. */
+/** Runs the gap with a ledger of three blocks, until it has skipped or the time is over. Other sources add a block every `blockTicks`. */
 async function closeGap(
   t: Test,
   sources: readonly PrunedSource[],
-  mayPrune = true,
-  { height = 3, empty = [] as PrunedSource[] } = {},
+  { mayPrune = true, chain = usual, height = 60, ticks = 150, blockTicks = Infinity } = {},
 ) {
   const home = diskFolder(t.testdir());
   await createStore(home);
   const store = await openStore({ home, crypto });
-  for (const block of chain.blocks.slice(0, height)) store.append(toNewBlock(block));
+  for (const block of chain.blocks.slice(0, 3)) store.append(toNewBlock(block));
   const { config } = readGenesis(crypto, chain.blocks[0]!);
   const configs = new ConfigHistory(config);
   const reasons: unknown[] = [];
-  let hasSkipped = false;
   const port = { addressesOf: ({ id }: { id: number }) => [`orderer ${id}`, `proxy of ${id}`] };
+  const prune = store.prune.bind(store);
+  let pruning: Promise<void> | undefined;
+  store.prune = (start) => (pruning = prune(start));
   const gap = new PrunedGap(
     { crypto, configs, store, mayPrune, port, log: ({ why }) => why && reasons.push(why) },
-    () => {
-      hasSkipped = true;
-    },
+    () => gap.close(),
   );
-  for (let idle = 0; !hasSkipped && idle < 30; idle = gap.isBusy ? 0 : idle + 1) {
-    gap.tick([...sources, ...empty], empty);
-    // A silent source is abandoned after many ticks, and the disk must not be taken for one.
-    await new Promise((resolve) => (silence.isWaiting ? resolve(0) : setTimeout(resolve, 5)));
+  let wasBusy = false;
+  for (let tick = 1; tick <= ticks && pruning === undefined; tick++) {
+    if (tick % blockTicks === 0) {
+      store.append(toNewBlock(chain.blocks[store.height]!));
+      await configs.load(crypto, store);
+    }
+    gap.tick(sources.map((chain) => ({ chain, height, hasNext: true })));
+    wasBusy ||= gap.isBusy;
+    await new Promise(setImmediate);
   }
+  await pruning;
   const reloaded = new ConfigHistory(config);
   await reloaded.load(crypto, store);
   const known = [configs, reloaded].map((history) => history.upTo(99).map(({ block }) => block));
   await store.close();
-  return { height: store.height, kept: [...store.kept].sort(), known, reasons };
+  return { oldest: store.oldest, kept: [...store.kept].sort(), known, reasons, wasBusy };
 }
 
-const silence = { isWaiting: false };
-
-t.test('pruned gap: continues at the lowest claim, and keeps the configs', async (t) => {
-  t.strictSame(await closeGap(t, [source(15), source(12), source(19)]), {
-    height: 12,
+t.test('pruned gap: continues at once where b+1 have pruned, and keeps the configs', async (t) => {
+  t.strictSame(await closeGap(t, [source(59), source(50), source(0)], { ticks: 1 }), {
+    oldest: 50,
     kept: [0, 2, 3, 8, 9],
     known: [
       [0, 3, 9],
       [0, 3, 9],
     ],
     reasons: [],
+    wasBusy: true,
   });
 });
 
-t.test('pruned gap: the claim of one orderer changes nothing', async (t) => {
-  t.match(await closeGap(t, [source(0), source(3), source(19)]), {
-    height: 3,
-    kept: { length: 0 },
-  });
+t.test('pruned gap: one source suffices if its blocks have all that is remembered', async (t) => {
+  const refused = { oldest: 0, wasBusy: false, reasons: { length: 1, 0: /lack transactions/ } };
+  t.match(await closeGap(t, [source(39)]), { oldest: 39 });
+  t.match(await closeGap(t, [source(40)]), refused);
+  t.match(await closeGap(t, [source(40)], { height: 61 }), { oldest: 0 }, 'a false height');
+  const chain = createChain({ strictBlocks: true });
+  t.match(await closeGap(t, [source(36, chain)], { chain }), { oldest: 36 });
+  t.match(await closeGap(t, [source(37, chain)], { chain }), refused, 'above the horizon');
 });
 
-t.test('pruned gap: a new orderer believes a single survivor if all others are new', async (t) => {
-  const close = (height: number, ...empty: PrunedSource[]) =>
-    closeGap(t, [source(12)], true, { height, empty });
-  t.match(await close(1, source(0), source(0)), { height: 12 });
-  t.match(await close(3, source(0), source(0)), { height: 3 }, 'not if it has blocks to lose');
-  const empty = [source(0), source(0)];
-  t.match(
-    await closeGap(t, [source(12), source(0)], true, { height: 1, empty }),
-    { height: 1 },
-    'nor while one has not answered',
-  );
-  t.match(await close(1, source(0)), {
-    height: 1,
-    reasons: { length: 1, 0: /pruned block 1, and 2 must/ },
-  });
+t.test('pruned gap: one source has no effect where pruning is forbidden', async (t) => {
+  const chain = createChain({ pruning: 'forbidden' });
+  t.match(await closeGap(t, [source(12, chain)], { chain }), { oldest: 0, reasons: [/forbids/] });
+});
+
+t.test(
+  'pruned gap: one claim changes nothing while b+1 orderers offer the next block',
+  async (t) => {
+    t.match(await closeGap(t, [source(0), source(3), source(19)]), { oldest: 0, wasBusy: false });
+  },
+);
+
+t.test('pruned gap: a source with all blocks must close the gap in ten seconds', async (t) => {
+  const sources = [source(0), source(23)];
+  t.match(await closeGap(t, sources, { ticks: 1_100, blockTicks: 50 }), { oldest: 0 });
+  t.match(await closeGap(t, sources, { ticks: 1_100, blockTicks: 60 }), { oldest: 23 });
 });
 
 t.test('pruned gap: an orderer with two addresses has one claim', async (t) => {
-  const [first, second] = [source(18), source(19)];
-  const sources = [source(0), { ...first, name: 'orderer 2' }, { ...second, name: 'proxy of 2' }];
-  t.match(await closeGap(t, sources), { height: 3, kept: { length: 0 } });
+  const sources = [
+    { ...source(58), name: 'orderer 2' },
+    { ...source(59), name: 'proxy of 2' },
+  ];
+  t.match(await closeGap(t, sources), { oldest: 0 });
 });
 
 t.test('pruned gap: an orderer that keeps the whole chain skips nothing', async (t) => {
-  const { height, reasons } = await closeGap(t, [source(12), source(12), source(12)], false);
-  t.equal(height, 3);
-  t.match(reasons, { length: 1, 0: /set ledger.keepDays/ });
+  t.match(await closeGap(t, [source(12), source(12), source(12)], { mayPrune: false }), {
+    oldest: 0,
+    reasons: { length: 1, 0: /set ledger.keepDays/ },
+  });
 });
 
-t.test('pruned gap: a source with another chain is passed over', async (t) => {
-  const foreign = new SignedChain(4);
-  for (let number = 1; number < 6; number++) foreign.extend('foreign');
-  const result = await closeGap(t, [source(5, foreign.blocks), source(12), source(19)]);
-  t.match(result, { height: 12, reasons: [/^block 5 has an invalid signature/] });
+t.test('pruned gap: a lower claim of a silent or foreign source hinders no other', async (t) => {
+  const silent = { ...source(5), blocks: () => new Promise<never>(() => {}) };
+  t.match(await closeGap(t, [silent, source(12)]), { oldest: 12 });
+  t.match(await closeGap(t, [source(5, createChain()), source(12)]), {
+    oldest: 12,
+    reasons: [/invalid signature/],
+  });
 });
 
-t.test('pruned gap: a silent source is passed over', async (t) => {
-  const blocks = (): Promise<never> => {
-    silence.isWaiting = true;
-    return new Promise(() => {});
-  };
-  const next = source(12);
-  const answer: PrunedSource['blocks'] = (...range) => {
-    silence.isWaiting = false;
-    return next.blocks(...range);
-  };
-  const sources = [{ ...source(5), blocks }, { ...next, blocks: answer }, source(19)];
-  t.match(await closeGap(t, sources), { height: 12 });
-});
+t.test(
+  'pruned gap: a source that has pruned further since its claim causes no warning',
+  async (t) => {
+    const moving = { ...source(12), oldest: 12 };
+    const { blocks } = moving;
+    moving.blocks = async (from, ...limits) => {
+      moving.oldest = 20;
+      return from === 12 ? [] : blocks(from, ...limits);
+    };
+    t.match(await closeGap(t, [moving]), { oldest: 20, reasons: { length: 0 } });
+  },
+);

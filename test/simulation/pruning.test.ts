@@ -1,5 +1,8 @@
 /** Orderers that prune their ledgers, each by a retention of its own. */
 import t from 'tap';
+import { decodeBlocksResponse, encodeBlocksResponse } from '../../orderer/catch-up/peer-source.ts';
+import type { WireMessage } from './byzantine/interceptor.ts';
+import { type AttackSetup, isFrame } from './byzantine/messages.ts';
 import { Scenario } from './scenario.ts';
 
 const settings = {
@@ -10,6 +13,13 @@ const settings = {
   blockEnvelopesMax: 10,
   duplicateWindow: 10,
 } as const;
+
+async function order(scenario: Scenario, blocks: number): Promise<void> {
+  for (let i = 0; i < blocks; i++) {
+    scenario.submitToAll(0);
+    await scenario.advance(25);
+  }
+}
 
 for (const [faultModel, n] of [
   ['byzantine', 4],
@@ -25,18 +35,12 @@ for (const [faultModel, n] of [
         const scenario = await Scenario.start({
           profile: { faultModel, n, settings, retentionBytes },
         });
-        const order = async (blocks: number): Promise<void> => {
-          for (let i = 0; i < blocks; i++) {
-            scenario.submitToAll(0);
-            await scenario.advance(25);
-          }
-        };
         const lagging = scenario.orderers[n - 1]!;
-        await order(5);
+        await order(scenario, 5);
         lagging.kill();
         lagging.mayHaveAmnesia = isWiped;
         if (isWiped) lagging.storage.wipe();
-        await order(60);
+        await order(scenario, 60);
         const [first, second] = scenario.orderers.map(({ servedStore }) => servedStore?.oldest);
         t.ok(first! > second! && second! > 6, `they begin at the blocks ${first} and ${second}`);
         await scenario.recover();
@@ -45,4 +49,72 @@ for (const [faultModel, n] of [
       },
     );
   }
+}
+
+t.test(
+  'pruning: an origin that was cut off does not repeat what the others have pruned',
+  async (t) => {
+    const scenario = await Scenario.start({ profile: { settings, retentionBytes: [0, 0, 0, 0] } });
+    scenario.submitToAll(3);
+    await scenario.waitUntil(
+      'its batch is proposed',
+      () => scenario.replicaOf(1).accepted > 0,
+      0.05,
+    );
+    const [pending] = scenario.channelOf(3).pool.sealedBatches;
+    for (const peer of [0, 1, 2]) scenario.cluster.disconnect(3, peer, 2000);
+    scenario.orderers[3]!.freeze(2000);
+    await order(scenario, 60);
+    await scenario.waitUntil('its client is answered', () => pending!.progress === 'certified');
+    t.strictSame([...pending!.rejections.values()], ['pruned']);
+    await scenario.recover();
+  },
+);
+
+t.test(
+  'pruning: a liar that sends single blocks does not keep an orderer from skipping',
+  async (t) => {
+    const drip = (setup: AttackSetup) => ({
+      transformSent(to: number, message: WireMessage) {
+        if (!isFrame(message, 'blocksResponse')) return [message];
+        const { from, blocks } = decodeBlocksResponse(message.bytes)!;
+        const isNext = from === scenario.heightOf(to);
+        const bytes = encodeBlocksResponse(from, blocks.slice(0, isNext ? 1 : 0));
+        setup.schedule(isNext ? 500 : 0, () => setup.send(to, { ...message, bytes }));
+        return [];
+      },
+    });
+    const scenario: Scenario = await Scenario.start({
+      profile: { settings, retentionBytes: [0, 0, 0, 2 ** 40], honestMs: 0 },
+      attacks: new Map([[3, drip]]),
+    });
+    scenario.orderers[2]!.kill();
+    await order(scenario, 60);
+    await scenario.startAndWait(2);
+    await scenario.advance(3000);
+    t.equal(scenario.heightOf(2), scenario.height);
+  },
+);
+
+for (const hardened of [false, true]) {
+  t.test(
+    `pruning: two of three order in hybrid behind pruned blocks (hardened: ${hardened})`,
+    async (t) => {
+      const scenario = await Scenario.start({
+        profile: {
+          faultModel: 'hybrid',
+          n: 3,
+          settings: { ...settings, hardened },
+          retentionBytes: [0, 0, 0],
+        },
+      });
+      scenario.orderers[2]!.kill();
+      await order(scenario, 50);
+      scenario.orderers[1]!.kill();
+      await scenario.startAndWait(2);
+      await order(scenario, 1);
+      await scenario.waitUntilCertified();
+      t.ok(scenario.cluster.eventCounts.get('pruned blocks skipped'));
+    },
+  );
 }

@@ -314,18 +314,6 @@ function isIdle({ orderers }: SimulatedCluster): boolean {
   );
 }
 
-/** Names a limit of `docs/security.md`, so that `--ignore` can tell it from other stalls. */
-function describePrunedGap({ orderers, profile }: SimulatedCluster): string {
-  const stores = orderers.flatMap(({ mustRecover, servedStore }) =>
-    mustRecover && servedStore !== undefined ? [servedStore] : [],
-  );
-  const hasGap = stores.some((own) =>
-    stores.every((other) => other === own || other.oldest > own.height),
-  );
-  const mayBeLimit = profile.faultModel === 'hybrid' && stores.length < orderers.length;
-  return hasGap && mayBeLimit ? ', and a hybrid orderer is behind pruned blocks' : '';
-}
-
 function describeStall(cluster: SimulatedCluster, clients: SimulatedClients): string {
   const ordererLines = cluster.orderers.map(
     ({ id, isCorrect, isLost, mayHaveAmnesia, channel }) => {
@@ -337,5 +325,5 @@ function describeStall(cluster: SimulatedCluster, clients: SimulatedClients): st
       return `${id} (${state}): view ${view}/${requestedView} low ${lowWatermark} certified ${certified} decided ${decided} accepted ${accepted} height ${height}${channel.isCatchingUp ? ', catching up' : ''}${channel.isBusy ? ', busy' : ''}`;
     },
   );
-  return `not recovered after ${recoveryTimeoutMs} ms: ${clients.uncertifiedEnvelopes} envelopes not certified, ${clients.pendingLists} lists without answer, ${cluster.checker.promisedBlocks} decided blocks missing${describePrunedGap(cluster)}\n  ${ordererLines.join('\n  ')}`;
+  return `not recovered after ${recoveryTimeoutMs} ms: ${clients.uncertifiedEnvelopes} envelopes not certified, ${clients.pendingLists} lists without answer, ${cluster.checker.promisedBlocks} decided blocks missing\n  ${ordererLines.join('\n  ')}`;
 }

@@ -1,0 +1,77 @@
+/** Each mutant breaks a promise in a channel that prunes. */
+import type { Mutant } from './mutant.ts';
+
+export const pruningBugs: readonly Mutant[] = [
+  {
+    id: 'M450',
+    bug: 'V4: submits again what it cannot look up',
+    file: 'orderer/admission/admission',
+    was: 'searchedHeight < this.#dependencies.chain.firstSearchable()',
+    becomes: 'false',
+    tests: ['simulation/pruning'],
+  },
+  {
+    id: 'M451',
+    bug: 'V3: skips pruned blocks only after ten seconds without a new block',
+    file: 'orderer/reconfiguration/observer-mode',
+    was: 'isStalled || this.#mayHaveGap',
+    becomes: 'isStalled',
+    tests: ['simulation/pruning'],
+  },
+  {
+    id: 'M452',
+    bug: 'V3: takes any new block for enough progress towards the oldest block of another source',
+    file: 'orderer/reconfiguration/pruned-gap',
+    was: 'const isSlow = ',
+    becomes: 'const isSlow = closedShare === 0 && ',
+    tests: ['reconfiguration/pruned-gap'],
+  },
+  {
+    id: 'M453',
+    bug: 'V9: moves the horizon to the beginning of each epoch',
+    file: 'orderer/blocks/horizon',
+    was: '!config.settings.hardened',
+    becomes: 'true',
+    tests: ['blocks/stale-batches'],
+  },
+  {
+    id: 'M454',
+    bug: 'V10: skips pruned blocks only if b+1 orderers claim that',
+    file: 'orderer/reconfiguration/pruned-gap',
+    was: '(isOffered || !isSlow)',
+    becomes: 'true',
+    tests: ['simulation/pruning'],
+  },
+  {
+    id: 'M455',
+    bug: 'gives a batch the newest searched height of its envelopes',
+    file: 'orderer/admission/admit-rows',
+    was: 'Math.min(pending.searchedHeight, searchedHeight)',
+    becomes: 'searchedHeight',
+    tests: ['admission/pruned-blocks'],
+  },
+  {
+    id: 'M456',
+    bug: 'D4: warns of a source that has pruned further since its claim',
+    file: 'orderer/reconfiguration/pruned-gap',
+    was: 'gap.failures < 4',
+    becomes: 'gap.failures < 1',
+    tests: ['reconfiguration/pruned-gap'],
+  },
+  {
+    id: 'M457',
+    bug: 'drops a response whose first block another source has sent',
+    file: 'orderer/catch-up/download',
+    was: 'covered.find(',
+    becomes: 'covered.filter((piece) => piece.from === from).find(',
+    tests: ['catch-up/download'],
+  },
+  {
+    id: 'M458',
+    bug: 'skips to a block after which the duplicate window is incomplete',
+    file: 'orderer/pruning/proven-start',
+    was: 'count > duplicateWindow',
+    becomes: 'count >= duplicateWindow',
+    tests: ['reconfiguration/pruned-gap'],
+  },
+];
