@@ -12,6 +12,7 @@ import {
 } from '../../ledger/envelope.ts';
 import { codesOfThisOrderer } from '../../orderer/admission/answers.ts';
 import type { SubmissionResult } from '../../orderer/admission/submission-result.ts';
+import type { ListSize } from './run-profile.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedOrderer } from './simulated-orderer.ts';
 
@@ -25,6 +26,9 @@ type AcceptedEnvelope = {
 
 /** The timeout of a waiting client is measured in real time, so no run may reach it. */
 const realWaitMsMax = 60_000;
+
+const readTimeoutMs = 1000;
+const readIntervalMs = 10;
 
 /** Clients wait for these in turn. */
 const stages = ['certified', 'admitted', 'decided'] as const;
@@ -55,7 +59,7 @@ export class SimulatedClients {
     return hash('sha256', Buffer.concat([nonce, this.#creator]), 'hex');
   }
 
-  #createEnvelope(nonce: Uint8Array): Uint8Array {
+  #createEnvelope(nonce: Uint8Array, dataBytes?: number): Uint8Array {
     const { random, client, config, checker, profile } = this.#cluster;
     const payload = encodePayload({
       type: 0,
@@ -63,7 +67,7 @@ export class SimulatedClients {
       timestampMs: 0,
       creator: this.#creator,
       nonce,
-      data: random.clients.bytes(random.clients.below(200)),
+      data: random.clients.bytes(dataBytes ?? random.clients.below(200)),
     });
     const isUnauthorized =
       config.settings.writers === 'listed' && random.clients.chance(0.02) && !profile.isTimed;
@@ -75,7 +79,7 @@ export class SimulatedClients {
     return envelope;
   }
 
-  #nextEnvelope(): Uint8Array {
+  #nextEnvelope(dataBytes: number | undefined): Uint8Array {
     const random = this.#cluster.random.clients;
     // Mostly a recent envelope, which is probably not certified yet.
     const earlier = random.chance(0.7)
@@ -84,19 +88,27 @@ export class SimulatedClients {
     if (earlier !== undefined && random.chance(0.1)) return earlier.envelope;
     return this.#createEnvelope(
       earlier !== undefined && random.chance(0.02) ? earlier.nonce : random.bytes(24),
+      dataBytes,
     );
   }
 
   /** A new envelope, which the caller submits. */
-  createEnvelope(): Uint8Array {
-    return this.#createEnvelope(this.#cluster.random.clients.bytes(24));
+  createEnvelope(dataBytes?: number): Uint8Array {
+    return this.#createEnvelope(this.#cluster.random.clients.bytes(24), dataBytes);
+  }
+
+  /** The size of the next list for this orderer. */
+  drawListSize({ id }: SimulatedOrderer, smallCountMax: number): ListSize {
+    const { profile, random } = this.#cluster;
+    if (profile.largeLists?.ordererId === id) return profile.largeLists;
+    return { count: 1 + random.clients.below(smallCountMax) };
   }
 
   /** Submits this many envelopes. Resolves with true if all were accepted. */
-  submit(orderer: SimulatedOrderer, count: number): Promise<boolean> {
+  submit(orderer: SimulatedOrderer, count: number, dataBytes?: number): Promise<boolean> {
     return this.#submitList(
       orderer,
-      Array.from({ length: count }, () => this.#nextEnvelope()),
+      Array.from({ length: count }, () => this.#nextEnvelope(dataBytes)),
     );
   }
 
@@ -208,9 +220,12 @@ export class SimulatedClients {
    * Submits new envelopes. Resolves with true when all are certified, or with false if some were
    * rejected.
    */
-  async submitAndWait(orderer: SimulatedOrderer, count: number): Promise<boolean> {
-    const random = this.#cluster.random.clients;
-    const envelopes = Array.from({ length: count }, () => this.#createEnvelope(random.bytes(24)));
+  async submitAndWait(
+    orderer: SimulatedOrderer,
+    count: number,
+    dataBytes?: number,
+  ): Promise<boolean> {
+    const envelopes = Array.from({ length: count }, () => this.createEnvelope(dataBytes));
     const waitOptions = announce('certified');
     this.#reportRequests(orderer, envelopes);
     const response = await orderer.channel?.admission.submit(encodeList(envelopes), waitOptions);
@@ -220,6 +235,28 @@ export class SimulatedClients {
     for (const { pending } of response.runs)
       await new Promise<void>((resolve) => pending.whenReached('certified', resolve));
     return true;
+  }
+
+  /**
+   * Asks for a block that does not exist. The orderer may answer 404 only when it has all blocks that were
+   * certified before the request.
+   */
+  readMissingBlock(orderer: SimulatedOrderer): void {
+    const cluster = this.#cluster;
+    const { channel, id } = orderer;
+    if (channel === undefined) return;
+    const { height } = cluster.checker;
+    const deadlineMs = cluster.eventQueue.now + readTimeoutMs;
+    let mayDeny: (() => boolean) | undefined;
+    const poll = (): void => {
+      if (orderer.channel !== channel || cluster.eventQueue.now > deadlineMs) return;
+      mayDeny ??= channel.readIndex.watch();
+      if (!mayDeny()) orderer.scheduleIfAlive(readIntervalMs, poll);
+      else if (orderer.isCorrect && (orderer.servedStore?.height ?? height) < height)
+        cluster.addFailure(`orderer ${id} denies block ${height - 1}, which was certified before`);
+      else cluster.countEvent('missing block denied');
+    };
+    orderer.scheduleIfAlive(0, poll);
   }
 
   /** Number of lists without an answer, at orderers that have not restarted since. */

@@ -112,6 +112,8 @@ export const faultProfiles = {
       n: drawSize(random, faultModel, [4, 4, 5, 7], [3, 3, 4, 5]),
       faultRates: {
         reconfigure: random.between(0.02, 0.15),
+        switchHardened: random.pick([0, 0.05]),
+        skippedTime: random.pick([0, 0.05]),
         crash: random.pick([0, 0.05]),
         cut: random.pick([0, 0.1]),
         freeze: random.pick([0, 0.02]),
@@ -208,7 +210,7 @@ export const faultProfiles = {
   search: {
     description: 'liars without a script, faults that last for good, pruning, and a second chain',
     drawOverrides: drawSearchProfile,
-    expectedEvents: [...viewChangeEvents, ...fetchEvents, 'blocks pruned'],
+    expectedEvents: [...viewChangeEvents, ...fetchEvents, 'blocks pruned', 'certificates differ'],
   },
   proofs: {
     description: 'the transparency log with liars, damaged trees, changes of members, and pruning',

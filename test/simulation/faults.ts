@@ -3,7 +3,14 @@
  * that a run can be repeated without some of them.
  */
 import { faultModelOf } from '../../ledger/fault-model.ts';
-import { forgeConfig, reconfigure, switchFastPath, switchFaultModel } from './reconfigure.ts';
+import { dayMs } from './epoch-checker.ts';
+import {
+  forgeConfig,
+  reconfigure,
+  switchFastPath,
+  switchFaultModel,
+  switchHardened,
+} from './reconfigure.ts';
 import type { SeededRandom } from './seeded-random.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import { crashMoments } from './simulated-counter.ts';
@@ -175,6 +182,13 @@ const faultInjectors = {
   reconfigure: (cluster, _victim, { dice }) => reconfigure(cluster, dice),
   /** An administrator switches the fast path on or off. */
   switchFastPath,
+  /** An administrator switches the setting `hardened` on or off. */
+  switchHardened,
+  /** Up to three days pass on all wall clocks. */
+  skippedTime(cluster, _victim, { dice }) {
+    cluster.skipTime(3 * dayMs * dice);
+    return true;
+  },
   /** An administrator changes the fault model. */
   switchFaultModel: (cluster, _victim, { dice }) => switchFaultModel(cluster, dice),
   /** The process of a counter ends at once, or in its next call, before or after the write. */

@@ -338,6 +338,8 @@ export class InvariantChecker {
     if (known === undefined) this.#extendChain(ordererId, block, bytes);
     else if (known.content !== block.content)
       this.#reportViolation(ordererId, `forked at block ${number}`);
+    else if (Buffer.compare(known.bytes, bytes) !== 0)
+      this.#voteOptions?.countEvent('certificates differ');
   }
 
   #checkCertificate(ordererId: number, { number, value, der, signatures }: ReadBlock): void {

@@ -87,6 +87,14 @@ export function switchFastPath(cluster: SimulatedCluster): boolean {
   return submitChange(cluster, fastPath, 0);
 }
 
+/** Switches `hardened` on if it is off, and off if it is on. It needs `strictBlocks`. */
+export function switchHardened(cluster: SimulatedCluster): boolean {
+  const hardened: ConfigChanger = (_cluster, { settings }) => ({
+    settings: { hardened: !settings.hardened, strictBlocks: true },
+  });
+  return submitChange(cluster, hardened, 0);
+}
+
 /** Changes to another fault model that tolerates the faults of this run. */
 export function switchFaultModel(cluster: SimulatedCluster, dice: number): boolean {
   const model: ConfigChanger = ({ faultyIds, profile }, { faultModel: { name, n } }) => {

@@ -11,6 +11,8 @@ import { drawnAttacksOf } from './fault-models.ts';
 import { drawIncidents, type FaultKind, type FaultRates, type Incident } from './faults.ts';
 import type { SeededRandom } from './seeded-random.ts';
 
+export type ListSize = { readonly count: number; readonly dataBytes?: number };
+
 export type RunProfile = {
   /** That of block 0. */
   readonly faultModel: FaultModelName;
@@ -49,6 +51,8 @@ export type RunProfile = {
   readonly poolBytesMax: number;
   /** Lists that clients submit per second. */
   readonly rate: number;
+  /** If present, the lists for one orderer have this size. All others have a few small envelopes. */
+  readonly largeLists?: (ListSize & { readonly ordererId: number }) | undefined;
   /** Duration of the fault phase, ms. */
   readonly safetyMs: number;
   /**
@@ -67,6 +71,8 @@ export type RunProfile = {
   readonly banMs?: number;
   /** True if some clients wait for a stage. Otherwise all are answered at once, and watch their batch. */
   readonly areClientsWaiting?: boolean;
+  /** True if some clients ask for blocks that do not exist. */
+  readonly hasReaders?: boolean;
   /** True if Byzantine orderers are the only fault. Then no correct primary may be replaced. */
   readonly isUndisturbed?: boolean;
   /** True if the run has default settings and a steady load, and latencies are checked (`timed-run.ts`). */
@@ -92,19 +98,19 @@ export const quietProfile = {
 /** Of a clock that is not wrong. */
 const clockOffsetMsMax = 1000;
 /** Mostly three and five orderers, the sizes for which `hybrid` and `crash` are made. */
-const twoPhaseSizes = [3, 3, 3, 3, 3, 3, 5, 5, 5, 1, 2, 4];
+const twoPhaseSizes = [3, 3, 3, 3, 3, 3, 5, 5, 5, 1, 2, 4, 6, 7];
 
 export function drawProfile(random: SeededRandom, overrides: ProfileOverrides = {}): RunProfile {
   const { faultModel = 'byzantine' } = overrides;
-  const size = random.pick(faultModel === 'byzantine' ? [4, 4, 4, 4, 5, 7] : twoPhaseSizes);
+  const size = random.pick(faultModel === 'byzantine' ? [4, 4, 4, 4, 4, 5, 6, 7] : twoPhaseSizes);
   const common = drawDefaults(random, overrides.n ?? size, faultModel);
   const drawn = faultModel === 'byzantine' ? common : withTwoPhaseFaults(random, common);
   const { faultRates, ...profile } = { ...drawn, ...overrides };
   const incidents = overrides.incidents ?? drawIncidents(random, { ...profile, faultRates });
   const switches = {
     fastPath: random.chance(0.7),
-    strictBlocks: random.chance(0.8),
-    hardened: random.chance(0.8),
+    strictBlocks: random.chance(0.9),
+    hardened: random.chance(0.85),
   };
   const settings = { ...drawn.settings, ...switches, ...overrides.settings };
   // Only a change of the consenters can use a spare orderer.
@@ -127,6 +133,7 @@ const faultsOfAllChannels: readonly FaultKind[] = [
   'partition',
   'stall',
   'lost',
+  'skippedTime',
 ];
 
 /** The other chain of a run has more load, so that it has blocks that the first one lacks. */

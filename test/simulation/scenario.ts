@@ -127,8 +127,8 @@ export class Scenario {
   }
 
   /** Submits this many envelopes to one orderer. */
-  submit(ordererId: number, count = 1): void {
-    void this.clients.submit(this.orderers[ordererId] as SimulatedOrderer, count);
+  submit(ordererId: number, count = 1, dataBytes?: number): void {
+    void this.clients.submit(this.orderers[ordererId] as SimulatedOrderer, count, dataBytes);
   }
 
   /** Submits the same envelope to several orderers. */

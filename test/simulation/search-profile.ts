@@ -27,7 +27,9 @@ export function drawSearchProfile(
   random: SeededRandom,
   faultModel: FaultModelName,
 ): ProfileOverrides {
-  const n = random.pick(faultModel === 'byzantine' ? [4, 4, 4, 4, 4, 4, 5, 7] : [3, 3, 3, 3, 3, 5]);
+  const n = random.pick(
+    faultModel === 'byzantine' ? [4, 4, 4, 4, 4, 4, 5, 6, 7] : [3, 3, 3, 3, 3, 3, 4, 5, 5, 7],
+  );
   const { b } = faultModelOf(faultModel, n);
   const shapes = [
     'disturbed',
@@ -47,16 +49,16 @@ export function drawSearchProfile(
   const ordererIds = Array.from({ length: liarCount }, (_, i) => (first + i) % n);
   const run =
     shape === 'timed'
-      ? { ...timedProfile(faultModel, n), writers: random.pick(['anyone', 'listed'] as const) }
+      ? drawTimedRun(random, faultModel, n)
       : drawShortRun(random, faultModel, n, shape === 'disturbed');
-  const hasReaders = shape === 'disturbed';
+  const hasFollowers = shape === 'disturbed';
   const wireKinds = wireKindsOf(protocolOf(faultModel));
   const scope: MutationScope = {
     n,
     ordererIds,
     kinds: [
       ...weighted(wireKinds, faultModel),
-      ...(hasReaders ? [...servedKinds, ...servedKinds] : []),
+      ...(hasFollowers ? [...servedKinds, ...servedKinds] : []),
     ],
     callKinds: faultModel === 'hybrid' ? Object.keys(counterCalls) : [],
     fromMs: firstMutationMs,
@@ -89,6 +91,16 @@ function weighted(kinds: readonly string[], faultModel: FaultModelName): string[
   return [...kinds, ...frequent, ...frequent];
 }
 
+function drawLargeLists(random: SeededRandom, n: number, chance: number) {
+  const sizes = [{ count: 500 }, { count: 100 }, { count: 1, dataBytes: 200_000 }];
+  return random.chance(chance) ? { ...random.pick(sizes), ordererId: random.below(n) } : undefined;
+}
+
+function drawTimedRun(random: SeededRandom, faultModel: FaultModelName, n: number) {
+  const writers = random.pick(['anyone', 'listed'] as const);
+  return { ...timedProfile(faultModel, n), writers, largeLists: drawLargeLists(random, n, 0.2) };
+}
+
 /** Small windows, so that a run of a second or two crosses each of them. */
 function drawShortRun(
   random: SeededRandom,
@@ -98,9 +110,10 @@ function drawShortRun(
 ) {
   const isPruned = isDisturbed && random.chance(0.3);
   const checkpointInterval = random.pick(isPruned ? [4] : [4, 4, 8, 16, 64]);
-  const batchEnvelopesMax = random.pick([3, 10]);
+  const largeLists = drawLargeLists(random, n, isPruned ? 0 : 0.05);
+  const batchEnvelopesMax = random.pick(largeLists ? [500] : [3, 10]);
   const blockEnvelopesMax = batchEnvelopesMax * random.pick(isPruned ? [1, 2] : [1, 2, 10, 10]);
-  const strictBlocks = random.chance(0.85);
+  const strictBlocks = random.chance(0.9);
   const safetyMs = Math.round(random.between(isPruned ? 1500 : 700, isDisturbed ? 2500 : 1500));
   const otherChains = [
     'of another channel',
@@ -109,7 +122,9 @@ function drawShortRun(
   const retentions = [0, 0, 20_000, 60_000, unlimitedBytes];
   const common = {
     safetyMs,
-    rate: random.pick(isPruned ? [50] : [20, 50, 100]),
+    rate: largeLists ? 20 : random.pick(isPruned ? [50] : [20, 50, 100]),
+    ...(largeLists && { largeLists, poolBytesMax: 2 ** 22 }),
+    hasReaders: random.chance(0.5),
     mode: 'sync',
     // A liar that is banned for long tells few lies.
     banMs: random.pick([20, 20, 300]),
@@ -124,6 +139,7 @@ function drawShortRun(
       checkpointInterval,
       window: checkpointInterval * (isPruned ? 2 : random.pick([2, 4])),
       batchEnvelopesMax,
+      ...(largeLists && { batchBytesMax: 2 ** 20 }),
       blockEnvelopesMax,
       referencesMax: random.pick([4, 64, 64]),
       duplicateWindow: blockEnvelopesMax * random.pick(isPruned ? [1, 2] : [1, 3, 100]),
@@ -169,6 +185,8 @@ function drawDisturbances(
     amnesia: maybe(isPruned ? 0.6 : 0.15, 0.1),
     lostLedger: maybe(0.15, 0.05),
     reconfigure: maybe(0.15, 0.1),
+    switchHardened: maybe(0.15, 0.1),
+    skippedTime: maybe(0.2, 0.15),
     forgedConfig: maybe(0.5, 0.4),
   };
   const { frameKinds } = protocolOf(faultModel).forger;

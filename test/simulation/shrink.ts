@@ -60,6 +60,7 @@ function simplifications(profile: RunProfile): RunProfile[] {
     ...sublistsOf(incidents).map((sublist) => withChange({ incidents: sublist })),
     ...sublistsOf(mutations).map((sublist) => withChange({ mutations: sublist })),
     ...sublistsOf(floods).map((sublist) => withChange({ floods: sublist })),
+    withChange({ largeLists: undefined }),
     withChange({ otherChain: undefined }),
     withChange({ retentionBytes: undefined }),
     ...mutations.flatMap((mutation, i) =>

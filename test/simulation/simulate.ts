@@ -5,6 +5,7 @@
  * in all phases.
  */
 
+import type { ConsensusStatus } from '../../orderer/consensus/status.ts';
 import type { Attack } from './byzantine/interceptor.ts';
 import { SimulatedClients } from './clients.ts';
 import { scheduleFaults } from './faults.ts';
@@ -251,8 +252,13 @@ export function startWorkload(cluster: SimulatedCluster, clients: SimulatedClien
   const submit = (): void => {
     if (cluster.areFaultsOver) return;
     // A primary that may not vote yet is rightly replaced, and that would be a second fault.
-    if (!profile.isUndisturbed || !cluster.orderers.some(isStarting))
-      void clients.submit(random.pick(cluster.orderers), 1 + random.below(8));
+    if (!profile.isUndisturbed || !cluster.orderers.some(isStarting)) {
+      const orderer = random.pick(cluster.orderers);
+      const { count, dataBytes } = clients.drawListSize(orderer, 8);
+      void clients.submit(orderer, count, dataBytes);
+      if (profile.hasReaders && random.chance(0.3))
+        clients.readMissingBlock(random.pick(cluster.orderers));
+    }
     eventQueue.schedule(random.between(0, 2000 / profile.rate), submit);
   };
   eventQueue.schedule(200, submit);
@@ -287,17 +293,31 @@ async function waitUntilRecovered(
       clients.uncertifiedEnvelopes === 0 &&
       clients.pendingLists === 0 &&
       correctOrderers.every(({ storage }) => storage.isLedgerIntact) &&
-      isInOneView(cluster) &&
+      areAllVoting(cluster) &&
       isIdle(cluster),
   );
 }
 
-/** True if all correct consenters are in the same view, even when nothing is ordered any more. */
-function isInOneView({ orderers }: SimulatedCluster): boolean {
-  const views = orderers
-    .filter(({ mustRecover, mayHaveAmnesia }) => mustRecover && !mayHaveAmnesia)
-    .flatMap(({ channel }) => (channel?.consensus.self === -1 ? [] : [channel?.consensus.view]));
-  return new Set(views).size <= 1;
+/**
+ * True if all correct consenters vote in the same view, even when nothing is ordered any more. If one had left that
+ * view alone, or stayed recovering, each decision could depend on a faulty orderer.
+ */
+function areAllVoting({ orderers, config }: SimulatedCluster): boolean {
+  // The limits of docs/security.md.
+  const mayLeaveAlone = ({ faultModel }: ConsensusStatus): boolean =>
+    !config.settings.strictBlocks ||
+    (faultModel.name === 'hybrid' && orderers.some(({ mustRecover }) => !mustRecover));
+  const replicas = orderers
+    .filter(({ mustRecover, channel }) => mustRecover && channel?.consensus.self !== -1)
+    .map(({ channel }) => channel?.consensus);
+  return replicas.every(
+    (replica) =>
+      replica !== undefined &&
+      replica.view === replicas[0]?.view &&
+      (replica.requestedView === replica.view || mayLeaveAlone(replica)) &&
+      !replica.recovering &&
+      !replica.isAwaitingPeerHistory,
+  );
 }
 
 /**

@@ -23,6 +23,7 @@ import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import { type Epoch, epochFromBlock } from '../../orderer/epoch/epoch.ts';
 import { MessageMemory } from './adversary/message-memory.ts';
 import { type Attack, Coalition } from './byzantine/interceptor.ts';
+import { EpochChecker } from './epoch-checker.ts';
 import { EpochNetworks } from './epoch-networks.ts';
 import { EventQueue } from './event-queue.ts';
 import { protocolOf } from './fault-models.ts';
@@ -74,6 +75,7 @@ export class SimulatedCluster {
   readonly bulk: BulkOperations;
   readonly checker: InvariantChecker;
   readonly primaryChecker: PrimaryChecker;
+  readonly epochChecker = new EpochChecker((problem) => this.addFailure(problem));
   readonly epochNetworks: EpochNetworks;
   readonly coalition: Coalition;
   /** What the unscripted adversary has seen of this chain. */
@@ -88,6 +90,7 @@ export class SimulatedCluster {
   /** Number of frames that each orderer sent to correct ones. */
   readonly framesSent: number[];
   areFaultsOver = false;
+  #skippedMs = 0;
   readonly #failures: string[] = [];
   readonly #ignored: RegExp | undefined;
   readonly #traceHasher: Hash;
@@ -282,6 +285,16 @@ export class SimulatedCluster {
 
   get traceHash(): string {
     return this.#traceHasher.copy().digest('hex').slice(0, 16);
+  }
+
+  /** The time on a wall clock that is right. */
+  get trueTimeMs(): number {
+    return 1.8e12 + this.eventQueue.now + this.#skippedMs;
+  }
+
+  /** Advances all wall clocks at once. It stands for hours or days in which nothing happens. */
+  skipTime(ms: number): void {
+    this.#skippedMs += ms;
   }
 
   /**

@@ -243,7 +243,7 @@ export class SimulatedOrderer {
   async #openAndRun(): Promise<void> {
     const cluster = this.#cluster;
     const clock = (): number =>
-      Math.round(1.8e12 + cluster.eventQueue.now + (cluster.profile.clocks[this.id] ?? 0));
+      Math.round(cluster.trueTimeMs + (cluster.profile.clocks[this.id] ?? 0));
     const onFatal = (error: Error): void => this.#onFatalError(error);
     const { home, incarnation, store, journal, state, journalReplay } = await this.storage.open(
       clock,
@@ -355,6 +355,7 @@ export class SimulatedOrderer {
   #createTransport(epoch: Epoch, position: number): Transport {
     const cluster = this.#cluster;
     const { injectedBug } = cluster;
+    if (this.isCorrect) cluster.epochChecker.onEpoch(epoch.config, cluster.trueTimeMs);
     this.#prepareAttack(epoch);
     this.#transport = new InterceptedTransport(
       cluster.epochNetworks.networkOf(epoch).network.createTransport(position),

@@ -23,8 +23,12 @@ import type { SimulatedOrderer } from './simulated-orderer.ts';
 import { openSimulatedChain, SimulatedTable } from './simulated-table.ts';
 import { type DiskFault, VirtualDisk } from './virtual-disk.ts';
 
-/** Small, so that a journal of some seconds has several segments. */
-const segmentBytes = 128 * 1024;
+/** Small, so that a journal of some seconds has several segments. A large batch gets a larger one. */
+const segmentSizes = {
+  segmentBytesMin: 2 ** 17,
+  segmentBytesPreferred: 2 ** 17,
+  segmentBytes: 2 ** 25,
+};
 /** Room for a few blocks only, so that the ring wraps around. */
 const recentBlocksBytes = 64 * 1024;
 
@@ -110,7 +114,7 @@ export class SimulatedStorage {
       folder: folder.folder('journal'),
       orderer: id + 1,
       genesis: genesisHash,
-      segmentBytes,
+      ...segmentSizes,
     };
   }
 

@@ -65,8 +65,9 @@ async function measureLatencies(
     const configBlock = orderer.channel?.config.block;
     if (orderer.isCorrect && submittedMs >= fromMs) latencies.push(latency);
     // Batches of one envelope and of several are verified in different ways.
-    const count = 1 + random.clients.below(2);
-    if (await clients.submitAndWait(orderer, count)) latency.ms = eventQueue.now - submittedMs;
+    const { count, dataBytes } = clients.drawListSize(orderer, 2);
+    if (await clients.submitAndWait(orderer, count, dataBytes))
+      latency.ms = eventQueue.now - submittedMs;
     latency.spansEpochs = orderer.channel?.config.block !== configBlock;
   };
   // No queue of verifiers is full.
@@ -88,8 +89,15 @@ const healthyMedians = new Map<string, number>();
 
 /** The median latency of the same cluster without Byzantine orderers. It does not depend on the seed. */
 async function measureHealthyMedian(profile: RunProfile): Promise<number> {
-  const { faultModel, n, writers, settings, rate } = profile;
-  const healthy = { ...timedProfile(faultModel, n), writers, settings, rate, safetyMs: 1000 };
+  const { faultModel, n, writers, settings, rate, largeLists } = profile;
+  const healthy = {
+    ...timedProfile(faultModel, n),
+    writers,
+    settings,
+    rate,
+    largeLists,
+    safetyMs: 1000,
+  };
   const key = JSON.stringify(healthy);
   if (!healthyMedians.has(key)) {
     const cluster = new SimulatedCluster(1n, { profile: { ...healthy, byzantine: new Map() } });
