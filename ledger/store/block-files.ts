@@ -54,7 +54,7 @@ export const defaultFileOptions: BlockFilesOptions = {
 type ActiveSegment = {
   readonly name: string;
   readonly writer: SegmentWriter;
-  readonly bytesMax: number;
+  bytesMax: number;
   bytes: number;
   next: BlockNumber;
 };
@@ -154,10 +154,26 @@ export class BlockFiles {
     await active?.writer.close();
   }
 
+  /**
+   * Writes no further blocks into the segment of this damaged one. That file may have been deleted or replaced,
+   * and writes into it would still succeed.
+   */
+  abandonSegmentOf(number: BlockNumber): void {
+    const active = this.#active;
+    if (active !== undefined && firstBlockOf(active.name) <= number && number < active.next)
+      active.bytesMax = 0;
+  }
+
+  closeReadFiles(): Promise<void> {
+    return this.#open.close();
+  }
+
   /** Appends to the file of copies, durably. Wait for the promise before the next call. */
   async appendCopies(entries: readonly Entry[]): Promise<PlacedEntry[]> {
     const name = this.#copies ?? copiesName(this.#options.randomBytes(markerBytes));
-    const file = await this.#folder.open(name, this.#copies === undefined ? 'wx+' : 'r+');
+    const isNew = !(await this.#folder.list()).includes(name);
+    const file = await this.#folder.open(name, isNew ? 'wx+' : 'r+');
+    if (isNew) this.#isCopiesNameDurable = false;
     this.#copies = name;
     return withFile(file, async () => {
       const start = await file.size();
@@ -165,6 +181,8 @@ export class BlockFiles {
       await file.sync();
       if (!this.#isCopiesNameDurable) await this.#folder.sync();
       this.#isCopiesNameDurable = true;
+      // Readers may still have a file open that this one has replaced.
+      await this.closeReadFiles();
       const placed = placeEntries(name, start, entries);
       this.#copiesBytes = endOf(placed);
       return placed;

@@ -41,12 +41,28 @@ export function createBlockReader(
     if (store.isPruned(number)) return { kind: 'pruned' };
     const recent = store.fromMemory(number);
     if (recent !== undefined) return { kind: 'block', bytes: recent };
+    return readFromDisk(number);
+  }
+
+  /** `onDamaged` is also called for a config block that is restored at once. */
+  async function readFromDisk(
+    number: BlockNumber,
+    onDamaged?: (why: string) => void,
+  ): Promise<BlockReadResult> {
     const [entry] = await chain.entries(number, number + 1);
     const why = entryError(crypto, entry);
-    if (why === undefined) return { kind: 'block', bytes: entry!.bytes };
+    if (why === undefined) {
+      // The disk may have failed only for a moment. A block that the index lacks still needs its repair.
+      if (store.damagedBlocks.has(number) && !index.missingBlocks.has(number))
+        store.damagedBlocks.delete(number);
+      return { kind: 'block', bytes: entry!.bytes };
+    }
     if (store.isPruned(number)) return { kind: 'pruned' };
+    onDamaged?.(why);
     const config = await restoreConfigBlock(number, why);
     if (config !== undefined) return { kind: 'block', bytes: config };
+    if (store.isPruned(number)) return { kind: 'pruned' };
+    store.damagedBlocks.set(number, why);
     for (const callback of damageCallbacks) callback(number, why);
     return { kind: 'damaged', why };
   }
@@ -129,19 +145,28 @@ export function createBlockReader(
 
   async function scrub(
     progress: (number: BlockNumber, damage: string | undefined) => void,
+    from = 0,
+    countMax = Number.POSITIVE_INFINITY,
   ): Promise<{ blocks: number; damaged: number }> {
-    let damaged = 0;
-    let blocks = 0;
-    const check = async (number: BlockNumber): Promise<void> => {
-      const found = await readBlock(number);
-      const damage = found.kind === 'damaged' ? found.why : undefined;
-      if (damage !== undefined) damaged += 1;
+    await chain.closeReadFiles();
+    let [blocks, damaged] = [0, 0];
+    for (const number of storedNumbers(from)) {
+      if (blocks === countMax) break;
+      let damage: string | undefined;
+      if (!store.waiting.has(number)) {
+        const { kind } = await readFromDisk(number, (why) => (damage = why));
+        if (kind === 'damaged') damaged += 1;
+      }
       blocks += 1;
       progress(number, damage);
-    };
-    for (const number of [...store.kept].sort((a, b) => a - b)) await check(number);
-    for (let number = store.oldest; number < store.height; number += 1) await check(number);
+    }
     return { blocks, damaged };
+  }
+
+  function* storedNumbers(from: BlockNumber): Generator<BlockNumber> {
+    const { kept, oldest, height } = store;
+    yield* [...kept].filter((number) => number >= from).sort((a, b) => a - b);
+    for (let number = Math.max(from, oldest); number < height; number += 1) yield number;
   }
 
   const peekBlock = (number: BlockNumber): Uint8Array | undefined =>

@@ -4,22 +4,32 @@
  * if the database is new, lost or damaged. Each write is a valid state, so an interrupted run goes on
  * at the next start.
  */
+import type { Folder } from '../../base/io/disk.ts';
+import { toHex } from '../../base/text.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { equalBytes } from '../protobuf.ts';
 import type { BlockNumber } from '../types.ts';
 import type { BlockFiles } from './block-files.ts';
-import { markerOf } from './file-names.ts';
+import { isCopies, markerOf } from './file-names.ts';
 import { DamagedDatabaseError, type OpenDatabase } from './key-value-database.ts';
-import type { StoredRange } from './pruning-marks.ts';
+import {
+  findUnmarkedRange,
+  isStored,
+  readPruningMarks,
+  type StoredRange,
+  writePruningMarks,
+} from './pruning-marks.ts';
 import { type FoundBlock, RecordDatabase } from './record-database.ts';
 import type { Head } from './record-keys.ts';
 import type { EntryPlace, PlacedEntry, ScanRange } from './scan-entries.ts';
-import { entryHeaderBytes, headerHashOf, parseHeader } from './segment-entry.ts';
+import { entryHeaderBytes, hasValidChecksum, headerHashOf, parseHeader } from './segment-entry.ts';
 import type { OnProgress } from './store.ts';
 
 export type RecordSources = {
   readonly crypto: Crypto;
   readonly files: BlockFiles;
+  /** The folder of `files`. */
+  readonly folder: Folder;
   readonly openDatabase: OpenDatabase;
   /** Called for each problem that was found and handled. */
   readonly onNote: (note: string) => void;
@@ -28,18 +38,21 @@ export type RecordSources = {
 
 /** The chain that the database must have at the end. */
 export type Target = {
-  readonly range: StoredRange;
+  /** Of the open store. Otherwise the marks tell it. */
+  readonly range?: StoredRange;
   /** The blocks below this height are known to be durable. */
   readonly durableHeight: BlockNumber;
   /** The newest block, if the store is open. Otherwise the chain ends where the files do. */
   readonly end?: Pick<Head, 'height' | 'hash'>;
 };
 
+type OpenRecords = { readonly records: RecordDatabase; readonly range: StoredRange };
+
 const blocksPerWrite = 256;
 const bytesPerWrite = 8 << 20;
 
 /** Opens the database, and builds it again if it is damaged or does not belong to the files. */
-export async function openRecords(sources: RecordSources, target: Target): Promise<RecordDatabase> {
+export async function openRecords(sources: RecordSources, target: Target): Promise<OpenRecords> {
   try {
     return await completeRecords(sources, target, false);
   } catch (error) {
@@ -52,7 +65,7 @@ export function rebuildRecords(
   sources: RecordSources,
   target: Target,
   { message }: DamagedDatabaseError,
-): Promise<RecordDatabase> {
+): Promise<OpenRecords> {
   sources.onNote(`the database is damaged (${message}): rebuilding it from the files of blocks`);
   return completeRecords(sources, target, true);
 }
@@ -61,24 +74,42 @@ async function completeRecords(
   sources: RecordSources,
   target: Target,
   isCleared: boolean,
-): Promise<RecordDatabase> {
+): Promise<OpenRecords> {
   const records = new RecordDatabase(await sources.openDatabase(isCleared), sources.crypto);
   try {
     await records.load();
-    await checkAgainstFiles(records.head, sources.files, target.range);
-    await addMissingRecords(records, sources, target);
-    return records;
+    const range = target.range ?? (await restoreRange(sources, records.head));
+    await checkAgainstFiles(records, sources.files, range);
+    await addMissingCopies(records, sources.files, range);
+    await addMissingRecords(records, sources, range, target);
+    return { records, range };
   } catch (error) {
     await records.close();
     throw error;
   }
 }
 
+async function restoreRange(
+  { folder, files, onNote }: RecordSources,
+  head: Head,
+): Promise<StoredRange> {
+  const marked = await readPruningMarks(folder);
+  const range = await findUnmarkedRange(folder, files, marked, head.oldest);
+  if (range === undefined) return marked;
+  await writePruningMarks(folder, range);
+  onNote(`the mark oldest-${range.oldest} is missing: wrote it again`);
+  return range;
+}
+
 /** Detects a database that is newer than the files, or that of another folder. */
-async function checkAgainstFiles(head: Head, files: BlockFiles, range: StoredRange): Promise<void> {
-  if (head.writes === 0) return;
-  if (head.copiesBytes !== files.copiesBytes || head.oldest > range.oldest)
-    throw new DamagedDatabaseError('the files have other repaired or pruned blocks');
+async function checkAgainstFiles(
+  records: RecordDatabase,
+  files: BlockFiles,
+  range: StoredRange,
+): Promise<void> {
+  const { head } = records;
+  if (head.oldest > range.oldest)
+    throw new DamagedDatabaseError('the files have other pruned blocks');
   const entry = head.newestEntry;
   if (entry === undefined || entry.number < range.oldest) return;
   const header = await files.read(entry, new Uint8Array(entryHeaderBytes));
@@ -86,13 +117,43 @@ async function checkAgainstFiles(head: Head, files: BlockFiles, range: StoredRan
     files.segmentOf(entry.number) === entry.file &&
     (await files.sizeOf(entry.file)) >= entry.offset + entry.length &&
     (header && parseHeader(markerOf(entry.file), header))?.number === entry.number;
-  if (!isPresent) throw new DamagedDatabaseError(`the files do not have its block ${entry.number}`);
+  if (isPresent) return;
+  const [{ place } = {}] = await records.blocks(entry.number, entry.number + 1);
+  const isRepaired = place && isCopies(place.file) && (await files.readEntry(entry.number, place));
+  if (!isRepaired)
+    throw new DamagedDatabaseError(`the files do not have its block ${entry.number}`);
+}
+
+/**
+ * Records the copies that are needed, if their file has another size than the database knows. It is longer if the last
+ * process ended between a copy and its record. If it is shorter, the database stays, too: it still has the config
+ * blocks, and the hashes by which the copies of other orderers are verified.
+ */
+async function addMissingCopies(
+  records: RecordDatabase,
+  files: BlockFiles,
+  range: StoredRange,
+): Promise<void> {
+  const { writes, copiesBytes } = records.head;
+  if (writes === 0 || copiesBytes === files.copiesBytes) return;
+  for (const [number, place] of await files.findCopies()) {
+    const [value] = isStored(range, number) ? await records.blocks(number, number + 1) : [];
+    const copy = value && (await files.readEntry(number, place));
+    if (value === undefined || copy === undefined) continue;
+    if (value.place && value.hash !== toHex(headerHashOf(copy)))
+      throw new DamagedDatabaseError(`the files have another block ${number}`);
+    // A copy without a record may not be durable, so an intact block keeps its place.
+    const recorded = value.place && (await files.readEntry(number, value.place));
+    if (!recorded || !hasValidChecksum(recorded)) await records.replace([copy], copiesBytes);
+  }
+  await records.replace([], files.copiesBytes);
 }
 
 async function addMissingRecords(
   records: RecordDatabase,
   { files, onProgress }: RecordSources,
-  { range, durableHeight, end }: Target,
+  range: StoredRange,
+  { durableHeight, end }: Target,
 ): Promise<void> {
   const isNew = records.head.writes === 0;
   const from = Math.max(records.head.height, range.oldest);

@@ -12,7 +12,7 @@ import type { HashIndex } from './hash-index.ts';
 import { isStored, type StoredRange } from './pruning-marks.ts';
 import { RecentBlocks } from './recent-blocks.ts';
 import { type Entry, encodeSummary, headerHashOf } from './segment-entry.ts';
-import type { ChainStart, ChainWriter, NewBlock, PruningPoint } from './store.ts';
+import type { ChainStart, ChainWriter, Damage, NewBlock, PruningPoint } from './store.ts';
 import type { StoredChain } from './stored-chain.ts';
 
 /**
@@ -55,13 +55,14 @@ export class ChainStore implements ChainWriter {
   readonly recent: RecentBlocks;
   /** Appended blocks that are not durable yet, in ascending order. Their write adds the checksums. */
   readonly waiting = new Map<BlockNumber, Entry>();
+  readonly damagedBlocks = new Map<BlockNumber, string>();
   waitingBytes = 0;
   height: number;
   durableHeight: number;
   tip: Uint8Array;
   readonly #dependencies: ChainStoreDependencies;
   readonly #onDurable = new Set<(height: number) => void>();
-  /** Settles when the last call of `prune` has ended. */
+  /** Settles when the last action of `#betweenPrunings` has ended. */
   #pruned: Promise<unknown> = Promise.resolve();
   /** Cancels the scheduled write. */
   #cancelWrite: (() => void) | undefined;
@@ -137,6 +138,7 @@ export class ChainStore implements ChainWriter {
     if (this.conflictsWith(block)) throw new Error(`the ledger has another block ${number}`);
     if (this.isPruned(number) || this.waiting.has(number)) return;
     await chain.storeCopies([entry]);
+    this.damagedBlocks.delete(number);
     index.addRepaired(number, envelopeIds);
   }
 
@@ -146,9 +148,35 @@ export class ChainStore implements ChainWriter {
   }
 
   prune(start: ChainStart): Promise<void> {
-    const pruned = this.#pruned.then(() => this.#prune(start));
-    this.#pruned = pruned.catch(() => {});
-    return pruned;
+    return this.#betweenPrunings(() => this.#prune(start)).finally(() => {
+      for (const number of this.damagedBlocks.keys())
+        if (this.isPruned(number)) this.damagedBlocks.delete(number);
+    });
+  }
+
+  async keep(numbers: readonly BlockNumber[]): Promise<void> {
+    const { chain, onNote } = this.#dependencies;
+    const unmarked = numbers.filter((number) => this.isPruned(number));
+    if (unmarked.length === 0) return;
+    await this.#betweenPrunings(() =>
+      chain.markPruned({ ...chain.range, kept: new Set([...this.kept, ...unmarked]) }),
+    );
+    for (const number of unmarked) onNote(`the mark kept-${number} is missing: wrote it again`);
+  }
+
+  async checkFiles(): Promise<Damage[]> {
+    const { chain, index } = this.#dependencies;
+    return [
+      ...(await this.#betweenPrunings(() => chain.checkMarks())),
+      ...(await chain.checkDatabase()),
+      ...(await index.check()),
+    ];
+  }
+
+  #betweenPrunings<T>(action: () => Promise<T>): Promise<T> {
+    const result = this.#pruned.then(action);
+    this.#pruned = result.catch(() => {});
+    return result;
   }
 
   async #prune({ oldest, previousHash, kept }: ChainStart): Promise<void> {

@@ -3,27 +3,21 @@
  * its bytes in the files. If the database turns out to be damaged, it is rebuilt, and all calls wait.
  */
 
-import type { Folder } from '../../base/io/disk.ts';
+import { join } from 'node:path';
 import type { BlockRecord } from '../block-record.ts';
 import type { BlockNumber, Digest } from '../types.ts';
 import { openRecords, type RecordSources, rebuildRecords } from './build-records.ts';
+import { fileNames } from './file-names.ts';
 import { DamagedDatabaseError } from './key-value-database.ts';
-import {
-  isStored,
-  readPruningMarks,
-  type StoredRange,
-  writePruningMarks,
-} from './pruning-marks.ts';
+import { isStored, markNamesOf, type StoredRange, writePruningMarks } from './pruning-marks.ts';
 import { readEntries, readEntriesInto, readShortIds } from './read-entries.ts';
 import type { RecordDatabase } from './record-database.ts';
 import { type StoredBlockValue, toBlockRecord } from './record-keys.ts';
 import type { Entry } from './segment-entry.ts';
-import type { PruningPoint } from './store.ts';
+import type { Damage, PruningPoint } from './store.ts';
 import type { ChainEnd, StoredChain } from './stored-chain.ts';
 
 export type DiskChainOptions = RecordSources & {
-  /** The folder of `files`. */
-  readonly folder: Folder;
   /** Called if the database cannot be rebuilt while the chain is open. */
   readonly onFatal: (error: Error) => void;
 };
@@ -46,12 +40,8 @@ export class DiskChain implements StoredChain {
 
   /** `durableHeight`: the blocks below it are known to be durable. */
   static async open(options: DiskChainOptions, durableHeight: BlockNumber): Promise<DiskChain> {
-    const range = await readPruningMarks(options.folder);
-    const chain = new DiskChain(
-      options,
-      range,
-      await openRecords(options, { range, durableHeight }),
-    );
+    const { records, range } = await openRecords(options, { durableHeight });
+    const chain = new DiskChain(options, range, records);
     // The last process may have ended while it deleted these.
     await options.files.removeBelow(range.oldest).catch(async (error) => {
       await chain.close();
@@ -93,7 +83,7 @@ export class DiskChain implements StoredChain {
     await this.#records.close();
     const { end, range } = this;
     const target = { range, durableHeight: end.height, end };
-    this.#records = await rebuildRecords(this.#options, target, damage);
+    this.#records = (await rebuildRecords(this.#options, target, damage)).records;
     this.#rebuilding = undefined;
   }
 
@@ -115,7 +105,10 @@ export class DiskChain implements StoredChain {
   hashSync(number: BlockNumber): Digest | undefined {
     try {
       const value = this.#records.blockSync(number);
-      return value?.place && value.hash;
+      if (value === undefined || value.place) return value?.hash;
+      // The next block names a lost one. A liar could otherwise replace it by one that a restart has abandoned.
+      const next = this.#records.blockSync(number + 1);
+      return next?.place && next.previousHash;
     } catch (error) {
       this.#rebuildIfDamaged(this.#records, error);
       return undefined;
@@ -167,6 +160,7 @@ export class DiskChain implements StoredChain {
 
   storeCopies(entries: readonly Entry[]): Promise<void> {
     const { files } = this.#options;
+    for (const { number } of entries) files.abandonSegmentOf(number);
     const copied = this.#copied.then(async () => {
       const placed = await files.appendCopies(entries);
       await this.#use((records) => records.replace(placed, files.copiesBytes));
@@ -189,6 +183,30 @@ export class DiskChain implements StoredChain {
     await this.#options.files.removeBelow(this.range.oldest);
     await this.#use((records) => records.prune(this.range));
     await this.#use((records) => records.reclaim());
+  }
+
+  async checkMarks(): Promise<Damage[]> {
+    const { folder } = this.#options;
+    const names = new Set(await folder.list());
+    const missing = markNamesOf(this.range).filter((name) => !names.has(name));
+    if (missing.length > 0) await writePruningMarks(folder, this.range);
+    return missing.map((name) => ({ subject: join(folder.path, name), why: 'it is missing' }));
+  }
+
+  async checkDatabase(): Promise<Damage[]> {
+    const subject = join(this.#options.folder.path, '..', fileNames.database);
+    const found: Damage[] = [];
+    await this.#use((records) =>
+      records.check().catch((error) => {
+        if (error instanceof DamagedDatabaseError) found.push({ subject, why: error.message });
+        throw error;
+      }),
+    );
+    return found;
+  }
+
+  closeReadFiles(): Promise<void> {
+    return this.#options.files.closeReadFiles();
   }
 
   async close(): Promise<void> {

@@ -10,7 +10,13 @@
  * Everything except the pages is kept in memory, so a look-up reads one page, rarely two.
  */
 import { crc32 } from 'node:zlib';
-import { type DiskFile, type Folder, isDamageError } from '../../base/io/disk.ts';
+import {
+  type DiskFile,
+  type Folder,
+  ignoreUnreadable,
+  isDamageError,
+  withFile,
+} from '../../base/io/disk.ts';
 import type { BlockNumber } from '../types.ts';
 import { BloomFilter } from './bloom-filter.ts';
 import { countBefore, type EntryKey, findBlockOffsets } from './index-entry.ts';
@@ -19,6 +25,7 @@ import { DamagedRunError, entriesPerPage, type Run } from './run.ts';
 export const pageBytes = 8 * entriesPerPage;
 const magic = 0x314e5556; // "VUN1"
 const footerWords = 8;
+const pagesPerCheck = 64;
 
 export type RunSize = Pick<Run, 'from' | 'to' | 'entries' | 'isComplete'>;
 
@@ -77,13 +84,18 @@ export class FileRun implements Run {
     );
   }
 
-  async read(page: number, pages: number, memory?: ArrayBuffer): Promise<Uint32Array> {
+  async read(
+    page: number,
+    pages: number,
+    memory?: ArrayBuffer,
+    file = this.#file,
+  ): Promise<Uint32Array> {
     const count = Math.min(this.entries - page * entriesPerPage, pages * entriesPerPage);
     const { checksums } = this.#summary;
     this.#pendingReads += 1;
     try {
       const into = new Uint8Array(memory ?? new ArrayBuffer(8 * count), 0, 8 * count);
-      const bytes = await this.#file.read(page * pageBytes, into);
+      const bytes = await file.read(page * pageBytes, into);
       if (bytes.length < 8 * count) return await this.#rejectDamaged('a page is missing');
       for (let at = 0; at < 8 * count; at += pageBytes) {
         if (crc32(bytes.subarray(at, at + pageBytes)) !== checksums[page + at / pageBytes])
@@ -99,13 +111,31 @@ export class FileRun implements Run {
     }
   }
 
+  get path(): string {
+    return `${this.#folder.path}/${this.#name}`;
+  }
+
+  /** Reads the file that has this name now. Rejects with a `DamagedRunError` unless it has this run. */
+  async check(signal: AbortSignal): Promise<void> {
+    const file = await this.#folder.open(this.#name, 'r').catch(ignoreUnreadable);
+    if (file === undefined) return this.#rejectDamaged('it is missing');
+    await withFile(file, async () => {
+      const summary = await readSummary(file).catch(ignoreUnreadable);
+      if (summary?.words.at(-1) !== this.#summary.words.at(-1))
+        await this.#rejectDamaged('the checksum at its end is wrong');
+      const memory = new ArrayBuffer(pagesPerCheck * pageBytes);
+      for (let page = 0; page < pageCount(this.entries) && !signal.aborted; page += pagesPerCheck)
+        await this.read(page, pagesPerCheck, memory, file);
+    });
+  }
+
   /** Removes the file, once: by the next time, another run may have its name. */
   async #rejectDamaged(why: string): Promise<never> {
     if (!this.#isDamaged) {
       this.#isDamaged = true;
       await this.#folder.remove(this.#name);
     }
-    throw new DamagedRunError(this, `${this.#folder.path}/${this.#name}: ${why}`);
+    throw new DamagedRunError(this, this.path, why);
   }
 
   async closeWhenIdle(): Promise<void> {

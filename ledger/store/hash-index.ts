@@ -14,7 +14,7 @@ import { mergeRuns, selectRunsToMerge } from './merge-runs.ts';
 import { memoryRunBlocksMax, type ReadShortIds, rebuildRun } from './rebuild-run.ts';
 import { DamagedRunError, MemoryRun, type Run } from './run.ts';
 import { shortIdBytes } from './segment-entry.ts';
-import type { OnProgress } from './store.ts';
+import type { Damage, OnProgress } from './store.ts';
 
 export class HashIndex {
   /** Called for each run that was damaged. It is built again from the short IDs of its blocks. */
@@ -63,6 +63,7 @@ export class HashIndex {
     readShortIds: ReadShortIds,
     onFatal: (error: Error) => void,
     oldest: BlockNumber = 0,
+    onDamage: HashIndex['onDamage'] = () => {},
   ): Promise<HashIndex> {
     await folder.make();
     const files = (await folder.list()).map((name) => {
@@ -76,11 +77,35 @@ export class HashIndex {
       const run = isCurrent
         ? await readUnlessDamaged(folder, () => FileRun.open(folder, name))
         : undefined;
-      if (run !== undefined && (await isOfThisChain(run, readShortIds))) runs.push(run);
-      // The file was merged into a larger one, or is unfinished, incomplete, damaged, pruned or foreign.
-      else await (run?.remove() ?? folder.remove(name));
+      if (run !== undefined && (await isOfThisChain(run, readShortIds))) {
+        runs.push(run);
+        continue;
+      }
+      if (isCurrent) onDamage(`${folder.path}/${name} is damaged, or of another chain`);
+      // Otherwise the file was merged into a larger one, or is unfinished, incomplete or pruned.
+      await (run?.remove() ?? folder.remove(name));
     }
-    return new HashIndex(folder, runs, readShortIds, onFatal, oldest);
+    return Object.assign(new HashIndex(folder, runs, readShortIds, onFatal, oldest), { onDamage });
+  }
+
+  /** Reads all files, and builds the damaged ones again. Merges and pruning take turns with it. */
+  async check(): Promise<Damage[]> {
+    const { signal } = this.#closing;
+    const found: Damage[] = [];
+    await this.#folder.make();
+    for (const run of this.#runs.filter((each) => each instanceof FileRun)) {
+      while (this.#merge !== undefined) await this.#merge;
+      signal.throwIfAborted();
+      if (!this.#runs.includes(run)) continue;
+      const checking = run.check(signal);
+      await this.#startMerge(() => checking.catch(() => {}));
+      await checking.catch((error) => {
+        if (!(error instanceof DamagedRunError)) throw error;
+        found.push(error.damage);
+        return this.#repair(error);
+      });
+    }
+    return found;
   }
 
   /** Adds the blocks below `height` that no file covers: the newest ones, or all after damage. */

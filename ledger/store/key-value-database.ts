@@ -19,6 +19,8 @@ export interface KeyValueDatabase {
   write(changes: readonly Change[], isSynced: boolean): Promise<void>;
   /** Frees the disk space of the deleted keys in [from, to). One call at a time. */
   reclaim(from: string, to: string): Promise<void>;
+  /** Verifies the checksums of the files, and forgets all that only the memory has. */
+  readFilesAgain(): Promise<void>;
   close(): Promise<void>;
 }
 

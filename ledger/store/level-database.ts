@@ -101,6 +101,8 @@ class LevelDatabase implements KeyValueDatabase {
   readonly #calls = new Set<Promise<unknown>>();
   /** Calls wait for it. If it fails, it stays, and they get its error. */
   #reopening: Promise<void> | undefined;
+  /** Settles when the last call of `#reopenInTurn` has ended. */
+  #lastReopening = Promise.resolve();
   #releaseLock: (() => Promise<void>) | undefined;
   #isChecked = false;
   #isClosing = false;
@@ -164,7 +166,26 @@ class LevelDatabase implements KeyValueDatabase {
     // A compaction would give new checksums to the damage in unchecked tables. The next call makes up for it.
     if (!this.#isChecked) return;
     await this.#call(() => (this.#level as CompactingLevel).compactRange(from, to));
-    if (!(await hasLongHistory(this.#folder)) || this.#isClosing) return;
+    if (await hasLongHistory(this.#folder)) await this.#reopenInTurn();
+  }
+
+  /** LevelDB reads its log and its manifest only when it is opened. */
+  async readFilesAgain(): Promise<void> {
+    await this.checked;
+    for (const name of (await this.#folder.list()).filter(isTable))
+      if (!this.#isClosing) await checkTable(this.#folder, name);
+    await this.#reopenInTurn();
+  }
+
+  #reopenInTurn(): Promise<void> {
+    const reopened = this.#lastReopening.then(() => this.#reopenUnderLock());
+    this.#lastReopening = reopened.catch(() => {});
+    return reopened;
+  }
+
+  async #reopenUnderLock(): Promise<void> {
+    await this.#reopening; // rejects if an earlier one has failed
+    if (this.#isClosing) return;
     this.#releaseLock = await this.#takeLock();
     if (!this.#isClosing) {
       this.#reopening = this.#reopen();
@@ -184,7 +205,7 @@ class LevelDatabase implements KeyValueDatabase {
   async close(): Promise<void> {
     this.#isClosing = true;
     await this.checked.catch(() => {});
-    await this.#reopening?.catch(() => {});
+    await this.#lastReopening;
     await this.#level.close().finally(() => this.#releaseLock?.());
   }
 }

@@ -44,8 +44,8 @@ export async function openChain(
       (from, to) => chain.shortIds(from, to),
       onFatal,
       chain.range.oldest,
+      (why) => onNote(`${why}: rebuilding this part of the index`),
     );
-    index.onDamage = (why) => onNote(`${why}: rebuilding this part of the index`);
     await index.addStoredBlocks(height, options.onProgress);
     const dependencies = { ...options, chain, tip, index, notes };
     const store = new ChainStore(dependencies);

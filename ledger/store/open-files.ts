@@ -1,7 +1,7 @@
 /** Keeps the files open that were read last, and closes the others when they are not in use. */
 import type { DiskFile, Folder } from '../../base/io/disk.ts';
 
-type OpenFile = { readonly opening: Promise<DiskFile>; users: number; isObsolete: boolean };
+type OpenFile = { readonly opening: Promise<DiskFile>; users: number };
 
 const unusedFilesMax = 8;
 
@@ -9,6 +9,8 @@ export class OpenFiles {
   readonly #folder: Folder;
   /** The file that was used last is at the end. */
   readonly #files = new Map<string, OpenFile>();
+  /** These are closed when their last user is done. */
+  readonly #obsolete = new Set<OpenFile>();
 
   constructor(folder: Folder) {
     this.#folder = folder;
@@ -19,7 +21,6 @@ export class OpenFiles {
     const open = this.#files.get(name) ?? {
       opening: this.#folder.open(name, 'r'),
       users: 0,
-      isObsolete: false,
     };
     open.users += 1;
     this.#files.delete(name);
@@ -27,7 +28,7 @@ export class OpenFiles {
     try {
       return await action(await open.opening);
     } catch (error) {
-      open.isObsolete = true;
+      this.#retire(name, open);
       throw error;
     } finally {
       open.users -= 1;
@@ -35,17 +36,28 @@ export class OpenFiles {
     }
   }
 
-  /** Closes all files; those in use are closed afterwards. A deleted file takes space until then. */
+  /**
+   * Closes all files; those in use are closed afterwards. A deleted file takes space until then. Later calls of
+   * `use` open their files again.
+   */
   close(): Promise<void> {
-    for (const open of this.#files.values()) open.isObsolete = true;
+    for (const open of this.#files.values()) this.#obsolete.add(open);
+    this.#files.clear();
     return this.#closeUnused();
   }
 
   async #closeUnused(): Promise<void> {
-    for (const [name, { opening, users, isObsolete }] of this.#files) {
-      if (users > 0 || (!isObsolete && this.#files.size <= unusedFilesMax)) continue;
-      this.#files.delete(name);
-      await (await opening.catch(() => undefined))?.close();
+    for (const [name, open] of this.#files)
+      if (open.users === 0 && this.#files.size > unusedFilesMax) this.#retire(name, open);
+    for (const open of this.#obsolete) {
+      if (open.users > 0) continue;
+      this.#obsolete.delete(open);
+      await (await open.opening.catch(() => undefined))?.close();
     }
+  }
+
+  #retire(name: string, open: OpenFile): void {
+    if (this.#files.get(name) === open) this.#files.delete(name);
+    this.#obsolete.add(open);
   }
 }

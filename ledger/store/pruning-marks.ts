@@ -8,7 +8,9 @@
  */
 import type { Folder } from '../../base/io/disk.ts';
 import { fromHex, toHex } from '../../base/text.ts';
+import { parseBlockHeader } from '../block.ts';
 import type { BlockNumber } from '../types.ts';
+import type { BlockFiles } from './block-files.ts';
 
 /** Where the stored part of a chain begins. */
 export type StoredRange = {
@@ -31,6 +33,15 @@ export const wholeChain: StoredRange = {
 const oldestPattern = /^oldest-(\d{1,16})-([0-9a-f]{64})$/;
 const keptPattern = /^kept-(\d{1,16})$/;
 
+const oldestName = ({ oldest, previousHash }: StoredRange): string =>
+  `oldest-${oldest}-${toHex(previousHash)}`;
+
+/** The names of the marks that record this range. */
+export const markNamesOf = (range: StoredRange): string[] =>
+  range.oldest === 0
+    ? []
+    : [oldestName(range), ...[...range.kept].map((number) => `kept-${number}`)];
+
 export async function readPruningMarks(folder: Folder): Promise<StoredRange> {
   const names = await folder.list();
   let range = wholeChain;
@@ -41,8 +52,36 @@ export async function readPruningMarks(folder: Folder): Promise<StoredRange> {
   }
   // The last process may have ended before the mark was on disk.
   if (range.oldest > 0) await folder.sync();
+  return { ...range, kept: keptBelow(names, range.oldest) };
+}
+
+function keptBelow(names: readonly string[], oldest: BlockNumber): Set<BlockNumber> {
   const kept = names.map((name) => Number(keptPattern.exec(name)?.[1]));
-  return { ...range, kept: new Set(kept.filter((number) => number < range.oldest)) };
+  return new Set(kept.filter((number) => number < oldest));
+}
+
+/**
+ * The range of a ledger that has lost its newest mark `oldest-…`; undefined if it has not. Without that mark, the
+ * orderer would request blocks for ever that all have pruned. The loss shows in `recordedOldest`, which the
+ * database has, or else in marks of kept blocks. The segments must confirm it: they begin with that block.
+ */
+export async function findUnmarkedRange(
+  folder: Folder,
+  files: BlockFiles,
+  marked: StoredRange,
+  recordedOldest: BlockNumber,
+): Promise<StoredRange | undefined> {
+  const isRecorded = recordedOldest > marked.oldest;
+  const oldest = isRecorded ? recordedOldest : (files.segmentStarts[0] ?? 0);
+  if (oldest <= marked.oldest) return undefined;
+  const kept = keptBelow(await folder.list(), oldest);
+  if (!isRecorded && (marked.oldest > 0 || kept.size === 0)) return undefined;
+  const scan = { from: oldest - 1, durableHeight: Number.POSITIVE_INFINITY };
+  for await (const { number, bytes } of files.scan(scan)) {
+    if (number !== oldest) break;
+    return { oldest, previousHash: Uint8Array.from(parseBlockHeader(bytes)!.previousHash), kept };
+  }
+  return undefined;
 }
 
 /** After a crash, either the previous marks or these are in force. */
@@ -58,7 +97,7 @@ export async function writePruningMarks(folder: Folder, range: StoredRange): Pro
   }
   for (const number of range.kept) await create(`kept-${number}`);
   await folder.sync();
-  const oldest = `oldest-${range.oldest}-${toHex(range.previousHash)}`;
+  const oldest = oldestName(range);
   await create(oldest);
   await folder.sync();
   for (const name of names)

@@ -37,6 +37,7 @@ export type FoundBlock = PlacedEntry | BlockNumber;
 const writeKeys = 4096;
 const writeKey = (write: number): string => `write/${write % writeKeys}`;
 const recordsPerDeletion = 512;
+const keysPerCheck = 256;
 
 export class RecordDatabase {
   readonly #database: KeyValueDatabase;
@@ -52,18 +53,39 @@ export class RecordDatabase {
 
   /** Reads the head. Rejects with a `DamagedDatabaseError` if an earlier write was lost. */
   async load(): Promise<void> {
+    this.#head = (await this.#readHead()) ?? this.#head;
+  }
+
+  /** Reads everything from the disk. Rejects with a `DamagedDatabaseError` unless it is what was written. */
+  async check(): Promise<void> {
+    await this.#database.readFilesAgain();
+    await this.#change(() => this.#requireOwnHead());
+    for (let from: string | undefined = ''; from !== undefined; ) {
+      const found = await this.#database.range(from, '~', keysPerCheck);
+      for (const [key, value] of found) parseValue(key, value);
+      from = found.length < keysPerCheck ? undefined : `${found.at(-1)![0]}\0`;
+    }
+  }
+
+  async #requireOwnHead(): Promise<void> {
+    const { writes = 0, newestEntry } = (await this.#readHead()) ?? {};
+    if (writes !== this.#head.writes || newestEntry?.file !== this.#head.newestEntry?.file)
+      throw new DamagedDatabaseError(`write ${this.#head.writes} was lost`);
+  }
+
+  async #readHead(): Promise<Head | undefined> {
     const [head] = await this.#getMany<Head>([headKey]);
     if (head === undefined) {
       const others = await this.#database.range('', '~', 1);
       if (others.length > 0) throw new DamagedDatabaseError('its head is missing');
-      return;
+      return undefined;
     }
     const length = Math.min(head.writes, writeKeys);
     const writes = Array.from({ length }, (_, i) => head.writes - i);
     const found = await this.#getMany<{ write: number }>(writes.map(writeKey));
     const lost = writes.find((write, i) => found[i]?.write !== write);
     if (lost !== undefined) throw new DamagedDatabaseError(`write ${lost} was lost`);
-    this.#head = head;
+    return head;
   }
 
   get head(): Head {

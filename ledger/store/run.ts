@@ -6,6 +6,7 @@ import type { BlockNumber } from '../types.ts';
 import { BloomFilter } from './bloom-filter.ts';
 import { type EntryKey, findBlockOffsets } from './index-entry.ts';
 import { indexOperations } from './index-operations.ts';
+import type { Damage } from './store.ts';
 
 export const entriesPerPage = 512;
 /** A run in memory has room for this many. Sorting it blocks the event loop for about a millisecond. */
@@ -14,9 +15,11 @@ const memoryRunEntries = 32_768;
 /** A run has a page with a wrong checksum, or one that the disk cannot read. */
 export class DamagedRunError extends Error {
   readonly run: Run;
+  readonly damage: Damage;
 
-  constructor(run: Run, why: string) {
-    super(why);
+  constructor(run: Run, file: string, why: string) {
+    super(`${file}: ${why}`);
+    this.damage = { subject: file, why };
     this.run = run;
   }
 }

@@ -48,6 +48,9 @@ export type PruningPoint = {
  */
 export type OnProgress = (task: string, done: number, total: number) => void;
 
+/** What a check has found. `subject`: the path of a file or folder, or a block, as in "block 7". */
+export type Damage = { readonly subject: string; readonly why: string };
+
 export type Store = ChainWriter & BlockReader & Lookups;
 
 export interface ChainWriter {
@@ -79,6 +82,12 @@ export interface ChainWriter {
   onDurable(callback: (height: number) => void): () => void;
   /** Replaces a damaged block by an intact copy. The caller has verified its certificate. */
   repair(block: NewBlock): Promise<void>;
+  /** The blocks that were found damaged, and are neither repaired nor pruned yet, each with its error. */
+  readonly damagedBlocks: ReadonlyMap<BlockNumber, string>;
+  /** States that no pruning has deleted these blocks. If one counts as pruned, its mark was lost, and is written again. */
+  keep(numbers: readonly BlockNumber[]): Promise<void>;
+  /** Reads the pruning marks, the database and the index from the disk, and repairs them. `scrub` reads the blocks. */
+  checkFiles(): Promise<Damage[]>;
   /** Where `prune` frees disk space, ascending. */
   pruningPoints(): Promise<readonly PruningPoint[]>;
   /**
@@ -117,11 +126,13 @@ export interface BlockReader {
     buffer: Uint8Array,
   ): Promise<readonly Uint8Array[]>;
   /**
-   * Reads and verifies all stored blocks in ascending order. Calls `progress` for each, with the error if
-   * it is damaged.
+   * Reads the stored blocks from the disk, even those that are in memory, and verifies them in ascending order.
+   * Calls `progress` for each, with the error if it is damaged.
    */
   scrub(
     progress: (number: BlockNumber, damage: string | undefined) => void,
+    from?: BlockNumber,
+    countMax?: number,
   ): Promise<{ blocks: number; damaged: number }>;
 }
 

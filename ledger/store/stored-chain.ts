@@ -6,7 +6,7 @@ import type { BlockRecord } from '../block-record.ts';
 import type { BlockNumber, Digest } from '../types.ts';
 import type { StoredRange } from './pruning-marks.ts';
 import type { Entry } from './segment-entry.ts';
-import type { PruningPoint } from './store.ts';
+import type { Damage, PruningPoint } from './store.ts';
 
 /** `hash` and `timeMs`: header hash and ledger time of the newest block. */
 export type ChainEnd = { readonly height: number; readonly hash: string; readonly timeMs: number };
@@ -45,5 +45,11 @@ export interface StoredChain {
   markPruned(range: StoredRange): Promise<void>;
   /** Deletes what is outside `range`. A chain that ends before it continues there. */
   removePruned(): Promise<void>;
+  /** Compares the marks on disk with `range`, and writes the missing ones again. */
+  checkMarks(): Promise<Damage[]>;
+  /** Reads the whole database from the disk, and rebuilds it if it is damaged. */
+  checkDatabase(): Promise<Damage[]>;
+  /** Makes later reads open their files again. An open file can be read after it was deleted or replaced. */
+  closeReadFiles(): Promise<void>;
   close(): Promise<void>;
 }

@@ -2,6 +2,9 @@
  * Replaces damaged blocks of the ledger by copies from other orderers. A copy is accepted if it is
  * signed by a quorum and fits the hashes that the ledger still has. The store never returns a damaged
  * block; a reader can await its repair with `waitForRepair`.
+ *
+ * Every peer is asked for every damaged block, each at its own pace, and the first valid copy counts. So a peer
+ * that is slow, refuses or lies delays no other one. The cost is that a block may arrive from all of them.
  */
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { AuditedBlock } from '../../ledger/verify/audit.ts';
@@ -11,187 +14,261 @@ import { frameKinds } from '../encoding/frame-kinds.ts';
 import type { Services } from '../services/services.ts';
 import type { Transport } from '../transport/transport.ts';
 import { type VerificationContext, verifyCopy } from '../verification/received-blocks.ts';
-import { blocksPerResponseMax, decodeBlocksResponse } from './peer-source.ts';
+import {
+  type BlockRange,
+  blocksPerResponseMax,
+  decodeBlocksResponse,
+  responseBytes,
+} from './peer-source.ts';
 
-export type BlockRepairDependencies = VerificationContext &
-  Pick<Services, 'store' | 'log' | 'onFatal'> & {
+type RepairContext = VerificationContext & Pick<Services, 'store' | 'log'>;
+
+export type BlockRepairDependencies = RepairContext &
+  Pick<Services, 'onFatal'> & {
     readonly transport: Pick<Transport, 'send'>;
     readonly peers: readonly ReplicaId[];
   };
 
+/** After this time a request is repeated. A later response still counts, because large blocks may take longer. */
 const responseTimeoutTicks = 50;
-/** Interval after which blocks that no peer could provide may be requested again. */
+/** The pause of a peer that has been asked for all damaged blocks. */
 const retryTicks = 100;
 
+/** A peer is asked for the damaged blocks in ascending order, so that each config comes before its blocks. */
+type Source = {
+  next: BlockNumber;
+  /** The first block of the request that it has not answered. */
+  requested: BlockNumber | undefined;
+  waitTicks: number;
+};
+
 export class BlockRepair {
-  /** Resolves when the first damaged block is found. */
-  readonly firstDamage: Promise<void>;
+  /** Resolves when the first reader waits for a repair. */
+  readonly firstWait: Promise<void>;
   /** Stops repairing, so that another instance can take over. */
   readonly close: () => void;
   readonly #dependencies: BlockRepairDependencies;
-  #onFirstDamage = (): void => {};
-  /** Blocks to be repaired, each with the callbacks of its waiting readers. */
-  readonly #damaged = new Map<BlockNumber, (() => void)[]>();
-  /**
-   * Blocks that no peer could provide, paused until the next interval. Without the pause, two
-   * orderers with the same damaged block would send each other requests without end: serving a
-   * request reads the block, and finding it damaged causes a request.
-   */
-  readonly #unavailable = new Map<BlockNumber, (() => void)[]>();
-  #ticks = 0;
-  /** First block of the current request. */
-  #requestedNumber: BlockNumber | undefined;
-  /** Undefined once the peer has answered. */
-  #requestedPeer: ReplicaId | undefined;
-  /** Requests sent since the last repair. */
-  #peersAsked = 0;
-  /** Index of the next peer to ask; peers take turns. */
-  #nextPeer = 0;
-  #waitTicks = 0;
+  readonly #sources = new Map<ReplicaId, Source>();
+  /** The damaged blocks that the log has. */
+  readonly #reported = new Set<BlockNumber>();
+  /** The blocks whose copies are being written. */
+  readonly #writing = new Set<BlockNumber>();
+  readonly #readers = new Set<{ readonly number: BlockNumber; readonly resume: () => void }>();
+  #onFirstWait = (): void => {};
+  /** Since a block was last found damaged, or repaired. */
+  #stillTicks = 0;
 
   constructor(dependencies: BlockRepairDependencies) {
+    const { store, peers } = dependencies;
     this.#dependencies = dependencies;
-    this.firstDamage = new Promise((resolve) => {
-      this.#onFirstDamage = resolve;
+    this.firstWait = new Promise((resolve) => {
+      this.#onFirstWait = resolve;
     });
-    this.close = dependencies.store.onDamage((number, why) => this.#onDamage(number, why));
+    for (const peer of peers)
+      this.#sources.set(peer, { next: 0, requested: undefined, waitTicks: 0 });
+    this.close = store.onDamage((number, why) => this.#onDamage(number, why));
+    // The start of the orderer has found these, or the previous epoch.
+    for (const [number, why] of store.damagedBlocks) this.#onDamage(number, why);
+    for (const number of dependencies.configs.unreadableBlocks) this.#reported.add(number);
   }
 
+  /** False if the repair has come to a halt. A block that no peer has must not keep the channel busy. */
   get isBusy(): boolean {
-    return this.#damaged.size > 0;
+    return this.#reported.size > 0 && this.#stillTicks < retryTicks;
   }
 
-  /** Resolves when the block can be read again: it was repaired, or the pause is over. */
+  /** A damaged block without which the channel cannot go on. */
+  get awaitedBlock(): BlockNumber | undefined {
+    const [reader] = this.#readers;
+    return reader?.number;
+  }
+
+  /** Resolves when the block is worth another read: it was repaired or pruned, or some time has passed. */
   waitForRepair(number: BlockNumber): Promise<void> {
-    const callbacks = this.#damaged.get(number) ?? this.#unavailable.get(number);
-    return new Promise((resolve) => {
-      if (callbacks === undefined) resolve();
-      else callbacks.push(resolve);
-    });
+    if (!needsCopy(this.#dependencies, number)) return Promise.resolve();
+    this.#onFirstWait();
+    return new Promise((resume) => this.#readers.add({ number, resume }));
   }
 
   tick(): void {
-    this.#ticks += 1;
-    if (this.#ticks % retryTicks === 0) {
-      const callbacks = [...this.#unavailable.values()].flat();
-      this.#unavailable.clear();
-      for (const resume of callbacks) resume();
-    }
-    this.#waitTicks -= 1;
-    if (this.isBusy && this.#waitTicks <= 0) this.#requestNext();
+    if (this.#reported.size === 0) return;
+    if (++this.#stillTicks % retryTicks === 0) this.#onStandstill();
+    // Copies must not arrive faster than the disk takes them.
+    if (this.#writing.size > 0) return;
+    for (const [peer, source] of this.#sources)
+      if (--source.waitTicks <= 0) this.#request(peer, source);
   }
 
   #onDamage(number: BlockNumber, why: string): void {
-    if (this.#damaged.has(number) || this.#unavailable.has(number)) return;
-    const { configs, store, log } = this.#dependencies;
-    for (const earlier of configs.unreadableBlocksFor(number))
-      this.#onDamage(earlier, `it may contain the config of block ${number}`);
+    if (this.#reported.has(number)) return;
+    const { store, log } = this.#dependencies;
     log({ level: 'warn', message: 'damaged block found', number, why });
-    this.#damaged.set(number, []);
-    this.#onFirstDamage();
-    if (this.#requestedNumber === undefined) this.#requestNext();
+    this.#reported.add(number);
+    this.#stillTicks = 0;
+    for (const source of this.#sources.values()) {
+      source.next = Math.min(source.next, number);
+      if (source.requested === undefined) source.waitTicks = 0;
+    }
     // Damage often affects adjacent blocks, and one request can fetch many. Reading them reports
     // their damage; it is rejected only if the store is closed.
     for (const adjacent of [number - 1, number + 1]) {
-      if (adjacent >= 0) store.block(adjacent).catch(() => {});
+      if (adjacent >= 0 && !this.#reported.has(adjacent)) store.block(adjacent).catch(() => {});
     }
   }
 
-  /** Asks the next peer for the first damaged block and the damaged ones that directly follow. */
-  #requestNext(): void {
-    this.#requestedNumber = undefined;
-    if (!this.isBusy) return;
-    const { peers, transport, log } = this.#dependencies;
-    let from = Number.POSITIVE_INFINITY;
-    for (const number of this.#damaged.keys()) from = Math.min(from, number);
-    if (this.#peersAsked >= peers.length) {
-      log({
-        level: 'error',
-        message: 'block repair failed: no peer returned a valid copy',
-        number: from,
-      });
-      this.#unavailable.set(from, this.#damaged.get(from) ?? []);
-      this.#damaged.delete(from);
-      this.#peersAsked = 0;
-      this.#requestNext();
+  #onStandstill(): void {
+    for (const number of this.#reported)
+      if (!needsCopy(this.#dependencies, number)) this.#reported.delete(number);
+    this.#resumeReaders();
+    const [number] = this.#reported;
+    // The interval of this line doubles.
+    if (number === undefined || !Number.isInteger(Math.log2(this.#stillTicks / retryTicks))) return;
+    const message = 'block repair failed: no peer returned a valid copy';
+    this.#dependencies.log({ level: 'error', message, number, blocks: this.#reported.size });
+  }
+
+  #resumeReaders(): void {
+    for (const { resume } of this.#readers) resume();
+    this.#readers.clear();
+  }
+
+  #request(peer: ReplicaId, source: Source): void {
+    const range = findDamagedRange(this.#dependencies, source.next);
+    if (range === undefined) {
+      [source.next, source.requested, source.waitTicks] = [0, undefined, retryTicks];
       return;
     }
-    let to = from + 1;
-    while (this.#damaged.has(to) && to - from < blocksPerResponseMax) to += 1;
-    this.#requestedNumber = from;
-    this.#waitTicks = responseTimeoutTicks;
-    this.#requestedPeer = peers[this.#nextPeer++ % peers.length] as ReplicaId;
-    const request = new ByteWriter(16).u64(from).u64(to).finish();
-    if (transport.send(this.#requestedPeer, frameKinds.blocksRequest, request))
-      this.#peersAsked += 1;
+    const request = new ByteWriter(16).u64(range.from).u64(range.to).finish();
+    source.next = range.from;
+    if (!this.#dependencies.transport.send(peer, frameKinds.blocksRequest, request)) return;
+    [source.requested, source.waitTicks] = [range.from, responseTimeoutTicks];
   }
 
   /** Frame `blocksResponse`. False if a block is invalid; undefined if these were not requested. */
-  onBlocksResponse(from: ReplicaId, bytes: Uint8Array): boolean | undefined {
-    const response = from === this.#requestedPeer ? decodeBlocksResponse(bytes) : undefined;
-    if (response === undefined || response.from !== this.#requestedNumber) return undefined;
-    const verified: AuditedBlock[] = [];
-    for (const [i, bytes] of response.blocks.entries()) {
-      if (!this.#damaged.has(response.from + i)) continue;
-      if (!this.#isConfigKnown(response.from + i, verified)) break;
-      // A copy, because the config in a block keeps views of it.
-      const copy = new Uint8Array(bytes);
-      const block = verifyCopy(
-        this.#dependencies,
-        response.from + i,
-        copy,
-        verified.at(-1)?.newBlock,
-      );
-      if (typeof block === 'string') {
-        const { log } = this.#dependencies;
-        log({
-          level: 'warn',
-          message: 'block repair: a peer returned an invalid block',
-          why: block,
-        });
-        return false;
-      }
-      verified.push(block);
+  onBlocksResponse(peer: ReplicaId, bytes: Uint8Array): boolean | undefined {
+    const source = this.#sources.get(peer);
+    if (source?.requested === undefined) return undefined;
+    const response = decodeBlocksResponse(bytes);
+    if (response?.from !== source.requested) return undefined;
+    const { log, onFatal } = this.#dependencies;
+    // A refusal counts for one block. The peer may have pruned it, and have the next one.
+    if (source.next === response.from) source.next += 1;
+    [source.requested, source.waitTicks] = [undefined, 0];
+    const copies = verifyCopies(this.#dependencies, response.from, response.blocks, this.#writing);
+    if (typeof copies === 'string') {
+      log({
+        level: 'warn',
+        message: 'block repair: a peer returned an invalid block',
+        why: copies,
+      });
+      source.waitTicks = retryTicks;
+      return false;
     }
-    // Accept one response per request. A second one would end the request to the next peer.
-    this.#requestedPeer = undefined;
-    this.#waitTicks = responseTimeoutTicks;
-    Promise.all(verified.map((block) => this.#restore(block)))
-      .then(() => this.#requestNext())
-      .catch(this.#dependencies.onFatal);
+    for (const copy of copies) this.#write(source, copy).catch(onFatal);
     return true;
   }
 
-  /** True if no unreadable block can contain the config of this one, given these copies. */
-  #isConfigKnown(number: BlockNumber, copies: readonly AuditedBlock[]): boolean {
-    const configBlocks = new Map(
-      copies.map(({ newBlock, head }) => [newBlock.number, head.config.block]),
-    );
-    const unreadable = this.#dependencies.configs.unreadableBlocksFor(number);
-    return unreadable.every(
-      (block) => configBlocks.has(block) && configBlocks.get(block) !== block,
-    );
+  async #write(source: Source, copy: AuditedBlock): Promise<void> {
+    const { number } = copy.newBlock;
+    this.#writing.add(number);
+    if (await restore(this.#dependencies, copy)) {
+      this.#reported.delete(number);
+      this.#stillTicks = 0;
+    } else source.waitTicks = retryTicks;
+    this.#writing.delete(number);
+    if (this.#writing.size === 0) this.#resumeReaders();
   }
+}
 
-  async #restore({ newBlock, head }: AuditedBlock): Promise<void> {
-    const { configs, store, log } = this.#dependencies;
-    const { number } = newBlock;
-    try {
-      await store.repair(newBlock);
-      configs.markRepaired(number, head.config);
-      log({ level: 'info', message: 'damaged block repaired', number });
-    } catch (error) {
-      const why = (error as Error).message;
-      log({ level: 'error', message: 'block repair failed', number, why });
-    }
-    this.#finish(number);
-  }
+type PublicChain = {
+  blocks(from: BlockNumber, countMax: number, bytesMax: number): Promise<readonly Uint8Array[]>;
+};
 
-  /** Also called if writing the block failed. Then the next reader reports its damage again. */
-  #finish(number: BlockNumber): void {
-    const callbacks = this.#damaged.get(number) ?? [];
-    this.#damaged.delete(number);
-    this.#peersAsked = 0;
-    for (const resume of callbacks) resume();
+/** New blocks wait for `repairFrom`. So it returns after this many refusals, and the next call continues there. */
+const refusalsPerCall = 16;
+const nextByChain = new WeakMap<PublicChain, BlockNumber>();
+
+/**
+ * Asks the public chain of another orderer for the damaged blocks, for an orderer that has no peers. Rejects if a
+ * copy is invalid, or a config stays unknown: later blocks cannot be verified without it.
+ */
+export async function repairFrom(context: RepairContext, chain: PublicChain): Promise<void> {
+  const { configs } = context;
+  for (let refusals = 0; refusals < refusalsPerCall; ) {
+    const range = findDamagedRange(
+      context,
+      configs.unreadableBlocks[0] ?? nextByChain.get(chain) ?? 0,
+    );
+    nextByChain.set(chain, range === undefined ? 0 : range.from + 1);
+    if (range === undefined) return;
+    const { from, to } = range;
+    const bytesMax = 2 * configs.at(from).settings.blockBytesMax + responseBytes;
+    const blocks = await chain.blocks(from, to - from, bytesMax).catch(() => []);
+    const copies = verifyCopies(context, from, blocks);
+    if (typeof copies === 'string') throw new Error(copies);
+    for (const copy of copies) await restore(context, copy);
+    if (configs.unreadableBlocks.includes(from)) throw new Error(`it has no copy of block ${from}`);
+    if (needsCopy(context, from)) refusals += 1;
   }
+}
+
+/** A block that the disk can read again still needs one, if its config was not read at the start. */
+const needsCopy = ({ store, configs }: RepairContext, number: BlockNumber): boolean =>
+  store.damagedBlocks.has(number) || configs.unreadableBlocks.includes(number);
+
+/** The first damaged block from `first` on, and those that directly follow it and fit into one response. */
+function findDamagedRange(context: RepairContext, first: BlockNumber): BlockRange | undefined {
+  let from = first;
+  if (!needsCopy(context, first)) {
+    from = Number.POSITIVE_INFINITY;
+    for (const numbers of [context.store.damagedBlocks.keys(), context.configs.unreadableBlocks])
+      for (const number of numbers) if (number > first) from = Math.min(from, number);
+    if (from === Number.POSITIVE_INFINITY) return undefined;
+  }
+  let to = from + 1;
+  while (needsCopy(context, to) && to - from < blocksPerResponseMax) to += 1;
+  return { from, to };
+}
+
+/** Verifies the needed ones of consecutive blocks, as far as their configs are known. Returns the first error as a string. */
+function verifyCopies(
+  context: RepairContext,
+  from: BlockNumber,
+  blocks: readonly Uint8Array[],
+  ignored?: ReadonlySet<BlockNumber>,
+): AuditedBlock[] | string {
+  const copies = new Map<BlockNumber, AuditedBlock>();
+  const mayHaveConfig = (number: BlockNumber): boolean =>
+    (copies.get(number)?.head.config.block ?? number) === number;
+  for (const [i, bytes] of blocks.entries()) {
+    const number = from + i;
+    if (!needsCopy(context, number) || ignored?.has(number)) continue;
+    if (context.configs.unreadableBlocksFor(number).some(mayHaveConfig)) break;
+    // A copy of the bytes, because the config in a block keeps views of them.
+    const copy = verifyCopy(
+      context,
+      number,
+      new Uint8Array(bytes),
+      copies.get(number - 1)?.newBlock,
+    );
+    if (typeof copy === 'string') return copy;
+    copies.set(number, copy);
+  }
+  return [...copies.values()];
+}
+
+/** False if the copy was not written. The block then stays damaged, and is requested again. */
+async function restore(context: RepairContext, { newBlock, head }: AuditedBlock): Promise<boolean> {
+  const { configs, store, log } = context;
+  const { number } = newBlock;
+  if (!needsCopy(context, number)) return true;
+  try {
+    await store.repair(newBlock);
+  } catch (error) {
+    log({ level: 'error', message: 'block repair failed', number, why: (error as Error).message });
+    return false;
+  }
+  configs.markRepaired(number, head.config);
+  log({ level: 'info', message: 'damaged block repaired', number });
+  return true;
 }

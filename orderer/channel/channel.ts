@@ -191,7 +191,7 @@ export class Channel implements Receiver {
       catchUp.start(stableCheckpoint, peers.others, blocks.stateAt(stableCheckpoint.sequence));
     } else {
       // Do not wait for a damaged block: it is fetched from other orderers once the transport runs.
-      await Promise.race([blocks.start(), catchUp.repair.firstDamage]);
+      await Promise.race([blocks.start(), catchUp.repair.firstWait]);
     }
     // An observer does not validate batches, so it would keep them forever.
     for (const { bytes, sequence } of this.consensus.self < 0 ? [] : batches)

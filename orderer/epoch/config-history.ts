@@ -78,6 +78,7 @@ export class ConfigHistory {
   /** Reads all configs from the ledger. Returns the newest intact config block, except block 0. */
   async load(crypto: Crypto, store: Store): Promise<Uint8Array | undefined> {
     let newestBlock: Uint8Array | undefined;
+    await store.keep([0]);
     for (
       let number = storedBelow(store, store.height);
       number > 0;
@@ -89,6 +90,7 @@ export class ConfigHistory {
         continue;
       }
       if (configBlock === 0) break;
+      await store.keep(keptBlocks([configBlock], store.oldest));
       const found = await store.block(configBlock);
       if (found.kind === 'block') {
         newestBlock ??= found.bytes;
@@ -144,6 +146,8 @@ async function lastConfigBlockAt(
   number: BlockNumber,
 ): Promise<BlockNumber | undefined> {
   const found = await store.block(number);
-  const block = found.kind === 'block' ? parseBlock(found.bytes) : undefined;
+  // The record of a damaged block suffices. All others may have pruned that block while this orderer was down.
+  const [block] =
+    found.kind === 'block' ? [parseBlock(found.bytes)] : await store.records(number, 1);
   return block && parseCertificate(block.metadata)?.lastConfig;
 }

@@ -6,12 +6,11 @@
  */
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
-import { empty } from '../../ledger/protobuf.ts';
+import { repairFrom } from '../catch-up/block-repair.ts';
 import { Download } from '../catch-up/download.ts';
 import { type BlockTarget, type FetchListener, ledgerPort } from '../catch-up/ledger-port.ts';
 import type { PrunedSource } from '../pruning/proven-start.ts';
 import type { Services } from '../services/services.ts';
-import { verifyCopy } from '../verification/received-blocks.ts';
 import { PrunedGap, type PrunedGapDependencies } from './pruned-gap.ts';
 
 /** The chain as another orderer serves it. */
@@ -181,7 +180,7 @@ export class ChainFollower {
     if (polled.isPolling || polled.waitTicks > 0 || this.#download.isDelivering(chain)) return;
     polled.isPolling = true;
     try {
-      await this.#repairConfigs(chain);
+      await repairFrom(this.#dependencies, chain);
       // The first answer comes at once, the later ones with a new block.
       const height = await chain.height(polled.isKnown ? knownHeight : -1);
       polled.failures = 0;
@@ -193,23 +192,5 @@ export class ChainFollower {
     polled.isKnown = true;
     polled.isPolling = false;
     polled.waitTicks = pollTicks * 2 ** polled.failures;
-  }
-
-  /**
-   * Repairs damaged config blocks first: they are needed to verify later blocks, and may contain
-   * the only valid addresses.
-   */
-  async #repairConfigs(chain: RemoteChain): Promise<void> {
-    const { configs, store } = this.#dependencies;
-    for (const number of configs.unreadableBlocks) {
-      const { blockBytesMax } = configs.at(number).settings;
-      const [bytes = empty] = await chain.blocks(number, 1, 2 * blockBytesMax);
-      const verified = verifyCopy(this.#dependencies, number, bytes);
-      if (typeof verified === 'string') throw new Error(verified);
-      // A response of another orderer may have repaired it meanwhile.
-      if (this.#isClosed || !configs.unreadableBlocks.includes(number)) continue;
-      await store.repair(verified.newBlock);
-      configs.markRepaired(number, verified.head.config);
-    }
   }
 }

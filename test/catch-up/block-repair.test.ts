@@ -1,115 +1,172 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
-import { BlockRepair } from '../../orderer/catch-up/block-repair.ts';
-import { encodeBlocksResponse } from '../../orderer/catch-up/peer-source.ts';
-import { ByteReader } from '../../orderer/encoding/bytes.ts';
+import { BlockRepair, repairFrom } from '../../orderer/catch-up/block-repair.ts';
+import {
+  type BlockRange,
+  decodeBlocksRequest,
+  encodeBlocksResponse,
+} from '../../orderer/catch-up/peer-source.ts';
 import { ConfigHistory } from '../../orderer/epoch/config-history.ts';
 import { memoryStore } from '../support/memory-store.ts';
-import { TestCluster } from '../support/test-cluster.ts';
+import { SignedChain } from '../support/signed-chain.ts';
+import { toNewBlock } from '../support/unsigned-chain.ts';
 
-const { genesisBlock } = new TestCluster(4);
-const { config, hash: genesis } = readGenesis(crypto, genesisBlock);
-const empty = new Uint8Array(0);
+const text = 'long enough for the damage to hit it'.repeat(50);
+const chain = new SignedChain(4);
+/** The same consenters have certified these, as before a restore. */
+const abandoned = chain.fork();
+for (let number = 1; number < 40; number++) {
+  chain.extend(text);
+  abandoned.extend('other');
+}
+const { config, hash: genesis } = readGenesis(crypto, chain.blocks[0]!);
+const numbers = [...chain.blocks.keys()];
+const scattered = numbers.filter((number) => number % 4 < 2);
 
-/** A ledger whose only block is damaged, and the peers that its repair sends requests to. */
-function createDamagedLedger() {
+/** Undefined: it does not answer. */
+type Peer = (
+  range: BlockRange,
+) => { blocks: readonly Uint8Array[]; delayTicks?: number } | undefined;
+
+const correct = ({ from, to }: BlockRange) => ({ blocks: chain.blocks.slice(from, to) });
+const refusing = () => ({ blocks: [] });
+const prunedBelow = (oldest: number) => (range: BlockRange) =>
+  range.from < oldest ? refusing() : correct(range);
+const liars: Readonly<Record<string, Peer>> = {
+  'is silent': () => undefined,
+  refuses: refusing,
+  'drips slowly': ({ from }) => ({ blocks: [chain.blocks[from]!], delayTicks: 45 }),
+  'drips quickly': ({ from }) => ({ blocks: [chain.blocks[from]!] }),
+  'serves abandoned blocks': ({ from, to }) => ({ blocks: abandoned.blocks.slice(from, to) }),
+  'serves other numbers': ({ from }) => ({ blocks: chain.blocks.slice(from + 1) }),
+};
+
+/** The damage is found before the repair exists, as at the start of an orderer or in an earlier epoch. */
+async function createRepair(damaged: readonly number[], peers: readonly Peer[]) {
   const store = memoryStore(crypto);
-  store.append({ number: 0, headerHash: genesis, parts: [genesisBlock], envelopeIds: empty });
-  const requestedPeers: number[] = [];
+  for (const block of chain.blocks) store.append(toNewBlock(block));
+  for (const number of damaged) store.damage(number);
+  await store.scrub(() => {});
   const logged: string[] = [];
-  const configs = new ConfigHistory(config);
+  const log = ({ message }: { message: string }) => logged.push(message);
+  const context = { crypto, configs: new ConfigHistory(config), genesis, store, log };
+  const responses: { peer: number; frame: Uint8Array; dueTick: number }[] = [];
+  let tick = 0;
+  const send = (peer: number, _kind: number, request: Uint8Array): boolean => {
+    const range = decodeBlocksRequest(request)!;
+    const { blocks, delayTicks = 0 } = peers[peer]!(range) ?? {};
+    if (blocks)
+      responses.push({
+        peer,
+        frame: encodeBlocksResponse(range.from, blocks),
+        dueTick: tick + delayTicks,
+      });
+    return true;
+  };
+  const onFatal = (error: Error) => t.error(error);
   const repair = new BlockRepair({
-    onFatal: (error) => {
-      throw error;
-    },
-    crypto,
-    configs,
-    genesis,
-    store,
-    transport: {
-      send: (to: number, _kind, wanted) => {
-        t.equal(new ByteReader(wanted).u64(), 0);
-        requestedPeers.push(to);
-        return true;
-      },
-    },
-    peers: [1, 2, 3],
-    log: ({ message }) => logged.push(message),
+    ...context,
+    transport: { send },
+    peers: [...peers.keys()],
+    onFatal,
   });
-  store.damage(0);
-  return { store, configs, repair, requestedPeers, logged };
+  /** Returns the blocks that are still damaged. */
+  async function run(ticks: number): Promise<number[]> {
+    for (const end = tick + ticks; tick < end; tick++) {
+      repair.tick();
+      for (const { peer, frame } of responses.filter(({ dueTick }) => dueTick === tick)) {
+        repair.onBlocksResponse(peer, frame);
+        frame.fill(0); // The transport uses its memory again.
+      }
+      await nextTurn();
+    }
+    return [...store.damagedBlocks.keys()];
+  }
+  return { ...context, repair, run, logged, responses };
 }
 
-const response = (...blocks: Uint8Array[]) => encodeBlocksResponse(0, blocks);
+for (const [lie, liar] of Object.entries(liars)) {
+  t.test(`block repair: a peer that ${lie} delays it by no tick`, async (t) => {
+    const { run, store, logged } = await createRepair(scattered, [liar, correct, correct]);
+    t.strictSame(await run(scattered.length / 2), []);
+    t.ok(Buffer.concat(await store.blocks(0, 99, 2 ** 30)).equals(Buffer.concat(chain.blocks)));
+    const writes = logged.filter((message) => message === 'damaged block repaired');
+    t.equal(writes.length, scattered.length, 'each block is written once');
+  });
+}
 
-t.test(
-  'block repair: a damaged block is requested when it is read, and replaced by a valid copy',
-  async (t) => {
-    const { store, repair, requestedPeers } = createDamagedLedger();
-    t.equal(repair.isBusy, false);
-    t.match(await store.block(0), { kind: 'damaged' });
-    await repair.firstDamage;
-    t.strictSame(requestedPeers, [1]);
-    const repaired = repair.waitForRepair(0);
-    t.equal(repair.onBlocksResponse(2, response(genesisBlock)), undefined, 'peer 2 was not asked');
-    t.equal(repair.onBlocksResponse(1, response(genesisBlock)), true);
-    await repaired;
-    t.match(await store.block(0), { kind: 'block' });
-  },
-);
-
-t.test('block repair: an invalid copy is rejected, and the next peer is asked', async (t) => {
-  const { store, repair, requestedPeers } = createDamagedLedger();
-  await store.block(0);
-  const wrong = new TestCluster(4).genesisBlock;
-  t.equal(repair.onBlocksResponse(1, response(wrong)), false);
-  while (requestedPeers.length < 2) repair.tick();
-  t.strictSame(requestedPeers, [1, 2]);
-  t.match(await store.block(0), { kind: 'damaged' });
-});
-
-t.test(
-  'block repair: a peer that answers three times does not end the request to the next one',
-  async (t) => {
-    const { store, repair, requestedPeers } = createDamagedLedger();
-    await store.block(0);
-    t.equal(repair.onBlocksResponse(1, response()), true);
-    for (let times = 0; times < 2; times++)
-      t.equal(repair.onBlocksResponse(1, response()), undefined);
-    await new Promise((resolve) => setImmediate(resolve));
-    t.strictSame(requestedPeers, [1, 2]);
-  },
-);
-
-t.test('block repair: when no peer has a valid copy, it pauses and logs an error', async (t) => {
-  const { store, repair, requestedPeers, logged } = createDamagedLedger();
-  await store.block(0);
-  const repaired = repair.waitForRepair(0);
-  for (const peer of [1, 2, 3]) {
-    t.equal(requestedPeers.at(-1), peer);
-    t.equal(repair.onBlocksResponse(peer, response()), true);
-    await new Promise((resolve) => setImmediate(resolve));
-  }
-  t.match(logged.at(-1), /no peer returned a valid copy/);
+t.test('block repair: a block is requested when it is read, and its reader goes on', async (t) => {
+  const { store, repair, run } = await createRepair([], [correct]);
   t.equal(repair.isBusy, false);
-  await store.block(0);
-  t.equal(requestedPeers.length, 3, 'reading the block again sends no request during the pause');
-  for (let ticks = 0; ticks < 100; ticks++) repair.tick();
+  for (const number of [6, 7, 8]) store.damage(number);
+  await store.block(7);
+  const repaired = repair.waitForRepair(7);
+  await repair.firstWait;
+  t.match(repair, { isBusy: true, awaitedBlock: 7 });
+  await run(2);
+  t.strictSame([repair.isBusy, repair.awaitedBlock], [false, undefined]);
   await repaired;
-  await store.block(0);
-  t.equal(requestedPeers.length, 4);
+  t.match(await store.scrub(() => {}), { damaged: 0 }, 'and so are its neighbours');
 });
 
-t.test('block repair: the config in a repaired block outlives the frame', async (t) => {
-  const { store, configs, repair } = createDamagedLedger();
-  const administrators: Uint8Array[] = [];
-  configs.markRepaired = (_number, read) => void administrators.push(...read!.administrators);
-  await store.block(0);
-  const repaired = repair.waitForRepair(0);
-  const frame = response(genesisBlock);
-  repair.onBlocksResponse(1, frame);
-  frame.fill(0);
-  await repaired;
-  t.strictSame(Buffer.concat(administrators), Buffer.concat(config.administrators));
+t.test('block repair: each request takes one response, and an invalid one is blamed', async (t) => {
+  const { repair, run } = await createRepair([0], [() => undefined]);
+  const foreign = encodeBlocksResponse(0, new SignedChain(4).blocks);
+  t.equal(repair.onBlocksResponse(0, foreign), undefined, 'not requested yet');
+  await run(1);
+  t.equal(repair.onBlocksResponse(0, encodeBlocksResponse(40, [])), undefined, 'of a transfer');
+  t.equal(repair.onBlocksResponse(0, foreign), false);
+  t.equal(repair.onBlocksResponse(0, foreign), undefined);
+});
+
+t.test('block repair: a response counts although it takes longer than the timeout', async (t) => {
+  const slow: Peer = (range) => ({ ...correct(range), delayTicks: 120 });
+  t.strictSame(await (await createRepair([3], [refusing, slow])).run(121), []);
+});
+
+t.test(
+  'block repair: blocks that no peer has hold up no other, and are requested again',
+  async (t) => {
+    const peers: Peer[] = [prunedBelow(5)];
+    const { run, repair, logged, responses } = await createRepair([3, 4, 5, 6], peers);
+    t.strictSame(await run(3), [3, 4]);
+    await run(150);
+    t.match(logged.at(-1), /no peer returned a valid copy/);
+    t.strictSame([repair.isBusy, responses.length], [false, 5], 'it pauses between two attempts');
+    peers[0] = correct;
+    t.strictSame(await run(100), []);
+  },
+);
+
+t.test('block repair: a copy that a full disk has refused is requested again', async (t) => {
+  const { run, store } = await createRepair([3], [correct]);
+  const { repair } = store;
+  store.repair = () => Promise.reject(new Error('ENOSPC'));
+  t.strictSame(await run(5), [3]);
+  store.repair = repair;
+  t.strictSame(await run(200), []);
+});
+
+t.test('block repair: a copy, and so the config in it, outlives the frame', async (t) => {
+  const { store, run } = await createRepair([0], [correct]);
+  const parts: Uint8Array[] = [];
+  store.repair = async (block) => void parts.push(...block.parts);
+  await run(1);
+  t.ok(Buffer.concat(parts).equals(chain.blocks[0]!));
+});
+
+t.test('block repair: an orderer without peers reads the public chain of another', async (t) => {
+  const context = await createRepair(numbers.slice(1), []);
+  const publicChainOf = (peer: Peer) => ({
+    blocks: async (from: number, count: number) => peer({ from, to: from + count })!.blocks,
+  });
+  const lying = publicChainOf(liars['serves abandoned blocks']!);
+  await t.rejects(repairFrom(context, lying), /not that of the local chain/);
+  const pruned = publicChainOf(prunedBelow(20));
+  await repairFrom(context, pruned);
+  t.equal(context.store.damagedBlocks.size, 39, 'after some refusals, new blocks have their turn');
+  await repairFrom(context, pruned);
+  t.strictSame([...context.store.damagedBlocks.keys()], numbers.slice(1, 20));
 });

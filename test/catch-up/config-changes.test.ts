@@ -60,6 +60,7 @@ t.test('block repair: a damaged config comes first, and no correct peer is blame
     const ledger = createLedger(chain.blocks);
     const { store, configs } = ledger;
     for (const number of damaged) store.damage(number);
+    store.records = async () => []; // The database has lost them, too.
     await configs.load(crypto, store);
     const requests: [number, Uint8Array][] = [];
     const repair = new BlockRepair({
@@ -70,10 +71,12 @@ t.test('block repair: a damaged config comes first, and no correct peer is blame
       onFatal: (error) => t.error(error),
     });
     t.match(await store.block(damaged[0]!), { kind: 'damaged' });
+    repair.tick();
     for (const [peer, request] of requests) {
       const { from, to } = decodeBlocksRequest(request)!;
       t.ok(repair.onBlocksResponse(peer, encodeBlocksResponse(from, chain.blocks.slice(from, to))));
       await nextTurn();
+      repair.tick();
     }
     t.strictSame(configs.unreadableBlocks, []);
     for (const number of damaged) t.equal((await store.block(number)).kind, 'block');

@@ -40,7 +40,8 @@ async function startFollower(genesis: Uint8Array, chains: Chains, store = memory
     genesis: hash,
     store,
     blockVerifier: inlineBlockVerifier(crypto),
-    log: ({ from, why }) => {
+    log: ({ level, from, why }) => {
+      if (level === 'info') return;
       rejectedChains.push(from);
       reasons.push(why);
     },

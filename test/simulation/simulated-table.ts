@@ -207,6 +207,9 @@ export function openSimulatedChain(
       blocks.range = range;
       onPruned(range);
     },
+    checkMarks: async () => [],
+    checkDatabase: async () => [],
+    closeReadFiles: async () => {},
     async removePruned() {
       await delay('write');
       blocks.removePruned();

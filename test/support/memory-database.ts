@@ -45,6 +45,7 @@ export class MemoryDatabase {
             .slice(0, limit),
         write: (changes, isSynced) => beforeWrite().then(() => this.#apply(changes, isSynced)),
         reclaim: async () => {},
+        readFilesAgain: async () => {},
         close: async () => {},
       };
     };

@@ -46,6 +46,7 @@ function open(crypto: Crypto, options: MemoryStoreOptions, chain: KeptBlock[]): 
   const numbers = new Map<string, number>();
   const callbacks = new Set<(height: number) => void>();
   const onDamage = new Set<(number: number, why: string) => void>();
+  const damagedBlocks = new Map<number, string>();
   let durableHeight = chain.length;
   let waitingBytes = 0;
   let writing = false;
@@ -77,6 +78,9 @@ function open(crypto: Crypto, options: MemoryStoreOptions, chain: KeptBlock[]): 
 
   return {
     notes: [],
+    damagedBlocks,
+    keep: async () => {},
+    checkFiles: async () => [],
     peekBlock: () => undefined,
     get height() {
       return chain.length;
@@ -128,6 +132,7 @@ function open(crypto: Crypto, options: MemoryStoreOptions, chain: KeptBlock[]): 
       if (kept === undefined) return { kind: 'missing' };
       const why = integrityError(crypto, kept.bytes, number, kept.headerHash);
       if (why === undefined) return { kind: 'block', bytes: kept.bytes.slice() };
+      damagedBlocks.set(number, why);
       for (const callback of onDamage) callback(number, why);
       return { kind: 'damaged', why };
     },
@@ -161,6 +166,7 @@ function open(crypto: Crypto, options: MemoryStoreOptions, chain: KeptBlock[]): 
       if (why !== undefined)
         throw new Error(`block ${block.number} is not repaired by this: ${why}`);
       chain[block.number] = kept;
+      damagedBlocks.delete(block.number);
     },
     async scrub(progress) {
       let damaged = 0;

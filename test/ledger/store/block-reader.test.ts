@@ -14,7 +14,13 @@ async function listenForDamage(isClosed: boolean) {
     },
     onNote: (note: string) => notes.push(note),
   } as unknown as ChainStoreDependencies;
-  const store = { height: 9, isClosed, isPruned: () => false, fromMemory: () => undefined };
+  const store = {
+    height: 9,
+    damagedBlocks: new Map(),
+    isClosed,
+    isPruned: () => false,
+    fromMemory: () => undefined,
+  };
   createBlockReader(dependencies, store as unknown as ChainStore).onDamage((number) =>
     damaged.push(number),
   );

@@ -27,6 +27,8 @@ class Machine {
   readonly #disk: VirtualDisk;
   readonly #random: SeededRandom;
   readonly database = new MemoryDatabase();
+  /** The problems that the store has found. */
+  readonly notes: string[] = [];
   /** Syncs until the interruption. */
   #stepsLeft = unlimited;
   #onInterrupt: (end: () => void) => void = () => {};
@@ -55,7 +57,8 @@ class Machine {
   async #open(folder: Folder): Promise<Store> {
     const blocks = folder.folder('ledger/blocks');
     const randomBytes = (count: number) => this.#random.bytes(count);
-    const callbacks = { crypto: nodeCrypto, onFatal() {}, onNote() {}, onProgress() {} };
+    const onNote = (note: string) => this.notes.push(note);
+    const callbacks = { crypto: nodeCrypto, onFatal() {}, onNote, onProgress() {} };
     const sources = {
       ...callbacks,
       folder: blocks,
@@ -74,7 +77,11 @@ class Machine {
       return () => {};
     };
     const chain = await DiskChain.open(sources, tip?.value.height ?? unlimited);
-    return openChain({ ...callbacks, home: folder, setTimer, recentBytes: () => 2_000 }, chain, []);
+    return openChain(
+      { ...callbacks, home: folder, setTimer, recentBytes: () => 2_000 },
+      chain,
+      this.notes,
+    );
   }
 
   #step(): Promise<void> {
@@ -169,6 +176,8 @@ for (const crashKind of crashKinds) {
           isComplete = await machine.run(8, steps, crashKind);
           // What this start reports as durable must survive a power failure directly after it.
           await machine.run(0, unlimited, 'power failure');
+          if (crashKind === 'killed process' && machine.notes.length > 0)
+            throw new Error(`it looks like damage: ${machine.notes}`);
           await machine.run(2, unlimited, 'power failure');
           await machine.run(0);
         } catch (error) {
