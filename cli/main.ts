@@ -61,6 +61,10 @@ async function reportError(error: unknown): Promise<number> {
   return exitCodes.failed;
 }
 
+/** Resolves to the exit code: that of the error, or else the one that the command has set. */
+export const runCommand = (args: readonly string[], commandGroups: CommandGroups) =>
+  run(args, commandGroups).then(() => process.exitCode, reportError);
+
 export function main(commandGroups: CommandGroups): void {
   // Stack traces then name the source files of the commands, and not their bundles.
   process.setSourceMapsEnabled(true);
@@ -76,14 +80,10 @@ export function main(commandGroups: CommandGroups): void {
   // By default this signal opens the debugger of Node on a port.
   process.on('SIGUSR1', () => {});
 
-  run(process.argv.slice(2), commandGroups).then(
-    () => exitAfterOutput(),
-    async (error) => exitAfterOutput(await reportError(error)),
-  );
+  void runCommand(process.argv.slice(2), commandGroups).then(exitAfterOutput);
 }
 
-/** Without a code, the process has the one that the command has set. */
-async function exitAfterOutput(code = process.exitCode): Promise<never> {
+async function exitAfterOutput(code: typeof process.exitCode): Promise<never> {
   await flushOutput();
   process.exit(code);
 }

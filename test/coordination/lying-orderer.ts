@@ -8,8 +8,7 @@
  */
 
 import { once } from 'node:events';
-import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http';
-import { pipeline } from 'node:stream';
+import { blocksType } from '../../api/http/media-types.ts';
 import { pidFileIn } from '../../cli/machine/launch.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { writePidFile } from '../../cli/machine/processes.ts';
@@ -29,7 +28,6 @@ import { RemoteChain } from '../../client/remote-chain.ts';
 import { writeBundleHeader, writeOperation } from '../../coordination/state/operations.ts';
 import { opcodes } from '../../coordination/wire/protocol.ts';
 import { parseBlock } from '../../ledger/block.ts';
-import { encodeList } from '../../ledger/envelope.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { openOrderer } from '../../orderer/host/rest/orderer.ts';
@@ -37,6 +35,13 @@ import { loadConfig } from '../../orderer/settings/config.ts';
 import type { RdmaOptions } from '../../orderer/transport/rdma-options.ts';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
 import type { Recipient, Transport } from '../../orderer/transport/transport.ts';
+import {
+  type Answer,
+  forward,
+  keepSilent,
+  type Question,
+  startLyingServer,
+} from '../http-liar/lying-server.ts';
 import { certifiedBlock } from '../support/certified-block.ts';
 import { createBody, jute } from './raw-client.ts';
 
@@ -105,26 +110,18 @@ const lies: readonly Lie[] = [
 ];
 let lieCount = 0;
 
-async function lieToGateway(from: number, response: ServerResponse): Promise<void> {
+async function* lieToGateway(question: Question): AsyncGenerator<Uint8Array> {
   const [description, makeBlock] = lies[lieCount++ % lies.length]!;
-  response.writeHead(200).flushHeaders();
-  const block = await makeBlock(from);
-  if (block !== undefined) response.write(encodeList([block]));
+  const block = await makeBlock(Number(question.url.searchParams.get('from')));
   console.log(`Lied to a gateway: ${description}.`);
+  if (block !== undefined) yield block;
+  await keepSilent(question);
 }
 
-function serve(incoming: IncomingMessage, response: ServerResponse): void {
-  const { url: path = '', method, headers } = incoming;
-  const [, from] = /\/stored\/stream\?from=(\d+)/.exec(path) ?? [];
-  if (from !== undefined) lieToGateway(Number(from), response).catch(() => response.destroy());
-  else if (method === 'POST') incoming.resume().on('end', () => response.writeHead(202).end());
-  else {
-    const options = { host: '127.0.0.1', port: innerPort, path, method, headers };
-    const forwarded = request(options, (answer) =>
-      pipeline(answer, response.writeHead(answer.statusCode!, answer.headers), () => {}),
-    );
-    forwarded.on('error', () => response.destroy()).end();
-  }
+async function respond(question: Question): Promise<Answer> {
+  if (question.method === 'POST') return { status: 202, headers: {}, items: [] };
+  if (!question.url.pathname.endsWith('/stored/stream')) return forward(inner.url, question);
+  return { status: 200, headers: { 'content-type': blocksType }, items: lieToGateway(question) };
 }
 
 async function actAsGateway(): Promise<void> {
@@ -148,7 +145,7 @@ const orderer = await openOrderer(
     throw error;
   },
 );
-await once(createServer(serve).listen(apiPort(network, id), '127.0.0.1'), 'listening');
+await startLyingServer(apiPort(network, id), respond);
 setInterval(() => actAsGateway().catch(() => {}), 500);
 console.log(
   `Orderer ${id} lies. Ctrl-C stops it; \`verbatim network up\` then starts the correct one.`,

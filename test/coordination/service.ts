@@ -16,7 +16,9 @@ export type TestGateway = {
   readonly logged: Parameters<Log>[0][];
 };
 
-const defaultOptions = (chain: MemoryChain, logged: TestGateway['logged']): GatewayOptions => ({
+type Orderers = Pick<MemoryChain, 'credentials' | 'connect'>;
+
+const defaultOptions = (chain: Orderers, logged: TestGateway['logged']): GatewayOptions => ({
   credentials: chain.credentials,
   orderers: [chain.connect()],
   log: (entry) => logged.push(entry),
@@ -26,7 +28,11 @@ const defaultOptions = (chain: MemoryChain, logged: TestGateway['logged']): Gate
 });
 
 /** A gateway as the command runs it, with four orderers. It is stopped after the test. */
-export function keepGateway(t: Test, chain: MemoryChain, options: Partial<GatewayOptions>) {
+export function keepGateway(
+  t: Pick<Test, 'teardown'>,
+  chain: Orderers,
+  options: Partial<GatewayOptions>,
+) {
   const logged: TestGateway['logged'] = [];
   /** Each one replaces the one before. */
   const gateways: Gateway[] = [];

@@ -10,7 +10,7 @@ const variants: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** The schema of the events of each stream. */
-const eventSchemas: Readonly<Record<string, string>> = {
+export const eventSchemas: Readonly<Record<string, string>> = {
   block: 'Block',
   header: 'HeaderEvent',
   transaction: 'ListedTransaction',
