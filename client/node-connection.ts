@@ -2,12 +2,11 @@
  * A connection to one orderer, for programs in Node that submit a transaction and read a block every
  * few milliseconds: `fetch` takes several times the CPU for each. It repeats and verifies nothing.
  */
-import type { ChainJson } from '../api/json-types.ts';
 import { type Credentials, createFetch } from './credentials.ts';
 import { toFailure } from './http-response.ts';
+import { type HttpSource, httpSource } from './http-source.ts';
 import { PostSocket } from './post-socket.ts';
-import { type Fetch, parseJson, ResponseError, readBody, request } from './request.ts';
-import { fetchStoredBlocks } from './stored-blocks.ts';
+import { type Fetch, readBody } from './request.ts';
 import { type BlockListener, StoredStream } from './stored-stream.ts';
 
 const responseBytesMax = 1 << 16;
@@ -16,6 +15,10 @@ const socketsMax = 8;
 export class NodeConnection {
   /** Such as `http://127.0.0.1:8001`. */
   readonly url: string;
+  readonly blocks: HttpSource['blocks'];
+  readonly claim: HttpSource['claim'];
+  readonly configs: HttpSource['configs'];
+  readonly #source: HttpSource;
   readonly #base: string;
   readonly #submitUrl: URL;
   readonly #credentials: Credentials;
@@ -28,6 +31,8 @@ export class NodeConnection {
     this.#fetch = createFetch(credentials);
     this.#base = `${url.replace(/\/$/, '')}/v1/channels/${encodeURIComponent(channel)}`;
     this.#submitUrl = new URL(`${this.#base}/transactions`);
+    this.#source = httpSource(url, this.#base, this.#fetch);
+    ({ blocks: this.blocks, claim: this.claim, configs: this.configs } = this.#source);
   }
 
   /** Resolves when the orderer says that it has admitted the envelope. */
@@ -53,18 +58,9 @@ export class NodeConnection {
     return () => stream.stop();
   }
 
-  /** One range of blocks. */
-  blocks(from: number, countMax: number, signal: AbortSignal): Promise<Uint8Array[]> {
-    return fetchStoredBlocks(this.#base, from, { fetch: this.#fetch, countMax, signal });
-  }
-
   /** Whether the orderer says that it is ready, and which blocks it has. */
   async state(signal: AbortSignal): Promise<{ isReady: boolean; height: number; oldest: number }> {
-    const response = await request(`${this.#base}/chain`, { fetch: this.#fetch, signal });
-    const chain = parseJson<ChainJson>(await readBody(response, responseBytesMax));
-    const [height, oldest] = [Number(chain.height), Number(chain.oldest)];
-    if (![height, oldest].every(Number.isSafeInteger))
-      throw new ResponseError('the response does not describe a chain');
+    const { height, oldest } = await this.#source.state(signal);
     const readiness = await this.#fetch(`${this.url.replace(/\/$/, '')}/readyz`, { signal });
     await readBody(readiness, responseBytesMax);
     return { isReady: readiness.ok, height, oldest };

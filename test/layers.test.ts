@@ -212,7 +212,7 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'coordination/import/': { imports: ['coordination/', 'base/io/', 'node:'] },
   'coordination/chain/': {
-    imports: [...pureCoordination, 'base/io/', 'node:'],
+    imports: [...pureCoordination, 'base/io/', 'client/light/', 'client/http-source.ts', 'node:'],
     types: ['client/'],
   },
   'coordination/sasl/': { imports: ['node:crypto'] },

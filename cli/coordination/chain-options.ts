@@ -67,7 +67,7 @@ function defaultSnapshotFolder(genesis: string): string {
 }
 
 export function followerOptions(flags: ChainFlags, log: Log = () => {}) {
-  const urls = networkUrls();
+  const urls = [...new Set(networkUrls())];
   const genesis = readTrustedGenesis(flags.genesis);
   const { config, hash } = readGenesis(fastestCrypto, genesis);
   if (config.fabricConfig !== undefined)

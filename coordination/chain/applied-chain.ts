@@ -1,10 +1,20 @@
 /** The state of the service after a number of blocks, each of which was verified here. */
 
+import { parseRawDataBlock } from '../../ledger/block.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
-import { auditNextBlock, type ChainHead, readGenesis } from '../../ledger/verify/audit.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import {
+  auditNextBlock,
+  type CertifiedBlock,
+  type ChainHead,
+  readGenesis,
+} from '../../ledger/verify/audit.ts';
 import { apply, type BlockContent, type BundleVerdict, readBlockContent } from '../state/apply.ts';
 import type { Result } from '../state/execute.ts';
 import { createState, type State } from '../state/state.ts';
+
+export type ChainPosition = Pick<AppliedChain, 'head' | 'configBlocks'>;
+type OnEvent = (event: BundleVerdict | Result) => void;
 
 export class AppliedChain {
   readonly state: State;
@@ -29,25 +39,29 @@ export class AppliedChain {
     return new AppliedChain(crypto, readGenesis(crypto, genesis).head, [], createState());
   }
 
-  /**
-   * Verifies and applies the next block. Returns why it is invalid, if it is. During a call of
-   * `onEvent`, the state is that after the event. `onApplied` is called at the end.
-   */
-  append(
-    bytes: Uint8Array,
-    onEvent: (event: BundleVerdict | Result) => void,
-    onApplied?: (content: BlockContent) => void,
-  ): string | undefined {
-    const { config } = this.head;
+  /** Verifies and applies the next block. Returns why it is invalid, if it is. */
+  append(bytes: Uint8Array, onEvent: OnEvent): string | undefined {
     const audited = auditNextBlock(this.#crypto, this.head, bytes);
     if (typeof audited === 'string') return audited;
+    this.appendVerified(bytes, audited, onEvent);
+    return undefined;
+  }
+
+  /** True if the block has the next number, but its previous hash is not that of the newest applied block. */
+  isOfOtherChain(block: Uint8Array): boolean {
+    const header = parseRawDataBlock(block)?.header;
+    return header?.number === this.head.height && !equalBytes(header.previousHash, this.head.tip);
+  }
+
+  /** During a call of `onEvent`, the state is that after the event. */
+  appendVerified(bytes: Uint8Array, audited: CertifiedBlock, onEvent: OnEvent): BlockContent {
+    const { config } = this.head;
     const content = readBlockContent(config, audited);
     for (const event of apply(this.state, content)) onEvent(event);
     this.envelopeCount += content.envelopeCount;
     this.lastDataBytes = audited.data.length;
     this.head = audited.head;
     if (this.head.config.block !== config.block) this.configBlocks.push(Uint8Array.from(bytes));
-    onApplied?.(content);
-    return undefined;
+    return content;
   }
 }

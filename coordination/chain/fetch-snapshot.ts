@@ -1,7 +1,7 @@
 /**
  * Builds the tree from the snapshots that gateways have written into the chain (`publisher.ts`).
  *
- * No orderer is trusted (`remote-chain.ts`), and no writer is trusted while another one contradicts it. The
+ * No orderer is trusted (`current-chain.ts`), and no writer is trusted while another one contradicts it. The
  * search takes the newest snapshot of each key, begins with the earliest of these, applies the blocks after
  * it, and compares the tree with each of the others. It goes back as far as orderers must keep blocks,
  * unless it has found a snapshot of every listed key before.
@@ -9,12 +9,13 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isPruned } from '../../client/light/source.ts';
 import { describeCreator } from '../../ledger/creator.ts';
+import { readBlockContent } from '../state/apply.ts';
 import { fromBlob, toBlob } from '../wire/jute.ts';
 import type { AppliedChain } from './applied-chain.ts';
-import { numberOf } from './chain-outline.ts';
+import type { CurrentChain } from './current-chain.ts';
 import { describeError } from './log.ts';
-import { isPruned } from './orderer-selector.ts';
 import {
   isLastPiece,
   isSameSource,
@@ -22,7 +23,6 @@ import {
   PublishedSnapshots,
   piecesIn,
 } from './published-snapshots.ts';
-import type { RemoteChain } from './remote-chain.ts';
 import {
   type Credentials,
   computeDigest,
@@ -36,9 +36,8 @@ export type FetchOptions = { readonly credentials: Credentials; readonly snapsho
 /** The search begins this far before the end of the chain, and goes back twice as far each time. */
 const firstSearchBlocks = 256;
 
-/** What the blocks from `from` on have. */
+/** What the searched blocks have. */
 type Findings = {
-  readonly from: number;
   readonly envelopeCount: number;
   /** The newest snapshot of each creator. */
   readonly snapshots: ReadonlyMap<string, PublishedSnapshot>;
@@ -49,11 +48,11 @@ type Findings = {
  * has none. Rejects if the blocks cannot be fetched, or if the snapshots contradict each other.
  */
 export async function fetchSnapshot(
-  chain: RemoteChain,
+  chain: CurrentChain,
   options: FetchOptions,
   height: number,
 ): Promise<AppliedChain | undefined> {
-  const [earliest, ...later] = await findSnapshots(chain, options.credentials, height);
+  const [earliest, ...later] = await findKeptSnapshots(chain, options.credentials, height);
   if (earliest === undefined) return undefined;
   const appliedChain = await download(chain, options, earliest);
   const blocks = chain.blocks(earliest.height);
@@ -77,19 +76,35 @@ function describeSnapshot({ creator, height }: PublishedSnapshot, { crypto }: Cr
   return `the snapshot of writer ${fingerprint.slice(0, 16)} at height ${height}`;
 }
 
+/** Blocks that a correct orderer has pruned are searched last, because a liar may be their only source. */
+async function findKeptSnapshots(chain: CurrentChain, credentials: Credentials, height: number) {
+  let first = Math.max(height, chain.oldest);
+  let found = await findSnapshots(chain, credentials, first);
+  const claims = chain.survey.answers.map(({ oldest }) => Math.max(height, oldest));
+  for (const claimed of claims.sort((a, b) => b - a)) {
+    if (found.length > 0 || claimed >= first) continue;
+    first = claimed;
+    found = await findSnapshots(chain, credentials, first).catch((error) => {
+      if (isPruned(error)) return [];
+      throw error;
+    });
+  }
+  return found;
+}
+
 /** The snapshots to compare, the earliest first. */
 async function findSnapshots(
-  chain: RemoteChain,
+  chain: CurrentChain,
   credentials: Credentials,
   first: number,
 ): Promise<PublishedSnapshot[]> {
-  const { height, config } = chain.outline.head;
+  const { height, config } = chain.survey;
   const { window, duplicateWindow } = config.settings;
   const listed = config.writers.filter((writer) => isListedGateway(config, writer)).map(toBlob);
   const own = toBlob(credentials.creator);
   for (let count = firstSearchBlocks; ; count *= 2) {
-    const wanted = Math.max(first, height - count);
-    const { from, envelopeCount, snapshots } = await searchKeptBlocks(chain, credentials, wanted);
+    const from = Math.max(first, height - count);
+    const { envelopeCount, snapshots } = await search(chain, credentials, from);
     const all = [...snapshots.values()].sort((a, b) => a.height - b.height);
     const trusted = all.filter(({ creator }) => listed.includes(creator) || creator === own);
     const hasSearchedEnough =
@@ -101,42 +116,26 @@ async function findSnapshots(
   }
 }
 
-/** Searches the blocks from `wanted` on, or as many of them as an orderer still has. */
-async function searchKeptBlocks(
-  chain: RemoteChain,
-  credentials: Credentials,
-  wanted: number,
-): Promise<Findings> {
-  const starts = [wanted, ...new Set(chain.oldestBlocks.filter((oldest) => oldest > wanted))];
-  for (const from of starts.slice(0, -1)) {
-    try {
-      return await search(chain, credentials, from);
-    } catch (error) {
-      if (!isPruned(error)) throw error;
-    }
-  }
-  return search(chain, credentials, starts.at(-1)!);
-}
-
 async function search(
-  chain: RemoteChain,
+  chain: CurrentChain,
   { crypto, creator }: Credentials,
   from: number,
 ): Promise<Findings> {
   const published = new PublishedSnapshots(crypto, creator);
   const snapshots = new Map<string, PublishedSnapshot>();
   let envelopeCount = 0;
-  for await (const { content, head } of chain.blocks(from)) {
+  for await (const block of chain.blocks(from)) {
+    const content = readBlockContent(block.config, block);
     envelopeCount += content.envelopeCount;
-    for (const snapshot of published.read(content, head))
+    for (const snapshot of published.read(content, block.head))
       if (snapshot.height > (snapshots.get(snapshot.creator)?.height ?? 0))
         snapshots.set(snapshot.creator, snapshot);
   }
-  return { from, envelopeCount, snapshots };
+  return { envelopeCount, snapshots };
 }
 
 async function download(
-  chain: RemoteChain,
+  chain: CurrentChain,
   { credentials, snapshotFolder }: FetchOptions,
   snapshot: PublishedSnapshot,
 ): Promise<AppliedChain> {
@@ -146,9 +145,7 @@ async function download(
   const file = join(snapshotFolder, `fetched.snapshot.${randomUUID()}.unfinished`);
   try {
     await writeFile(file, readBytes(chain, snapshot), { mode: 0o600 });
-    const configBlocks = chain.outline.configBlocks.filter(
-      (block) => numberOf(block) < snapshot.height,
-    );
+    const configBlocks = chain.configBlocksBelow(snapshot.height);
     const position = { head: snapshot.head, configBlocks };
     const { appliedChain, digest } = await readSnapshot(file, credentials, position).catch(
       (error) => {
@@ -163,10 +160,10 @@ async function download(
   }
 }
 
-async function* readBytes(chain: RemoteChain, snapshot: PublishedSnapshot) {
+async function* readBytes(chain: CurrentChain, snapshot: PublishedSnapshot) {
   let index = 0;
-  for await (const { content } of chain.blocks(snapshot.height))
-    for (const piece of piecesIn(content.bundles)) {
+  for await (const block of chain.blocks(snapshot.height))
+    for (const piece of piecesIn(readBlockContent(block.config, block).bundles)) {
       if (!isSameSource(piece, snapshot) || piece.index !== index) continue;
       index++;
       yield piece.bytes;

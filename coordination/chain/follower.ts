@@ -3,24 +3,23 @@
  *
  *   1. `Sequencer.submit`         sequencer.ts         puts it into the next bundle
  *   2. `OrdererSelector.submit`   orderer-selector.ts  sends the signed bundle to an orderer
- *   3. `AppliedChain.append`      applied-chain.ts     verifies the block that has it
+ *   3. `Follower.#append`         follower.ts          verifies the block that has it
  *   4. `apply`                    state/apply.ts       executes it
  *   5. `Sequencer.onEvent`        sequencer.ts         hands the result to the caller
  */
 import { randomBytes } from 'node:crypto';
-import { parseRawDataBlock } from '../../ledger/block.ts';
 import { headerTypes, signedEnvelope } from '../../ledger/envelope.ts';
-import { equalBytes } from '../../ledger/protobuf.ts';
-import { type BlockContent, type BundleVerdict, isOrdererIdentity } from '../state/apply.ts';
+import { auditNextBlock } from '../../ledger/verify/audit.ts';
+import { type BundleVerdict, isOrdererIdentity } from '../state/apply.ts';
 import type { Result } from '../state/execute.ts';
 import { unfinishedImportZxid } from '../state/import-mark.ts';
 import { areDefaultLimits } from '../state/limits.ts';
 import { bundleHeaderBytes, gatewayNumbers } from '../state/operations.ts';
 import { toBlob } from '../wire/jute.ts';
 import type { AppliedChain } from './applied-chain.ts';
-import { type ChainOutline, isForkingBlock } from './chain-outline.ts';
+import { ChainReader } from './current-chain.ts';
 import type { Log } from './log.ts';
-import { type OrdererConnection, OrdererSelector } from './orderer-selector.ts';
+import { type OrdererConnection, OrdererSelector, type Refusal } from './orderer-selector.ts';
 import { Publisher } from './publisher.ts';
 import { Recovery, type Reopening } from './recovery.ts';
 import { type Lane, Sequencer } from './sequencer.ts';
@@ -50,6 +49,7 @@ const outdatedLogIntervalMs = 60_000;
 
 export class Follower {
   readonly appliedChain: AppliedChain;
+  readonly reader: ChainReader;
   readonly snapshots: Snapshots;
   readonly sequencer: Sequencer;
   readonly selector: OrdererSelector;
@@ -61,7 +61,6 @@ export class Follower {
   readonly #credentials: Credentials;
   readonly #creator: string;
   readonly #restoredAt: number | undefined;
-  readonly #witnessedChain: ChainOutline | undefined;
   /** Random bytes, then the number of the envelope. */
   readonly #nonce = randomBytes(24);
   #envelopeCount = 0;
@@ -76,14 +75,12 @@ export class Follower {
     this.#credentials = options.credentials;
     this.#creator = toBlob(options.credentials.creator);
     this.#restoredAt = options.restoredAt;
-    this.#witnessedChain = options.witnessedChain;
+    this.reader = new ChainReader(options);
     const bytesMax = (): number => this.#operationBytesMax();
     const height = (): number => appliedChain.head.height;
-    const append = (block: Uint8Array): string | undefined => this.#append(block);
-    const isOfOtherChain = (block: Uint8Array): boolean => this.#isOfOtherChain(block);
-    const onLeft = (orderer: OrdererConnection): void => this.recovery.onLeft(orderer);
-    const faultModel = () => appliedChain.head.config.faultModel;
-    const port = { height, faultModel, isOfOtherChain, append, onLeft };
+    const append = (block: Uint8Array) => this.#append(block);
+    const onLeft = (): void => this.recovery.onLeft();
+    const port = { height, append, onLeft, picker: this.reader.light.picker };
     this.selector = new OrdererSelector(options.orderers, port, options.log);
     this.sequencer = new Sequencer({
       height,
@@ -92,9 +89,9 @@ export class Follower {
       confirm: () => this.selector.confirm(),
       onConfirmed: (latencyMs) => this.#listener?.onConfirmed(latencyMs),
     });
-    const { selector, sequencer } = this;
+    const { reader, selector, sequencer } = this;
     this.publisher = new Publisher({ ...options, appliedChain, sequencer, bytesMax });
-    this.recovery = new Recovery({ ...options, appliedChain, selector, snapshots });
+    this.recovery = new Recovery({ ...options, appliedChain, reader, selector, snapshots });
   }
 
   /** Reads the newest snapshot. Throws an Error if the identity cannot be that of a gateway. */
@@ -133,30 +130,27 @@ export class Follower {
     this.#loggedObstacle = why;
   }
 
-  #isOfOtherChain(block: Uint8Array): boolean {
-    const { height, tip } = this.appliedChain.head;
-    const header = parseRawDataBlock(block)?.header;
-    return header?.number === height && !equalBytes(header.previousHash, tip);
-  }
-
-  #append(block: Uint8Array): string | undefined {
-    const witnessed = this.#witnessedChain;
-    const isBehindWitnesses = witnessed && this.appliedChain.head.height < witnessed.head.height;
-    if (isBehindWitnesses && isForkingBlock(this.#credentials.crypto, witnessed, block))
-      return 'it is of a chain that a restore has abandoned';
-    const why = this.appliedChain.append(block, this.#onEvent, this.#onApplied);
-    if (why !== undefined) return why;
+  #append(block: Uint8Array): Refusal | undefined {
+    const { appliedChain } = this;
+    const audited = auditNextBlock(this.#credentials.crypto, appliedChain.head, block);
+    if (typeof audited === 'string')
+      return appliedChain.isOfOtherChain(block)
+        ? {
+            kind: 'other chain',
+            why: `its block ${appliedChain.head.height} continues another chain`,
+          }
+        : { kind: 'invalid', why: `invalid block: ${audited}` };
+    const refusal = this.recovery.refuse(block, audited.head);
+    if (refusal !== undefined) return refusal;
+    const content = appliedChain.appendVerified(block, audited, this.#onEvent);
+    if (content.number === this.#restoredAt) this.#endRestoredSessions();
+    this.publisher.onBlock(content);
     this.sequencer.onBlockEnd();
     this.#listener?.onBlockEnd();
     this.snapshots.onBlock(this.appliedChain);
     if (this.#hasCaughtUp) this.#logImportObstacle();
     return undefined;
   }
-
-  readonly #onApplied = (content: BlockContent): void => {
-    if (content.number === this.#restoredAt) this.#endRestoredSessions();
-    this.publisher.onBlock(content);
-  };
 
   /**
    * Ends the sessions that the backup had. Their clients may have seen writes that are lost, and the

@@ -1,32 +1,33 @@
 /**
  * Follows the chain at one orderer, and submits envelopes to it. No orderer is trusted: one that fails,
- * sends an invalid block, or lets an envelope wait is left for the next one.
+ * sends an invalid block, or lets an envelope wait is left. The light client's ranking chooses the next one.
  */
 
+import type { Source } from '../../client/light/source.ts';
+import type { SourcePicker } from '../../client/light/source-picker.ts';
 import type { NodeConnection } from '../../client/node-connection.ts';
-import { type FaultModel, faultModelOf } from '../../ledger/fault-model.ts';
 import { describeError, escapeControls, type Log } from './log.ts';
 
 export type OrdererConnection = Pick<
   NodeConnection,
   'url' | 'submit' | 'follow' | 'blocks' | 'state' | 'close'
->;
+> &
+  Pick<Source, 'claim' | 'configs'>;
+
+/** Why a block was not applied. */
+export type Refusal = {
+  readonly kind: 'invalid' | 'other chain' | 'unconfirmed';
+  readonly why: string;
+};
 
 export type ChainPort = {
   /** Number of the next block. */
   height(): number;
-  /** The one in force for the next block. */
-  faultModel(): FaultModel;
-  /** True if the block has the next number, but its previous hash is not that of the newest applied block. */
-  isOfOtherChain(block: Uint8Array): boolean;
-  /** Returns why the block is invalid, if it is. */
-  append(block: Uint8Array): string | undefined;
+  append(block: Uint8Array): Refusal | undefined;
   /** An orderer was left for the next one. */
-  onLeft(orderer: OrdererConnection): void;
+  onLeft(): void;
+  readonly picker: SourcePicker<OrdererConnection>;
 };
-
-/** Why an orderer is left. `catching-up` is routine, and not worth a warning. */
-type Cause = 'fault' | 'pruned' | 'catching-up';
 
 /** Time for an envelope to appear in a block. It doubles: all orderers may be slow. */
 const timeoutMs = { first: 300, max: 3_000 } as const;
@@ -35,19 +36,8 @@ const retryPauseMs = 100;
 /** A reason may be the text of a Byzantine orderer. */
 const reasonLengthMax = 300;
 
-/** True for an orderer's answer that it has deleted the requested block. */
-export const isPruned = (error: unknown): boolean =>
-  error instanceof Error && 'code' in error && error.code === 'pruned';
-
-/**
- * How many of these orderers may be Byzantine. A gateway may have been given only some of the channel's
- * orderers, and the faulty ones may be among those. The result is below their number, so that all of them suffice.
- */
-export function liarsAmong({ length }: readonly unknown[], { name, b }: FaultModel): number {
-  return Math.min(length - 1, Math.max(b, faultModelOf(name, length).b));
-}
-
 export class OrdererSelector {
+  orderer: OrdererConnection;
   /** Why the last orderer was left. */
   lastFailure = '';
   /** Number of orderers that were left because of an invalid block. */
@@ -70,58 +60,43 @@ export class OrdererSelector {
   #envelopeTimer: NodeJS.Timeout | undefined;
   #restartTimer: NodeJS.Timeout | undefined;
   #loggedAtMs = Number.NEGATIVE_INFINITY;
-  /** The orderers that were left at this height, each with the cause. */
-  #left = { height: 0, causes: new Map<OrdererConnection, Cause>() };
+  /** Each orderer gets a turn before any gets a second one, whatever its rank is. */
+  readonly #tried = new Set<OrdererConnection>();
+  /** The orderers that were left at this height. */
+  #left = { height: 0, orderers: new Set<OrdererConnection>() };
 
   constructor(orderers: readonly OrdererConnection[], port: ChainPort, log: Log) {
     this.#orderers = orderers;
+    this.orderer = orderers[0]!;
     this.#port = port;
     this.#log = log;
   }
 
-  get orderer(): OrdererConnection {
-    return this.#orderers[this.#attempt % this.#orderers.length]!;
-  }
-
-  /** How many of the orderers may be Byzantine. */
-  get liarsMax(): number {
-    return liarsAmong(this.#orderers, this.#port.faultModel());
-  }
-
-  /**
-   * True if no orderer has sent the next block, and more than may be Byzantine have said that they
-   * have pruned it.
-   */
-  get isNextBlockPruned(): boolean {
-    const { length } = this.#orderers;
-    const { height, causes } = this.#left;
-    if (height !== this.#port.height() || causes.size < length) return false;
-    const prunedCount = [...causes.values()].filter((cause) => cause === 'pruned').length;
-    return prunedCount > this.liarsMax;
+  /** True if each orderer was asked for the next block, and none has sent it. */
+  get isStuck(): boolean {
+    const { height, orderers } = this.#left;
+    return height === this.#port.height() && orderers.size === this.#orderers.length;
   }
 
   start(): void {
     const attempt = this.#attempt;
     this.#stopFollowing = this.orderer.follow(this.#port.height(), {
       onBlock: (block) => this.#onBlock(attempt, block),
-      onEnd: (error) =>
-        this.#leave(attempt, describeError(error), isPruned(error) ? 'pruned' : 'fault'),
+      onEnd: (error) => this.#leave(attempt, describeError(error)),
     });
     this.#send();
   }
 
   #onBlock(attempt: number, block: Uint8Array): void {
-    const why = this.#port.append(block);
-    if (why === undefined) {
+    const refusal = this.#port.append(block);
+    if (refusal === undefined) {
       this.invalidBlocks += this.#doubtfulBlocks;
       this.#doubtfulBlocks = 0;
-    } else if (this.#port.isOfOtherChain(block)) {
-      this.#doubtfulBlocks++;
-      this.#leave(attempt, `its block ${this.#port.height()} continues another chain`);
-    } else {
-      this.invalidBlocks++;
-      this.#leave(attempt, `invalid block: ${why}`);
+      return;
     }
+    if (refusal.kind === 'invalid') this.invalidBlocks++;
+    if (refusal.kind === 'other chain') this.#doubtfulBlocks++;
+    this.#leave(attempt, refusal.why, refusal.kind === 'unconfirmed');
   }
 
   /** Submits the envelope, again and again, until `confirm` is called. */
@@ -155,7 +130,7 @@ export class OrdererSelector {
     this.#timeoutMs = Math.min(timeoutMs.max, 2 * this.#timeoutMs);
     // Also if blocks arrive: a Byzantine orderer could send old ones slowly for ever.
     const hasProgressed = this.#port.height() > this.#sentAtHeight;
-    this.#leave(this.#attempt, why, hasProgressed ? 'catching-up' : 'fault');
+    this.#leave(this.#attempt, why, hasProgressed);
   }
 
   #stopEnvelopeTimer(): void {
@@ -163,26 +138,34 @@ export class OrdererSelector {
     this.#envelopeTimer = undefined;
   }
 
-  #leave(attempt: number, reason: string, cause: Cause = 'fault'): void {
+  /** `isRoutine`: the reason is not worth a warning. */
+  #leave(attempt: number, reason: string, isRoutine = false): void {
     if (attempt !== this.#attempt) return;
     const { orderer } = this;
     const { url } = orderer;
     const height = this.#port.height();
-    if (this.#left.height !== height) this.#left = { height, causes: new Map() };
-    // An orderer that has pruned a block does not get it back, whatever else fails later.
-    if (this.#left.causes.get(this.orderer) !== 'pruned')
-      this.#left.causes.set(this.orderer, cause);
+    if (this.#left.height !== height) this.#left = { height, orderers: new Set() };
+    this.#left.orderers.add(orderer);
+    this.#chooseNext();
     this.#stop();
     const why = escapeControls(reason.slice(0, reasonLengthMax));
     this.lastFailure = `${url}: ${why}`;
     const now = performance.now();
     const hasTriedAll = ++this.#failures >= this.#orderers.length;
-    if (cause !== 'catching-up' && (!hasTriedAll || now - this.#loggedAtMs > 10_000)) {
+    if (!isRoutine && (!hasTriedAll || now - this.#loggedAtMs > 10_000)) {
       this.#loggedAtMs = now;
       this.#log({ level: 'warn', message: 'orderer left for the next one', orderer: url, why });
     }
-    this.#port.onLeft(orderer);
+    this.#port.onLeft();
     this.#restartTimer = setTimeout(() => this.start(), hasTriedAll ? retryPauseMs : 0);
+  }
+
+  #chooseNext(): void {
+    const { picker } = this.#port;
+    picker.charge(this.orderer, this.#timeoutMs);
+    if (this.#tried.add(this.orderer).size === this.#orderers.length) this.#tried.clear();
+    const others = this.#orderers.filter((each) => each !== this.orderer && !this.#tried.has(each));
+    this.orderer = picker.sort(others)[0] ?? this.orderer;
   }
 
   #stop(): void {

@@ -1,25 +1,29 @@
 /**
- * Handles the two cases in which no orderer can send the next block of a follower. It prepares the folder of
- * snapshots, and the owner of the follower then opens a new one.
+ * Compares a follower with the orderers' chain whenever it has left an orderer. In two cases, it prepares the
+ * folder of snapshots, and the owner of the follower then opens a new one:
  *
  * - If the orderers were restored from a backup, the follower has applied blocks that the chain no longer
  *   has. The snapshots with such blocks are set aside.
- * - If the orderers have pruned the block, a later snapshot is fetched from the chain.
+ * - If a correct orderer has pruned the next block, a later snapshot is fetched from the chain. The follower goes
+ *   on meanwhile, because another orderer may have all blocks. The snapshot is used if it is still ahead.
  */
-import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { withTimeout } from '../../base/signals.ts';
+import { parseBlock } from '../../ledger/block.ts';
+import { isOperatorRestart } from '../../ledger/config/operator-restart.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import type { ChainHead } from '../../ledger/verify/audit.ts';
 import type { AppliedChain } from './applied-chain.ts';
-import { type ChainOutline, fetchOutline, findFork, findWitnessedChain } from './chain-outline.ts';
+import type { ChainReader, CurrentChain } from './current-chain.ts';
 import { fetchSnapshot } from './fetch-snapshot.ts';
 import { describeError, escapeControls, type Log } from './log.ts';
-import type { OrdererConnection, OrdererSelector } from './orderer-selector.ts';
-import { RemoteChain } from './remote-chain.ts';
+import type { OrdererSelector, Refusal } from './orderer-selector.ts';
 import type { Credentials } from './snapshot-file.ts';
 import { lastStopName, type Snapshots, saveSnapshot } from './snapshots.ts';
 
 export type RecoveryPort = Reopening & {
   readonly credentials: Credentials;
-  readonly orderers: readonly OrdererConnection[];
+  readonly reader: ChainReader;
   readonly snapshotFolder?: string | undefined;
   readonly appliedChain: AppliedChain;
   readonly selector: OrdererSelector;
@@ -27,37 +31,41 @@ export type RecoveryPort = Reopening & {
   readonly log: Log;
 };
 
+/** What is known of the current chain. `tips`: hashes by height, near the places where abandoned chains part from it. */
+type Witnessed = { readonly chain: CurrentChain; readonly tips: Map<number, Uint8Array> };
+
 /** The options that a follower passes on to the next one. */
 export type Reopening = {
   /** The block with which a restored chain continues, if an earlier follower was ahead of it. */
   readonly restoredAt?: number | undefined;
-  /** A chain that a correct orderer has. Without it, one orderer could lead each new follower into an abandoned one. */
-  readonly witnessedChain?: ChainOutline | undefined;
+  /** Without it, one orderer could lead each new follower into an abandoned chain. */
+  readonly witnessed?: Witnessed | undefined;
 };
 
-/** The least pause before an orderer is asked for its chain again, and before a step is repeated. */
-const pauseMsMin = 2_000;
+/** The least pause between two comparisons. */
+const pauseMsMin = 1_000;
+/** A follower that a liar leads astray before these blocks learns as many earlier ones the next time. */
+const tipsPerFork = 64;
 
 export class Recovery {
   /** Resolves when a new follower would get further than this one. */
   readonly prepared: Promise<Reopening>;
   readonly #port: RecoveryPort;
   readonly #closed = new AbortController();
-  /** The orderers that are being asked for their chain, or were asked within `pauseMsMin`. */
-  readonly #asked = new Set<OrdererConnection>();
-  /** The chains that differ from the own one, by the orderers that have them. */
-  readonly #otherChains = new Map<OrdererConnection, ChainOutline>();
   #onPrepared!: (reopening: Reopening) => void;
-  /** The first own block that the orderers' chain lacks. */
-  #fork: number | undefined;
-  #isChangingChain = false;
-  #isFetching = false;
+  #witnessed: Witnessed | undefined;
+  #isAbandoned = false;
+  #isDue = false;
+  #isRunning = false;
+  /** A liar can drip blocks that only it has kept. The time doubles, because a large tree may need more. */
+  #fetchTimeoutMs = 30_000;
   /** Why the last attempt has failed. */
   #failure: string | undefined;
+  #hasLoggedFailure = false;
 
   constructor(port: RecoveryPort) {
     this.#port = port;
-    setMaxListeners(0, this.#closed.signal);
+    this.#witnessed = port.witnessed;
     this.prepared = new Promise((resolve) => {
       this.#onPrepared = resolve;
     });
@@ -67,11 +75,11 @@ export class Recovery {
   get obstacle(): string | undefined {
     const { appliedChain, selector } = this.#port;
     const { height } = appliedChain.head;
-    if (this.#fork !== undefined) {
+    if (this.#isAbandoned) {
       const next = this.#failure ?? 'The tree is built again without them';
-      return `the orderers were restored from a backup, and their chain lacks the blocks ${this.#fork} to ${height - 1} that were applied here. ${next}`;
+      return `the orderers were restored from a backup, and their chain lacks the last blocks up to ${height - 1} that were applied here. ${next}`;
     }
-    if (!selector.isNextBlockPruned) return undefined;
+    if (height >= (this.#witnessed?.chain.oldest ?? 0) || !selector.isStuck) return undefined;
     if (this.#failure === undefined)
       return `the orderers have pruned block ${height}, and a later snapshot is being fetched from them`;
     return (
@@ -88,107 +96,127 @@ export class Recovery {
     return this.#failure !== undefined && this.obstacle !== undefined;
   }
 
+  /** Why the follower must not apply this valid block, which leads to `head`. */
+  refuse(block: Uint8Array, head: ChainHead): Refusal | undefined {
+    if (this.#witnessed !== undefined && head.height <= this.#witnessed.chain.survey.height) {
+      const { chain, tips } = this.#witnessed;
+      if (chain.hasConfigOf(head) && equalBytes(head.tip, tips.get(head.height) ?? head.tip))
+        return undefined;
+      return {
+        kind: 'other chain',
+        why: `its block ${head.height - 1} is of a chain that the others do not have`,
+      };
+    }
+    // No consenter signs a restart block. A liar with the administrators' keys could name itself the only consenter.
+    const { credentials, appliedChain } = this.#port;
+    const isConfig = head.config.block === head.height - 1;
+    if (
+      !isConfig ||
+      !isOperatorRestart(credentials.crypto, appliedChain.head.config, parseBlock(block)!)
+    )
+      return undefined;
+    return {
+      kind: 'unconfirmed',
+      why: `too few orderers have confirmed the restart in block ${head.config.block}`,
+    };
+  }
+
   /** Call when the selector has left an orderer. */
-  onLeft(orderer: OrdererConnection): void {
-    void this.#compareChains(orderer, true);
-    if (this.#port.selector.isNextBlockPruned && !this.#isFetching)
-      void this.#fetchUntilInstalled();
+  onLeft(): void {
+    this.#isDue = true;
+    this.#logFailure();
+    if (!this.#isRunning) void this.#run();
   }
 
-  /** The chain that the follower is on, including the part that it has yet to apply. */
-  get #ownChain(): ChainOutline {
-    const { appliedChain, witnessedChain = appliedChain } = this.#port;
-    return witnessedChain.head.height > appliedChain.head.height ? witnessedChain : appliedChain;
-  }
-
-  async #compareChains(orderer: OrdererConnection, isLeft: boolean): Promise<void> {
-    const { credentials, orderers, selector } = this.#port;
-    const { crypto } = credentials;
-    if (this.#asked.has(orderer)) return;
-    this.#asked.add(orderer);
-    const outline = await fetchOutline(orderer, credentials, this.#closed.signal).catch(() => {});
-    if (this.#closed.signal.aborted || this.#isChangingChain) return;
-    const isOther =
-      outline !== undefined && findFork(crypto, this.#ownChain, outline) !== undefined;
-    if (isOther) this.#otherChains.set(orderer, outline);
-    else this.#otherChains.delete(orderer);
-    const current = findWitnessedChain(crypto, [...this.#otherChains.values()], selector.liarsMax);
-    if (current !== undefined) return this.#changeChain(current);
-    // The others are asked at once: an orderer with a shorter chain keeps the stream open without an error.
-    if (isOther && isLeft) for (const other of orderers) void this.#compareChains(other, false);
-    if (await this.#pause(pauseMsMin)) this.#asked.delete(orderer);
-  }
-
-  async #changeChain(current: ChainOutline): Promise<void> {
-    const { appliedChain, credentials, selector, snapshots, log } = this.#port;
-    if (this.#isChangingChain) return;
-    this.#isChangingChain = true;
-    const forkOf = (chain: ChainOutline) => findFork(credentials.crypto, chain, current);
-    const reopening = { restoredAt: forkOf(this.#ownChain), witnessedChain: current };
-    this.#fork = forkOf(appliedChain);
-    this.#failure = undefined;
-    selector.close();
-    if (this.#fork !== undefined)
-      log({ level: 'error', message: 'chain was restored', block: this.#fork, why: this.obstacle });
-    await snapshots.close();
-    do {
-      try {
-        await snapshots.setAside((snapshot) => forkOf(snapshot) !== undefined);
-        return this.#onPrepared(reopening);
-      } catch (error) {
-        this.#fail(`The snapshots that have them cannot be set aside: ${describeError(error)}`);
-      }
-    } while (await this.#pause(pauseMsMin));
-  }
-
-  async #fetchUntilInstalled(): Promise<void> {
-    const { selector, log } = this.#port;
-    const isNeeded = (): boolean => selector.isNextBlockPruned && !this.#isChangingChain;
-    this.#isFetching = true;
-    log({ level: 'info', message: 'fetching a snapshot', why: this.obstacle });
-    while (isNeeded()) {
+  async #run(): Promise<void> {
+    const { signal } = this.#closed;
+    this.#isRunning = true;
+    while ((this.#isDue || this.#isAbandoned) && !signal.aborted) {
+      this.#isDue = false;
       const startMs = performance.now();
-      const result = await this.#installSnapshot().catch((error) => {
-        const why = escapeControls(describeError(error).slice(0, 400));
-        return `no snapshot could be fetched from them (${why})`;
+      const reopening = await this.#compare().catch((error) => {
+        const what = this.#isAbandoned
+          ? 'The snapshots that have them cannot be set aside'
+          : 'no snapshot could be fetched from them';
+        this.#failure = `${what} (${escapeControls(describeError(error).slice(0, 400))})`;
       });
-      if (this.#closed.signal.aborted || !isNeeded()) break;
-      if (typeof result !== 'string') return this.#onPrepared({ witnessedChain: result });
-      this.#fail(result);
-      // The pause is as long as the search, so that a gateway spends at most half of its time on searches.
-      if (!(await this.#pause(Math.max(pauseMsMin, performance.now() - startMs)))) return;
+      if (signal.aborted) return;
+      if (reopening) return this.#onPrepared({ ...reopening, witnessed: this.#witnessed });
+      this.#logFailure();
+      // The pause is as long as a failed search, so that a gateway spends at most half of its time on searches.
+      const searchMs = this.hasFailed ? performance.now() - startMs : 0;
+      await sleep(Math.max(pauseMsMin, searchMs), undefined, { signal }).catch(() => {});
     }
-    this.#isFetching = false;
-    if (!this.#isChangingChain) this.#failure = undefined;
+    this.#isRunning = false;
   }
 
-  /** Resolves to the chain of the installed snapshot, or to the reason why there is none. */
-  async #installSnapshot(): Promise<ChainOutline | string> {
-    const { appliedChain, credentials, orderers, selector, snapshotFolder, log } = this.#port;
-    if (snapshotFolder === undefined) return 'there is no folder for a snapshot';
-    const [{ liarsMax }, { signal }] = [selector, this.#closed];
-    const chain = await RemoteChain.open({ credentials, orderers, liarsMax, signal });
-    if (findFork(credentials.crypto, this.#ownChain, chain.outline) !== undefined) {
-      await this.#changeChain(chain.outline);
-      return 'their chain is another one';
+  /** Resolves to undefined unless a new follower would get further. */
+  async #compare(): Promise<Reopening | undefined> {
+    const { appliedChain, reader } = this.#port;
+    const chain = await reader.open(this.#closed.signal);
+    const known = this.#witnessed;
+    // A further restore may have abandoned the blocks whose hashes are known.
+    const isSame = known?.chain.survey.config.history === chain.survey.config.history;
+    this.#witnessed = { chain, tips: isSame ? known.tips : new Map() };
+    if (this.obstacle === undefined) this.#failure = undefined;
+    if (this.#isAbandoned || (await chain.hasAbandoned(appliedChain)))
+      return this.#goBack(this.#witnessed);
+    return appliedChain.head.height < chain.oldest ? this.#skipAhead() : undefined;
+  }
+
+  async #goBack({ chain, tips }: Witnessed): Promise<Reopening> {
+    const { appliedChain, selector, snapshots, log } = this.#port;
+    const { head } = appliedChain;
+    const restoredAt = chain.findRestartUnknownTo(appliedChain);
+    if (!this.#isAbandoned) {
+      [this.#isAbandoned, this.#failure] = [true, undefined];
+      selector.close();
+      log({ level: 'error', message: 'chain was restored', block: restoredAt, why: this.obstacle });
     }
+    await snapshots.close();
+    await snapshots.setAside((snapshot) => chain.hasAbandoned(snapshot));
+    // Where the configs differ, they keep the next follower off the abandoned chain.
+    if (chain.hasConfigOf(head)) {
+      const from = Math.max(1, chain.oldest, head.height - tipsPerFork);
+      await chain
+        .read(from, tipsPerFork, (block) => tips.set(block.head.height, block.head.tip))
+        .catch(() => {});
+    }
+    return { restoredAt };
+  }
+
+  async #skipAhead(): Promise<Reopening | undefined> {
+    const { appliedChain, credentials, reader, snapshotFolder, log } = this.#port;
+    if (snapshotFolder === undefined) throw new Error('there is no folder for it');
     const { height } = appliedChain.head;
-    const fetched = await fetchSnapshot(chain, { credentials, snapshotFolder }, height);
-    if (fetched === undefined) return 'their other blocks have no snapshot';
+    if (this.#failure === undefined)
+      log({
+        level: 'info',
+        message: 'fetching a snapshot',
+        why: `orderers have pruned block ${height}`,
+      });
+    const fetched = await withTimeout(this.#closed.signal, this.#fetchTimeoutMs, async (signal) => {
+      try {
+        return await fetchSnapshot(
+          await reader.open(signal),
+          { credentials, snapshotFolder },
+          height,
+        );
+      } finally {
+        if (signal.aborted) this.#fetchTimeoutMs *= 2;
+      }
+    });
+    if (fetched === undefined) this.#failure = 'their other blocks have no snapshot';
+    if (fetched === undefined || fetched.head.height <= appliedChain.head.height) return undefined;
     const saved = await saveSnapshot(snapshotFolder, fetched, credentials);
     log({ level: 'info', message: 'snapshot fetched from the chain', ...saved });
-    return chain.outline;
+    return {};
   }
 
-  #fail(failure: string): void {
-    const isNew = this.#failure === undefined;
-    this.#failure = failure;
-    if (isNew) this.#port.log({ level: 'error', message: 'tree not served', why: this.obstacle });
-  }
-
-  /** Resolves to false if the follower is closed. */
-  #pause(ms: number): Promise<boolean> {
-    return sleep(ms, true, { signal: this.#closed.signal }).catch(() => false);
+  #logFailure(): void {
+    if (this.hasFailed && !this.#hasLoggedFailure)
+      this.#port.log({ level: 'error', message: 'tree not served', why: this.obstacle });
+    this.#hasLoggedFailure = this.hasFailed;
   }
 
   close(): void {

@@ -25,7 +25,7 @@ import { areDefaultLimits } from '../state/limits.ts';
 import { addNodes, decodeState, encodeState } from '../state/snapshot.ts';
 import type { State } from '../state/state.ts';
 import { JuteReader, JuteWriter } from '../wire/jute.ts';
-import { AppliedChain } from './applied-chain.ts';
+import { AppliedChain, type ChainPosition } from './applied-chain.ts';
 import { type SnapshotDigests, SnapshotHash } from './snapshot-digests.ts';
 
 /** What a gateway trusts, and how it signs. */
@@ -118,7 +118,7 @@ export const storeSnapshot = (file: string, content: Iterable<Uint8Array> | Read
 export async function readSnapshot(
   file: string,
   credentials: Credentials,
-  position?: Pick<AppliedChain, 'head' | 'configBlocks'>,
+  position?: ChainPosition,
 ): Promise<SnapshotDigests & { readonly appliedChain: AppliedChain }> {
   const handle = await open(file, 'r');
   try {

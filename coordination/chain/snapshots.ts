@@ -5,8 +5,7 @@
  */
 import { mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { AppliedChain } from './applied-chain.ts';
-import type { ChainOutline } from './chain-outline.ts';
+import { AppliedChain, type ChainPosition } from './applied-chain.ts';
 import {
   allowsPruning,
   chainStart,
@@ -43,7 +42,7 @@ const abandonedMs = 3_600_000;
 /** How often `check` runs. */
 const checkIntervalMs = 10_000;
 
-const namePattern = /^zxid-(\d{16})-height-\d{16}\.snapshot$/;
+const namePattern = /^zxid-(\d{16})-height-(\d{16})\.snapshot$/;
 const digits = (number: number): string => String(number).padStart(16, '0');
 
 export const snapshotName = ({ state, head }: AppliedChain): string =>
@@ -91,7 +90,9 @@ export class Snapshots {
 
   /** The newest valid snapshot below this zxid, or else the beginning of the chain. */
   async load(zxidEnd = Number.POSITIVE_INFINITY): Promise<AppliedChain> {
-    for (const name of (await this.#list()).reverse()) {
+    // A snapshot of an abandoned chain may have a higher zxid than the one that was fetched to get past it.
+    const heightOf = (name: string): number => Number(namePattern.exec(name)?.[2] ?? 0);
+    for (const name of (await this.#list()).sort((a, b) => heightOf(b) - heightOf(a))) {
       const [, zxid] = namePattern.exec(name) ?? [];
       if (zxid === undefined || Number(zxid) >= zxidEnd) continue;
       const file = join(this.#folder!, name);
@@ -111,12 +112,12 @@ export class Snapshots {
   }
 
   /** Renames the snapshots of a chain that was abandoned. They may have the only copy of its writes. */
-  async setAside(isAbandoned: (snapshot: ChainOutline) => boolean): Promise<void> {
+  async setAside(isAbandoned: (snapshot: ChainPosition) => Promise<boolean>): Promise<void> {
     for (const name of await this.#list()) {
       if (!namePattern.test(name) && name !== lastStopName) continue;
       const file = join(this.#folder!, name);
       const found = await readSnapshotPosition(file, this.#credentials).catch(() => undefined);
-      if (found === undefined || !isAbandoned(found)) continue;
+      if (found === undefined || !(await isAbandoned(found))) continue;
       const aside = `${file}.abandoned`;
       await rename(file, aside);
       this.#log({ level: 'warn', message: 'snapshot set aside', file: aside });

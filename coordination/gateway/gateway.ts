@@ -96,7 +96,7 @@ export class Gateway {
       this.#onReady = resolve;
     });
     this.#options = options;
-    this.#history = new History(follower, options.orderers, options.recentBytes);
+    this.#history = new History(follower, options.recentBytes);
     this.#keeper = new SessionKeeper(
       follower.appliedChain.state,
       follower.sequencer,

@@ -4,8 +4,8 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { AppliedChain } from '../chain/applied-chain.ts';
+import type { CurrentChain } from '../chain/current-chain.ts';
 import type { Follower } from '../chain/follower.ts';
-import { isPruned, type OrdererConnection } from '../chain/orderer-selector.ts';
 import type { Change } from '../state/transaction.ts';
 import { JuteWriter } from '../wire/jute.ts';
 import { type Code, codes } from '../wire/protocol.ts';
@@ -17,29 +17,26 @@ const replayIdleMs = 5_000;
 /** A replay stops at this many bytes of changes, and after this time, to send a page. */
 const replayPage = { bytes: 4 << 20, ms: 1_000 } as const;
 const turnMs = 5;
-const fetchTimeoutMs = 3_000;
+/** The light client verifies a range at once, and the writes of clients wait meanwhile. */
+const rangeBlocks = 16;
 
 type Replay = {
   /** Undefined until the snapshot is read. */
   position: { readonly appliedChain: AppliedChain; readonly log: ChangeLog } | undefined;
-  /** Index of the orderer from which it reads. */
-  source: number;
   /** Undefined while a page is made. */
   idleTimer: NodeJS.Timeout | undefined;
 };
 
 export class History {
   readonly #follower: Follower;
-  readonly #orderers: readonly OrdererConnection[];
   readonly #recentBytes: number;
   readonly #recent: ChangeLog;
   /** By session and query. */
   readonly #replays = new Map<string, Replay>();
-  #isClosed = false;
+  readonly #closed = new AbortController();
 
-  constructor(follower: Follower, orderers: readonly OrdererConnection[], recentBytes = 16 << 20) {
+  constructor(follower: Follower, recentBytes = 16 << 20) {
     this.#follower = follower;
-    this.#orderers = orderers;
     this.#recentBytes = recentBytes;
     this.#recent = new ChangeLog(follower.appliedChain.state.zxid);
   }
@@ -62,7 +59,7 @@ export class History {
     const known = this.#replays.get(key);
     const isBusy = known ? known.idleTimer === undefined : this.#replays.size >= replaysMax;
     if (isBusy) return codes.throttled;
-    const replay = known ?? { position: undefined, source: 0, idleTimer: undefined };
+    const replay = known ?? { position: undefined, idleTimer: undefined };
     clearTimeout(replay.idleTimer);
     replay.idleTimer = undefined;
     this.#replays.set(key, replay);
@@ -83,55 +80,55 @@ export class History {
     }
     const { appliedChain, log } = replay.position;
     const dropOlder = (): void => log.drop((each) => each < zxid);
-    const endMs = performance.now() + replayPage.ms;
     const isEnough = (): boolean =>
       log.bytes >= replayPage.bytes ||
       appliedChain.state.zxid >= this.#recent.floor ||
-      this.#isClosed;
+      this.#closed.signal.aborted;
     dropOlder();
-    let [failures, prunedCount] = [0, 0];
-    while (!isEnough() && performance.now() < endMs) {
-      try {
-        await this.#applyRange(replay, dropOlder, isEnough);
-        [failures, prunedCount] = [0, 0];
-      } catch (error) {
-        if (isPruned(error)) prunedCount++;
-        // One orderer may lie about that, too.
-        if (++failures >= this.#orderers.length)
-          return 2 * prunedCount > failures ? codes.pruned : codes.throttled;
-      }
+    if (isEnough()) return codes.ok;
+    const chain = await this.#follower.reader.open(this.#closed.signal).catch(() => undefined);
+    if (chain === undefined) return codes.throttled;
+    const endMs = performance.now() + replayPage.ms;
+    try {
+      while (
+        !isEnough() &&
+        performance.now() < endMs &&
+        appliedChain.head.height < chain.survey.height
+      )
+        await this.#applyRange(chain, replay, dropOlder, isEnough);
+      return codes.ok;
+    } catch {
+      return appliedChain.head.height < chain.oldest ? codes.pruned : codes.throttled;
     }
-    return codes.ok;
   }
 
-  /** Throws if the orderer has no valid blocks. */
+  /** Throws if no orderer sends the blocks. */
   async #applyRange(
+    chain: CurrentChain,
     replay: Replay,
     afterBlock: () => void,
     isEnough: () => boolean,
   ): Promise<void> {
     const { appliedChain, log } = replay.position!;
-    // Each range comes from another orderer, so that none can keep the replay slow.
-    const orderer = this.#orderers[replay.source++ % this.#orderers.length]!;
-    const signal = AbortSignal.timeout(fetchTimeoutMs);
-    const blocks = await orderer.blocks(appliedChain.head.height, 1_000, signal);
+    const blocks = await chain.read(appliedChain.head.height, rangeBlocks, (block) => block);
     let turnEndMs = 0;
     for (const block of blocks) {
       if (performance.now() >= turnEndMs) {
         await nextTurn();
         turnEndMs = performance.now() + turnMs;
       }
-      const why = appliedChain.append(block, (event) => {
+      if (appliedChain.isOfOtherChain(block.bytes))
+        throw new Error('the snapshot is of another chain');
+      appliedChain.appendVerified(block.bytes, block, (event) => {
         if (event.kind === 'result' && event.changes.length > 0)
           log.add(appliedChain.state.zxid, event.changes);
       });
-      if (why !== undefined) throw new Error(why);
       afterBlock();
       if (isEnough()) return;
     }
   }
 
   close(): void {
-    this.#isClosed = true;
+    this.#closed.abort();
   }
 }

@@ -140,7 +140,7 @@ t.test('fetching a snapshot: one orderer cannot shorten the search', async (t) =
   };
   const liar = failing('pruned', height);
   await t.rejects(fetchTree(t, chain, [liar, ...correctOrderers(chain, 3)]), /contradict/);
-  const busy = [height, chain.oldest, chain.oldest].map((oldest) => failing('busy', oldest));
+  const busy = [2, 3, 4].map(() => failing('busy', chain.oldest));
   await t.rejects(fetchTree(t, chain, [liar, ...busy]), /busy|pruned/);
 });
 
@@ -218,7 +218,7 @@ t.test('installing a snapshot: an orderer cannot confirm one with an earlier con
   const file = join(snapshotFolder, 'copied');
   await writeSnapshot(file, stale, chain.otherCredentials);
   const options = { credentials: chain.credentials, orderers: [chain.connect()], snapshotFolder };
-  await t.rejects(installSnapshot(file, options), /no orderer confirms/);
+  await t.rejects(installSnapshot(file, options), /orderers do not confirm/);
 });
 
 t.test('displaced tree: a backup says so, and the last gateway brings it back', async (t) => {

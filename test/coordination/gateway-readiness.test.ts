@@ -77,7 +77,7 @@ t.test('readiness: a gateway leaves an orderer that withholds blocks', async (t)
   isSilent = true;
   await startGateway(t, chain);
   await until(() => gateway.view.hasSeenOthers);
-  t.equal(gateway.follower.selector.orderer.url, 'memory');
+  t.equal(gateway.follower.selector.orderer, orderers[1]);
 });
 
 t.test("words: any number of gateways passes the checks of Solr's status page", async (t) => {

@@ -153,7 +153,7 @@ export class MemoryChain {
   }
 
   /** A correct orderer. While `isCutOff` returns true, it neither takes nor sends anything. */
-  connect(url = 'memory', isCutOff = () => false): OrdererConnection {
+  connect(url = `memory ${this.#connections}`, isCutOff = () => false): OrdererConnection {
     const pruned = () =>
       new ProblemError({ code: 'pruned', detail: 'pruned', status: 410 } as never);
     // Gateways take four connections each, and their first ones must differ, too.

@@ -1,59 +1,43 @@
 /** When the selector leaves an orderer. The timers are real, because mocked ones cannot start again. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
+import { systemRuntime } from '../../client/http-source.ts';
+import { SourcePicker } from '../../client/light/source-picker.ts';
 import {
   type OrdererConnection,
   OrdererSelector,
 } from '../../coordination/chain/orderer-selector.ts';
-import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 import { until } from '../support/test-api.ts';
+import { MemoryChain } from './memory-chain.ts';
 
-const portOf = (model: FaultModelName, n: number, onLeft = () => {}) => ({
+const createPort = () => ({
   height: () => 1,
-  faultModel: () => faultModelOf(model, n),
-  isOfOtherChain: () => false,
   append: () => undefined,
-  onLeft,
+  onLeft() {},
+  picker: new SourcePicker<OrdererConnection>(systemRuntime),
 });
 
 t.test(
-  'orderer selector: believes that a block is pruned when b + 1 orderers say so',
+  'orderer selector: a slow orderer is asked last, but before any is asked again',
   async (t) => {
-    async function isBelieved(model: FaultModelName, n: number, prunedCount: number) {
-      const orderers = Array.from({ length: n }, (_, index): OrdererConnection => {
-        const error = Object.assign(new Error('failed'), index < prunedCount && { code: 'pruned' });
-        return {
-          url: `${index}`,
-          submit: async () => {},
-          follow(_, { onEnd }) {
-            const timer = setImmediate(() => onEnd(error));
-            return () => clearImmediate(timer);
-          },
-          blocks: async () => [],
-          state: () => Promise.reject(error),
-          close: () => {},
-        };
-      });
-      let leftCount = 0;
-      const selector = new OrdererSelector(
-        orderers,
-        portOf(model, n, () => void leftCount++),
-        () => {},
-      );
-      selector.start();
-      await until(() => leftCount >= n);
-      selector.close();
-      return selector.isNextBlockPruned;
-    }
-    for (const [model, n, b] of [
-      ['byzantine', 4, 1],
-      ['hybrid', 3, 1],
-      ['hybrid', 5, 2],
-      ['crash', 5, 0],
-    ] as const) {
-      t.notOk(await isBelieved(model, n, b), `${model}: ${b} of ${n}`);
-      t.ok(await isBelieved(model, n, b + 1), `${model}: ${b + 1} of ${n}`);
-    }
+    const [chain, port] = [new MemoryChain(), createPort()];
+    let asked = '';
+    const orderers = [...'abcd'].map(
+      (url): OrdererConnection => ({
+        ...chain.connect(url),
+        follow(_, { onEnd }) {
+          asked += url;
+          setImmediate(onEnd, new Error('failed'));
+          return () => {};
+        },
+      }),
+    );
+    port.picker.charge(orderers[1]!, 1e6);
+    const selector = new OrdererSelector(orderers, port, () => {});
+    t.teardown(() => selector.close());
+    selector.start();
+    await until(() => selector.isStuck);
+    t.equal(asked.slice(0, 4), 'acdb');
   },
 );
 
@@ -69,7 +53,7 @@ t.test(
       state: () => new Promise(() => {}),
       close: () => {},
     });
-    const port = portOf('byzantine', 4);
+    const port = createPort();
     const selector = new OrdererSelector(['a', 'b'].map(silentOrderer), port, () => {});
     t.teardown(() => selector.close());
     selector.start();

@@ -2,6 +2,7 @@
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { ChainReader } from '../../coordination/chain/current-chain.ts';
 import { Follower } from '../../coordination/chain/follower.ts';
 import { installSnapshot } from '../../coordination/chain/install-snapshot.ts';
 import type { Log } from '../../coordination/chain/log.ts';
@@ -10,7 +11,8 @@ import type { OrdererConnection } from '../../coordination/chain/orderer-selecto
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { until } from '../support/test-api.ts';
 import { MemoryChain } from './memory-chain.ts';
-import { connectClient, startGateway, textOf } from './service.ts';
+import { startWriter as startPruning } from './pruning-service.ts';
+import { connectClient, keepGateway, startGateway, textOf } from './service.ts';
 
 /** Orderers keep at least 8 blocks, and 16 envelopes before them. */
 const settings = {
@@ -83,7 +85,7 @@ t.test('pruning: a gateway without a snapshot names the remedy, which works', as
   await t.rejects(installSnapshot(old, options), /too old/);
   await t.rejects(installSnapshot(file, options, { digest: '0'.repeat(64) }), /has the digest/);
   const otherChain = { ...options, orderers: [(await startWriter(t)).chain.connect()] };
-  await t.rejects(installSnapshot(file, otherChain), /no orderer confirms/);
+  await t.rejects(installSnapshot(file, otherChain), /orderers do not confirm/);
   t.strictSame(await readdir(options.snapshotFolder), []);
   t.match(await installSnapshot(file, options, { digest }), { digest });
   const client = await connectClient(t, [await startGateway(t, chain, options)]);
@@ -92,9 +94,11 @@ t.test('pruning: a gateway without a snapshot names the remedy, which works', as
 
 t.test('pruning: the word of one orderer does not keep a gateway from serving', async (t) => {
   const chain = new MemoryChain();
+  chain.extend(8);
   let attempts = 0;
   const failing = (code: string): OrdererConnection => ({
-    ...chain.connect('failing', () => true),
+    ...chain.connect(undefined, () => true),
+    state: async () => ({ isReady: true, height: 9, oldest: code === 'pruned' ? 8 : 0 }),
     follow(_, { onEnd }) {
       attempts++;
       setImmediate(onEnd, Object.assign(new Error(code), { code }));
@@ -107,4 +111,60 @@ t.test('pruning: the word of one orderer does not keep a gateway from serving', 
   follower.start({ onEvent() {}, onConfirmed() {}, onBlockEnd() {} });
   await until(() => attempts > orderers.length);
   t.equal(follower.obstacle, undefined);
+});
+
+t.test('pruning: a block counts as pruned when more orderers say so than may lie', async (t) => {
+  const chain = new MemoryChain();
+  chain.extend(8);
+  const orderers = [2, 8, 0, 5].map((oldest) => ({
+    ...chain.connect(),
+    state: async () => ({ isReady: true, height: 9, oldest }),
+  }));
+  t.equal((await new ChainReader({ credentials: chain.credentials, orderers }).open()).oldest, 5);
+});
+
+t.test('pruning: an orderer that drips pruned blocks does not hold a gateway back', async (t) => {
+  const { chain, write, stop } = await startPruning(t);
+  await write(150);
+  await stop();
+  const archive = chain.connectAbandoned();
+  let prunedReads = 0;
+  const liar: OrdererConnection = {
+    ...archive,
+    follow(from, { onBlock }) {
+      let next = from;
+      const timer = setInterval(() => next < 30 && onBlock(chain.blocks[next++]!), 1);
+      return () => clearInterval(timer);
+    },
+    blocks(from, _, signal) {
+      if (from > 1 && from < chain.oldest) prunedReads++;
+      return archive.blocks(from, 1, signal);
+    },
+  };
+  const orderers = [chain.connect(), liar, chain.connect(), chain.connect()];
+  const added = keepGateway(t, chain, { orderers, snapshotFolder: await makeTempFolder(t) });
+  await added.whenServing();
+  t.equal(added.logged.filter(({ message }) => message === 'fetching a snapshot').length, 1);
+  t.equal(prunedReads, 0);
+});
+
+t.test('pruning: one orderer with all blocks is enough, also across a restart', async (t) => {
+  const { chain, write, snapshots } = await startWriter(t, true);
+  await write(10);
+  const old = join(await makeTempFolder(t), 'old');
+  await writeFile(old, await readFile(snapshots.newest!.file));
+  await write(30);
+  chain.restore(chain.blocks.length);
+  await write(30);
+  const orderers = [chain.connect(), chain.connect(), chain.connect(), chain.connectAbandoned()];
+  chain.oldest = chain.blocks.length - 24;
+  const added = keepGateway(t, chain, { orderers, snapshotFolder: await makeTempFolder(t) });
+  const client = await connectClient(t, [await added.whenServing()]);
+  t.equal(textOf(await client.get('/counter')), '70');
+  const options = {
+    credentials: chain.credentials,
+    orderers,
+    snapshotFolder: await makeTempFolder(t),
+  };
+  t.equal((await installSnapshot(old, options, { acceptLoss: true })).skippedFrom, undefined);
 });

@@ -1,11 +1,10 @@
 /** A gateway on orderers in memory that keep few blocks, and what others get from those blocks. */
 import type { Test } from 'tap';
 import { TreeCheck } from '../../cli/backup/tree-check.ts';
+import { ChainReader } from '../../coordination/chain/current-chain.ts';
 import { fetchSnapshot } from '../../coordination/chain/fetch-snapshot.ts';
-import { liarsAmong, type OrdererConnection } from '../../coordination/chain/orderer-selector.ts';
-import { RemoteChain } from '../../coordination/chain/remote-chain.ts';
+import type { OrdererConnection } from '../../coordination/chain/orderer-selector.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
-import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { auditNextBlock, readGenesis } from '../../ledger/verify/audit.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { MemoryChain } from './memory-chain.ts';
@@ -66,8 +65,6 @@ export async function fetchTree(
   orderers: readonly OrdererConnection[] = [1, 2, 3, 4].map(() => chain.connect()),
   credentials = chain.credentials,
 ) {
-  const liarsMax = liarsAmong(orderers, byzantineFaultModel(4));
-  const { signal } = new AbortController();
-  const remote = await RemoteChain.open({ credentials, orderers, liarsMax, signal });
+  const remote = await new ChainReader({ credentials, orderers }).open();
   return fetchSnapshot(remote, { credentials, snapshotFolder: await makeTempFolder(t) }, 1);
 }

@@ -1,10 +1,8 @@
 /** Gateways that are ahead of a chain whose orderers were all restored from a backup. */
 import { readdir } from 'node:fs/promises';
 import t, { type Test } from 'tap';
-import { fetchOutline } from '../../coordination/chain/chain-outline.ts';
+import { installSnapshot } from '../../coordination/chain/install-snapshot.ts';
 import type { OrdererConnection } from '../../coordination/chain/orderer-selector.ts';
-import { encodeBlock, parseBlock } from '../../ledger/block.ts';
-import { certificateMetadata, metadataValue } from '../../ledger/certificate.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { until } from '../support/test-api.ts';
@@ -123,44 +121,54 @@ t.test(
   },
 );
 
-t.test('restored chain: an orderer cannot invent one, or leave a config block out', async (t) => {
-  const chain = new MemoryChain();
-  for (const _ of [1, 2]) {
-    chain.extend(3);
-    chain.restore(chain.blocks.length);
-  }
-  chain.extend(3);
-  const outlineWith = (replaced: Record<number, number>) => {
-    const blocks = async (from: number) => [chain.blocks[replaced[from] ?? from]!];
-    const { signal } = new AbortController();
-    return fetchOutline({ ...chain.connect(), blocks }, chain.credentials, signal);
-  };
-  t.strictSame((await outlineWith({})).configBlocks, [chain.blocks[4], chain.blocks[8]]);
-  // An ordinary block in the place of a config block would look like a fork.
-  await t.rejects(outlineWith({ 4: 2 }), /block 4 has another number/);
-  await t.rejects(outlineWith({ 7: 3 }), /^block 8 /);
+t.test('restored chain: it may part from the abandoned one before its restart', async (t) => {
+  const { chain, options, kept, client, backupHeight } = await startAhead(t);
+  await client.close();
+  await kept.stop();
+  const { file } = kept.gateways[0]!.follower.snapshots.newest!;
+  const orderers = [chain.connectAbandoned(), ...[2, 3, 4].map(() => chain.connect())];
+  chain.restore(backupHeight, {}, 110);
+  const installing = installSnapshot(file, {
+    ...options,
+    credentials: chain.credentials,
+    orderers,
+  });
+  await t.rejects(installing, /their chain is another one/);
+  const added = keepGateway(t, chain, { ...options, orderers });
+  const reader = await connectClient(t, [await added.whenServing(1)]);
+  t.equal(textOf(await reader.get('/counter')), '40');
+  t.ok(added.gateways.length <= 3);
+  await t.rejects(reader.get('/lock'), { code: 'no-node' });
 });
 
-t.test('restored chain: an orderer cannot name config blocks without end', async (t) => {
+t.test('restored chain: a restart block that only one orderer has is not applied', async (t) => {
   const chain = new MemoryChain();
-  const block = parseBlock(chain.blocks[0]!)!;
-  let requests = 0;
-  const liar = {
-    ...chain.connect(),
-    state: async () => ({ ...(await chain.connect().state(signal)), height: 30_000 }),
-    async blocks(number: number) {
-      requests++;
-      const metadata = certificateMetadata(metadataValue(number, Uint8Array.of(1)), [], number);
-      return [
-        encodeBlock({
-          header: { ...block.header, number, previousHash: new Uint8Array(32) },
-          data: block.data,
-          metadata,
-        }),
-      ];
-    },
+  chain.restore(1, { writers: [chain.otherCredentials.creator] });
+  const orderers = [chain.connectAbandoned(), ...[2, 3, 4].map(() => chain.connect())];
+  chain.restore(1);
+  const { gateways, whenServing } = keepGateway(t, chain, { orderers });
+  await whenServing();
+  t.equal(gateways.length, 1);
+  t.equal(gateways[0]!.follower.appliedChain.head.config.writers.length, 3);
+});
+
+t.test('restored chain: a watch from the past gets no abandoned change', async (t) => {
+  const { chain, kept, client, backupHeight } = await startAhead(t);
+  await client.close();
+  await kept.stop();
+  const abandoned = chain.connectAbandoned();
+  chain.restore(backupHeight, {}, 40);
+  const correct = chain.connect();
+  const liar: OrdererConnection = {
+    ...correct,
+    blocks: (from, count, signal) => (count > 1 ? abandoned : correct).blocks(from, count, signal),
   };
-  const { signal } = new AbortController();
-  await t.rejects(fetchOutline(liar, chain.credentials, signal), /more than 10000 config blocks/);
-  t.equal(requests, 10_001);
+  const orderers = [liar, ...[2, 3, 4].map(() => chain.connect())];
+  const added = keepGateway(t, chain, { orderers, recentBytes: 1 });
+  const reader = await connectClient(t, [await added.whenServing()]);
+  added.gateways[0]!.follower.reader.light.picker.charge(liar, -1e6);
+  await reader.set('/counter', 'restored');
+  let count = 0;
+  for await (const { data } of reader.watch('/counter', { from: 0 }))
+    if (++count > 41) return void t.equal(textOf({ data: data! }), 'restored');
 });

@@ -124,6 +124,9 @@ export function enumerateLies(liar: Liar, routes: readonly Route[], victims: Vic
       Object.entries(table).flatMap(([name, respond]) => [
         { kind: `${kind} on all routes`, name: `all routes: ${name}`, respond },
         ...routes.map((route) => onRoute(liar, route, { kind, name, respond })),
+        ...(kind === 'refusal' ? [] : routes).map((route) =>
+          onRoute(liar, route, later(liar, { kind, name, respond })),
+        ),
       ]),
     ),
     ...routes.flatMap((route) =>
@@ -139,6 +142,20 @@ const onRoute = (liar: Liar, route: Route, { kind, name, respond }: Lie): Lie =>
   name: `${route.name}: ${name}`,
   respond: (question) => (liar.routeOf(question) === route ? respond : liar.tellTruth)(question),
 });
+
+/** Procedures of two steps often use one route for both. */
+function later(liar: Liar, { kind, name, respond }: Lie): Lie {
+  let hasSucceeded = false;
+  const tellTruth = changing(liar.tellTruth, (answer) => {
+    hasSucceeded ||= answer.status < 300;
+    return answer;
+  });
+  return {
+    kind,
+    name: `${name}, after a true answer`,
+    respond: (question) => (hasSucceeded ? respond : tellTruth)(question),
+  };
+}
 
 const changingField =
   (liar: Liar, path: Field['path'], change: Change): Respond =>

@@ -7,7 +7,8 @@
  *   --situations 2     only so many situations, which the seed chooses
  *   --seed 1           the order of the lies. One seed in four makes the liar the last orderer that clients know
  *   --use, --lie       only those whose names match this regular expression
- *   --bail, --verbose  end at the first broken promise; print each run
+ *   --verbose          print each run
+ *   --bail             end at the first broken promise, with a line of JSON for `npm run mutants:search`
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
@@ -37,6 +38,7 @@ const runsPerNetwork = 300;
 const seed = BigInt(values.seed);
 const random = new SeededRandom(seed, 'lies');
 const counts = { passed: 0, failed: 0 };
+let finding: { readonly failure: string; readonly replay: readonly string[] } | undefined;
 let current: LiarNetwork | undefined;
 
 type Run = { readonly name: string; readonly use: Use; readonly lie?: Lie };
@@ -60,6 +62,7 @@ function inTurns(runs: readonly Run[]): Run[] {
     .map(({ run }) => run);
 }
 
+const exactly = (text: string): string => `^${text.replaceAll(/[.*{}]/g, '\\$&')}$`;
 const describe = ({ name, lie }: Run): string => `${name} | ${lie?.name ?? 'no lie'}`;
 
 /** Resolves to the routes that were used. */
@@ -82,12 +85,21 @@ async function carryOut(situation: string, network: LiarNetwork, run: Run) {
       liar.tell();
     }
   }
-  const failure = await run.use(network, underLie).catch((error: Error) => error);
+  const failure = await run.use(network, underLie).then(
+    () => undefined,
+    (error: Error) => error,
+  );
   const line = `${situation} | ${describe(run)} | ${Math.round(performance.now() - startMs)} ms`;
   counts[failure ? 'failed' : 'passed']++;
-  if (failure) console.log(`BROKEN ${line} | ${failure.message.replaceAll(/[\s\p{Cc}]+/gu, ' ')}`);
+  const why = failure?.message.replaceAll(/[\s\p{Cc}]+/gu, ' ');
+  if (failure) console.log(`BROKEN ${line} | ${why}`);
   else if (values.verbose) console.log(`ok ${line}`);
-  if (failure && values.bail) await finish();
+  if (failure && values.bail) {
+    const filters = ['--use', exactly(run.name), '--lie', exactly(run.lie?.name ?? '')];
+    const replay = [situation, '--bail', '--seed', values.seed, ...filters];
+    finding = { failure: `${run.name}, ${run.lie?.name ?? 'no lie'}: ${why}`, replay };
+    await finish();
+  }
   return routes;
 }
 
@@ -123,6 +135,7 @@ async function finish(code = counts.failed > 0 || counts.passed === 0 ? 1 : 0): 
   const network = current;
   current = undefined;
   await network?.close();
+  if (values.bail) console.log(JSON.stringify({ runs: counts.passed + counts.failed, ...finding }));
   process.exit(code);
 }
 

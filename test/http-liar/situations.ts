@@ -66,9 +66,10 @@ async function prune(network: LiarNetwork): Promise<void> {
   // Orderers prune whole files, and each start begins a new one.
   await network.supervisor.stop();
   for (const id of network.ids)
-    await network.changeSettings(id, () => ({ ledger: { keepGigabytes: 1e-9 } }));
+    await network.changeSettings(id, () => ({ ledger: { keepGigabytes: 1e-9 }, tickMs: 5 }));
   await network.start();
   await network.supervisor.waitUntilReady();
+  await network.extend(60);
   for (const id of network.ids)
     await waitUntil(`orderer ${id} prunes`, async () => {
       await network.extend(5);

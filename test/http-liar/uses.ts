@@ -112,7 +112,9 @@ export const uses: Readonly<Record<string, Use>> = {
   async submit(network, underLie) {
     const [file, key] = [network.path('data'), keyFile(network.home, 'client')];
     writeFileSync(file, 'data');
-    const { code, stderr } = await underLie(() => network.run(`submit --channel main --key ${key} --file ${file}`));
+    const { code, stderr } = await underLie(() =>
+      network.run(`submit --channel main --key ${key} --file ${file}`),
+    );
     assert(code === 0 || code === 5, `it exits with ${code}: ${stderr}`);
   },
 };
