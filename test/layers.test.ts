@@ -165,7 +165,7 @@ const layers: Readonly<Record<string, Rule>> = {
   },
   'orderer/pruning/': {
     imports: [...formats, 'orderer/blocks/', 'client/light/'],
-    types: [...services, 'orderer/catch-up/'],
+    types: [...services, 'orderer/catch-up/', 'proofs/log/'],
   },
   'orderer/restart/': {
     imports: [...formats, 'orderer/blocks/'],
@@ -174,7 +174,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/channel/': { imports: ['orderer/', ...formats], types: services },
   'orderer/admission/': { ...stage, imports: [...stage.imports, 'api'] },
   'orderer/replica/': stage,
-  'orderer/blocks/': { ...stage, types: [...services, 'orderer/payload/', 'proofs/log/'] },
+  'orderer/blocks/': stage,
   'orderer/deliver/': stage,
   'orderer/payload/': stage,
   'orderer/catch-up/': { imports: [...formats, 'orderer/verification/'], types: services },

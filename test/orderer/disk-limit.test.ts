@@ -2,9 +2,9 @@
 import { mkdirSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
-import type { PruningResult } from '../../orderer/blocks/pruner.ts';
 import { DiskLimit } from '../../orderer/host/rest/disk-limit.ts';
 import { DiskMeter } from '../../orderer/host/rest/disk-meter.ts';
+import type { PruningResult } from '../../orderer/pruning/pruner.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 function setSize(file: string, megabytes: number): void {

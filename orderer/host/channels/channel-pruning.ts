@@ -3,8 +3,8 @@
  * for the limit of the disk, which all channels share (`../rest/disk-limit.ts`).
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Pruner, PruningResult } from '../../blocks/pruner.ts';
 import type { Log } from '../../observability/log.ts';
+import type { Pruner, PruningResult } from '../../pruning/pruner.ts';
 
 const intervalMs = 1_000;
 

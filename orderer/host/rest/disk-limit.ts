@@ -7,9 +7,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { WarningJson } from '../../../api/json-types.ts';
 import { gauge, type Metric } from '../../../base/metrics/metric.ts';
-import type { PruningResult } from '../../blocks/pruner.ts';
 import type { Log } from '../../observability/log.ts';
 import { describeError } from '../../observability/log-output.ts';
+import type { PruningResult } from '../../pruning/pruner.ts';
 import { describeCauses, type LimitCause, type Obstacle } from './disk-limit-causes.ts';
 import { DiskMeter, type DiskUse } from './disk-meter.ts';
 
