@@ -203,6 +203,8 @@ export interface ChannelPort {
   claim(nonce: string): Promise<ClaimJson | undefined>;
   /** The config blocks after this block, up to the one that reaches `bytesMax`, or up to a damaged one. */
   configBlocks(after: BlockNumber, bytesMax: number): Promise<Uint8Array[]>;
+  /** A piece of the summary that stands for pruned blocks. Empty if there is none above this height. */
+  summaryPiece(above: number, offset: number): Promise<Uint8Array>;
   /** Without the members that follow from `LocalStatus`. */
   cluster(): Promise<ClusterJson>;
   /** The last ten minutes at most, oldest first. */

@@ -84,6 +84,15 @@ export class RemoteChain {
     return withTimeout(this.#closed.signal, responseTimeoutMs, (signal) => configs(after, signal));
   }
 
+  /** A piece of the summary that stands for its pruned blocks. Orderers before version 0.5 reject this. */
+  summary(above: number, offset: number, bytesMax: number): Promise<Uint8Array> {
+    const url = `${this.#base}/summary?above=${above}&offset=${offset}`;
+    const options = { fetch: this.#fetch, accept: 'application/octet-stream' };
+    return withTimeout(this.#closed.signal, responseTimeoutMs, async (signal) =>
+      readBody(await request(url, { ...options, signal }), bytesMax),
+    );
+  }
+
   /** Aborts pending requests and fails later ones. */
   close(): void {
     this.#closed.abort();

@@ -164,8 +164,8 @@ const layers: Readonly<Record<string, Rule>> = {
     imports: ['orderer/', ...pureCounter, 'client/light/', 'proofs/', 'ledger/', 'node:assert'],
   },
   'orderer/pruning/': {
-    imports: [...formats, 'orderer/blocks/', 'client/light/'],
-    types: [...services, 'orderer/catch-up/', 'proofs/log/'],
+    imports: [...formats, 'orderer/blocks/', 'client/light/', 'proofs/', 'base/io/', 'node:'],
+    types: [...services, 'orderer/catch-up/'],
   },
   'orderer/restart/': {
     imports: [...formats, 'orderer/blocks/'],

@@ -9,6 +9,7 @@
  *     2 file       the bytes of the next file in `contents.files`
  *     3 block      common.Block: channel by channel, ascending, beginning with block 0
  *     4 end        SHA-256 of all bytes before these 32
+ *     5 summary    before the blocks of a channel that has `summaryBytes`: a piece of its summary (stored format 18)
  */
 import { createHash } from 'node:crypto';
 import { Failure } from '../terminal/failure.ts';
@@ -25,6 +26,8 @@ export type ChannelEntry = {
    * Otherwise the tree is built again from the blocks.
    */
   readonly logStart?: string;
+  /** The length of the summary that stands for its pruned blocks, if it has one. */
+  readonly summaryBytes?: number;
 };
 
 export type FileEntry = {
@@ -50,7 +53,7 @@ export type Contents = {
 };
 
 export const magic = Buffer.from('VBK1');
-export const recordKinds = { contents: 1, file: 2, block: 3, end: 4 } as const;
+export const recordKinds = { contents: 1, file: 2, block: 3, end: 4, summary: 5 } as const;
 type RecordKind = keyof typeof recordKinds;
 
 /** A block has up to 100 MiB, which is Fabric's limit for a message. */
@@ -197,11 +200,11 @@ function parseContents(text: string): Contents | undefined {
       ) &&
       new Set(channels.map(({ name }) => name)).size === channels.length &&
       channels.every(
-        ({ name, genesis, oldest, height, logStart = '' }) =>
+        ({ name, genesis, oldest, height, logStart = '', summaryBytes = 0 }) =>
           isName(name) &&
           typeof logStart === 'string' &&
           /^[0-9a-f]{64}$/.test(genesis) &&
-          [oldest, height].every(Number.isSafeInteger) &&
+          [oldest, height, summaryBytes].every(Number.isSafeInteger) &&
           oldest >= 0 &&
           oldest < height,
       );

@@ -3,12 +3,11 @@ import { existsSync, readFileSync } from 'node:fs';
 import { basename, isAbsolute, join, relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { descriptorsMax } from '../../base/limits/descriptors.ts';
-import { toHex } from '../../base/text.ts';
+import { toBase64, toHex } from '../../base/text.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import {
   type LedgerReader,
-  openLedgerReader,
   PrunedBlockError,
   readDurableHeight,
 } from '../../ledger/store/ledger-reader.ts';
@@ -34,6 +33,12 @@ import {
 } from './location.ts';
 import { LogCheck, readLogStart } from './log-start.ts';
 import { basesOf, listSmallFiles } from './small-files.ts';
+import {
+  openSummarizedLedger,
+  type SummarizedLedger,
+  SummaryCheck,
+  writeSummary,
+} from './summary.ts';
 import { type Gap, TreeCheck } from './tree-check.ts';
 
 export type BackupSource = OrdererLocation & { readonly network?: LocalNetwork };
@@ -100,11 +105,11 @@ export async function writeBackup(source: BackupSource, output: Output) {
   // The archive begins with the range of each channel. So all ledgers are opened first, and hold their
   // oldest files open: the orderer may prune one channel while another is copied.
   const heldFilesMax = Math.floor(heldFilesTotal / folders.length);
-  const ledgers: LedgerReader[] = [];
+  const ledgers: SummarizedLedger[] = [];
   try {
     const channels: ChannelEntry[] = [];
     for (const folder of folders) {
-      ledgers.push(await inLedger(folder, () => openLedgerReader(folder, heldFilesMax)));
+      ledgers.push(await inLedger(folder, () => openSummarizedLedger(folder, heldFilesMax)));
       channels.push(await inLedger(folder, () => describeChannel(folder, ledgers.at(-1)!)));
     }
     const files = [
@@ -122,9 +127,12 @@ export async function writeBackup(source: BackupSource, output: Output) {
       await archive.add('file', readFileSync(join(bases[base]!, path)));
     const gaps = describeMissingChannels(source, channels);
     for (const [index, channel] of channels.entries()) {
+      const [folder, { ledger, summary }] = [folders[index]!, ledgers[index]!];
       const [tree, log] = [new TreeCheck(channel), new LogCheck(channel)];
-      await copyBlocks(folders[index]!, ledgers[index]!, channel, archive, [tree, log]);
-      gaps.push(...log.findGaps());
+      const ids = new SummaryCheck(channel, summary, (why) => ledgerFailure(folder, why));
+      if (summary !== undefined) await writeSummary(archive, summary);
+      await copyBlocks(folder, ledger, channel, archive, [tree, log, ids]);
+      gaps.push(...log.findGaps(), ...ids.findGaps());
       const gap = tree.findGap(findGatewayFolder(source, channel));
       const remedy =
         'Start or upgrade a gateway that has the tree, and back up again. If none has it any more, see docs/backup.md.';
@@ -134,7 +142,7 @@ export async function writeBackup(source: BackupSource, output: Output) {
     await archive.finish();
     return { contents, bytes: archive.bytes, gaps };
   } finally {
-    for (const ledger of ledgers) await ledger.close();
+    for (const { ledger } of ledgers) await ledger.close();
   }
 }
 
@@ -174,7 +182,7 @@ function innerOrAbsolute(home: string, folder: string): string {
 
 async function describeChannel(
   folder: string,
-  { oldest, height, block }: LedgerReader,
+  { ledger: { oldest, height, block }, summary }: SummarizedLedger,
 ): Promise<ChannelEntry> {
   if (height <= oldest || existsSync(join(folder, 'join.block')))
     throw new Failure(
@@ -182,9 +190,14 @@ async function describeChannel(
       `The orderer has not copied the chain into ${folder} yet. Start it and wait, or back up another one.`,
     );
   const { config, hash } = readGenesis(fastestCrypto, await block(0));
-  const logStart = await readLogStart(folder, { oldest, height });
+  const signedStart = summary?.treeStart.length ? toBase64(summary.treeStart) : undefined;
+  const logStart = (await readLogStart(folder, { oldest, height })) ?? signedStart;
   const entry = { name: config.channel, genesis: toHex(hash), oldest, height };
-  return { ...entry, ...(logStart !== undefined && { logStart }) };
+  return {
+    ...entry,
+    ...(logStart !== undefined && { logStart }),
+    ...(summary && { summaryBytes: summary.bytes.length }),
+  };
 }
 
 async function copyBlocks(

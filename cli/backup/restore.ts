@@ -14,6 +14,7 @@ import { lockLedger } from '../../ledger/store/ledger-lock.ts';
 import { readDurableHeight } from '../../ledger/store/ledger-reader.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';
+import { writeSummaryFile } from '../../orderer/pruning/summary-file.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { pidFileIn } from '../machine/launch.ts';
 import { findRunningPid } from '../machine/processes.ts';
@@ -26,6 +27,7 @@ import { restoreKeptKeys } from './kept-keys.ts';
 import { listNames } from './location.ts';
 import { LogCheck, restoreLogStart } from './log-start.ts';
 import { writeMissingFiles } from './small-files.ts';
+import { readSummary, SummaryCheck } from './summary.ts';
 import {
   type ChannelSelection,
   channelFolderOf,
@@ -56,21 +58,17 @@ export async function readSmallFiles(archive: ArchiveReader, { files }: Contents
 }
 
 /** Verifies the blocks of the next channel, and appends them to `store` if there is one. */
-export async function readChannel(
-  archive: ArchiveReader,
-  channel: ChannelEntry,
-  store?: Store,
-): Promise<{ readonly genesisBlock: Uint8Array; readonly gaps: readonly Gap[] }> {
+export async function readChannel(archive: ArchiveReader, channel: ChannelEntry, store?: Store) {
   const { name, oldest, height } = channel;
   console.error(`Verifying ${height - oldest} blocks of channel "${name}" …`);
   const progress = new Progress(Number.POSITIVE_INFINITY);
   let genesisBlock: Uint8Array | undefined;
   const read = () => archive.read('block');
   const [tree, log] = [new TreeCheck(channel), new LogCheck(channel)];
-  for await (const { start, block } of checkChain(channel, read, (why) => archive.damage(why), [
-    tree,
-    log,
-  ])) {
+  const failure = (why: string) => archive.damage(why);
+  const summary = await readSummary(archive, channel);
+  const ids = new SummaryCheck(channel, summary, failure);
+  for await (const { start, block } of checkChain(channel, read, failure, [tree, log, ids])) {
     genesisBlock ??= block.parts[0];
     if (start) await store?.prune(start);
     store?.append(block);
@@ -79,7 +77,11 @@ export async function readChannel(
   }
   if (store) await whenDurable(store);
   const gap = tree.findGap();
-  return { genesisBlock: genesisBlock!, gaps: [...(gap ? [gap] : []), ...log.findGaps()] };
+  return {
+    genesisBlock: genesisBlock!,
+    summary,
+    gaps: [...(gap ? [gap] : []), ...log.findGaps(), ...ids.findGaps()],
+  };
 }
 
 /** `names`: the channels to restore, by default all that fit. */
@@ -201,12 +203,13 @@ async function buildLedger(
     onFatal = (error) => reject(error.cause ?? error);
   });
   const store = await openStore({ home, crypto, onFatal });
-  const { genesisBlock, gaps } = await Promise.race([
+  const { genesisBlock, summary, gaps } = await Promise.race([
     readChannel(archive, channel, store),
     failedWrite,
   ]).finally(() => Promise.race([store.close(), failedWrite]));
   await writeFile(join(folder, 'genesis.block'), genesisBlock);
   await restoreLogStart(folder, channel);
+  if (summary !== undefined) await writeSummaryFile(home, summary);
   return gaps;
 }
 

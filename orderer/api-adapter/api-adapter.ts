@@ -285,6 +285,10 @@ export class ChannelApi implements MirroredPort {
     };
   }
 
+  async summaryPiece(above: number, offset: number): Promise<Uint8Array> {
+    return this.#dependencies.epochs.summaries.readPiece(above, offset);
+  }
+
   async claim(nonce: string): Promise<Claim | undefined> {
     const { crypto, store, epochs, endpoints } = this.#dependencies;
     const { height, oldest } = store;

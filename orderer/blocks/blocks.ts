@@ -15,7 +15,7 @@ import type {
 } from '../consensus/types.ts';
 import { toHex } from '../encoding/bytes.ts';
 import type { Batch } from '../payload/batch.ts';
-import type { Services } from '../services/services.ts';
+import type { RememberedIds, Services } from '../services/services.ts';
 import { Assembler, type AssemblerDependencies, type AssemblyResult } from './assembler.ts';
 import {
   Certification,
@@ -34,7 +34,7 @@ export type BlocksOptions = CertificationOptions & {
 } & Pick<ChannelSettings, 'pruning' | 'strictBlocks'>;
 
 export type BlocksDependencies = AssemblerDependencies &
-  Pick<Services, 'onProgress' | 'onFatal'> &
+  Pick<Services, 'onProgress' | 'onFatal' | 'summaries'> &
   Pick<StaleBatchesDependencies, 'epoch' | 'configs'> &
   CertificationDependencies & { readonly port: BlocksPort };
 
@@ -84,6 +84,8 @@ export class BlocksStage {
    * one.
    */
   #rebuiltFor: ChannelState | undefined;
+  /** Set if the last rebuild lacked pruned blocks: the summary that it had. */
+  #failedRebuild: { readonly summary: RememberedIds | undefined } | undefined;
   #hasConflict = false;
   /** Chain heights after the newest sequences, by sequence mod 2W. */
   readonly #heights: Float64Array;
@@ -124,15 +126,24 @@ export class BlocksStage {
   }
 
   async #rebuildDuplicates(state: ChannelState): Promise<void> {
-    const { store, bulk, port, onProgress } = this.#dependencies;
+    const { port, summaries } = this.#dependencies;
+    this.#failedRebuild = undefined;
+    const summary = summaries.current;
     const knownHeight = await this.#getKnownHeight();
     const range = { from: knownHeight, to: state.chain.height, max: this.#options.duplicateWindow };
-    const waitForRepair = (number: number) => port.waitForRepair(number);
-    const newest = await readNewestEnvelopeIds(range, store, bulk, waitForRepair, onProgress);
+    const waitForRepair = (number: number) => {
+      // The other orderers may have only the IDs of that block.
+      if (number < range.to - 2 * this.#options.window) summaries.want(number + 1);
+      return port.waitForRepair(number);
+    };
+    const newest = await readNewestEnvelopeIds(range, this.#dependencies, waitForRepair);
     // State transfer may have installed a newer state meanwhile, which has a rebuild of its own.
     if (state !== this.#state) return;
-    // The duplicate window of this state was pruned. State transfer installs a newer state.
-    if (newest === undefined) return;
+    // The duplicate window of this state was pruned. State transfer installs a newer state, or a summary arrives.
+    if (newest === undefined) {
+      this.#failedRebuild = { summary };
+      return;
+    }
     const isContinuous = (newest[0]?.number ?? range.to) === knownHeight;
     if (!isContinuous) this.duplicates.clear();
     this.duplicates.addBlocks(newest);
@@ -200,6 +211,13 @@ export class BlocksStage {
 
   /** Assembles, signs and certifies blocks as far as payload and signatures allow. */
   advance(): void {
+    if (
+      this.#failedRebuild &&
+      this.#failedRebuild.summary !== this.#dependencies.summaries.current
+    ) {
+      this.#rebuild = undefined;
+      this.start().catch(this.#dependencies.onFatal);
+    }
     if (this.hasDecisions && !this.#hasConflict) this.#assemble();
     const awaitsCertificates = this.#awaitsCertificates();
     if (awaitsCertificates) this.certification.demand.demandAllBlocks();

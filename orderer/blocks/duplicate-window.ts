@@ -2,13 +2,13 @@
  * The duplicate window: the IDs of the envelopes in the newest blocks (protocol.md §4). They are
  * not ordered again, whichever orderers a client sends them to. The window covers whole blocks, as
  * many as have at most `envelopeIdsMax` envelopes together, a setting of the channel. It is a
- * function of the chain, and is rebuilt from the ledger after a start.
+ * function of the chain, and is rebuilt from the ledger and the summary after a start.
  */
 import { toHex } from '../../base/text.ts';
 import { readEnvelopeIds } from '../../ledger/bulk/block-data-reader.ts';
 import type { BulkOperations, EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
-import type { BlockDataReader } from '../../ledger/crypto-interface.ts';
-import type { OnProgress, Store } from '../../ledger/store/store.ts';
+import type { Store } from '../../ledger/store/store.ts';
+import type { RememberedIds, Services } from '../services/services.ts';
 
 /** The IDs of a block's envelopes, 32 bytes each. */
 export type BlockEnvelopeIds = { readonly number: number; readonly envelopeIds: Uint8Array };
@@ -135,37 +135,64 @@ export class DuplicateWindow {
 const readMax = { blocks: 1_024, bytes: 8 << 20 } as const;
 const task = 'reading the newest transactions';
 
+/** The newest blocks in [from, to) that have at most `max` envelopes together, and at least those from `horizon` on. */
+type NewestBlocks = {
+  readonly from: number;
+  readonly to: number;
+  readonly max: number;
+  readonly horizon?: number;
+};
+
 /**
- * Reads from the ledger the newest blocks in [from, to) that have at most `max` envelopes together.
- * Returns them in ascending order. Waits for the repair of damaged blocks. Undefined if some
- * were pruned.
+ * Reads the IDs of these blocks from the summary, or else from the ledger. Returns them in ascending order. Waits for the
+ * repair of damaged blocks. Undefined if some were pruned.
  */
 export async function readNewestEnvelopeIds(
-  { from, to, max }: { readonly from: number; readonly to: number; readonly max: number },
-  store: Store,
-  reader: BlockDataReader,
+  { from, to, max, horizon = to }: NewestBlocks,
+  {
+    store,
+    bulk,
+    summaries,
+    onProgress,
+  }: Pick<Services, 'store' | 'bulk' | 'summaries' | 'onProgress'>,
   waitForRepair: (number: number) => Promise<void>,
-  onProgress?: OnProgress,
 ): Promise<BlockEnvelopeIds[] | undefined> {
   const newest: BlockEnvelopeIds[] = [];
   const first = Math.max(1, from);
   let count = 0;
   let wanted = 1;
+  /** False if this block, which precedes those so far, is too old. */
+  function add(envelopeIds: Uint8Array): boolean {
+    const number = to - 1 - newest.length;
+    count += envelopeIds.length / 32;
+    if (count > max && number < horizon) return false;
+    newest.push({ number, envelopeIds });
+    return true;
+  }
   try {
     for (let end = to; end > first; end = to - newest.length) {
-      const start = Math.max(first, end - wanted);
-      const blocks = await readLastBlocks(store, start, end, waitForRepair);
-      if (blocks === undefined) return undefined;
-      let bytes = 0;
-      for (const block of blocks.toReversed()) {
-        const envelopeIds = readEnvelopeIds(reader, block);
-        count += envelopeIds.length / 32;
-        if (count > max) return newest.reverse();
-        newest.push({ number: to - 1 - newest.length, envelopeIds });
-        bytes += block.length;
+      // A summary above `to` has forgotten some of these blocks.
+      const { current } = summaries;
+      const summary = current && current.height <= to ? current : undefined;
+      if (summary !== undefined && end <= summary.height) {
+        while (end > Math.max(first, summary.first) && add(summary.envelopeIdsOf(end - 1))) end--;
+        break;
       }
+      const blocks = await readLastBlocks(
+        store,
+        Math.max(first, end - wanted, summary?.height ?? 0),
+        end,
+      );
+      if (blocks === undefined && summaries.current === current) return undefined;
+      if (blocks?.length === 0) await waitForRepair(end - 1);
+      if (!blocks?.length) continue;
+      if (!blocks.toReversed().every((block) => add(readEnvelopeIds(bulk, block)))) break;
       // The blocks so far show how many more the window covers, and how many of them fit into a read.
-      const missing = Math.ceil(((max + 1 - count) * newest.length) / Math.max(1, count));
+      const missing = Math.max(
+        1,
+        Math.ceil(((max + 1 - count) * newest.length) / Math.max(1, count)),
+      );
+      const bytes = blocks.reduce((sum, { length }) => sum + length, 0);
       const fitting = Math.ceil((readMax.bytes * blocks.length) / bytes);
       wanted = Math.min(missing, fitting, 2 * blocks.length, readMax.blocks);
       onProgress?.(task, newest.length, Math.min(to - first, newest.length + missing));
@@ -177,23 +204,36 @@ export async function readNewestEnvelopeIds(
 }
 
 /**
- * The blocks [from, to), or only the last of them if they are too large for one read, or if one is
- * damaged or pruned: the earlier ones may not be needed. Undefined if the last one was pruned.
+ * The blocks [from, to), or only the last of them if they are too large for one read, or if one is damaged or pruned: the
+ * earlier ones may not be needed. Empty if the last one is damaged, and undefined if it was pruned.
  */
 async function readLastBlocks(
   store: Store,
   from: number,
   to: number,
-  waitForRepair: (number: number) => Promise<void>,
 ): Promise<readonly Uint8Array[] | undefined> {
   if (to - from > 1) {
     const blocks = await store.blocks(from, to - from, 2 * readMax.bytes);
     if (blocks.length === to - from) return blocks;
   }
-  for (;;) {
-    const found = await store.block(to - 1);
-    if (found.kind === 'block') return [found.bytes];
-    if (found.kind === 'pruned') return undefined;
-    await waitForRepair(to - 1);
-  }
+  const found = await store.block(to - 1);
+  if (found.kind === 'pruned') return undefined;
+  return found.kind === 'block' ? [found.bytes] : [];
+}
+
+/** The IDs of a summary from a block on → their newest places. */
+export function indexSummary(
+  bulk: BulkOperations,
+  summary: RememberedIds,
+  from: number,
+): EnvelopeIdTable {
+  const blocks: BlockEnvelopeIds[] = [];
+  for (let number = summary.height - 1; number >= Math.max(from, summary.first); number--)
+    blocks.push({ number, envelopeIds: summary.envelopeIdsOf(number) });
+  const table = bulk.envelopeIdTable(
+    blocks.reduce((sum, { envelopeIds }) => sum + envelopeIds.length / 32, 1),
+  );
+  for (const { number, envelopeIds } of blocks)
+    table.add(envelopeIds, 0, envelopeIds.length / 32, number, 0);
+  return table;
 }

@@ -7,26 +7,30 @@
  * envelopes without a read. To bound the reads that a faulty origin can cause, the search ends at its first stale batch
  * in a proposal, and its further batches there count as stale, too.
  *
- * If the channel allows pruning, only the blocks from the horizon on are searched (`horizon.ts`).
+ * If the channel allows pruning, only the blocks from the horizon on are searched (`horizon.ts`), or their IDs in the summary.
  * For the older ones a batch names the height up to which its origin has searched its own ledger, and is stale if
  * that is below the horizon. A faulty origin can name any height. So it can repeat what lies below the horizon.
  */
 
+import type { EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { unknownIndex } from '../../ledger/types.ts';
 import type { Decision, Digest, ReplicaId } from '../consensus/types.ts';
 import type { Epoch } from '../epoch/epoch.ts';
 import type { Batch } from '../payload/batch.ts';
-import type { Services } from '../services/services.ts';
+import type { RememberedIds, Services } from '../services/services.ts';
 import type { ChainTip } from './channel-state.ts';
-import type { DuplicateWindow } from './duplicate-window.ts';
+import { type DuplicateWindow, indexSummary } from './duplicate-window.ts';
 import { horizonOf } from './horizon.ts';
 
 export type StaleBatchesOptions = Pick<ChannelSettings, 'pruning'> & {
   readonly n: number;
 };
 
-export type StaleBatchesDependencies = Pick<Services, 'onFatal' | 'trace'> & {
+export type StaleBatchesDependencies = Pick<
+  Services,
+  'onFatal' | 'trace' | 'bulk' | 'summaries'
+> & {
   readonly epoch: Pick<Epoch, 'config'>;
   readonly configs: Pick<Services['configs'], 'at'>;
   readonly store: Pick<
@@ -37,7 +41,13 @@ export type StaleBatchesDependencies = Pick<Services, 'onFatal' | 'trace'> & {
 };
 
 /** Blocks from `from` up to, and without, `to`. */
-type BlockRange = { readonly from: number; readonly to: number };
+type BlockRange = {
+  readonly from: number;
+  readonly to: number;
+  /** The ledger is searched from this block on, and `summarized` has the IDs of the earlier ones. */
+  readonly storedFrom: number;
+  readonly summarized: EnvelopeIdTable | undefined;
+};
 
 /** A batch, and those of its envelope IDs that the filters of the ledger do not rule out. */
 type Suspect = { readonly batch: Batch; readonly envelopeIds: readonly Uint8Array[] };
@@ -56,6 +66,8 @@ export class StaleBatches {
   readonly #duplicates: DuplicateWindow;
   /** The search for the next decision. `stale` is undefined while it reads the ledger. */
   #search: { readonly decision: Decision; stale: ReadonlySet<Digest> | undefined } | undefined;
+  /** Only while the horizon lies in pruned blocks, as after a start or a state transfer. */
+  #index: { readonly summary: RememberedIds; readonly table: EnvelopeIdTable } | undefined;
   #marks = new Uint8Array(0);
 
   constructor(
@@ -98,16 +110,16 @@ export class StaleBatches {
     const isPruned = this.#options.pruning === 'allowed';
     const expired = batches.filter(({ searchedHeight }) => isPruned && searchedHeight < range.from);
     const suspects =
-      range.from < range.to ? batches.flatMap((batch) => this.#filter(batch) ?? []) : [];
+      range.from < range.to ? batches.flatMap((batch) => this.#filter(batch, range) ?? []) : [];
     if (suspects.length === 0) return expired.length === 0 ? none : digestsOf(expired);
 
     const { store, port, onFatal } = this.#dependencies;
     const search = { decision, stale: undefined as ReadonlySet<Digest> | undefined };
     this.#search = search;
     this.#searchLedger(batches, suspects, range).then((repeating) => {
-      // The next turn searches again. A damaged block is being repaired, and a ledger that was pruned meanwhile is
-      // so far ahead that a state transfer will skip this decision.
-      if (repeating === undefined || store.oldest > range.from) {
+      // The next turn searches again. A damaged block is being repaired, and a ledger that was pruned meanwhile has
+      // a summary, or is so far ahead that a state transfer will skip this decision.
+      if (repeating === undefined || store.oldest > range.storedFrom) {
         if (this.#search === search) this.#search = undefined;
         return;
       }
@@ -119,17 +131,28 @@ export class StaleBatches {
 
   /** The blocks to search, or why that is not possible now. */
   #rangeBelowWindow({ height, lastConfigBlock }: ChainTip): BlockRange | string {
-    const { epoch, configs } = this.#dependencies;
+    const { epoch, configs, store, bulk, summaries } = this.#dependencies;
     const horizon =
       this.#options.pruning === 'forbidden' ? 1 : horizonOf(height, epoch.config, configs);
     if (horizon === undefined && this.#canBeRepaired) return 'a config block is not repaired yet';
     const to = height - this.#duplicates.blockCount;
-    const range = { from: Math.min(to, horizon ?? lastConfigBlock), to };
+    const from = Math.min(to, horizon ?? lastConfigBlock);
+    const summary = from < to && from < store.oldest ? summaries.current : undefined;
+    // A summary above this height has forgotten some of these blocks.
+    if (summary === undefined || summary.height > height) this.#index = undefined;
+    else if (this.#index?.summary !== summary)
+      this.#index = { summary, table: indexSummary(bulk, summary, from) };
+    const range = {
+      from,
+      to,
+      storedFrom: this.#index?.summary.height ?? from,
+      summarized: this.#index?.table,
+    };
     return this.#findObstacle(range) ?? range;
   }
 
   /** Why the ledger cannot answer for these blocks now. */
-  #findObstacle({ from, to }: BlockRange): string | undefined {
+  #findObstacle({ storedFrom: from, to }: BlockRange): string | undefined {
     const { store } = this.#dependencies;
     if (from >= to) return undefined;
     if (store.height < to) return 'blocks below the duplicate window are not certified';
@@ -140,15 +163,20 @@ export class StaleBatches {
   }
 
   /** Undefined if the ledger certainly has none of the envelopes, or only within the duplicate window. */
-  #filter(batch: Batch): Suspect | undefined {
+  #filter(batch: Batch, { summarized }: BlockRange): Suspect | undefined {
     const { count } = batch.reference;
     if (this.#marks.length < count) this.#marks = new Uint8Array(count);
-    if (this.#dependencies.store.mayHave(batch.envelopeIds, count, this.#marks) === 0)
+    if (
+      this.#dependencies.store.mayHave(batch.envelopeIds, count, this.#marks) === 0 &&
+      summarized === undefined
+    )
       return undefined;
     const envelopeIds: Uint8Array[] = [];
     for (let row = 0; row < count; row++) {
-      if (this.#marks[row] === 0) continue;
+      const isMarked = this.#marks[row] !== 0;
+      if (!isMarked && summarized === undefined) continue;
       const envelopeId = batch.envelopeIds.slice(32 * row, 32 * (row + 1));
+      if (!isMarked && summarized?.find(envelopeId) === undefined) continue;
       if (this.#duplicates.table.find(envelopeId) === undefined) envelopeIds.push(envelopeId);
     }
     return envelopeIds.length === 0 ? undefined : { batch, envelopeIds };
@@ -178,9 +206,10 @@ export class StaleBatches {
   /** The ledger may be ahead of the decisions after a restart, so what it has from `to` on does not count. */
   async #hasAny(
     envelopeIds: readonly Uint8Array[],
-    { from, to }: BlockRange,
+    { from, to, storedFrom, summarized }: BlockRange,
   ): Promise<boolean | undefined> {
     const { store } = this.#dependencies;
+    if (envelopeIds.some((id) => (summarized?.find(id)?.high ?? -1) >= from)) return true;
     for (
       let at = 0, count = 1;
       at < envelopeIds.length;
@@ -188,7 +217,7 @@ export class StaleBatches {
     ) {
       const group = envelopeIds.slice(at, at + count);
       const places = await Promise.all(
-        group.map((envelopeId) => store.transaction(envelopeId, from, to)),
+        group.map((envelopeId) => store.transaction(envelopeId, storedFrom, to)),
       );
       const found = places.filter((place) => place !== undefined);
       if (found.some(({ index }) => index !== unknownIndex)) return true;

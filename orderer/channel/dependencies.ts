@@ -54,6 +54,7 @@ export type ChannelDependencies = Services &
     readonly onEpochEnd: (configBlock: BlockNumber) => void;
     /** Passes a frame to the transparency log. False if it is malformed. */
     readonly onLogFrame: (peer: ReplicaId, bytes: Uint8Array) => boolean;
+    readonly onSummaryFrame: (peer: ReplicaId, bytes: Uint8Array) => boolean;
     /** Stores and publishes evidence against another orderer. */
     readonly onEquivocation: (equivocation: Equivocation) => void;
   };

@@ -8,7 +8,7 @@ import type { Stages } from './stages.ts';
 /** False if no correct orderer would send this frame. */
 export function dispatchFrame(
   { payload, blocks, peers, catchUp, replica }: Stages,
-  { store, epoch, onLogFrame }: ChannelDependencies,
+  { store, epoch, onLogFrame, onSummaryFrame }: ChannelDependencies,
   peer: PeerId,
   kind: number,
   bytes: Uint8Array,
@@ -34,6 +34,8 @@ export function dispatchFrame(
       return peers.equivocationDetector.onStatementFrame(peer, bytes);
     case logFrameKind:
       return onLogFrame(peer, bytes);
+    case frameKinds.summary:
+      return onSummaryFrame(peer, bytes);
     default:
       // Catch-up returns undefined for a kind that is not its own. All remaining kinds are the protocol's.
       return catchUp.onFrame(peer, kind, bytes) ?? replica.onFrame(peer, kind, bytes);

@@ -15,6 +15,7 @@ export const frameKinds = {
   echo: 30,
   readIndexRequest: 32,
   readIndexResponse: 33,
+  summary: 45,
 } as const;
 
 /** All messages of the transparency log, which is no stage (`proofs/log/messages.ts`). */

@@ -8,11 +8,19 @@ import {
   type VerifiedChainStart,
   verifyChainStart,
 } from '../../client/light/chain-start.ts';
+import { concat } from '../../ledger/protobuf.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
-import { auditNextBlock } from '../../ledger/verify/audit.ts';
+import { auditNextBlock, type ChainHead } from '../../ledger/verify/audit.ts';
 import { horizonOf, settledHeight } from '../blocks/horizon.ts';
 import type { BlockSource } from '../catch-up/download.ts';
 import type { Services } from '../services/services.ts';
+import {
+  checkCertificate,
+  decodeHead,
+  decodeSummary,
+  pieceBytes,
+  type Summary,
+} from './summary.ts';
 
 export interface PrunedSource extends BlockSource {
   readonly name: string;
@@ -20,6 +28,8 @@ export interface PrunedSource extends BlockSource {
   readonly oldest?: BlockNumber;
   /** The next config blocks after a block. Undefined if the source cannot list them. */
   configs?(after: BlockNumber): Promise<readonly Uint8Array[] | undefined>;
+  /** A piece of its summary. Empty if it has none above this height. */
+  summary?(above: number, offset: number, bytesMax: number): Promise<Uint8Array>;
 }
 
 /** For blocks under a config that is not known yet. */
@@ -38,6 +48,45 @@ export function readStart(
 }
 
 /**
+ * The source's summary above a height, or why it has given no valid one. Its signatures are verified before the second
+ * piece is read, so a liar cannot choose its length. `headAt` returns a verified head of the chain, or why it cannot.
+ */
+export async function fetchSummary(
+  crypto: Services['crypto'],
+  source: PrunedSource,
+  above: number,
+  headAt: (height: number) => Promise<ChainHead | string>,
+): Promise<Summary | string> {
+  try {
+    const first = await source.summary?.(above, 0, pieceBytes);
+    const found = first && decodeHead(first);
+    if (!first || !found || found.certificate.height <= above) return 'it has no newer summary';
+    const head = await headAt(found.certificate.height);
+    const why = typeof head === 'string' ? head : checkCertificate(found.certificate, head);
+    if (why !== undefined) return why;
+    const pieces = [first];
+    for (let offset = pieceBytes; offset < found.length; offset += pieceBytes)
+      pieces.push(await source.summary!(above, offset, pieceBytes));
+    return (await decodeSummary(crypto, concat(pieces))) ?? 'its summary is not the signed one';
+  } catch (error) {
+    return (error as Error).message;
+  }
+}
+
+/** As `fetchSummary`, for a ledger that is to begin at this start. A summary above the start proves that it can. */
+export function fetchSummaryFor(
+  crypto: Services['crypto'],
+  source: PrunedSource,
+  start: VerifiedChainStart,
+) {
+  return fetchSummary(crypto, source, start.oldest, async (height) => {
+    const end = await readEnd(crypto, source, start, height);
+    return typeof end === 'string' ? end : end.head;
+  });
+}
+
+/**
+ * For a source without a summary.
  * Returns why the source has not proved that a correct orderer could have pruned up to this start. The proof is in its
  * certified blocks, of which it claims to have `height`: they hold all that a replica remembers at a settled height.
  */
@@ -54,6 +103,13 @@ export async function proveStart(
   const { config } = end.head;
   const { pruning, strictBlocks, duplicateWindow } = config.settings;
   if (pruning === 'forbidden') return 'the channel forbids pruning';
+  // Otherwise a liar could leave this orderer without the start of the Merkle tree.
+  if (
+    [start.head.config, ...end.configs, config].every(
+      ({ settings }) => settings.hardened || settings.pruning === 'forbidden',
+    )
+  )
+    return 'it has given no valid summary of the pruned blocks';
   const later = [...start.configs, ...end.configs];
   const at = (number: BlockNumber) =>
     later.findLast(({ block }) => block < number) ?? configs.at(number);

@@ -26,6 +26,8 @@ export type Environment = Omit<
   | 'onEpochEnd'
   | 'onFetchedBlock'
   | 'onLogFrame'
+  | 'onSummaryFrame'
+  | 'summaries'
   | 'signer'
   | 'scanner'
   | 'transport'

@@ -10,11 +10,13 @@ import type { BlockNumber } from '../../ledger/types.ts';
 import { TransparencyLog } from '../../proofs/log/transparency-log.ts';
 import { Channel } from '../channel/channel.ts';
 import type { ReplicaId } from '../consensus/types.ts';
+import { frameKinds, logFrameKind } from '../encoding/frame-kinds.ts';
 import { recordKinds } from '../encoding/record-kinds.ts';
 import { ConfigHistory } from '../epoch/config-history.ts';
 import { counterEpochOf } from '../epoch/counter-epoch.ts';
 import { codecContext, type Epoch, epochFromBlock } from '../epoch/epoch.ts';
 import type { JournalState } from '../journal/journal.ts';
+import { Summaries } from '../pruning/summaries.ts';
 import type { JournalReplay, RecoveredState, ReplayedState } from '../recovery/journal-replay.ts';
 import { guardReceiver } from '../transport/guarded-receiver.ts';
 import { AmnesiaRecovery } from './amnesia-recovery.ts';
@@ -40,6 +42,7 @@ export class EpochManager {
   readonly backlog: Backlog;
   readonly counter: OwnCounter;
   readonly transparencyLog: TransparencyLog;
+  readonly summaries: Summaries;
   /** Only for a consenter in the fault model `hybrid`. */
   #epochCounter: EpochCounter | undefined;
   readonly #rollbackGuard: RollbackGuard;
@@ -58,7 +61,16 @@ export class EpochManager {
     this.#genesisEpoch = this.#epochOf(genesisBlock);
     const { config } = this.#genesisEpoch;
     this.configs = new ConfigHistory(config);
-    this.transparencyLog = new TransparencyLog({ ...environment, configs: this.configs });
+    this.transparencyLog = new TransparencyLog({
+      ...environment,
+      configs: this.configs,
+      getSignedStart: () => this.summaries.current?.treeStart,
+    });
+    this.summaries = new Summaries({
+      ...environment,
+      configs: this.configs,
+      transparencyLog: this.transparencyLog,
+    });
     this.#rollbackGuard = new RollbackGuard({
       ...environment,
       configs: this.configs,
@@ -85,6 +97,7 @@ export class EpochManager {
     this.#observerMode = new ObserverMode({
       ...environment,
       ...verificationContext,
+      summaries: this.summaries,
       port,
       onFetchedBlock,
     });
@@ -114,6 +127,7 @@ export class EpochManager {
   ): Promise<void> {
     const { crypto, store, bulk } = this.#environment;
     const ledgerConfigBlock = await this.configs.load(crypto, store);
+    await this.summaries.load();
     const isRestarted =
       restartBlock !== undefined && (await this.restart.applyAtStart(restartBlock));
     const configBlock = isRestarted ? restartBlock : ledgerConfigBlock;
@@ -181,8 +195,10 @@ export class EpochManager {
     await channel.start(recovered);
     this.#epochCounter?.start();
     if (previous !== undefined) channel.takeOver(previous);
-    if (!this.#isClosed) this.transparencyLog.onEpoch(epoch.config, membershipOf(channel));
-    if (!this.#isClosed) await transport.start(guardReceiver(channel, this.#environment.onFatal));
+    if (this.#isClosed) return;
+    this.transparencyLog.onEpoch(epoch.config, membershipOf(channel, logFrameKind));
+    this.summaries.onEpoch(epoch.config, membershipOf(channel, frameKinds.summary));
+    await transport.start(guardReceiver(channel, this.#environment.onFatal));
   }
 
   /** Ends the running epoch and begins the one of this config block. */
@@ -239,6 +255,8 @@ export class EpochManager {
         },
         onFetchedBlock: this.#rollbackGuard.onFetchedBlock,
         onLogFrame: (peer, bytes) => this.transparencyLog.onFrame(peer, bytes),
+        onSummaryFrame: (peer, bytes) => this.summaries.onFrame(peer, bytes),
+        summaries: this.summaries,
         counter: this.#epochCounter,
         findCounterMismatch: (next) => this.counter.findMismatch(next, config),
       },
@@ -325,6 +343,10 @@ export class EpochManager {
 
   async close(): Promise<void> {
     this.halt();
-    await Promise.all([this.#channel?.transport.close(), this.transparencyLog.close()]);
+    await Promise.all([
+      this.#channel?.transport.close(),
+      this.transparencyLog.close(),
+      this.summaries.close(),
+    ]);
   }
 }

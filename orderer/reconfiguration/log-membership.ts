@@ -1,10 +1,9 @@
-/** Connects the transparency log (`proofs/`) to the channel of an epoch. */
+/** Connects the transparency log (`proofs/`) and the summaries (`pruning/`) to the channel of an epoch. */
 import type { Membership } from '../../proofs/log/services.ts';
 import type { Channel } from '../channel/channel.ts';
-import { logFrameKind } from '../encoding/frame-kinds.ts';
 
 /** Undefined if this orderer is not a consenter. */
-export function membershipOf(channel: Channel): Membership | undefined {
+export function membershipOf(channel: Channel, frameKind: number): Membership | undefined {
   const { config, consensus, signer, transport, deliver } = channel;
   if (consensus.self < 0) return undefined;
   return {
@@ -13,7 +12,7 @@ export function membershipOf(channel: Channel): Membership | undefined {
     signer,
     send(peer, frame) {
       if (!transport.isConnected(peer)) return;
-      transport.send(peer, logFrameKind, frame);
+      transport.send(peer, frameKind, frame);
       transport.flush();
     },
     onHeight: (callback) => deliver.subscribe(callback),

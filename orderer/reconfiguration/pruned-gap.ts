@@ -9,10 +9,17 @@
 
 import type { Consenter } from '../../ledger/config/membership.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
-import { type PrunedSource, proveStart, readStart } from '../pruning/proven-start.ts';
+import {
+  fetchSummaryFor,
+  type PrunedSource,
+  proveStart,
+  readStart,
+} from '../pruning/proven-start.ts';
+import type { Summaries } from '../pruning/summaries.ts';
 import type { Services } from '../services/services.ts';
 
 export type PrunedGapDependencies = Pick<Services, 'crypto' | 'configs' | 'store' | 'log'> & {
+  readonly summaries: Pick<Summaries, 'keep' | 'want'>;
   readonly port: { addressesOf(consenter: Consenter): readonly string[] };
   /** False for an orderer that keeps the whole chain: it waits for a source that has it. */
   readonly mayPrune?: boolean | undefined;
@@ -141,7 +148,7 @@ export class PrunedGap {
     height: number,
     isConfirmed: boolean,
   ): Promise<string | undefined> {
-    const { crypto, configs, store, log } = this.#dependencies;
+    const { crypto, configs, store, summaries, log } = this.#dependencies;
     if (configs.unreadableBlocks.length > 0) return 'a config block in the ledger is damaged';
     const [from, oldest] = [store.height, source.oldest!];
     const start = await readStart(
@@ -151,20 +158,25 @@ export class PrunedGap {
       oldest,
     );
     if (typeof start === 'string') return start;
-    const doubt = isConfirmed
-      ? undefined
-      : await proveStart(this.#dependencies, source, start, height);
+    const summary = await fetchSummaryFor(crypto, source, start);
+    const doubt =
+      isConfirmed || typeof summary !== 'string'
+        ? undefined
+        : await proveStart(this.#dependencies, source, start, height);
     if (doubt !== undefined) return doubt;
     const own = await configs.readBlocksToKeep(crypto, store, from, start.configBlocks);
     if (own === undefined) return 'a block to keep is damaged in the ledger';
     if (this.#isClosed || this.#isSkipping || store.height >= oldest) return undefined;
     this.#isSkipping = true;
     try {
+      if (typeof summary !== 'string') await summaries.keep(summary);
       await store.prune({ ...start, kept: [...own, ...start.kept] });
     } finally {
       this.#isSkipping = false;
     }
     for (const config of start.configs) configs.add(config);
+    // A liar may have withheld the summary that the correct orderers have.
+    summaries.want(oldest + 1);
     log({ level: 'info', message: 'chain follower: skipped pruned blocks', from, oldest });
     this.#onSkipped();
     return undefined;

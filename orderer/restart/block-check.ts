@@ -12,7 +12,7 @@ import { orderOf } from '../../ledger/config/config.ts';
 import { computeEnvelopeId, encodeList, isConfigEnvelope } from '../../ledger/envelope.ts';
 import { concat, equalBytes } from '../../ledger/protobuf.ts';
 import { checkProposedUpdate } from '../../ledger/updates/proposed-update.ts';
-import type { DuplicateWindow } from '../blocks/duplicate-window.ts';
+import { type DuplicateWindow, indexSummary } from '../blocks/duplicate-window.ts';
 import type { Channel } from '../channel/channel.ts';
 import { readDuplicates } from './voted-blocks.ts';
 
@@ -119,8 +119,10 @@ async function checkSignatures(channel: Channel, list: Uint8Array, count: number
  * `strictBlocks` do orderers leave out one that is older than the duplicate window.
  */
 function createRepetitionCheck(channel: Channel, duplicates: DuplicateWindow) {
-  const { crypto, store } = channel.services;
-  const { strictBlocks } = channel.config.settings;
+  const { crypto, store, bulk, summaries } = channel.services;
+  const { strictBlocks, window } = channel.config.settings;
+  const summarized =
+    summaries.current && indexSummary(bulk, summaries.current, store.height - window);
   const seen = new Set<string>();
   return async ({ header, data }: Block): Promise<string | undefined> => {
     if (!strictBlocks) seen.clear();
@@ -129,6 +131,7 @@ function createRepetitionCheck(channel: Channel, duplicates: DuplicateWindow) {
       const isRepeated =
         seen.has(toHex(id)) ||
         duplicates.table.find(id) !== undefined ||
+        (summarized?.find(id)?.high ?? Number.NEGATIVE_INFINITY) >= header.number - window ||
         (strictBlocks && (await store.transaction(id)) !== undefined);
       if (isRepeated) return `it repeats transaction ${toHex(id)}`;
       seen.add(toHex(id));

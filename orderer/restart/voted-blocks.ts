@@ -126,13 +126,12 @@ export async function readDuplicates(
   height: number,
   blocks: readonly VotedBlock[] = [],
 ) {
-  const { store, bulk } = channel.services;
+  const { store, bulk, summaries } = channel.services;
   const { duplicateWindow: max, blockEnvelopesMax } = channel.config.settings;
   const failAtDamage = () => Promise.reject(new Error('a block is damaged'));
   const stored = await readNewestEnvelopeIds(
     { from: 0, to: height, max },
-    store,
-    bulk,
+    { store, bulk, summaries },
     failAtDamage,
   ).catch(() => undefined);
   if (stored === undefined) return undefined;

@@ -16,12 +16,21 @@ import type { Transport } from '../transport/transport.ts';
 import type { BlockVerifier } from '../verification/block-verifier-pool.ts';
 import type { SignatureVerifier } from '../verification/signature-verifier-pool.ts';
 
+/** The envelope IDs of the blocks from `first` up to, and without, `height`: all that are remembered at that height. */
+export type RememberedIds = {
+  readonly first: number;
+  readonly height: number;
+  envelopeIdsOf(block: number): Uint8Array;
+};
+
 export type Services = {
   /** Header hash of block 0: identifies the chain. */
   readonly genesis: Uint8Array;
   /** All configs in the ledger. */
   readonly configs: ConfigHistory;
   readonly store: Store;
+  /** What stands for pruned blocks (`pruning/summaries.ts`). */
+  readonly summaries: { readonly current: RememberedIds | undefined; want(height: number): void };
   readonly journal: Journal;
   readonly transport: Transport;
   readonly crypto: Crypto;

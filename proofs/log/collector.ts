@@ -21,11 +21,11 @@ type Round = {
   readonly signatures: Map<number, Uint8Array>;
   /** The peers that have sent an invalid one. Their further ones are not verified. */
   readonly dissenters: Set<number>;
-  attempts: number;
+  readonly endMs: number;
 };
 
-/** A round keeps its height for so many attempts, so that slow peers can reach it. */
-const attemptsMax = 50;
+/** A round keeps its height for this time, so that slow peers can reach it. Later they may have pruned its hashes. */
+const roundMs = 5_000;
 
 export class Collector {
   readonly #parts: EpochParts;
@@ -73,15 +73,19 @@ export class Collector {
 
   /** Undefined if the round is complete. */
   async #ask(): Promise<Refusal | undefined> {
-    const { membership, waits } = this.#parts;
-    if (this.#round === undefined || this.#round.attempts >= attemptsMax) {
-      const own = await this.#witness.cosign(this.#parts.services.store.height);
+    const { membership, services, waits } = this.#parts;
+    if (this.#round === undefined || services.timers.nowMs() >= this.#round.endMs) {
+      const own = await this.#witness.cosign(services.store.height);
       if (isRefusal(own)) return unavailable(own.why);
       const signatures = new Map([[membership.self, own.signature]]);
-      this.#round = { own, signatures, dissenters: new Set(), attempts: 0 };
+      this.#round = {
+        own,
+        signatures,
+        dissenters: new Set(),
+        endMs: services.timers.nowMs() + roundMs,
+      };
     }
     const round = this.#round;
-    round.attempts++;
     if (!this.#hasQuorum(round) && !waits.isClosed) {
       const request = encodeMessage({ kind: 'cosignature-request', height: round.own.height });
       for (const peer of membership.config.consenters.keys())

@@ -6,46 +6,92 @@
  *     2  cosignature          height · Ed25519 signature
  *     3  start-request        block number
  *     4  start                the state of a tree (`tree-state.ts`)
+ *     5  proof-request        block number · block number of the signed start
+ *     6  proven-start         length of the path u8 · path · the first entry after the start · the state of a tree
+ *
+ * The last two need the channel setting `hardened`.
  */
-import { concat, empty } from '../../ledger/protobuf.ts';
+import { concat } from '../../ledger/protobuf.ts';
+import { entryBytes } from '../entry.ts';
+import { hashBytes } from '../merkle.ts';
 import { decodeState, encodeState, type TreeState } from './tree-state.ts';
 
-/** Both name a position in the chain: the number of blocks before it. */
-export type Request = {
-  readonly kind: 'cosignature-request' | 'start-request';
-  readonly height: number;
-};
+/** Each names a position in the chain: the number of blocks before it. */
+export type Request =
+  | { readonly kind: 'cosignature-request' | 'start-request'; readonly height: number }
+  | { readonly kind: 'proof-request'; readonly height: number; readonly to: number };
+
+/** `path` leads from the entry to the root of the tree of the blocks before `to`. */
+export type Offer =
+  | { readonly kind: 'start'; readonly start: TreeState }
+  | {
+      readonly kind: 'proven-start';
+      readonly start: TreeState;
+      readonly entry: Uint8Array;
+      readonly path: readonly Uint8Array[];
+    };
 
 export type Message =
   | Request
-  | { readonly kind: 'cosignature'; readonly height: number; readonly signature: Uint8Array }
-  | { readonly kind: 'start'; readonly start: TreeState };
+  | Offer
+  | { readonly kind: 'cosignature'; readonly height: number; readonly signature: Uint8Array };
 
-const kinds = [undefined, 'cosignature-request', 'cosignature', 'start-request', 'start'] as const;
-const headBytes = 9;
+const kinds = [
+  undefined,
+  'cosignature-request',
+  'cosignature',
+  'start-request',
+  'start',
+  'proof-request',
+  'proven-start',
+] as const;
 const signatureBytesMax = 64;
 
+function encodeNumber(number: number): Uint8Array {
+  const bytes = new Uint8Array(8);
+  new DataView(bytes.buffer).setBigUint64(0, BigInt(number));
+  return bytes;
+}
+
+/** Undefined unless these are the eight bytes of a safe integer. */
+function decodeNumber({ buffer, byteOffset, length }: Uint8Array): number | undefined {
+  const number =
+    length === 8 ? Number(new DataView(buffer, byteOffset).getBigUint64(0)) : undefined;
+  return Number.isSafeInteger(number) ? number : undefined;
+}
+
 export function encodeMessage(message: Message): Uint8Array {
-  const kind = kinds.indexOf(message.kind);
-  if (message.kind === 'start') return concat([Uint8Array.of(kind), encodeState(message.start)]);
-  const head = new Uint8Array(headBytes).fill(kind, 0, 1);
-  new DataView(head.buffer).setBigUint64(1, BigInt(message.height));
-  return concat([head, message.kind === 'cosignature' ? message.signature : empty]);
+  const parts: Uint8Array[] = [Uint8Array.of(kinds.indexOf(message.kind))];
+  if (message.kind === 'proven-start')
+    parts.push(Uint8Array.of(message.path.length), ...message.path, message.entry);
+  parts.push('start' in message ? encodeState(message.start) : encodeNumber(message.height));
+  if (message.kind === 'cosignature') parts.push(message.signature);
+  if (message.kind === 'proof-request') parts.push(encodeNumber(message.to));
+  return concat(parts);
 }
 
 /** Undefined if the frame is malformed. The result shares no memory with it. */
 export function decodeMessage(frame: Uint8Array): Message | undefined {
-  const bytes = Uint8Array.from(frame);
-  const kind = kinds[bytes[0] ?? 0];
+  const [kind, bytes] = [kinds[frame[0] ?? 0], Uint8Array.from(frame.subarray(1))];
   if (kind === 'start') {
-    const start = decodeState(bytes.subarray(1));
+    const start = decodeState(bytes);
     return start && { kind, start };
   }
-  const lengthMax = headBytes + (kind === 'cosignature' ? signatureBytesMax : 0);
-  if (kind === undefined || bytes.length < headBytes || bytes.length > lengthMax) return undefined;
-  const height = Number(new DataView(bytes.buffer).getBigUint64(1));
-  if (!Number.isSafeInteger(height)) return undefined;
-  return kind === 'cosignature'
-    ? { kind, height, signature: bytes.subarray(headBytes) }
-    : { kind, height };
+  if (kind === 'proven-start') {
+    const length = bytes[0] ?? 0;
+    const offsetOf = (row: number): number => 1 + row * hashBytes;
+    const path = Array.from({ length }, (_, row) =>
+      bytes.subarray(offsetOf(row), offsetOf(row + 1)),
+    );
+    const rest = bytes.subarray(offsetOf(length));
+    const start = decodeState(rest.subarray(entryBytes));
+    return start && { kind, start, entry: rest.subarray(0, entryBytes), path };
+  }
+  const [height, rest] = [decodeNumber(bytes.subarray(0, 8)), bytes.subarray(8)];
+  if (kind === undefined || height === undefined) return undefined;
+  if (kind === 'cosignature')
+    return rest.length <= signatureBytesMax ? { kind, height, signature: rest } : undefined;
+  if (kind !== 'proof-request') return rest.length === 0 ? { kind, height } : undefined;
+  const to = decodeNumber(rest);
+  return to === undefined ? undefined : { kind, height, to };
 }

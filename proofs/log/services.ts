@@ -5,7 +5,7 @@ import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import type { TreeHasher } from './tree-hasher.ts';
 
-export type Timers = { after(ms: number, callback: () => void): () => void };
+export type Timers = { nowMs(): number; after(ms: number, callback: () => void): () => void };
 
 export type LogServices = {
   /** The folder of the channel. */
@@ -18,6 +18,8 @@ export type LogServices = {
   >;
   /** The configs that the ledger has, up to the one in this block. */
   readonly configs: { upTo(block: number): readonly ChannelConfig[] };
+  /** The encoded start of the tree that a quorum has signed, if the channel has a summary of its old blocks. */
+  readonly getSignedStart?: () => Uint8Array | undefined;
   readonly timers: Timers;
   readonly log: (entry: {
     level: 'info' | 'warn';

@@ -3,7 +3,7 @@
  * `proofs` through the epochs, and answers the API and the other orderers.
  */
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import { equalBytes } from '../../ledger/protobuf.ts';
+import { empty, equalBytes } from '../../ledger/protobuf.ts';
 import type { BlockNumber, Place } from '../../ledger/types.ts';
 import { identifyLog, proofsOffCause } from '../chain-policy.ts';
 import { isRefusal, type LogReads, type Refusal, unavailable } from '../log-reads.ts';
@@ -16,6 +16,7 @@ import type { LogServices, Membership } from './services.ts';
 import { StartFetch } from './start-fetch.ts';
 import { DamagedTileError, TreeFiles } from './tree-files.ts';
 import { TreeKeeper } from './tree-keeper.ts';
+import { encodeState } from './tree-state.ts';
 import { Waits } from './waits.ts';
 import { Witness } from './witness.ts';
 
@@ -96,7 +97,7 @@ export class TransparencyLog implements LogReads {
     const message = decodeMessage(frame);
     if (message === undefined) return false;
     const consenter = this.#consenter;
-    if (message.kind === 'start') consenter?.startFetch.onStart(peer, message.start);
+    if ('start' in message) consenter?.startFetch.onOffer(peer, message);
     else if (message.kind !== 'cosignature') consenter?.witness.onRequest(peer, message);
     else consenter?.collector.onCosignature(peer, message.height, message.signature);
     return true;
@@ -144,6 +145,21 @@ export class TransparencyLog implements LogReads {
       if (tile.level !== 'entries') return tree.readHashes(stored);
       return bundleEntries(await tree.readItems(stored));
     });
+  }
+
+  /** The encoded start of the tree at this block, for a summary. Empty if there is no log. */
+  async readStart(block: BlockNumber): Promise<Uint8Array | Refusal> {
+    const keeper = this.#keeper;
+    if (keeper === undefined) return this.#refusal === switchedOff ? empty : this.#refusal;
+    const start = await keeper.read(block, async (tree) =>
+      block < tree.state.firstBlock
+        ? unavailable(`The Merkle tree begins only at block ${tree.state.firstBlock}.`)
+        : encodeState(await tree.startAt(block)),
+    );
+    // A damaged tree stays in use while no other orderer supplies a start, but it must not keep blocks from being pruned.
+    const signed = isRefusal(start) && keeper.hasTree && keeper.needsStart && keeper.signedStart;
+    if (signed) await keeper.install(signed);
+    return start;
   }
 
   /** Resolves when the blocks before `oldest` are not needed for the tree any more. */

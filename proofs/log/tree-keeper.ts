@@ -13,7 +13,7 @@ import { type Refusal, unavailable } from '../log-reads.ts';
 import type { LogServices } from './services.ts';
 import { StoredTree } from './stored-tree.ts';
 import { DamagedTileError, TreeFiles } from './tree-files.ts';
-import { startOf, type TreeState } from './tree-state.ts';
+import { decodeState, startOf, type TreeState } from './tree-state.ts';
 
 /** What one step adds. The channel's thread copies these blocks, and readers wait for the step. */
 const step = { blocksMax: 256, bytes: 1 << 20 } as const;
@@ -21,6 +21,8 @@ const step = { blocksMax: 256, bytes: 1 << 20 } as const;
 const readerStepsMax = 64;
 /** The tree is saved after this many bytes of blocks, which is what a crash makes it read again. */
 const unsavedBytesMax = 64 << 20;
+/** If no orderer repairs a block in this time, all may have pruned it. The tree then gets a start after it. */
+const repairWaitMs = 10_000;
 
 /** Blocks cannot be pruned, because the tree would need them after a crash. */
 export class UnsavedTreeError extends Error {}
@@ -38,13 +40,16 @@ export class TreeKeeper {
   #isDamaged = false;
   #savedHeight = 0;
   #unsavedBytes = 0;
+  /** Since when the next block cannot be read, and the last block that stayed so. */
+  #unreadableSinceMs: number | undefined;
+  #lostBlock = -1;
   /** Why the last step has failed. */
   #problem: string | undefined;
   /** Each use of the tree waits for the one before. */
   #lastUse: Promise<unknown>;
   #isFollowing = false;
   #isClosed = false;
-  /** Called whenever a step finds that `needsStart` is true. */
+  /** Called whenever a step finds that the tree could use a start. */
   onStartNeeded: (() => void) | undefined;
 
   /** It uses its folder only after `folderReleased`. */
@@ -63,8 +68,32 @@ export class TreeKeeper {
 
   /** True if the tree is lost or damaged, and the blocks from which it could be built again are pruned. */
   get needsStart(): boolean {
-    const isLost = this.#isHeadRead && (this.#tree === undefined || this.#isDamaged);
-    return isLost && this.#services.store.oldest > this.log.block;
+    const isLost =
+      this.#isHeadRead &&
+      (this.#tree === undefined || this.#isDamaged || this.height <= this.#lostBlock);
+    return isLost && this.earliestStart > this.log.block;
+  }
+
+  /** The ledger has all blocks from this one on. */
+  get earliestStart(): BlockNumber {
+    return Math.max(this.#services.store.oldest, this.#lostBlock + 1);
+  }
+
+  get hasTree(): boolean {
+    return this.#tree !== undefined;
+  }
+
+  get signedStart(): TreeState | undefined {
+    const bytes = this.#services.getSignedStart?.();
+    const start = bytes && decodeState(bytes);
+    return start && equalBytes(start.logHash, this.log.blockHash) ? start : undefined;
+  }
+
+  /** True if the ledger has this block, and the tree needs a start or begins only after it. */
+  canUseStart(block: BlockNumber): boolean {
+    const { height } = this.#services.store;
+    if (block <= this.log.block || block < this.earliestStart || block >= height) return false;
+    return this.needsStart || block < (this.#tree?.state.firstBlock ?? 0);
   }
 
   /** Adds the durable blocks in the background. */
@@ -89,7 +118,7 @@ export class TreeKeeper {
   /** Replaces the tree by one that continues from a start, which the caller trusts. */
   async install(start: TreeState): Promise<void> {
     await this.#use(async () => {
-      if (!this.needsStart) return;
+      if (!this.canUseStart(start.height)) return;
       await this.#begin(start);
       await this.#save();
       this.#services.log({ level: 'info', message: 'Merkle tree fetched', block: start.height });
@@ -101,7 +130,7 @@ export class TreeKeeper {
   async saveUpTo(oldest: BlockNumber): Promise<void> {
     if (this.#savedHeight >= oldest) return;
     await this.#reach(() => oldest);
-    if (this.#tree === undefined && this.needsStart) return;
+    if (this.height < this.earliestStart && this.needsStart) return;
     const refusal = await this.read(oldest, () => this.#save());
     if (refusal !== undefined) throw new UnsavedTreeError(refusal.why);
   }
@@ -153,9 +182,9 @@ export class TreeKeeper {
     if (this.needsStart) {
       if (this.#tree === undefined)
         this.#report('its first blocks are pruned, so other orderers must supply its start');
-      this.onStartNeeded?.();
     } else if (this.#tree === undefined || this.#isDamaged)
       await this.#begin(startOf(this.log.blockHash, this.log.block));
+    if (this.canUseStart(this.earliestStart)) this.onStartNeeded?.();
     const count = Math.min(height, store.height) - this.height;
     if (this.#tree === undefined || count <= 0) return false;
     await this.#addBlocks(this.#tree, Math.min(count, step.blocksMax));
@@ -200,7 +229,8 @@ export class TreeKeeper {
     // Nothing is awaited between a peek and `makeEntries`, which has read the blocks when it returns.
     const recent = this.#peekBlocks(height, countMax);
     const stored = recent.length > 0 ? recent : await store.blocks(height, countMax, step.bytes);
-    if (stored.length === 0) throw new Error(`block ${height} cannot be read`);
+    if (stored.length === 0) this.#failAt(height);
+    this.#unreadableSinceMs = undefined;
     const blocks = stored.map((bytes) => parseRawDataBlock(bytes)!);
     if (tip !== undefined && !equalBytes(tip, blocks[0]!.header.previousHash))
       return this.#discard();
@@ -216,6 +246,15 @@ export class TreeKeeper {
     for (const { length } of stored) this.#unsavedBytes += length;
     if (this.#unsavedBytes >= unsavedBytesMax) await this.#save();
     this.#problem = undefined;
+  }
+
+  #failAt(block: BlockNumber): never {
+    const { configs, store, timers } = this.#services;
+    this.#unreadableSinceMs ??= timers.nowMs();
+    const mayBePruned = configs.upTo(store.height).at(-1)?.settings.pruning === 'allowed';
+    if (mayBePruned && timers.nowMs() - this.#unreadableSinceMs >= repairWaitMs)
+      this.#lostBlock = block;
+    throw new Error(`block ${block} cannot be read`);
   }
 
   /** Views of the next blocks, as far as they are in memory. Copies would cost more than their hashes. */

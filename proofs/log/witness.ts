@@ -7,9 +7,8 @@
  */
 import { cosignedBytes, formatCheckpoint } from '../checkpoint.ts';
 import { isRefusal, type Refusal } from '../log-reads.ts';
-import { encodeMessage, type Message, type Request } from './messages.ts';
+import { encodeMessage, type Message, type Offer, type Request } from './messages.ts';
 import type { LogServices, Membership } from './services.ts';
-import type { StoredTree } from './stored-tree.ts';
 import type { TreeKeeper } from './tree-keeper.ts';
 import type { Waits } from './waits.ts';
 
@@ -80,15 +79,21 @@ export class Witness {
     this.#requests.delete(peer);
   }
 
-  async #answer({ kind, height }: Request): Promise<Message | undefined> {
-    if (!(await this.#waitForHeight(height))) return undefined;
-    if (kind === 'cosignature-request') {
+  async #answer(request: Request): Promise<Message | undefined> {
+    const { height } = request;
+    const to = request.kind === 'proof-request' ? Math.max(height, request.to) : height;
+    if (!(await this.#waitForHeight(to))) return undefined;
+    if (request.kind === 'cosignature-request') {
       const own = await this.cosign(height);
       return isRefusal(own) ? undefined : { kind: 'cosignature', height, signature: own.signature };
     }
-    const readStart = (tree: StoredTree) => tree.startAt(Math.max(height, tree.state.firstBlock));
-    const start = await this.#parts.keeper.read(height, readStart);
-    return isRefusal(start) ? undefined : { kind: 'start', start };
+    const offer = await this.#parts.keeper.read(to, async (tree): Promise<Offer> => {
+      const start = await tree.startAt(Math.max(height, tree.state.firstBlock));
+      if (start.height >= to) return { kind: 'start', start };
+      const { path } = await tree.atSize(await tree.sizeBefore(to)).inclusion(start.size);
+      return { kind: 'proven-start', start, path, entry: await tree.readEntryBytes(start.size) };
+    });
+    return isRefusal(offer) ? undefined : offer;
   }
 
   /** The peer may have certified a block a moment before this orderer. */

@@ -87,6 +87,7 @@ function createBlocks(store: Store, port: Partial<BlocksPort> = {}): BlocksStage
       signer: generateSigner('ed25519').signer,
       signatories: [],
       epoch: { id: new Uint8Array(32), config },
+      summaries: { current: undefined, want() {} },
       configs: { at: () => config },
       equivocationDetector: noopEquivocationDetector(),
       validateConfig: () => undefined,

@@ -56,8 +56,15 @@ async function readNewest(max: number, { damaged = 0, oldest = 0 } = {}) {
     await whole.repair(chain[number]!);
   };
   const range = { from: 0, to: chain.length, max };
-  const found = await readNewestEnvelopeIds(range, store, referenceBulk, repair, (_, ...numbers) =>
-    seen.progress.push(numbers),
+  const found = await readNewestEnvelopeIds(
+    range,
+    {
+      store,
+      bulk: referenceBulk,
+      summaries: { current: undefined, want() {} },
+      onProgress: (_, ...numbers) => seen.progress.push(numbers),
+    },
+    repair,
   );
   const areRight = found?.every(
     ({ number, envelopeIds }, i) =>
@@ -110,3 +117,21 @@ t.test('duplicate window: with repeated IDs, it is the same after a restart', as
   }
   t.strictSame(differing, [], 'it has exactly the IDs of the blocks that it covers');
 });
+
+t.test(
+  'duplicate window: a summary stands for the blocks below it, and for no later height',
+  async (t) => {
+    const store = { blocks: async () => [], block: async () => ({ kind: 'pruned' }) } as never;
+    const current = { first: 5, height: 10, envelopeIdsOf: () => new Uint8Array(64) };
+    const sources = { store, bulk: referenceBulk, summaries: { current, want() {} } };
+    const read = async (range: object) =>
+      (
+        await readNewestEnvelopeIds({ from: 0, to: 10, max: 4, ...range }, sources, async () => {})
+      )?.map(({ number }) => number);
+    t.strictSame(await read({}), [8, 9]);
+    t.strictSame(await read({ horizon: 7 }), [7, 8, 9]);
+    t.strictSame(await read({ max: 99 }), [5, 6, 7, 8, 9]);
+    t.strictSame(await read({ from: 9 }), [9]);
+    t.strictSame([await read({ to: 9 }), await read({ to: 11 })], [undefined, undefined]);
+  },
+);

@@ -9,6 +9,7 @@ import { StaleBatches } from '../../orderer/blocks/stale-batches.ts';
 import type { Decision } from '../../orderer/consensus/types.ts';
 import { ConfigHistory } from '../../orderer/epoch/config-history.ts';
 import type { Batch } from '../../orderer/payload/batch.ts';
+import type { RememberedIds } from '../../orderer/services/services.ts';
 
 /** The envelope in block k has an ID of 32 bytes with the value k. */
 const idsOf = (...values: number[]): Uint8Array =>
@@ -56,7 +57,10 @@ function createSearch({
   const configs = new ConfigHistory(configOf(0, 0));
   for (const config of later) configs.add(config);
   const epoch = { config: configs.newest };
+  const summaries = { current: undefined as RememberedIds | undefined, want() {} };
   const dependencies = {
+    summaries,
+    bulk: referenceBulk,
     store,
     configs,
     epoch,
@@ -72,7 +76,7 @@ function createSearch({
     const stale = search.find(decision, batches, chain);
     return stale && [...stale];
   }
-  return { findStale, store, lookups, unindexed, damaged };
+  return { findStale, store, lookups, unindexed, damaged, summaries, chain };
 }
 
 t.test(
@@ -164,3 +168,17 @@ t.test(
     t.strictSame(await findStale(batchOf('a', 0, [20])), ['a']);
   },
 );
+
+t.test('stale batches: the summary stands for pruned blocks from the horizon on', async (t) => {
+  const { findStale, store, summaries, chain } = createSearch({ pruning: 'allowed' });
+  store.oldest = 40;
+  // The filters of the ledger know none of these. Block 39 repeats the envelope of block 34.
+  const envelopeIdsOf = (block: number) => idsOf(block === 39 ? 134 : 100 + block);
+  summaries.current = { first: 26, height: 42, envelopeIdsOf };
+  const batches = [133, 134, 135, 136, 141, 42, 150].map((id) => batchOf(`${id}`, id, [id]));
+  t.strictSame(await findStale(...batches), ['134', '135', '136', '141', '42']);
+  chain.height = 52;
+  t.strictSame(await findStale(...batches), ['134', '136', '141', '42']);
+  summaries.current = { first: 37, height: 53, envelopeIdsOf };
+  t.equal(await findStale(...batches), undefined, 'a later summary has forgotten some');
+});

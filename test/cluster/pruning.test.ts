@@ -1,6 +1,7 @@
 /** All three orderers of a crash-tolerant channel prune. Clients, an orderer that was down and a new one go on without the blocks. */
 
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { createBenchNetwork } from '../../bench/rest/network.ts';
@@ -64,7 +65,7 @@ await submit(30);
 // Each start begins a segment.
 await Promise.all([1, 2].map((id) => supervise(network).stop([id])));
 await start(1, 2);
-const recent = await submit(50);
+const recent = await submit(25);
 for (const id of [1, 2]) while ((await oldestAt(id)) === 0) await sleep(20);
 const oldest = await oldestAt(1);
 
@@ -126,4 +127,35 @@ t.test('pruning: in hybrid, two new orderers continue from a single survivor', a
   t.ok((await oldestAt(3)) > 30);
   t.match(await clientOf(3).submit(sign(Buffer.from('after the loss'))), { status: 'certified' });
   t.match(await clientOf(3).submit(recent.at(-1)!), { duplicate: true });
+});
+
+t.test('pruning: a backup restores the remembered IDs of pruned blocks', async (t) => {
+  await submit(2);
+  const [remembered] = await submit(1);
+  await supervise(network).stop([2]);
+  await start(2);
+  const { height } = await clientOf(2).chain();
+  await submit(17);
+  // A new epoch lets the summary reach the end of the chain.
+  await run('network', 'settings', 'depth=2');
+  while ((await oldestAt(2)) < Number(height)) await sleep(20);
+  const file = join(t.testdir(), 'backup');
+  t.match(await run('backup', '--orderer', '2', file), { code: 0 });
+  await supervise(network).stop(orderers);
+  t.match(await run('restore', file, '--orderer', '1', '2', '3'), { code: 0 });
+  t.match(await run('network', 'restart'), { code: 0 });
+  t.match(
+    await clientOf(3)
+      .submit(remembered!)
+      .catch((e) => e),
+    {
+      problem: {
+        status: 410,
+        code: 'pruned',
+        outcome: 'unknown',
+        block: { number: `${Number(height) - 1}` },
+      },
+    },
+  );
+  t.match(await clientOf(3).submit(sign(Buffer.from('restored'))), { status: 'certified' });
 });

@@ -86,8 +86,8 @@ t.test('disk limit: an orderer holds it for huge transactions, or says why not',
   t.match(await run('network', 'settings', 'pruning=allowed'), { code: 0 });
   await write(url, 0.6 * limitBytes);
   const warning = async () => (await fetchCluster(url)).warnings?.[0]?.detail ?? '';
-  await until(async () => (await warning()).includes('131072'));
-  t.match(await run('status'), { stdout: /allows 60 MB.* main .*768 blocks.*duplicateWindow/ });
+  await until(async () => (await warning()).includes('512 blocks'));
+  t.match(await run('status'), { stdout: /allows 60 MB.* main .*512 blocks.*setting window/ });
   const metrics = await (await fetch(`http://127.0.0.1:${network.basePort + 100}/metrics`)).text();
   t.match(metrics, 'verbatim_disk_limit_unmet{cause="blocks-needed"} 1');
   t.match(await fetchChain(url), { oldest: '0' });
@@ -103,7 +103,14 @@ t.test('disk limit: it holds for blocks that are smaller than their records', as
   const { config, newBlock } = readGenesis(crypto, new SignedChain(1).blocks[0]!);
   const settings = { ...config.settings, duplicateWindow: 1_000, pruning: 'allowed' } as const;
   const configs = new ConfigHistory({ ...config, settings });
-  const pruner = new Pruner({ crypto, store, configs, clock: Date.now, log() {} });
+  const pruner = new Pruner({
+    summaries: {} as never,
+    crypto,
+    store,
+    configs,
+    clock: Date.now,
+    log() {},
+  });
   const limit = new DiskLimit({
     limitBytes,
     channels: () => [{ name: 'main', folder, pruneOldest: (bytes) => pruner.pruneOldest(bytes) }],

@@ -16,6 +16,8 @@ import type { SignedChain } from '../support/signed-chain.ts';
 export class ListedLedger {
   list: readonly Uint8Array[];
   oldest = 0;
+  /** A block that cannot be read. */
+  damaged = -1;
   readCount = 0;
 
   constructor(list: readonly Uint8Array[]) {
@@ -35,7 +37,13 @@ export class ListedLedger {
   }
 
   readonly blocks = async (from: number, countMax: number): Promise<Uint8Array[]> => {
-    const blocks = from < this.oldest ? [] : this.list.slice(from, from + countMax);
+    const blocks =
+      from < this.oldest
+        ? []
+        : this.list.slice(
+            from,
+            from <= this.damaged ? Math.min(this.damaged, from + countMax) : from + countMax,
+          );
     this.readCount += blocks.length;
     return blocks;
   };
@@ -57,6 +65,10 @@ export type Member = {
 export class LogGroup {
   readonly members: Member[] = [];
   readonly policy: string;
+  /** As in the summary of every member. */
+  signedStart: Uint8Array | undefined;
+  /** Added to the clock of every member. */
+  skippedMs = 0;
   readonly #chain: SignedChain;
   readonly #configs;
 
@@ -80,7 +92,8 @@ export class LogGroup {
       crypto,
       configs: { upTo: () => this.#configs },
       treeHasher: nativeHasher() ?? referenceHasher(crypto.sha256),
-      timers: systemTimers,
+      getSignedStart: () => this.signedStart,
+      timers: { ...systemTimers, nowMs: () => systemTimers.nowMs() + this.skippedMs },
       log: ({ message }) => messages.push(message),
     });
     const member: Member = { store, home, log, messages };

@@ -1,19 +1,25 @@
 import t, { type Test } from 'tap';
+import { writeBundleHeader } from '../../coordination/state/operations.ts';
+import { JuteWriter } from '../../coordination/wire/jute.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
 import type { ChainStart } from '../../ledger/store/store.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { ConfigHistory } from '../../orderer/epoch/config-history.ts';
 import { Pruner, type Retention } from '../../orderer/pruning/pruner.ts';
+import type { Summary } from '../../orderer/pruning/summary.ts';
 import { memoryStore } from '../support/memory-store.ts';
 import { SignedChain } from '../support/signed-chain.ts';
 import { toNewBlock } from '../support/unsigned-chain.ts';
 
-/** Each block has its number as its time, and two envelopes. Block 15 is a config. */
+const header = { gateway: 1, number: 1, height: 1, clockMs: 1 };
+const bundle = Buffer.from(writeBundleHeader(new JuteWriter(), header).finish()).toString();
+
+/** Each block has its number as its time, and two envelopes. Block 15 is a config, and block 35 has a gateway's bundle. */
 const chain = new SignedChain(1);
 while (chain.height < 100) {
   if (chain.height === 15) chain.reconfigure(1);
-  else chain.extend('a', 'b');
+  else chain.extend('a', chain.height === 35 ? bundle : `no ${bundle}`);
 }
 
 type Case = Retention & {
@@ -24,12 +30,25 @@ type Case = Retention & {
   readonly laterSettings?: Partial<ChannelSettings>;
   /** Calls `pruneOldest` with this number of bytes. */
   readonly freed?: number;
+  /** The height of the summary that a request brings. */
+  readonly signed?: number;
+  readonly isSigner?: boolean;
 };
 
 /** Prunes a ledger in which each tenth block begins a segment, and a block has one byte. */
 async function prune(
   t: Test,
-  { ageMs = Infinity, bytes = Infinity, settings, damaged, laterMs, laterSettings, freed }: Case,
+  {
+    ageMs = Infinity,
+    bytes = Infinity,
+    settings,
+    damaged,
+    laterMs,
+    laterSettings,
+    freed,
+    signed,
+    isSigner = true,
+  }: Case,
 ) {
   const store = memoryStore(crypto);
   for (const block of chain.blocks) store.append(toNewBlock(block));
@@ -47,7 +66,17 @@ async function prune(
   const messages: string[] = [];
   const log = ({ message }: { message: string }) => messages.push(message);
   let nowMs = 100;
-  const pruner = new Pruner({ crypto, store, configs, clock: () => nowMs, log });
+  const summaries = {
+    current: undefined as Summary | undefined,
+    nextHeight: 100,
+    isSigner,
+    want() {},
+    async request() {
+      summaries.current = { height: signed ?? 0 } as Summary;
+      return 'no quorum';
+    },
+  };
+  const pruner = new Pruner({ summaries, crypto, store, configs, clock: () => nowMs, log });
   const call = () =>
     freed === undefined ? pruner.prune({ ageMs, bytes }) : pruner.pruneOldest(freed);
   await call();
@@ -113,4 +142,26 @@ t.test('pruner: deletes the oldest segments on request, or says what it needs', 
 t.test('pruner: a smaller duplicate window frees blocks without further ones', async (t) => {
   const [settings, laterSettings] = [{ duplicateWindow: 1_000 }, { duplicateWindow: 2 }];
   t.match(await prune(t, { bytes: 1, settings, laterSettings }), { oldest: 90 });
+});
+
+const hardened = { strictBlocks: true, hardened: true, window: 8, duplicateWindow: 60 };
+
+t.test(
+  'pruner: with hardened, it keeps two windows, and the blocks from the summary on',
+  async (t) => {
+    const base = { bytes: 1, settings: hardened };
+    t.match(await prune(t, { ...base, signed: 100 }), { oldest: 80 });
+    t.match(await prune(t, { ...base, signed: 70 }), { oldest: 60 });
+    t.match(await prune(t, base), { oldest: 0, result: { kind: 'unsigned', why: 'no quorum' } });
+    t.match(await prune(t, { ...base, isSigner: false }), { oldest: 50 }, 'no consenter');
+  },
+);
+
+t.test('pruner: the duplicate window stays whole while a gateway has written to it', async (t) => {
+  const settings = { ...hardened, duplicateWindow: 110 };
+  t.match(await prune(t, { bytes: 1, signed: 100, settings }), { oldest: 20 });
+});
+
+t.test('pruner: a damaged block that need not be kept does not stop it', async (t) => {
+  for (const damaged of [19, 30]) t.match(await prune(t, { ageMs: 70, damaged }), { oldest: 30 });
 });

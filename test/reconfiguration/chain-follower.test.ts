@@ -38,6 +38,7 @@ async function startFollower(genesis: Uint8Array, chains: Chains, store = memory
     crypto,
     configs,
     genesis: hash,
+    summaries: { async keep() {}, want() {} },
     store,
     blockVerifier: inlineBlockVerifier(crypto),
     log: ({ level, from, why }) => {

@@ -6,6 +6,7 @@ import { readGenesis } from '../../ledger/verify/audit.ts';
 import { ConfigHistory } from '../../orderer/epoch/config-history.ts';
 import type { PrunedSource } from '../../orderer/pruning/proven-start.ts';
 import { PrunedGap } from '../../orderer/reconfiguration/pruned-gap.ts';
+import { draftOf, hardened, serve, sign } from '../pruning/signed-summary.ts';
 import { SignedChain } from '../support/signed-chain.ts';
 import { toNewBlock } from '../support/unsigned-chain.ts';
 
@@ -46,13 +47,27 @@ async function closeGap(
   for (const block of chain.blocks.slice(0, 3)) store.append(toNewBlock(block));
   const { config } = readGenesis(crypto, chain.blocks[0]!);
   const configs = new ConfigHistory(config);
+  const events: string[] = [];
   const reasons: unknown[] = [];
   const port = { addressesOf: ({ id }: { id: number }) => [`orderer ${id}`, `proxy of ${id}`] };
   const prune = store.prune.bind(store);
   let pruning: Promise<void> | undefined;
   store.prune = (start) => (pruning = prune(start));
+  const summaries = {
+    keep: async ({ height }: { height: number }) =>
+      void events.push(`keep ${height} at ${store.oldest}`),
+    want: (height: number) => void events.push(`want ${height}`),
+  };
   const gap = new PrunedGap(
-    { crypto, configs, store, mayPrune, port, log: ({ why }) => why && reasons.push(why) },
+    {
+      crypto,
+      configs,
+      store,
+      mayPrune,
+      port,
+      summaries,
+      log: ({ why }) => why && reasons.push(why),
+    },
     () => gap.close(),
   );
   let wasBusy = false;
@@ -70,7 +85,7 @@ async function closeGap(
   await reloaded.load(crypto, store);
   const known = [configs, reloaded].map((history) => history.upTo(99).map(({ block }) => block));
   await store.close();
-  return { oldest: store.oldest, kept: [...store.kept].sort(), known, reasons, wasBusy };
+  return { oldest: store.oldest, kept: [...store.kept].sort(), known, reasons, wasBusy, events };
 }
 
 t.test('pruned gap: continues at once where b+1 have pruned, and keeps the configs', async (t) => {
@@ -83,6 +98,7 @@ t.test('pruned gap: continues at once where b+1 have pruned, and keeps the confi
     ],
     reasons: [],
     wasBusy: true,
+    events: ['want 51'],
   });
 });
 
@@ -148,5 +164,20 @@ t.test(
       return from === 12 ? [] : blocks(from, ...limits);
     };
     t.match(await closeGap(t, [moving]), { oldest: 20, reasons: { length: 0 } });
+  },
+);
+
+t.test(
+  'pruned gap: with hardened, one source needs a signed summary above its oldest block',
+  async (t) => {
+    const chain = createChain(hardened);
+    const draft = await draftOf(chain, 44);
+    const close = (oldest: number, positions?: number[]) =>
+      closeGap(t, [{ ...source(oldest, chain), summary: serve(sign(chain, draft, positions)) }], {
+        chain,
+      });
+    t.match(await close(43), { oldest: 43, events: ['keep 44 at 0'] });
+    t.match(await close(44), { oldest: 0 });
+    t.match(await close(12, [0, 1]), { oldest: 0, reasons: [/no valid summary/] });
   },
 );

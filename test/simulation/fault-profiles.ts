@@ -227,10 +227,14 @@ export const faultProfiles = {
       const retentions = Array.from({ length: n + 1 }, () => random.pick([0, 30_000, 2 ** 40]));
       return {
         n,
-        // In `hybrid` a liar can keep an orderer from skipping pruned blocks (docs/security.md).
-        ...(isPruned && faultModel === 'hybrid' && { byzantine: noAttacks }),
         ...(isPruned && { retentionBytes: retentions }),
-        settings: { proofs: true, strictBlocks: true, ...(isPruned && pruned) },
+        settings: {
+          proofs: true,
+          strictBlocks: true,
+          ...(isPruned && pruned),
+          // Without it, a liar can withhold the start of a pruned tree (docs/security.md).
+          ...(isPruned && faultModel === 'hybrid' && { hardened: true }),
+        },
         mode: 'sync',
         rate: 50,
         safetyMs: 4000,

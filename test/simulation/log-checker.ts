@@ -30,8 +30,11 @@ export class LogChecker {
   startReading(): void {
     const { eventQueue, orderers, profile } = this.#cluster;
     const random = this.#cluster.random.clients;
-    // In `hybrid` a liar can withhold the start of a pruned tree (docs/security.md).
-    const mayLoseTree = profile.faultModel !== 'hybrid' || profile.retentionBytes === undefined;
+    // In `hybrid` without `hardened`, a liar can withhold the start of a pruned tree (docs/security.md).
+    const mayLoseTree =
+      profile.faultModel !== 'hybrid' ||
+      profile.settings.hardened ||
+      profile.retentionBytes === undefined;
     const victim = mayLoseTree ? random.pick(orderers) : undefined;
     const read = (): void => {
       if (this.#cluster.areFaultsOver) return;

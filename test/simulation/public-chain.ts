@@ -5,7 +5,7 @@ import type { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedOrderer } from './simulated-orderer.ts';
 
 /** The answers of the API, by the names that the unscripted adversary has for them. */
-export const servedKinds = ['servedChain', 'servedBlocks'] as const;
+export const servedKinds = ['servedChain', 'servedBlocks', 'servedSummary'] as const;
 
 export type Query<Answer extends object> = {
   readonly kind: (typeof servedKinds)[number];
@@ -68,6 +68,12 @@ export function openPublicChain(
       return (await request({ kind: 'servedBlocks', read })).blocks.map((block) =>
         Uint8Array.from(block),
       );
+    },
+    async summary(above: number, offset: number) {
+      const read = async () => ({
+        piece: source.epochs?.summaries.readPiece(above, offset) ?? new Uint8Array(0),
+      });
+      return Uint8Array.from((await request({ kind: 'servedSummary', read })).piece);
     },
     close: () => {},
   };

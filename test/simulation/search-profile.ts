@@ -142,7 +142,7 @@ function drawShortRun(
       ...(largeLists && { batchBytesMax: 2 ** 20 }),
       blockEnvelopesMax,
       referencesMax: random.pick([4, 64, 64]),
-      duplicateWindow: blockEnvelopesMax * random.pick(isPruned ? [1, 2] : [1, 3, 100]),
+      duplicateWindow: blockEnvelopesMax * random.pick(isPruned ? [1, 2, 2, 30] : [1, 3, 100]),
       pruning: isPruned ? 'allowed' : 'forbidden',
       strictBlocks,
     },

@@ -335,6 +335,7 @@ export class SimulatedOrderer {
       ...environment,
       configs: epochs.configs,
       transparencyLog: epochs.transparencyLog,
+      summaries: epochs.summaries,
     });
     this.#keepPruning(() => pruner.prune({ bytes: retentionBytes }), epochs);
   }
@@ -431,6 +432,7 @@ export class SimulatedOrderer {
     if (process === undefined) return;
     const close = async (): Promise<void> => {
       await process.epochs.transparencyLog.close();
+      await process.epochs.summaries.close();
       await process.journal.close();
       await process.store.close();
       this.isRunning = false;

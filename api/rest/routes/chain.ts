@@ -1,11 +1,12 @@
 /** Routes that describe a channel: the state of its chain, its orderers, and its last minutes. */
 
 import { problem } from '../../http/errors.ts';
-import { jsonResponse, noCache, noStore } from '../../http/responses.ts';
-import { digest } from '../../json-schema.ts';
+import { octetStreamType } from '../../http/media-types.ts';
+import { httpResponse, jsonResponse, noCache, noStore } from '../../http/responses.ts';
+import { binary, digest } from '../../json-schema.ts';
 import type { ChainJson, ClusterJson, StatisticsJson } from '../../json-types.ts';
 import type { App } from '../context.ts';
-import { returnsJson } from '../schemas/operations.ts';
+import { responses, returnsJson } from '../schemas/operations.ts';
 import { integerParameter, parameter, query } from '../schemas/parameters.ts';
 import { formatTime } from '../text.ts';
 import { createTurnQueue } from '../turn-queue.ts';
@@ -49,6 +50,28 @@ export async function chainRoutes(app: App): Promise<void> {
       const claim = await channel.port.claim(query.nonce);
       if (claim !== undefined) return jsonResponse(claim, noStore);
       return problem('catching-up', 'This orderer has not read its newest config yet.');
+    },
+  });
+
+  app.get('/summary', {
+    schema: {
+      operationId: 'getSummary',
+      summary:
+        'For other orderers: up to 5 MiB of the signed summary of the old blocks; empty if there is none',
+      querystring: query({
+        above: integerParameter(
+          'Only a summary of a greater height',
+          0,
+          Number.MAX_SAFE_INTEGER,
+          0,
+        ),
+        offset: integerParameter('First byte', 0, 2 ** 31, 0),
+      }),
+      response: responses({ [octetStreamType]: binary }),
+    },
+    config: { isLarge: true },
+    async handler({ channel, query: { above, offset } }) {
+      return httpResponse(octetStreamType, await channel.port.summaryPiece(above, offset), noStore);
     },
   });
 

@@ -138,6 +138,7 @@ export class ChannelProxy implements MirroredPort {
   };
   readonly claim = this.#forward('claim');
   readonly configBlocks = this.#forward('configBlocks');
+  readonly summaryPiece = this.#forward('summaryPiece');
   readonly cluster = this.#forward('cluster');
   readonly statistics = this.#forward('statistics');
   readonly evidence = this.#forward('evidence');

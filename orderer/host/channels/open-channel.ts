@@ -179,8 +179,16 @@ export async function openChannel(
   await rm(restartPath, { force: true });
   void Promise.resolve(host.waitForOtherChannels?.()).then(() => ticker.start(epochs));
   onOpened(() => epochs.channel.finishBlocks(lastBlocksWaitMs));
-  const { configs, transparencyLog } = epochs;
-  const sources = { crypto: fastestCrypto, store, configs, transparencyLog, clock: Date.now, log };
+  const { configs, transparencyLog, summaries } = epochs;
+  const sources = {
+    crypto: fastestCrypto,
+    store,
+    configs,
+    transparencyLog,
+    summaries,
+    clock: Date.now,
+    log,
+  };
   const { pruneOldest, stop } = startPruning(new Pruner(sources), keepDays, log);
   onOpened(stop);
   return { epochs, store, journal, metrics, evidence, incarnation, pruneOldest };

@@ -58,6 +58,8 @@ function describeCause(cause: LimitCause): string {
 function describeObstacle(obstacle: Obstacle): string {
   switch (obstacle.kind) {
     case 'blocks-needed':
+      if (obstacle.transactions === 0)
+        return `must keep its configs and its newest ${obstacle.blocks} blocks: raise the limit, or lower the channel setting window (docs/operations.md, "Size a disk")`;
       return `must keep its configs, its newest ${obstacle.blocks} blocks, and its duplicate window of ${obstacle.transactions} transactions: raise the limit, or lower the channel settings window and duplicateWindow (docs/operations.md, "Size a disk")`;
     case 'pruning-forbidden':
       return `forbids pruning: raise the limit, or run \`verbatim network settings pruning=allowed --channel ${obstacle.channel.name}\`, which cannot be undone`;

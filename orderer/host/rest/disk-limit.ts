@@ -184,6 +184,8 @@ async function pruneChannel(
     const result = await channel.pruneOldest(bytes);
     if (result.kind === 'needed') return { ...result, kind: 'blocks-needed', channel };
     if (result.kind === 'pruned') return undefined;
+    if (result.kind === 'unsigned')
+      return { kind: 'pruning-failed', channel, why: `it has no summary of them: ${result.why}` };
     return { kind: result.kind === 'damaged' ? 'damaged-block' : 'pruning-forbidden', channel };
   } catch (error) {
     return { kind: 'pruning-failed', channel, why: describeError(error) };

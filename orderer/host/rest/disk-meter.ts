@@ -2,11 +2,13 @@
  * Measures what an orderer has stored in the folder of a channel: the files that grow. Keys and settings
  * are small, and what the operator has put there, such as a backup, must not cause blocks to be deleted.
  */
+
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileNames, isSegment } from '../../../ledger/store/file-names.ts';
 import { isTable } from '../../../ledger/store/level-tables.ts';
 import { isFullTileFile, treeFolderName } from '../../../proofs/log/tree-files.ts';
+import { summaryFileName } from '../../pruning/summary-file.ts';
 
 /**
  * In bytes. `blocks`: the part of `ledger` that is in the files of blocks. `aside`: the last damaged journal.
@@ -37,7 +39,7 @@ export class DiskMeter {
       ledger += await this.#measureFolder(join(folder, treeFolderName));
       const journal = await this.#measureFolder(join(folder, 'journal'));
       const aside = await this.#measureFolder(join(folder, 'journal', 'aside'));
-      const others = await this.#measureFiles(folder, otherFiles);
+      const others = await this.#measureFiles(folder, [...otherFiles, summaryFileName]);
       uses.push({ total: ledger + journal + aside + others, ledger, blocks, journal, aside });
     }
     [this.#known, this.#found] = [this.#found, new Map()];

@@ -24,6 +24,8 @@ const proof = formatProof(parts, envelope);
 
 const texts = [proof, parts.checkpoint, group.policy, 'entries/x001/067.p/17'];
 const frames = [
+  encodeMessage({ kind: 'proof-request', height: 7, to: 9 }),
+  encodeMessage({ kind: 'proven-start', start: startOf(new Uint8Array(32), 7), ...parts }),
   encodeMessage({ kind: 'cosignature', height: 7, signature: new Uint8Array(64) }),
   encodeMessage({ kind: 'start', start: startOf(new Uint8Array(32), 7, 2, [new Uint8Array(104)]) }),
 ];

@@ -21,6 +21,10 @@ import {
   envelopesOffset,
   readBatch,
 } from '../../../orderer/payload/batch.ts';
+import {
+  decodeSummaryMessage,
+  encodeSummaryMessage,
+} from '../../../orderer/pruning/summary-signing.ts';
 import { sealBatch } from '../../support/seal-batch.ts';
 import type { AttackSetup } from '../byzantine/interceptor.ts';
 import type { Fields } from './fields.ts';
@@ -132,6 +136,22 @@ const codecs: Partial<Record<keyof typeof frameKinds, FrameCodec>> = {
   stateResponse: layout({ sequence: 'u64', channelState: 'rest' }),
   statement: layout({ signer: 'u32', signed: 'bytes', signature: 'bytes' }),
   signatureDemand: layout({ demand: 'u8' }),
+  summary: {
+    decode(bytes) {
+      const message = decodeSummaryMessage(bytes);
+      if (message?.kind !== 'certificate') return message;
+      return {
+        ...message,
+        signatures: [...message.signatures].map(([signer, bytes]) => ({ signer, bytes })),
+      };
+    },
+    encode({ signatures = [], ...fields }) {
+      const entries = (signatures as { signer: number; bytes: Uint8Array }[]).map(
+        ({ signer, bytes }) => [signer, bytes] as const,
+      );
+      return encodeSummaryMessage({ ...fields, signatures: new Map(entries) } as never);
+    },
+  },
   echo: layout({ direction: 'u8', number: 'u8' }),
   readIndexRequest: layout({ round: 'u64' }),
   readIndexResponse: layout({ round: 'u64', sequence: 'u64' }),

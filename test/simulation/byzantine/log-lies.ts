@@ -13,7 +13,7 @@ const frameOf = (message: Message): WireMessage => ({
 function falsify(message: Message, { signer, random }: AttackSetup): Message {
   if (message.kind === 'cosignature')
     return { ...message, signature: signer.sign(Buffer.from('cosignature/v1\nanother text\n')) };
-  if (message.kind !== 'start') return { ...message, height: random.below(2 * message.height) };
+  if (!('start' in message)) return { ...message, height: random.below(2 * message.height) };
   const { start } = message;
   if (random.chance(0.3)) return { ...message, start: { ...start, height: start.height + 1 } };
   const edge = start.edge.map((items) => items.map((byte, at) => (at % 52 === 30 ? ~byte : byte)));

@@ -1,0 +1,102 @@
+/**
+ * The summary of a pruned channel in a backup (`orderer/pruning/summary.ts`). The blocks alone lack IDs that the
+ * orderers must remember, and after a restore no other orderer may have them.
+ */
+import { diskFolder } from '../../base/io/disk.ts';
+import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
+import { type LedgerReader, openLedgerReader } from '../../ledger/store/ledger-reader.ts';
+import type { CertifiedBlock } from '../../ledger/verify/audit.ts';
+import {
+  checkCertificate,
+  decodeSummary,
+  hasSummaries,
+  pieceBytes,
+  type Summary,
+} from '../../orderer/pruning/summary.ts';
+import { readSummaryFile } from '../../orderer/pruning/summary-file.ts';
+import type { ArchiveReader, ArchiveWriter, ChannelEntry } from './archive.ts';
+import type { Gap } from './tree-check.ts';
+
+export type SummarizedLedger = {
+  readonly ledger: LedgerReader;
+  readonly summary: Summary | undefined;
+};
+
+const attemptsMax = 5;
+
+/** A running orderer may replace its summary while the ledger is opened, so the file is read before and after. */
+export async function openSummarizedLedger(
+  folder: string,
+  heldFilesMax: number,
+): Promise<SummarizedLedger> {
+  const read = () => readSummaryFile(crypto, diskFolder(folder));
+  for (let attempt = 1; ; attempt++) {
+    const before = await read();
+    const ledger = await openLedgerReader(folder, heldFilesMax);
+    const after = await read().catch(() => before);
+    const { oldest, height } = ledger;
+    if (oldest === 0) return { ledger, summary: undefined };
+    const summary = [after, before].find(
+      (each) => each && oldest < each.height && each.height <= height,
+    );
+    if (summary !== undefined || before?.height === after?.height || attempt === attemptsMax)
+      return { ledger, summary };
+    await ledger.close();
+  }
+}
+
+export async function writeSummary(archive: ArchiveWriter, { bytes }: Summary): Promise<void> {
+  for (let at = 0; at < bytes.length; at += pieceBytes)
+    await archive.add('summary', bytes.subarray(at, at + pieceBytes));
+}
+
+export async function readSummary(
+  archive: ArchiveReader,
+  { summaryBytes = 0, oldest, height }: ChannelEntry,
+): Promise<Summary | undefined> {
+  if (summaryBytes === 0) return undefined;
+  const pieces: Uint8Array[] = [];
+  for (let at = 0; at < summaryBytes; at += pieceBytes) pieces.push(await archive.read('summary'));
+  const summary = await decodeSummary(crypto, Buffer.concat(pieces));
+  if (summary !== undefined && oldest < summary.height && summary.height <= height) return summary;
+  throw archive.damage('the summary of its pruned blocks is invalid');
+}
+
+/** Verifies the summary of a channel against its blocks, or finds out whether these suffice without one. */
+export class SummaryCheck {
+  readonly #channel: ChannelEntry;
+  readonly #summary: Summary | undefined;
+  readonly #failure: (why: string) => Error;
+  #envelopeCount = 0;
+  #hasSummaries = false;
+  #lacksIds = false;
+
+  constructor(
+    channel: ChannelEntry,
+    summary: Summary | undefined,
+    failure: (why: string) => Error,
+  ) {
+    this.#channel = channel;
+    this.#summary = summary;
+    this.#failure = failure;
+  }
+
+  add({ head, newBlock }: CertifiedBlock): void {
+    const why =
+      this.#summary?.height === head.height ? checkCertificate(this.#summary, head) : undefined;
+    if (why !== undefined) throw this.#failure(why);
+    const { window, duplicateWindow } = head.config.settings;
+    this.#envelopeCount += newBlock.envelopeIds.length / 32;
+    this.#hasSummaries ||= hasSummaries(head.config);
+    this.#lacksIds =
+      this.#envelopeCount <= duplicateWindow || head.height - this.#channel.oldest < window;
+  }
+
+  findGaps(): Gap[] {
+    const { name, oldest } = this.#channel;
+    if (oldest <= 1 || this.#summary !== undefined || !this.#hasSummaries || !this.#lacksIds)
+      return [];
+    const text = `Channel "${name}" is pruned, and the orderer had no intact summary of the pruned blocks. If all orderers are restored from this backup, they order nothing. Back up another orderer, or let \`verbatim scrub\` repair this one while it runs.`;
+    return [{ text, isCertain: true }];
+  }
+}

@@ -1,0 +1,38 @@
+/** The file with the newest summary of a channel (`summary.ts`). It is replaced as a whole. */
+import { type Folder, ignoreUnreadable, withFile } from '../../base/io/disk.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
+import { certificateBytesMax, contentBytesMax, decodeSummary, type Summary } from './summary.ts';
+
+/** In the folder of the channel. */
+export const summaryFileName = 'ledger/summary';
+
+/** Undefined if the file is missing or damaged. */
+export async function readSummaryFile(
+  crypto: Pick<Crypto, 'sha256'>,
+  home: Folder,
+): Promise<Summary | undefined> {
+  const file = await home.open(summaryFileName, 'r').catch(ignoreUnreadable);
+  if (file === undefined) return undefined;
+  const bytes = await withFile(file, async () => {
+    const length = Math.min(await file.size(), 2 * certificateBytesMax + contentBytesMax);
+    return file.read(0, new Uint8Array(length));
+  }).catch(ignoreUnreadable);
+  return bytes && decodeSummary(crypto, bytes);
+}
+
+/** After a crash, the folder has either this summary or the previous one. */
+export async function writeSummaryFile(home: Folder, { bytes }: Summary): Promise<void> {
+  const unfinished = `${summaryFileName}.new`;
+  try {
+    await withFile(await home.open(unfinished, 'w+'), async (file) => {
+      await file.write(0, bytes);
+      await file.sync();
+    });
+  } catch (error) {
+    // On a full disk it would take the space that the journal needs.
+    await home.remove(unfinished);
+    throw error;
+  }
+  await home.rename(unfinished, summaryFileName);
+  await home.folder('ledger').sync();
+}
