@@ -455,6 +455,26 @@ const check = object(
   ['limit', 'hint', 'progress', 'needsRestart'],
 );
 
+export type ScrubStepJson = ValueOf<typeof scrubStep>;
+export const scrubStep = object({
+  damage: described(
+    arrayOf(
+      object(
+        {
+          subject: described(text, 'A path, or `block` and a number.'),
+          why: text,
+          needsOperator: bool,
+        },
+        ['needsOperator'],
+      ),
+    ),
+    'The orderer has begun to repair these, except those with `needsOperator`. Repeat the step to see whether that has worked.',
+  ),
+  blocks: described(uint, 'The number of blocks that this step has checked.'),
+  next: described(uint, 'The next step. It is the requested one while that has no result.'),
+  end: described(uint, 'The check is complete when `next` has reached this number.'),
+});
+
 export type HealthJson = ValueOf<typeof health>;
 export const health = object({ status: verdict, checks: recordOf(check) });
 

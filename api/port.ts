@@ -17,6 +17,7 @@ import type {
   ClusterJson,
   InstallationJson,
   RejectionCode,
+  ScrubStepJson,
   TransactionStage,
   VotedBlocksJson,
   WarningJson,
@@ -207,6 +208,8 @@ export interface ChannelPort {
   summaryPiece(above: number, offset: number): Promise<Uint8Array>;
   /** Without the members that follow from `LocalStatus`. */
   cluster(): Promise<ClusterJson>;
+  /** Takes one step of the check of the stored files. */
+  scrub(step: number): Promise<ScrubStepJson>;
   /** The last ten minutes at most, oldest first. */
   statistics(): Promise<readonly Sample[]>;
   /**

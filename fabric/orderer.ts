@@ -29,7 +29,7 @@ import { openCredentials } from './tls/credentials.ts';
 
 /** The channels of this orderer, and the port that they share with the clients. */
 export type OrdererChannels = Registrar &
-  Pick<FabricRegistrar, 'createPort' | 'addCredentials' | 'port' | 'close'> & {
+  Pick<FabricRegistrar, 'createPort' | 'addCredentials' | 'checkKeptKeys' | 'port' | 'close'> & {
     readonly joined: readonly Channel[];
   };
 
@@ -180,6 +180,13 @@ async function open(
       };
       const { status, info } = await submitConfigUpdate(channel, envelope, identity, filters);
       return status === 200 ? undefined : info;
+    },
+    scrub: {
+      port: registrar.port,
+      async checkOwnFiles() {
+        const { damage, repaired } = await registrar.checkKeptKeys();
+        return { damage: [...host.checkFiles(), ...damage], repaired };
+      },
     },
     ...participation,
     names: [admin.listen.host, hostname()],

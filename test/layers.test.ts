@@ -160,6 +160,10 @@ const layers: Readonly<Record<string, Rule>> = {
     ],
     types: ['orderer/', 'proofs', 'ledger/'],
   },
+  'orderer/scrub/': {
+    imports: ['orderer/', 'proofs/', 'ledger/', 'base/', 'node:'],
+    types: ['api'],
+  },
   'orderer/reconfiguration/': {
     imports: ['orderer/', ...pureCounter, 'client/light/', 'proofs/', 'ledger/', 'node:assert'],
   },

@@ -46,6 +46,8 @@ const longTests = [
   'cluster/coordination-gateway',
   'cluster/dashboard',
   'cluster/disk-damage',
+  'cluster/scrub',
+  'scrub/every-file',
   'cluster/fabric',
   'cluster/fabric-envelopes',
   'cluster/fabric-fault-models',

@@ -48,6 +48,7 @@ export const schemas = {
   Restart: object({ height: uint64 }),
   VotedBlocks: json.votedBlocks,
   BlockVerdict: json.blockVerdict,
+  ScrubStep: json.scrubStep,
   Health: json.health,
   Receipt: receipt,
   Evidence: evidence,

@@ -1,4 +1,4 @@
-/** `verbatim start` and `verbatim scrub`: run one orderer, or check the stored blocks. */
+/** `verbatim start` and `verbatim scrub`: run one orderer, or check the stored files. */
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { Command } from 'commander';

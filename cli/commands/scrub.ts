@@ -1,13 +1,26 @@
-/** `verbatim scrub`: finds the real ledgers of the orderers, and checks their blocks. */
-import { resolve } from 'node:path';
+/** `verbatim scrub`: finds the real folders of the orderers, and checks their files. */
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { Command } from 'commander';
+import { stateFileName } from '../../counter/process/state-file.ts';
+import { findOrderer } from '../backup/location.ts';
 import { fetchMembers, findRemoteUrls } from '../channel/administration.ts';
 import { requestFailure } from '../client/connection.ts';
 import { useCredentialsOf } from '../client/credentials.ts';
+import {
+  counterFolder,
+  type FabricNetwork,
+  fabricHome,
+  findFabricNetwork,
+  ordererFolder,
+} from '../fabric/home.ts';
+import { participationClient, superviseFabric } from '../fabric/orderers.ts';
+import { connectToAdminPorts } from '../fabric/participation.ts';
 import { findLedgerProcess, ownApiUrl, readFolderConfig } from '../machine/orderer-folder.ts';
 import { findInstalledFolders } from '../machine/unit.ts';
 import {
   apiUrl,
+  counterHome,
   findNetwork,
   type Network,
   networkHome,
@@ -18,25 +31,56 @@ import { supervise } from '../network/orderers.ts';
 import { findOtherMachine, requireThisMachine } from '../network/other-machines.ts';
 import { exitCodes, Failure, throwFailures } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
-import { channelsOfRunning, channelsOfStopped, type ScrubbedChannel } from '../volume/scrub.ts';
+import { escapeForTerminal } from '../terminal/terminal-text.ts';
+import {
+  counterPart,
+  partsOfRunning,
+  partsOfRunningFabric,
+  partsOfStopped,
+  partsOfStoppedFabric,
+  type ScrubbedPart,
+} from '../volume/scrub-parts.ts';
 
 type Target = {
-  readonly id: number;
-  readonly findChannels: () => Promise<readonly ScrubbedChannel[]>;
+  /** The number of the orderer, or its place. */
+  readonly id: number | string;
+  readonly findParts: () => Promise<readonly ScrubbedPart[]>;
+  /** Where a local network has its counter, if it has one. */
+  readonly counter?: string;
   /** The error if its first channel has no blocks. */
   readonly whyEmpty?: string;
 };
 
 async function findTargets(folder: string | undefined): Promise<Target[]> {
-  if (folder !== undefined) return [folderTarget(resolve(folder))];
+  if (folder !== undefined) return targetsIn(resolve(folder));
   const urls = await findRemoteUrls();
   if (urls !== undefined) return remoteTargets(urls);
   const home = networkHome();
   const installed = findNetwork(home) ? [] : findInstalledFolders(home);
   if (installed.length > 0) return installed.map(folderTarget);
+  if (!findNetwork(home) && findFabricNetwork(fabricHome())) return targetsIn(fabricHome());
   const network = openNetwork(home);
   await requireThisMachine(network);
   return network.orderers.map((id) => localTarget(network, id));
+}
+
+function targetsIn(folder: string): Target[] {
+  const network = findFabricNetwork(folder);
+  if (network !== undefined) return network.orderers.map((id) => fabricTarget(network, id));
+  const { kind } = findOrderer(folder) ?? {};
+  if (kind === 'fabric')
+    return [{ id: `in ${folder}`, findParts: () => partsOfStoppedFabric(folder) }];
+  if (kind === undefined && existsSync(join(folder, stateFileName)))
+    return [{ id: `of ${folder}`, findParts: async () => [], counter: folder }];
+  return [folderTarget(folder)];
+}
+
+function fabricTarget(network: FabricNetwork, id: number): Target {
+  const ask = () => partsOfRunningFabric(participationClient(network, id));
+  if (network.hosts !== undefined) return { id, findParts: ask };
+  const read = () => partsOfStoppedFabric(ordererFolder(network.home, id));
+  const findParts = superviseFabric(network).isInUse(id) ? ask : read;
+  return { id, findParts, counter: counterFolder(network.home, id) };
 }
 
 function folderTarget(folder: string): Target {
@@ -44,12 +88,12 @@ function folderTarget(folder: string): Target {
   return {
     id: config.id,
     whyEmpty: `${folder} has no blocks: the orderer was never started in this folder`,
-    async findChannels() {
+    async findParts() {
       if (findLedgerProcess(folder) !== undefined) {
         useCredentialsOf(config);
-        return channelsOfRunning(ownApiUrl(config));
+        return partsOfRunning(ownApiUrl(config));
       }
-      return channelsOfStopped(folder);
+      return partsOfStopped(folder);
     },
   };
 }
@@ -58,10 +102,11 @@ function localTarget(network: Network, id: number): Target {
   const folder = ordererHome(network.home, id);
   return {
     id,
-    async findChannels() {
-      if (supervise(network).isInUse(id)) return channelsOfRunning(apiUrl(network, id));
+    counter: counterHome(network.home, id),
+    async findParts() {
+      if (supervise(network).isInUse(id)) return partsOfRunning(apiUrl(network, id));
       const address = await findOtherMachine(network, id);
-      if (address === undefined) return channelsOfStopped(folder);
+      if (address === undefined) return partsOfStopped(folder);
       throw new Error(`it runs on another machine, ${address}. Set VERBATIM_API to its URL`);
     },
   };
@@ -72,9 +117,9 @@ async function remoteTargets(urls: readonly string[]): Promise<Target[]> {
   const { config, responders } = await fetchMembers(urls);
   return config.consenters.map(({ id }) => ({
     id,
-    async findChannels() {
+    async findParts() {
       const url = responders.find((found) => found.id === id)?.url;
-      if (url !== undefined) return channelsOfRunning(url);
+      if (url !== undefined) return partsOfRunning(url);
       throw new Error('it does not respond. On its machine, `verbatim scrub` checks its folder');
     },
   }));
@@ -82,28 +127,42 @@ async function remoteTargets(urls: readonly string[]): Promise<Target[]> {
 
 export const scrubCommand = new Command('scrub')
   .description(
-    'check every stored block of all orderers; running ones repair damaged blocks from the others',
+    'check every stored file of all orderers; running ones repair damage from the others',
   )
-  .option('--home <folder>', 'check only the orderer of this folder')
+  .option('--home <folder>', 'check only the orderer, counter or Fabric network of this folder')
+  .option('--orderer <host:port...>', 'for running Fabric orderers: their admin ports')
+  .option('--ca-file <file>', 'for these ports, as for osnadmin')
+  .option('--client-cert <file>', 'the same')
+  .option('--client-key <file>', 'the same')
   .addHelpText(
     'after',
     `\nOn the machine of an orderer, it checks that orderer.\n${exampleHelp('verbatim scrub')}`,
   )
-  .action(async ({ home }) => {
+  .action(async ({ home, orderer, ...tls }) => {
+    if (home !== undefined && orderer !== undefined)
+      throw new Failure('usage', 'Use either --home or --orderer.');
+    const named = connectToAdminPorts(orderer ?? [], tls).orderers.map(
+      (client): Target => ({ id: client.address, findParts: () => partsOfRunningFabric(client) }),
+    );
     const failures: Failure[] = [];
     /** Records a failure, so that the other orderers and channels are still checked. */
     const noteFailure = (subject: string) => (error: unknown) => {
       const { message } = requestFailure(error) as Error;
       failures.push(new Failure('failed', `${subject} was not checked: ${message}`));
     };
-    for (const { id, findChannels, whyEmpty } of await findTargets(home)) {
-      const channels = await findChannels().catch(noteFailure(`Orderer ${id}`));
-      for (const { name, scrub } of channels ?? []) {
-        const subject = name === undefined ? `Orderer ${id}` : `Orderer ${id}, channel ${name}`;
-        await scrub((message) => console.error(`${subject}: ${message}`))
-          .then(({ blocks, damaged }) => {
-            if (blocks === 0 && name === undefined && whyEmpty) throw new Error(whyEmpty);
-            console.log(`${subject}: ${blocks} blocks, ${damaged} damaged`);
+    for (const { id, findParts, counter, whyEmpty } of orderer ? named : await findTargets(home)) {
+      const parts = [...((await findParts().catch(noteFailure(`Orderer ${id}`))) ?? [])];
+      if (counter !== undefined && existsSync(counter)) parts.push(counterPart(counter));
+      for (const { name, scrub } of parts) {
+        const subject = name === undefined ? `Orderer ${id}` : `Orderer ${id}, ${name}`;
+        await scrub((message) =>
+          console.error(`${subject}: ${escapeForTerminal(Buffer.from(message))}`),
+        )
+          .then(({ blocks, damaged, omission }) => {
+            if (blocks === 0 && damaged === 0 && name === undefined && whyEmpty)
+              throw new Error(whyEmpty);
+            const counts = `${blocks === undefined ? '' : `${blocks} blocks, `}${damaged} damaged`;
+            console.log(`${subject}: ${counts}${omission === undefined ? '' : `; ${omission}`}`);
             if (damaged > 0) process.exitCode = exitCodes.unverified;
           })
           .catch(noteFailure(subject));

@@ -1,12 +1,14 @@
 /** A client of the participation API: finds and joins channels as `osnadmin` does, and restarts them. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { BlockVerdictJson, VotedBlocksJson } from '../../api/json-types.ts';
+import type { BlockVerdictJson, ScrubStepJson, VotedBlocksJson } from '../../api/json-types.ts';
 import type { Check } from '../../api/port.ts';
 import { attempt } from '../../base/attempt.ts';
 import type { RestartState } from '../../fabric/channels/restart-steps.ts';
+import type { ScrubStart } from '../../fabric/participation/scrub-requests.ts';
 import { type CounterEntry, formatCounter } from '../../ledger/counters.ts';
 import { encodeList } from '../../ledger/envelope.ts';
+import { channelNameError } from '../../ledger/fabric/config-map.ts';
 import type { CounterSource } from '../channel/counters.ts';
 import { formatAddress, parseAddress } from '../machine/addresses.ts';
 import { isUnusableCounter } from '../supervisor/orderer-state.ts';
@@ -49,6 +51,8 @@ export type AdminTls = { readonly ca: Buffer; readonly cert: Buffer; readonly ke
 type Response = { readonly status: number; readonly body: Buffer };
 /** The only file of a form. */
 type Upload = { readonly name: string; readonly file: Uint8Array };
+/** The API takes only forms. */
+const noFile: Upload = { name: 'none', file: new Uint8Array(0) };
 
 /** `folder`: the TLS folder of an administrator, as Fabric's `cryptogen` makes it. */
 export function readAdminTls(folder: string): AdminTls {
@@ -147,6 +151,20 @@ export class ParticipationClient {
   async append(channel: string, blocks: readonly Uint8Array[]): Promise<void> {
     const upload = { name: 'blocks', file: encodeList(blocks) };
     this.#bodyOf(await this.#send('PUT', `/${channel}/restart`, upload));
+  }
+
+  /** Checks the keys and settings of the orderer, and lists all its channels, also the failed ones. */
+  async beginScrub(): Promise<ScrubStart> {
+    const response = await this.#send('POST', '/_scrub', noFile);
+    if (response.status === 404 || response.status === 405)
+      throw new Failure('rejected', 'its version cannot check its files while it runs');
+    const start = this.#parse<ScrubStart>(response);
+    if (start.channels.every((name) => channelNameError(name) === undefined)) return start;
+    throw new Failure('rejected', `${this.address} lists an invalid name of a channel`);
+  }
+
+  async scrub(channel: string, step: number): Promise<ScrubStepJson> {
+    return this.#parse(await this.#send('POST', `/${channel}/scrub?step=${step}`, noFile));
   }
 
   #parse<Json>(response: Response): Json {

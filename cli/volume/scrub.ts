@@ -1,111 +1,89 @@
 /**
- * Checks every stored block of an orderer: in its folder if the orderer is stopped, through its API
- * if it is running.
+ * Takes a channel through the steps of its check (`orderer/scrub/`), in its folder or at its running orderer. A step
+ * that finds damage is repeated, and only what a repetition no longer finds counts as repaired.
  */
-
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { diskFolder } from '../../base/io/disk.ts';
-import { Client } from '../../client/client.ts';
-import { ProblemError, request } from '../../client/request.ts';
-import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { openStore } from '../../ledger/store/disk-store.ts';
-import { furtherChannelsIn, listChannels as listChannelFolders } from '../backup/location.ts';
-import { asOwner } from '../machine/orderer-folder.ts';
-import { listChannels } from '../network/channels.ts';
-import { channelUrl } from '../network/home.ts';
+import type { ScrubStepJson } from '../../api/json-types.ts';
+import type { Damage } from '../../ledger/store/store.ts';
+import type { TakeStep } from '../../orderer/scrub/steps.ts';
 
 export type ScrubResult = {
   readonly blocks: number;
-  /** Number of blocks that are still damaged at the end. */
+  /** Number of blocks and files that are still damaged at the end. */
   readonly damaged: number;
+  /** What was not checked, and why. */
+  readonly omission?: string;
 };
 
-/** Called for each damaged block. */
-type OnMessage = (message: string) => void;
+export type OnMessage = (message: string) => void;
 
-/** A channel of an orderer. `name` is undefined for its first one. */
-export type ScrubbedChannel = {
-  readonly name: string | undefined;
-  readonly scrub: (onMessage: OnMessage) => Promise<ScrubResult>;
-};
+/** The command waits this long for the next repair. An orderer may begin a new epoch only every 10 s. */
+export const repairTimeoutMs = 20_000;
+const pauseMs = { first: 20, longest: 1_000 } as const;
+const blockRemedy =
+  'if no other orderer has these blocks, restore a backup, or stop this orderer and move the folder "ledger" of the channel away';
 
-/** Blocks read in parallel. */
-const concurrentReads = 16;
-/** Maximum time for a running orderer to repair a block from the others. */
-const repairTimeoutMs = 10_000;
+export const describeDamage = ({ subject, why }: Damage): string => `${subject}: ${why}`;
 
-export function channelsOfStopped(folder: string): ScrubbedChannel[] {
-  const parent = furtherChannelsIn(folder);
-  return [undefined, ...listChannelFolders(parent)].map((name) => ({
-    name,
-    scrub: (onMessage) => scrubStopped(name === undefined ? folder : join(parent, name), onMessage),
-  }));
-}
-
-export async function channelsOfRunning(url: string): Promise<ScrubbedChannel[]> {
-  const listed = await listChannels(url).catch((error) => {
-    // Earlier versions have one channel, and no list.
-    if (error instanceof ProblemError && error.problem.status === 404) return [];
-    throw error;
-  });
-  const further = listed.filter((channel) => !channel.default).map(({ name }) => name);
-  return [undefined, ...further].map((name) => ({
-    name,
-    scrub: (onMessage) => scrubRunning(channelUrl(url, name), onMessage),
-  }));
-}
-
-async function scrubStopped(folder: string, onMessage: OnMessage): Promise<ScrubResult> {
-  // Opening a store would create it.
-  for (const path of [folder, join(folder, 'ledger')]) {
-    if (!existsSync(path)) throw new Error(`${path} is missing`);
+/** `timeoutMs`: 0 for a stopped orderer, where a repair succeeds at once or not at all. */
+export async function scrubChannel(
+  take: TakeStep,
+  onMessage: OnMessage,
+  timeoutMs: number,
+): Promise<ScrubResult> {
+  let [blocks, damaged] = [0, 0];
+  let hasDamagedBlocks = false;
+  let waitMs = timeoutMs;
+  for (let step = 0, end = 1; step < end; ) {
+    const first = await complete(take, step);
+    const last = await awaitRepairs(() => complete(take, step), first, onMessage, waitMs);
+    // Blocks that are ordered meanwhile are left out, or the check of a busy channel might never end.
+    if (blocks === 0) end = last.end;
+    // A lost file that no orderer can replace has the blocks of many steps.
+    const isHopeless = last.blocks > 0 && last.damage.length >= last.blocks;
+    waitMs = isHopeless ? timeoutMs / 20 : timeoutMs;
+    blocks += last.blocks;
+    damaged += last.damage.length;
+    hasDamagedBlocks ||= last.blocks > 0 && last.damage.length > 0;
+    step = last.next;
   }
-  // It creates files, too, which the orderer must be able to open.
-  return asOwner(folder, async () => {
-    const home = diskFolder(folder);
-    const store = await openStore({ home, crypto: nodeCrypto, onNote: onMessage });
-    for (const note of store.notes) onMessage(note);
-    const scrubbed = await store.scrub((number, damage) => {
-      if (damage !== undefined) onMessage(`block ${number}: ${damage}`);
-    });
-    await store.close();
-    return scrubbed;
-  });
+  if (hasDamagedBlocks && timeoutMs > 0) onMessage(blockRemedy);
+  return { blocks, damaged };
 }
 
-async function scrubRunning(url: string, onMessage: OnMessage): Promise<ScrubResult> {
-  const chain = await new Client({ orderers: [url], firstRetryMs: 0 }).chain();
-  const [oldest, height] = [Number(chain.oldest), Number(chain.height)];
-  let damaged = 0;
-  for (let first = oldest; first < height; first += concurrentReads) {
-    const numbers = Array.from(
-      { length: Math.min(concurrentReads, height - first) },
-      (_, i) => first + i,
-    );
-    const results = await Promise.all(
-      numbers.map((number) => readRepaired(url, number, onMessage)),
-    );
-    damaged += results.filter((isGood) => !isGood).length;
+/** Asks again while the step is under way. */
+async function complete(take: TakeStep, step: number): Promise<ScrubStepJson> {
+  for (; ; await sleep(pauseMs.first)) {
+    const result = await take(step);
+    const { damage, blocks, next, end } = result;
+    const isValid = Array.isArray(damage) && [blocks, next, end].every(Number.isSafeInteger);
+    if (!isValid || next < step) throw new Error('its answer is malformed');
+    if (next > step) return result;
   }
-  return { blocks: height - oldest, damaged };
 }
 
-/** Reads a block, and retries while it is damaged. Returns false if it is not repaired in time. */
-async function readRepaired(url: string, number: number, onMessage: OnMessage): Promise<boolean> {
-  const deadline = performance.now() + repairTimeoutMs;
-  for (let attempts = 0; performance.now() < deadline; attempts++) {
-    try {
-      await request(`${url}/v1/blocks/${number}?transactions=none`, {});
-      if (attempts > 0) onMessage(`block ${number} was repaired`);
-      return true;
-    } catch (error) {
-      if (error instanceof ProblemError && error.code === 'pruned') return true;
-      if (!(error instanceof ProblemError) || error.code !== 'damaged-block') throw error;
-      if (attempts === 0) onMessage(error.message);
-      await sleep(50);
-    }
+async function awaitRepairs(
+  repeat: () => Promise<ScrubStepJson>,
+  first: ScrubStepJson,
+  onMessage: OnMessage,
+  timeoutMs: number,
+): Promise<ScrubStepJson> {
+  const reported = new Set(first.damage.map(describeDamage));
+  for (const message of reported) onMessage(message);
+  let [last, fewest] = [first, first.damage.length];
+  let deadlineMs = performance.now() + timeoutMs;
+  for (let attempt = 0; last.damage.some(({ needsOperator }) => !needsOperator); attempt++) {
+    if (attempt > 0 && performance.now() >= deadlineMs) break;
+    await sleep(Math.min(timeoutMs, pauseMs.longest, pauseMs.first * 2 ** attempt));
+    // A channel does not answer while it is opened again.
+    last = await repeat().catch(() => last);
+    if (last.damage.length < fewest)
+      [fewest, deadlineMs] = [last.damage.length, performance.now() + timeoutMs];
   }
-  return false;
+  const left = new Set(last.damage.map(({ subject }) => subject));
+  for (const { subject } of first.damage)
+    if (!left.has(subject)) onMessage(`${subject} was repaired`);
+  for (const message of last.damage.map(describeDamage))
+    if (!reported.has(message)) onMessage(message);
+  return last;
 }

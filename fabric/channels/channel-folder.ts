@@ -3,10 +3,12 @@
  * (`orderer/host/channels/channel-folders.ts`).
  */
 import { existsSync } from 'node:fs';
-import { mkdir, readFile } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { integrityError } from '../../ledger/store/block-integrity.ts';
+import { FileError, readStoredFile } from '../../orderer/files/stored-file.ts';
 import * as folders from '../../orderer/host/channels/channel-folders.ts';
 
 /**
@@ -61,13 +63,29 @@ export async function listChannelFolders(ledgerFolder: string): Promise<string[]
 /** The config block with which this orderer joined; undefined if the ledger contains it. */
 export async function readJoinBlock(folder: string): Promise<Uint8Array | undefined> {
   const file = join(folder, joinFile);
-  return existsSync(file) ? readFile(file) : undefined;
+  return existsSync(file)
+    ? readBlockFile(file, 'remove the channel, and join it again')
+    : undefined;
 }
 
 export async function readGenesisBlock(folder: string): Promise<Uint8Array> {
   if ((await folders.listFolder(folder)).includes(folders.genesisFile))
-    return readFile(join(folder, folders.genesisFile));
+    return readBlockFile(
+      join(folder, folders.genesisFile),
+      'copy it from another orderer, or stop this one and run `verbatim scrub`',
+    );
   throw new Error(
     `${folder} is the folder of a channel, and has no ${folders.genesisFile}. Copy that file from another orderer or from a backup.`,
   );
+}
+
+/** Throws a FileError unless the file has a block whose data matches its header. */
+function readBlockFile(file: string, remedy: string): Uint8Array {
+  const bytes = readStoredFile(file, remedy);
+  const header = parseBlock(bytes)?.header;
+  const why = header
+    ? integrityError(nodeCrypto, bytes, header.number, headerHash(nodeCrypto.sha256, header))
+    : 'malformed block';
+  if (why !== undefined) throw new FileError(`${file} is damaged (${why}): ${remedy}`);
+  return bytes;
 }

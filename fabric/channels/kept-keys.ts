@@ -7,11 +7,12 @@
  * from the key of the orderer's identity, so that a copy of the ledger reveals no key.
  */
 import { createHmac, createPrivateKey, X509Certificate } from 'node:crypto';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
 import { writeFileDurably } from '../../base/io/durable-write.ts';
+import type { Damage } from '../../ledger/store/store.ts';
 import { findMissingNames } from '../../orderer/files/certificate-check.ts';
 import type { Credentials } from './own-credentials.ts';
 
@@ -42,15 +43,43 @@ export function writeKeptKeys(folder: string, all: readonly Credentials[]): Prom
 export async function readKeptKeys(folder: string, current: Credentials): Promise<Credentials[]> {
   const [file, { clientTls }] = [join(folder, keptKeysFile), current];
   if (clientTls === undefined || !existsSync(file)) return [];
-  const [own, passphrase] = [new X509Certificate(clientTls.certificate), passphraseOf(current)];
-  const entries = (await readFile(file, 'utf8')).split(/(?=-----BEGIN CERTIFICATE-----)/);
-  return entries.flatMap((entry) => {
-    const kept = attempt(() => new X509Certificate(entry));
-    const key = attempt(() => createPrivateKey({ key: entry, passphrase }));
-    if (!kept || !key || !kept.checkPrivateKey(key) || own.checkPrivateKey(key)) return [];
+  const own = new X509Certificate(clientTls.certificate);
+  return parseEntries(await readFile(file, 'utf8'), current).flatMap((entry) => {
+    if (entry === undefined || own.checkPrivateKey(entry.key)) return [];
+    const { kept, key } = entry;
     // Some networks give all their orderers one identity.
     if (kept.subject !== own.subject && findMissingNames(own, kept).length > 0) return [];
     const privateKey = String(key.export({ type: 'pkcs8', format: 'pem' }));
     return { ...current, clientTls: { ...clientTls, certificate: String(kept), privateKey } };
   });
+}
+
+/** Undefined stands for a damaged entry. */
+function parseEntries(text: string, current: Credentials) {
+  const passphrase = passphraseOf(current);
+  return text.split(/(?=-----BEGIN CERTIFICATE-----)/).map((entry) => {
+    const kept = attempt(() => new X509Certificate(entry));
+    const key = attempt(() => createPrivateKey({ key: entry, passphrase }));
+    return kept && key && kept.checkPrivateKey(key) ? { kept, key } : undefined;
+  });
+}
+
+/** `written`: what a running orderer has written to the file last. */
+export function checkKeptKeys(
+  folder: string,
+  current: Credentials,
+  written?: readonly Credentials[],
+): Damage[] {
+  const subject = join(folder, keptKeysFile);
+  if (written === undefined && !existsSync(subject)) return [];
+  const entries = parseEntries(attempt(() => readFileSync(subject, 'utf8')) ?? '', current);
+  const isKept = ({ clientTls }: Credentials): boolean =>
+    !clientTls ||
+    entries.some((entry) => entry?.kept.raw.equals(new X509Certificate(clientTls.certificate).raw));
+  if (!entries.includes(undefined) && (written ?? []).every(isKept)) return [];
+  const remedy =
+    ': if a channel lists that key, list the present one with `verbatim fabric orderer replace`';
+  return [
+    { subject, why: `a TLS key is missing or damaged${written === undefined ? remedy : ''}` },
+  ];
 }

@@ -9,6 +9,7 @@ import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import { hasConsenterIdentities } from '../../ledger/fabric/raft.ts';
 import { checkJoinedRaftConfig } from '../../ledger/fabric/raft-rules.ts';
+import type { Damage } from '../../ledger/store/store.ts';
 import { findJoinHazard } from '../../ledger/updates/proposed-update.ts';
 import { deleteChannelFolder } from '../../orderer/host/channels/channel-folders.ts';
 import { ChannelRegistry } from '../../orderer/host/channels/channel-registry.ts';
@@ -26,7 +27,7 @@ import {
 } from './channel-folder.ts';
 import type { FabricSetup } from './channel-kind.ts';
 import { type CommonOptions, FabricChannel } from './fabric-channel.ts';
-import { readKeptKeys, writeKeptKeys } from './kept-keys.ts';
+import { checkKeptKeys, readKeptKeys, writeKeptKeys } from './kept-keys.ts';
 import { type Credentials, isListed } from './own-credentials.ts';
 
 export type RegistrarOptions = Credentials<LocalIdentity> &
@@ -55,6 +56,8 @@ export async function openRegistrar(options: RegistrarOptions): Promise<FabricRe
     });
     return undefined;
   });
+  for (const { subject: file, why } of checkKeptKeys(options.folder, sent(options)))
+    options.log({ level: 'warn', message: 'earlier TLS key lost', file, why });
   const registrar = new FabricRegistrar(options, kept);
   const names = await listChannelFolders(options.folder);
   // Fabric's text, which scripts wait for.
@@ -73,6 +76,8 @@ export class FabricRegistrar implements Registrar {
   #setup: FabricSetup;
   /** The last write of the kept keys; undefined if their file is unreadable, and must not be replaced. */
   #keeping: Promise<void> | undefined;
+  /** What that write was given. */
+  #keptCredentials: readonly Credentials[] | undefined;
   /** For the REST interface. */
   readonly port: Port;
 
@@ -185,12 +190,24 @@ export class FabricRegistrar implements Registrar {
     const needed = credentials.filter(
       (each) => newest.includes(each) || channels.some(({ config }) => isListed(config, [each])),
     );
+    this.#keptCredentials = needed;
     this.#keeping = this.#keeping
       ?.then(() => writeKeptKeys(folder, needed))
       .catch((error) =>
         log({ level: 'error', message: 'TLS keys not kept', why: describeError(error) }),
       );
     await this.#keeping;
+  }
+
+  /** Writes the kept keys again if their file is damaged. `damage` is what remains. */
+  async checkKeptKeys(): Promise<{ damage: Damage[]; repaired: Damage[] }> {
+    const check = (written = this.#keptCredentials): Damage[] =>
+      written === undefined ? [] : checkKeptKeys(this.#options.folder, written.at(-1)!, written);
+    await this.#keeping;
+    const found = check();
+    if (found.length > 0) await this.keepKeys();
+    const damage = check();
+    return { damage, repaired: damage.length === 0 ? found : [] };
   }
 
   async close(): Promise<void> {

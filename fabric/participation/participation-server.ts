@@ -24,6 +24,7 @@ import {
   updateChannel,
 } from './channel-requests.ts';
 import { restartMethods } from './restart-requests.ts';
+import { type ScrubContext, scrubMethods } from './scrub-requests.ts';
 
 export type ParticipationOptions = ParticipationContext &
   ManagementOptions & {
@@ -31,6 +32,7 @@ export type ParticipationOptions = ParticipationContext &
     readonly names: readonly string[];
     /** False: every request is refused. */
     readonly enabled: boolean;
+    readonly scrub?: ScrubContext;
   };
 
 type Methods = Readonly<Record<string, (request: IncomingMessage) => Answer | Promise<Answer>>>;
@@ -48,7 +50,8 @@ export function createParticipationServer(options: ParticipationOptions): Server
       if (browsers.check(request) !== undefined)
         throw new ApiError(403, 'web pages of other sites may not use this API');
       if (!options.enabled) throw new ApiError(503, 'channel participation API is disabled');
-      const methods = findMethods(options, path);
+      const methods =
+        (options.scrub && scrubMethods(options.scrub, path)) ?? findMethods(options, path);
       if (methods === undefined) sendText(response, 404, notFoundText);
       else sendAnswer(response, await serve(methods, request));
     } catch (error) {

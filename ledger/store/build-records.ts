@@ -78,7 +78,7 @@ async function completeRecords(
   const records = new RecordDatabase(await sources.openDatabase(isCleared), sources.crypto);
   try {
     await records.load();
-    const range = target.range ?? (await restoreRange(sources, records.head));
+    const range = target.range ?? (await restoreRange(sources, records));
     await checkAgainstFiles(records, sources.files, range);
     await addMissingCopies(records, sources.files, range);
     await addMissingRecords(records, sources, range, target);
@@ -91,10 +91,13 @@ async function completeRecords(
 
 async function restoreRange(
   { folder, files, onNote }: RecordSources,
-  head: Head,
+  records: RecordDatabase,
 ): Promise<StoredRange> {
   const marked = await readPruningMarks(folder);
-  const range = await findUnmarkedRange(folder, files, marked, head.oldest);
+  const { oldest } = records.head;
+  const [first] = await records.blocks(oldest, oldest + 1);
+  const recorded = { oldest, previousHash: first?.place && first.previousHash };
+  const range = await findUnmarkedRange(folder, files, marked, recorded);
   if (range === undefined) return marked;
   await writePruningMarks(folder, range);
   onNote(`the mark oldest-${range.oldest} is missing: wrote it again`);

@@ -62,24 +62,34 @@ function keptBelow(names: readonly string[], oldest: BlockNumber): Set<BlockNumb
 
 /**
  * The range of a ledger that has lost its newest mark `oldest-…`; undefined if it has not. Without that mark, the
- * orderer would request blocks for ever that all have pruned. The loss shows in `recordedOldest`, which the
- * database has, or else in marks of kept blocks. The segments must confirm it: they begin with that block.
+ * orderer would request blocks for ever that all have pruned. The loss shows in `recorded`, which the
+ * database has, or else in marks of kept blocks. The segments must confirm it: they lack the block before.
  */
 export async function findUnmarkedRange(
   folder: Folder,
   files: BlockFiles,
   marked: StoredRange,
-  recordedOldest: BlockNumber,
+  recorded: { readonly oldest: BlockNumber; readonly previousHash: string | undefined },
 ): Promise<StoredRange | undefined> {
-  const isRecorded = recordedOldest > marked.oldest;
-  const oldest = isRecorded ? recordedOldest : (files.segmentStarts[0] ?? 0);
+  const isRecorded = recorded.oldest > marked.oldest;
+  const oldest = isRecorded ? recorded.oldest : (files.segmentStarts[0] ?? 0);
   if (oldest <= marked.oldest) return undefined;
   const kept = keptBelow(await folder.list(), oldest);
   if (!isRecorded && (marked.oldest > 0 || kept.size === 0)) return undefined;
+  // The database may be that of another folder, and must not have any block of this one deleted.
+  if (files.segmentOf(oldest - 1) !== undefined && !files.segmentStarts.includes(oldest))
+    return undefined;
   const scan = { from: oldest - 1, durableHeight: Number.POSITIVE_INFINITY };
   for await (const { number, bytes } of files.scan(scan)) {
-    if (number !== oldest) break;
-    return { oldest, previousHash: Uint8Array.from(parseBlockHeader(bytes)!.previousHash), kept };
+    if (number < oldest) break;
+    // If the first blocks are damaged and have no records either, they count as pruned.
+    if (number > oldest && isRecorded && recorded.previousHash !== undefined)
+      return { oldest, previousHash: fromHex(recorded.previousHash)!, kept };
+    return {
+      oldest: number,
+      previousHash: Uint8Array.from(parseBlockHeader(bytes)!.previousHash),
+      kept,
+    };
   }
   return undefined;
 }

@@ -49,7 +49,12 @@ export type PruningPoint = {
 export type OnProgress = (task: string, done: number, total: number) => void;
 
 /** What a check has found. `subject`: the path of a file or folder, or a block, as in "block 7". */
-export type Damage = { readonly subject: string; readonly why: string };
+export type Damage = {
+  readonly subject: string;
+  readonly why: string;
+  /** True if the orderer cannot repair it. */
+  readonly needsOperator?: boolean;
+};
 
 export type Store = ChainWriter & BlockReader & Lookups;
 

@@ -4,10 +4,13 @@
  * and those of formats 3 to 8 one in `repaired/`. So both folders have the beginning of a database that
  * names an unknown order of keys. LevelDB refuses to open it, with an error that contains this name.
  */
-import type { Folder } from '../../base/io/disk.ts';
+
+import { readFile } from 'node:fs/promises';
+import { type Folder, ignoreUnreadable } from '../../base/io/disk.ts';
 import { writeFileDurably } from '../../base/io/durable-write.ts';
 import { maskedCrc32c } from './crc32c.ts';
 import { fileNames } from './file-names.ts';
+import type { Damage } from './store.ts';
 
 /** The name of the manifest in each folder: the first format that has this guard. */
 export const guardNames = { blocks: 'FORMAT-3', repaired: 'FORMAT-9' } as const;
@@ -40,9 +43,24 @@ export async function writeGuards(
     await ledger.sync();
     const obsolete = name === fileNames.repaired ? await folder.list() : [];
     for (const file of obsolete) if (file !== 'LOCK') await folder.remove(file);
-    await writeFileDurably(`${folder.path}/${guardNames[name]}`, encodeManifest());
-    await writeFileDurably(`${folder.path}/${currentFile}`, `${guardNames[name]}\n`);
+    for (const [file, content] of guardFilesOf(ledger, name)) await writeFileDurably(file, content);
   }
+}
+
+const guardFilesOf = ({ path }: Folder, name: GuardedFolder): [string, Uint8Array][] => [
+  [`${path}/${name}/${guardNames[name]}`, encodeManifest()],
+  [`${path}/${name}/${currentFile}`, Buffer.from(`${guardNames[name]}\n`)],
+];
+
+/** Writes the guards again if one is damaged. */
+export async function checkGuards(ledger: Folder): Promise<Damage[]> {
+  const found: Damage[] = [];
+  for (const [subject, content] of guardedFolders.flatMap((name) => guardFilesOf(ledger, name))) {
+    const bytes = await readFile(subject).catch(ignoreUnreadable);
+    if (!bytes?.equals(content)) found.push({ subject, why: 'it is missing or damaged' });
+  }
+  if (found.length > 0) await writeGuards(ledger);
+  return found;
 }
 
 /** A log with one record: masked CRC-32C · length u16 · type 1 · (tag 1 · name of the order). */

@@ -252,7 +252,7 @@ function checkRestart(
     return undefined;
   return rejection(
     'restart-too-soon',
-    `the last restart was less than ${restartIntervalMs / 1000} s ago`,
+    `the last restart was less than ${restartIntervalMs / 1000} s ago, so the next may follow in ${Math.ceil((lastRestart.timeMs + restartIntervalMs - blockTimeMs) / 1000)} s`,
   );
 }
 

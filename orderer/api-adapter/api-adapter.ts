@@ -1,6 +1,6 @@
 /** Implements the API's view of a channel (`api/port.ts`), in the thread of the channel. */
 
-import type { ClusterJson } from '../../api/json-types.ts';
+import type { ClusterJson, ScrubStepJson } from '../../api/json-types.ts';
 import type {
   Administration,
   CancelSignal,
@@ -321,6 +321,10 @@ export class ChannelApi implements MirroredPort {
 
   async evidence(): Promise<readonly Evidence[]> {
     return this.#dependencies.evidence.list;
+  }
+
+  scrub(step: number): Promise<ScrubStepJson> {
+    return this.#dependencies.scrub(step);
   }
 
   async cluster(): Promise<ClusterJson> {

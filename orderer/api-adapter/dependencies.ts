@@ -3,6 +3,7 @@ import type { Administration, CancelSignal } from '../../api/port.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
 import type { Journal } from '../journal/journal.ts';
 import type { EpochManager } from '../reconfiguration/epoch-manager.ts';
+import type { TakeStep } from '../scrub/steps.ts';
 import type { Services } from '../services/services.ts';
 import type { ClientRules } from './client-check.ts';
 import type { ReadinessMonitor } from './readiness-monitor.ts';
@@ -13,6 +14,7 @@ export type ApiDependencies = Pick<Services, 'crypto' | 'store' | 'metrics' | 'l
   readonly stopped: CancelSignal;
   readonly epochs: EpochManager;
   readonly evidence: { readonly list: readonly Evidence[] };
+  readonly scrub: TakeStep;
   readonly readinessMonitor: Pick<ReadinessMonitor, 'lagOf'>;
   readonly journal: Pick<Journal, 'waitMs' | 'statistics'>;
   readonly durability: 'sync' | 'memory';

@@ -10,7 +10,12 @@ const stalledMsMax = 5_000;
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
 /** The readiness checks, each with the observed value and, if there is one, the required one. */
-export function readinessChecks({ epochs, readinessMonitor, journal }: ApiDependencies): Check[] {
+export function readinessChecks({
+  epochs,
+  readinessMonitor,
+  journal,
+  store,
+}: ApiDependencies): Check[] {
   const { channel, self, backlog } = epochs;
   const { consensus, config, transport } = channel;
   if (self < 0) {
@@ -41,7 +46,7 @@ export function readinessChecks({ epochs, readinessMonitor, journal }: ApiDepend
   const command = `verbatim ${config.fabricConfig === undefined ? '' : 'fabric '}network restart`;
   const recoveryHint = isRestartNeeded
     ? `it may have lost votes, as have too many others: \`${command}\` continues`
-    : 'it may have lost votes, and does not vote until a new epoch begins';
+    : `it may have lost votes, and ${epochs.recoveryWait}`;
   const hasNoSpare = notVoting.length > 0 && voters === quorum;
   const { conflict } = channel;
   const history = {
@@ -76,6 +81,7 @@ export function readinessChecks({ epochs, readinessMonitor, journal }: ApiDepend
   return [
     ...(conflict === undefined ? [] : [history]),
     ...(config.faultModel.name === 'hybrid' ? [counterCheck(epochs)] : []),
+    ...ledgerChecks(store, channel.awaitedBlock),
     ...(isStarting ? [start] : []),
     ...(isStalled ? [progress] : []),
     {
@@ -129,4 +135,22 @@ function counterCheck({ counter, counterProblem }: ApiDependencies['epochs']): C
   const isReachable = counter.status.kind === 'reachable';
   const observed = pass ? 'usable' : isReachable ? 'not usable' : 'unreachable';
   return { name: 'counter', pass, observed, hint: counterProblem ?? '' };
+}
+
+/** It passes unless the order waits for the block: an orderer with one old damaged block still serves all others. */
+function ledgerChecks(
+  { damagedBlocks }: ApiDependencies['store'],
+  awaited: number | undefined,
+): Check[] {
+  const [first] = damagedBlocks.keys();
+  if (first === undefined) return [];
+  const hint = `block ${awaited ?? first} is damaged, and no other orderer has sent a copy yet`;
+  return [
+    {
+      name: 'ledger',
+      pass: awaited === undefined,
+      observed: `${damagedBlocks.size} damaged`,
+      hint,
+    },
+  ];
 }

@@ -1,6 +1,6 @@
 /**
  * Observes the readiness of a channel once a second: detects that the other orderers have left this
- * one behind, reports the checks, and logs when the channel becomes ready or ceases to be.
+ * one behind, reports the checks, and logs what the channel waits for, and for how long it has.
  */
 import { type Check, describeFailures, passesAll } from '../../api/port.ts';
 import { type ConsensusStatus, reachedByOthers } from '../consensus/status.ts';
@@ -22,13 +22,17 @@ const unreadyIntervalMs = 100;
 const behindSeconds = 5;
 /** A change is logged when it has lasted for this long. */
 const logDelaySeconds = 3;
+/** A check that has failed for this long says so. The log repeats it whenever that time has doubled. */
+const longWaitSeconds = 10;
 
 export class ReadinessMonitor {
   /** The sequence that the others had certified when the last comparison began. */
   #target = 0;
   #secondsBehind = 0;
-  /** The state that was logged last, and for how long another one has lasted. */
-  #loggedReady: boolean | undefined;
+  /** By name: for how long each check has failed. */
+  #secondsFailed = new Map<string, number>();
+  /** The names of the failed checks that were logged last, and for how long there have been others. */
+  #loggedNames: string | undefined;
   #secondsChanged = 0;
   #sources: ReadinessSources | undefined;
   #reportedResults = '';
@@ -40,7 +44,7 @@ export class ReadinessMonitor {
     this.#stopTimer = repeatAligned(intervalMs, () => {
       this.observe(sources.consensus());
       this.#reportedResults = '';
-      this.#logChange(this.reportChange(), sources.log);
+      this.countSecond(this.reportChange(), sources.log);
     });
     this.reportChange();
   }
@@ -88,12 +92,30 @@ export class ReadinessMonitor {
     return Math.max(0, reachedByOthers(consensus, 'certified') - consensus.certified);
   }
 
-  #logChange(checks: readonly Check[], log: Log): void {
-    const isReady = passesAll(checks);
-    this.#secondsChanged = isReady === this.#loggedReady ? 0 : this.#secondsChanged + 1;
-    if (this.#secondsChanged < logDelaySeconds) return;
-    this.#loggedReady = isReady;
-    if (isReady) log({ level: 'info', message: 'ready' });
+  /** Adds to the hint of each check that has failed for long since when it has. */
+  withDurations(checks: readonly Check[]): Check[] {
+    return checks.map((check) => {
+      const seconds = check.pass ? 0 : (this.#secondsFailed.get(check.name) ?? 0);
+      if (seconds < longWaitSeconds) return check;
+      return { ...check, hint: `${check.hint || check.observed} (for ${seconds} s so far)` };
+    });
+  }
+
+  /** To be called once a second. */
+  countSecond(checks: readonly Check[], log: Log): void {
+    const names = checks.flatMap(({ name, pass }) => (pass ? [] : name));
+    const longest = Math.max(0, ...names.map((name) => this.#secondsFailed.get(name) ?? 0));
+    // An orderer that only follows a channel waits for nothing.
+    const waits = names.filter((name) => name !== 'consenter');
+    this.#secondsFailed = new Map(
+      waits.map((name) => [name, (this.#secondsFailed.get(name) ?? 0) + 1]),
+    );
+    this.#secondsChanged = names.join() === this.#loggedNames ? 0 : this.#secondsChanged + 1;
+    const hasDoubled =
+      longest >= longWaitSeconds && Number.isInteger(Math.log2(longest / longWaitSeconds));
+    if (this.#secondsChanged < logDelaySeconds && !hasDoubled) return;
+    [this.#loggedNames, this.#secondsChanged] = [names.join(), 0];
+    if (passesAll(checks)) log({ level: 'info', message: 'ready' });
     else log({ level: 'warn', message: 'not ready', why: describeFailures(checks).join('; ') });
   }
 }

@@ -199,6 +199,11 @@ export class Channel implements Receiver {
     payload.resume();
   }
 
+  /** A damaged block without which this orderer assembles no blocks. */
+  get awaitedBlock(): number | undefined {
+    return this.#stages.catchUp.repair.awaitedBlock;
+  }
+
   /** Takes over the clients of the previous epoch and frees its batches. */
   takeOver(previous: Channel): void {
     this.admission.resume(this.#stages.admissionDependencies());

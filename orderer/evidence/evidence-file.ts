@@ -4,31 +4,42 @@
  */
 
 import { attempt } from '../../base/attempt.ts';
-import { type DiskFile, type Folder, readUnlessDamaged } from '../../base/io/disk.ts';
-import { fromUtf8, toUtf8 } from '../../ledger/protobuf.ts';
-import type { Evidence } from '../../ledger/verify/evidence.ts';
+import {
+  type DiskFile,
+  type Folder,
+  ignoreUnreadable,
+  readUnlessDamaged,
+} from '../../base/io/disk.ts';
+import { fromBase64 } from '../../base/text.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
+import { equalBytes, fromUtf8, toUtf8 } from '../../ledger/protobuf.ts';
+import { counterKeyOf, type Evidence, parseStatement } from '../../ledger/verify/evidence.ts';
 
-const fileName = 'evidence';
+export const evidenceFileName = 'evidence';
 
 export class EvidenceFile {
   /** True if the file could not be read. It was moved to `evidence.aside`. */
   readonly isReplaced: boolean;
-  readonly #file: DiskFile;
+  readonly #home: Folder;
+  #file: DiskFile;
   readonly #onFatal: (error: Error) => void;
   /** Durable evidence. */
-  readonly #list: Evidence[];
+  #list: Evidence[];
   /** Evidence that is being written. */
   readonly #waiting = new Set<Evidence>();
   #end: number;
-  #writing: Promise<void> = Promise.resolve();
+  #writing: Promise<unknown> = Promise.resolve();
 
   private constructor(
+    home: Folder,
     file: DiskFile,
     bytes: Uint8Array,
     isReplaced: boolean,
     onFatal: (error: Error) => void,
   ) {
     this.isReplaced = isReplaced;
+    this.#home = home;
     this.#file = file;
     this.#onFatal = onFatal;
     this.#list = fromUtf8(bytes).split('\n').flatMap(parse);
@@ -37,13 +48,13 @@ export class EvidenceFile {
 
   /** `onFatal` is called if evidence cannot be written. */
   static async open(home: Folder, onFatal: (error: Error) => void): Promise<EvidenceFile> {
-    const exists = (await home.list()).includes(fileName);
+    const exists = (await home.list()).includes(evidenceFileName);
     const opened = exists && (await readUnlessDamaged(home, () => readExisting(home)));
-    if (opened) return new EvidenceFile(opened.file, opened.bytes, false, onFatal);
-    if (exists) await home.rename(fileName, `${fileName}.aside`);
-    const file = await home.open(fileName, 'wx+');
+    if (opened) return new EvidenceFile(home, opened.file, opened.bytes, false, onFatal);
+    if (exists) await home.rename(evidenceFileName, `${evidenceFileName}.aside`);
+    const file = await home.open(evidenceFileName, 'wx+');
     await home.sync();
-    return new EvidenceFile(file, new Uint8Array(0), exists, onFatal);
+    return new EvidenceFile(home, file, new Uint8Array(0), exists, onFatal);
   }
 
   get list(): readonly Evidence[] {
@@ -67,12 +78,49 @@ export class EvidenceFile {
   }
 
   async #write(evidence: Evidence): Promise<void> {
-    const line = toUtf8(`\n${JSON.stringify(evidence)}`);
+    const line = encode([evidence]);
     await this.#file.write(this.#end, line);
     await this.#file.sync();
     this.#end += line.length;
     this.#list.push(evidence);
     this.#waiting.delete(evidence);
+  }
+
+  /**
+   * Returns why the file is damaged, after it was written again. Evidence that was damaged before the file was
+   * opened is lost, because no other orderer need have it. So the old file is kept as `evidence.aside`.
+   */
+  check(isValid: (evidence: Evidence) => boolean): Promise<string | undefined> {
+    const checked = this.#writing.then(async () => {
+      const found = await readExisting(this.#home).catch(ignoreUnreadable);
+      await found?.file.close();
+      const valid = this.#list.filter((evidence) => attempt(() => isValid(evidence)));
+      const bytes = encode(valid);
+      if (found !== undefined && equalBytes(found.bytes, bytes)) return undefined;
+      const isLost = bytes.length < this.#end;
+      await this.#replace(bytes, isLost && found !== undefined);
+      this.#list = valid;
+      return isLost
+        ? `an item is damaged, and is given up: the old file is ${evidenceFileName}.aside`
+        : 'it is missing or damaged';
+    });
+    this.#writing = checked.catch(() => {});
+    return checked;
+  }
+
+  async #replace(bytes: Uint8Array, keepsOld: boolean): Promise<void> {
+    const [home, unfinished] = [this.#home, `${evidenceFileName}.new`];
+    let unused = await home.open(unfinished, 'w+');
+    try {
+      if (bytes.length > 0) await unused.write(0, bytes);
+      await unused.sync();
+      if (keepsOld) await home.rename(evidenceFileName, `${evidenceFileName}.aside`);
+      await home.rename(unfinished, evidenceFileName);
+      [this.#file, this.#end, unused] = [unused, bytes.length, this.#file];
+      await home.sync();
+    } finally {
+      await unused.close();
+    }
   }
 
   async close(): Promise<void> {
@@ -82,7 +130,7 @@ export class EvidenceFile {
 }
 
 async function readExisting(home: Folder): Promise<{ file: DiskFile; bytes: Uint8Array }> {
-  const file = await home.open(fileName, 'r+');
+  const file = await home.open(evidenceFileName, 'r+');
   return { file, bytes: await file.read(0, new Uint8Array(await file.size())) };
 }
 
@@ -90,4 +138,23 @@ async function readExisting(home: Folder): Promise<{ file: DiskFile; bytes: Uint
 function parse(line: string): Evidence[] {
   const evidence = attempt((): Evidence | null => JSON.parse(line));
   return evidence?.members === undefined ? [] : [evidence];
+}
+
+const encode = (list: readonly Evidence[]): Uint8Array =>
+  toUtf8(list.map((evidence) => `\n${JSON.stringify(evidence)}`).join(''));
+
+/** The file has no checksums, but the accused has signed each statement. Throws if the item is malformed. */
+export function hasValidSignatures(
+  crypto: Crypto,
+  config: ChannelConfig,
+  evidence: Evidence,
+): boolean {
+  const signer = config.consenters.find(({ id }) => id === evidence.consenter)!;
+  const key = evidence.kind === 'report' ? counterKeyOf(crypto, signer) : signer.key;
+  return evidence.statements.every(({ signed, signature }) => {
+    const bytes = fromBase64(signed)!;
+    return (
+      parseStatement(bytes)?.kind === evidence.kind && key?.verify(bytes, fromBase64(signature)!)
+    );
+  });
 }

@@ -4,6 +4,7 @@ import { attempt } from '../../base/attempt.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { fastestSigner } from '../../ledger/crypto/sodium.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
+import type { Damage } from '../../ledger/store/store.ts';
 import { FileError } from './stored-file.ts';
 import { readTextFile } from './text-file.ts';
 
@@ -49,4 +50,17 @@ export function findSigner(
   const error = keys.find((key) => key instanceof Error);
   if (error !== undefined) throw error;
   return undefined;
+}
+
+/** A flipped bit may leave a valid key, so it is also compared with the one that the config lists. */
+export function checkOrdererKeys(
+  { key: subject, id }: { readonly key: string; readonly id: number },
+  consenters: readonly Consenter[],
+): Damage[] {
+  const errors = loadOrdererKeys(subject, id).filter((key) => key instanceof Error);
+  if (errors.length > 0) return errors.map(({ message: why }) => ({ subject, why }));
+  const listed = consenters.find((consenter) => consenter.id === id);
+  if (listed === undefined || findSigner(subject, listed) !== undefined) return [];
+  const remedy = `restore it from a backup, or run \`verbatim network replace ${id}\``;
+  return [{ subject, why: `the channel config lists another key for orderer ${id}: ${remedy}` }];
 }

@@ -28,7 +28,7 @@ export function explainStartError(error: unknown, home: string): unknown {
 function explain(error: NodeJS.ErrnoException, home: string): string | undefined {
   const { code, message, syscall } = error;
   if (code === 'EFOREIGNJOURNAL')
-    return `${message}: correct id and genesis in orderer.json, or start the orderer in its own folder`;
+    return `${message}: correct id and genesis in orderer.json, or start the orderer in its own folder. If both are right, move the journal away`;
   if (syscall === 'listen')
     return code === 'EACCES'
       ? `${message}: this user may not use that port; set a port from 1024 on`

@@ -14,6 +14,7 @@ import type { ClientList } from '../../api/access/client-list.ts';
 import type { WarningJson } from '../../api/json-types.ts';
 import type { Check, LocalStatus } from '../../api/port.ts';
 import { attempt } from '../../base/attempt.ts';
+import type { Damage } from '../../ledger/store/store.ts';
 import { LiveFiles } from '../files/live-files.ts';
 import type { Log } from '../observability/log.ts';
 import type { HostSettings } from '../settings/host-settings.ts';
@@ -128,6 +129,15 @@ export class Host<Settings extends HostSettings = HostSettings> {
     for (const { live } of this.#watched) live.reload();
     if (this.clients !== undefined) this.#clients.reload();
     return this.#files().flatMap(({ rejection }) => rejection ?? []);
+  }
+
+  /** Like `reload`, for `verbatim scrub`. Only the operator can repair these files. */
+  checkFiles(): Damage[] {
+    this.reload();
+    const remedy = 'correct it, or restore it from a backup, before the next start';
+    return this.#files().flatMap(({ file: subject, rejection }) =>
+      rejection === undefined ? [] : { subject, why: `${remedy} (${rejection})` },
+    );
   }
 
   #files(): FileStatus[] {

@@ -6,7 +6,7 @@ import { wholePages } from '../../base/io/direct-io.ts';
 import { type Folder, withFile } from '../../base/io/disk.ts';
 import { Arena, chunkBytes } from './arena.ts';
 import { groupSize, type Marker, markers } from './group.ts';
-import type { Journal, JournalRecord, JournalState } from './journal.ts';
+import type { JournalRecord, JournalState } from './journal.ts';
 import {
   type JournalLocation,
   type JournalOptions,
@@ -59,7 +59,12 @@ export async function createJournal(location: JournalLocation): Promise<void> {
 export async function openJournal(
   options: JournalOptions,
   visit: (record: JournalRecord) => void,
-): Promise<{ journal: Journal; state: JournalState; isCut: boolean; isEarlierFormat: boolean }> {
+): Promise<{
+  journal: JournalWriter;
+  state: JournalState;
+  isCut: boolean;
+  isEarlierFormat: boolean;
+}> {
   const { folder, mode, lossCause } = options;
   const settings = withDefaults(options);
   const { allocate, free } = createAllocator();

@@ -13,6 +13,7 @@ import type { Journal } from './journal.ts';
 import type { JournalSettings } from './journal-options.ts';
 import type { PositionMark } from './position-mark.ts';
 import type { SegmentLog } from './segment-log.ts';
+import { checkOpenJournal } from './verify-journal.ts';
 
 /** A group is closed before it exceeds this. A larger record gets a group of its own. */
 const groupBytesMax = 4 << 20;
@@ -104,6 +105,13 @@ export class JournalWriter implements Journal {
     const syncMicros = Math.round(1000 * (sorted[sorted.length >> 1] ?? 0));
     const waiting = this.#queue.reduce((sum, group) => sum + group.bytes, this.#openGroup.bytes);
     return { bytes: this.#segmentLog.bytes + waiting, syncMicros, groups: this.#groupsWritten };
+  }
+
+  /** Why the files lack something that was reported durable; undefined if they do not. */
+  check(): Promise<string | undefined> {
+    return checkOpenJournal(this.#options.folder, this.#options, () =>
+      this.#segmentLog.listFiles(),
+    );
   }
 
   close(): Promise<void> {

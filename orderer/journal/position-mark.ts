@@ -29,6 +29,15 @@ const nameOf = ({ serial, group }: Stamp): string => `journal-${serial}-${group}
 export const compareStamps = (a: Stamp, b: Stamp): number =>
   a.serial - b.serial || a.group - b.group;
 
+/** The newest first. */
+export async function readMarkedGroups(folder: Folder): Promise<Stamp[]> {
+  const stamps = (await folder.list()).flatMap((name) => {
+    const [, serial, group] = namePattern.exec(name) ?? [];
+    return group === undefined ? [] : { serial: Number(serial), group: Number(group) };
+  });
+  return stamps.sort((a, b) => compareStamps(b, a));
+}
+
 export class PositionMark {
   /** The group that the mark named at the start; undefined if there was no mark. */
   readonly found: Stamp | undefined;
@@ -46,12 +55,8 @@ export class PositionMark {
   }
 
   static async open(options: PositionMarkOptions): Promise<PositionMark> {
-    const stamps = (await options.folder.list()).flatMap((name) => {
-      const [, serial, group] = namePattern.exec(name) ?? [];
-      return group === undefined ? [] : { serial: Number(serial), group: Number(group) };
-    });
     // A copy that was written over the folder has added an earlier mark.
-    const [newest, ...earlier] = stamps.sort((a, b) => compareStamps(b, a));
+    const [newest, ...earlier] = await readMarkedGroups(options.folder);
     for (const stamp of earlier) await options.folder.remove(nameOf(stamp));
     return new PositionMark(options, newest);
   }

@@ -85,6 +85,15 @@ export class SegmentLog {
       : { serial: serial - 1, group: previousGroups };
   }
 
+  /** The files that a start needs now, by their serial numbers, each with the bytes of its durable groups. */
+  async listFiles(): Promise<Map<number, number>> {
+    const { serial, end } = this.#active;
+    const files = new Map(this.#full.map((full) => [full.serial, full.bytes]));
+    files.set(serial, end).set(serial + 1, 0);
+    if (await this.#next?.file.catch(() => undefined)) files.set(serial + 2, 0);
+    return files;
+  }
+
   /** The stamp of the group that follows this many unwritten ones, if all fit into the active segment. */
   expectStamp(groupsBefore: number): Stamp {
     const { serial, groupCount } = this.#active;

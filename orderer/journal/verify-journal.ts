@@ -8,7 +8,7 @@
  * - by an older version of a file: a mark outside of the journal names a recent group
  */
 import { pageBytes } from '../../base/io/direct-io.ts';
-import { type Folder, readUnlessDamaged } from '../../base/io/disk.ts';
+import { type Folder, ignoreUnreadable, readUnlessDamaged } from '../../base/io/disk.ts';
 import { type GroupHeader, markers, type Owner, type Stamp } from './group.ts';
 import { compareStamps } from './position-mark.ts';
 import { type SegmentScan, scanSegment } from './scan.ts';
@@ -100,6 +100,39 @@ export async function verifyJournal(
     isLossUnrecorded:
       headers[0]?.marker === markers.amnesia && headers.every(({ bytes }) => bytes === 0),
   };
+}
+
+/**
+ * Describes the first damage in a journal that is being written. `verifyJournal` would take a write that it sees in
+ * part for damage. `listFiles`: see `SegmentLog`.
+ */
+export async function checkOpenJournal(
+  folder: Folder,
+  owner: Owner,
+  listFiles: () => Promise<ReadonlyMap<number, number>>,
+): Promise<string | undefined> {
+  const { allocate, free } = createAllocator();
+  const files = await listFiles();
+  const check = async (serial: number, durableBytes: number): Promise<string | undefined> => {
+    const bytes = await readSegment(folder, serial, allocate).catch(ignoreUnreadable);
+    if (bytes === undefined) return `segment ${serial} is missing, or the disk cannot read it`;
+    if (bytes.length === 0 && files.has(serial + 1)) return `segment ${serial} is empty`;
+    const scan = scanSegment(bytes, serial);
+    // Opening the channel again would fail, so this ends the check with that error instead.
+    for (const { header } of scan.groups) checkOwner(folder, owner, header.owner);
+    if (scan.end < durableBytes) return `segment ${serial} is damaged at byte ${scan.end}`;
+    return findLostEnd([{ serial, bytes: bytes.length, scan }]);
+  };
+  try {
+    for (const [serial, durableBytes] of files) {
+      const why = await check(serial, durableBytes);
+      // A segment that was trimmed meanwhile may have been reused.
+      if (why !== undefined && (await listFiles()).has(serial)) return why;
+    }
+    return undefined;
+  } finally {
+    free();
+  }
 }
 
 function checkOwner({ path }: Folder, expected: Owner, actual: Owner): void {

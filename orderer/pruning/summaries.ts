@@ -18,7 +18,7 @@ import { fromHex } from '../encoding/bytes.ts';
 import type { Services } from '../services/services.ts';
 import { fetchSummary, type PrunedSource } from './proven-start.ts';
 import { createDraft, type Draft, hasSummaries, pieceBytes, type Summary } from './summary.ts';
-import { readSummaryFile, summaryFileName, writeSummaryFile } from './summary-file.ts';
+import { readSummaryFile, writeSummaryFile } from './summary-file.ts';
 import { type SigningPort, SummarySigning } from './summary-signing.ts';
 
 type Source = PrunedSource & { close(): void };
@@ -151,24 +151,19 @@ export class Summaries implements SigningPort {
   }
 
   /** For `scrub`: reads the file again. A damaged one is written from memory, or else fetched in the background. */
-  check(): Promise<{ file: string; why: string; isRepaired: boolean }[]> {
+  check(): Promise<string | undefined> {
     return this.#write(async () => {
       const { crypto, home, store } = this.#dependencies;
       const { current } = this;
-      const damage = {
-        file: summaryFileName,
-        why: 'it is missing or damaged',
-        isRepaired: current !== undefined,
-      };
       if (current === undefined) {
-        if (!this.isMissing) return [];
+        if (!this.isMissing) return undefined;
         this.want(store.oldest + 1);
       } else {
         const found = await readSummaryFile(crypto, home);
-        if (found !== undefined && equalBytes(found.digest, current.digest)) return [];
+        if (found !== undefined && equalBytes(found.digest, current.digest)) return undefined;
         await writeSummaryFile(home, current);
       }
-      return [damage];
+      return 'it is missing or damaged';
     });
   }
 

@@ -45,6 +45,8 @@ export class AmnesiaRecovery {
    */
   #nonce: Uint8Array | undefined;
   #requestedAtMs = Number.NEGATIVE_INFINITY;
+  /** Why the last request was rejected; undefined if it was admitted. */
+  #rejection: { readonly code: string; readonly why: string } | undefined;
 
   constructor(dependencies: AmnesiaRecoveryDependencies) {
     this.#dependencies = dependencies;
@@ -61,7 +63,7 @@ export class AmnesiaRecovery {
   /** Submits a request, unless one is pending. `counter`: that of a `hybrid` epoch. */
   requestRestart(channel: Channel, counter?: EpochCounter): void {
     const { admission, epoch, pool, signer } = channel;
-    const { isSelf, crypto, random, clock, writer, onFatal } = this.#dependencies;
+    const { isSelf, crypto, random, clock, writer, log, onFatal } = this.#dependencies;
     const now = clock();
     // `abs`, because the clock may have been set back.
     if (Math.abs(now - this.#requestedAtMs) < requestIntervalMs) return;
@@ -74,7 +76,28 @@ export class AmnesiaRecovery {
     const options = { timestampMs: now, nonce: random(nonceBytes) };
     const restart = { id, nonce: this.#nonce, signer, writer: writer?.() };
     const request = restartRequest(crypto, epoch.configBlock, restart, options);
-    admission.submit(encodeList([request]), { wait: 'admitted', timeoutMs: 0 }).catch(onFatal);
+    admission
+      .submit(encodeList([request]), { wait: 'admitted', timeoutMs: 0 })
+      .then((result) => {
+        const item = result?.item(0);
+        const last = this.#rejection;
+        this.#rejection =
+          item?.kind === 'rejected' ? { code: item.code, why: item.why ?? item.code } : undefined;
+        if (this.#rejection !== undefined && this.#rejection.code !== last?.code)
+          log({
+            level: 'warn',
+            message: 'recovering: the request for a new epoch has to wait',
+            why: this.#rejection.why,
+          });
+      })
+      .catch(onFatal);
+  }
+
+  /** What a recovering orderer waits for, as the end of a sentence. */
+  describeWait(channel: Channel): string {
+    const wait = 'does not vote until a new epoch begins';
+    if (!hasReportedQuorum(channel)) return `${wait}, which needs a quorum of the others`;
+    return this.#rejection === undefined ? wait : `${wait}: ${this.#rejection.why}`;
   }
 
   /**
@@ -102,7 +125,7 @@ export class AmnesiaRecovery {
 }
 
 /** True if a quorum of other orderers has reported that it votes. */
-function hasReportedQuorum(channel: Channel): boolean {
+export function hasReportedQuorum(channel: Channel): boolean {
   const voters = channel.consensus.peers.filter((_, peer) => {
     const status = peer === channel.consensus.self ? undefined : channel.currentStatusOf(peer);
     return status !== undefined && isVoter(status);

@@ -297,6 +297,11 @@ export class EpochManager {
     return this.#channel;
   }
 
+  /** What this orderer waits for while it is recovering. */
+  get recoveryWait(): string {
+    return this.#amnesiaRecovery.describeWait(this.channel);
+  }
+
   get isRunning(): boolean {
     return this.#channel !== undefined;
   }

@@ -15,7 +15,7 @@ import { attempt } from '../../base/attempt.ts';
 import type { Folder } from '../../base/io/disk.ts';
 import { DualSlotFile } from '../../base/io/dual-slot-file.ts';
 
-const fileName = 'boot';
+export const bootFileName = 'boot';
 const newFileName = 'boot.new';
 const noHash = new Uint8Array(32);
 const msPerSecond = 1000;
@@ -29,7 +29,7 @@ export function readMachineStart(): Uint8Array | undefined {
 
 /** Creates the file for a new orderer. Until the first start, its folder may be copied. */
 export async function createIncarnation(home: Folder): Promise<void> {
-  await (await DualSlotFile.create(home, fileName, { height: 0, hash: noHash })).close();
+  await (await DualSlotFile.create(home, bootFileName, { height: 0, hash: noHash })).close();
 }
 
 /**
@@ -37,7 +37,7 @@ export async function createIncarnation(home: Folder): Promise<void> {
  * system does not record when a file was created. Remains true until `nextIncarnation`.
  */
 export async function isCopiedFolder(home: Folder): Promise<boolean> {
-  const last = await DualSlotFile.open(home, fileName);
+  const last = await DualSlotFile.open(home, bootFileName);
   if (last === undefined) return false;
   const [recorded, actual] = [decodeTime(last.value.hash), await last.birthTime()];
   await last.close();
@@ -47,7 +47,7 @@ export async function isCopiedFolder(home: Folder): Promise<boolean> {
 
 /** True if the orderer was last started after this start of the machine. */
 export async function isSameMachineStart(home: Folder, machineStart: Uint8Array): Promise<boolean> {
-  const last = await DualSlotFile.open(home, fileName);
+  const last = await DualSlotFile.open(home, bootFileName);
   await last?.close();
   const recorded = last?.value.hash.subarray(timeBytes, timeBytes + machineStart.length);
   return recorded !== undefined && Buffer.from(recorded).equals(machineStart);
@@ -58,7 +58,7 @@ export async function isSameMachineStart(home: Folder, machineStart: Uint8Array)
  * them, and they may not be on the disk yet.
  */
 export async function hasForeignFiles(home: Folder): Promise<boolean> {
-  const last = await DualSlotFile.open(home, fileName);
+  const last = await DualSlotFile.open(home, bootFileName);
   if (last === undefined) return true;
   const [recorded, actual] = [decodeTime(last.value.hash), await last.birthTime()];
   await last.close();
@@ -75,7 +75,7 @@ export async function nextIncarnation(
   sleep: (ms: number) => Promise<unknown>,
   machineStart: Uint8Array = new Uint8Array(0),
 ): Promise<number> {
-  const last = await DualSlotFile.open(home, fileName);
+  const last = await DualSlotFile.open(home, bootFileName);
   // The file is lost: an earlier start may have been in the same second.
   if (last === undefined) await sleep(msPerSecond);
   // A damaged slot may have contained the number after the one that is left.
@@ -85,7 +85,7 @@ export async function nextIncarnation(
     await home.remove(newFileName);
     const file = await DualSlotFile.create(home, newFileName, { height, hash: noHash });
     await writeNumber(file, height, machineStart);
-    await home.rename(newFileName, fileName);
+    await home.rename(newFileName, bootFileName);
     await home.sync();
     await last?.close();
   } catch (error) {
@@ -110,7 +110,7 @@ async function writeNumber(
 
 /** The number in the file; undefined if it cannot be read. */
 export async function readIncarnation(home: Folder): Promise<number | undefined> {
-  const file = await DualSlotFile.open(home, fileName);
+  const file = await DualSlotFile.open(home, bootFileName);
   await file?.close();
   return file?.value.height;
 }

@@ -175,6 +175,12 @@ export class TransparencyLog implements LogReads {
     await this.#keeper?.prune(prunedEntriesShare * Math.max(0, blockBytes));
   }
 
+  /** Why the tree is damaged; undefined if it is intact, or the channel has none. */
+  async check(): Promise<string | undefined> {
+    if (this.#keeper !== undefined) return this.#keeper.check();
+    return this.#refusal === switchedOff ? undefined : this.#refusal.why;
+  }
+
   async close(): Promise<void> {
     this.#consenter?.waits.close();
     this.#consenter = this.#postponedEpoch = undefined;

@@ -60,6 +60,10 @@ export class TreeFiles {
     return bytes && decodeState(bytes);
   }
 
+  async hasHead(): Promise<boolean> {
+    return (await this.#folder.list()).includes(headName);
+  }
+
   async writeHead(state: TreeState): Promise<void> {
     const folder = this.#folder;
     for (const name of this.#unsynced)

@@ -12,6 +12,7 @@ import type { LogIdentity } from '../chain-policy.ts';
 import { type Refusal, unavailable } from '../log-reads.ts';
 import type { LogServices } from './services.ts';
 import { StoredTree } from './stored-tree.ts';
+import { checkTile, fullTilesOf } from './tree-check.ts';
 import { DamagedTileError, TreeFiles } from './tree-files.ts';
 import { decodeState, startOf, type TreeState } from './tree-state.ts';
 
@@ -141,6 +142,26 @@ export class TreeKeeper {
       await whenDurable(this.#services.store, this.height);
       await this.#tree?.prune(this.#services.store.oldest, keptBytes);
     });
+  }
+
+  /** Reads the tree from the disk. Returns why it is damaged or not complete; its repair has then begun. */
+  async check(): Promise<string | undefined> {
+    await this.#use(() => this.#files.makeFolder());
+    const state = await this.read(this.#services.store.durableHeight, async (tree) => {
+      if (this.#isDamaged) return unavailable('Other orderers must supply its start.');
+      const head = await this.#files.readHead();
+      const { logHash, firstIndex } = tree.state;
+      const isOwn = head && equalBytes(head.logHash, logHash) && head.firstIndex === firstIndex;
+      if (isOwn ? head.height >= this.#savedHeight : this.#savedHeight === 0) return tree.state;
+      await this.#save();
+      return unavailable('Its head is missing, damaged or an older version.');
+    });
+    if ('refusal' in state) return state.why;
+    for (const tile of fullTilesOf(state)) {
+      const refusal = await this.read(0, (tree) => checkTile(this.#services, tree, tile));
+      if (refusal !== undefined) return refusal.why;
+    }
+    return undefined;
   }
 
   /** Resolves when the folder is released. */

@@ -24,6 +24,7 @@ t.test('readiness: after a start, an orderer is not ready until it votes', async
       self: config.self,
     },
     readinessMonitor: { lagOf: () => 0 },
+    store: { damagedBlocks: new Map() },
     journal: { waitMs: 0 },
   } as unknown as ApiDependencies;
   const failed = (): string[] =>
@@ -36,4 +37,13 @@ t.test('readiness: after a start, an orderer is not ready until it votes', async
   t.strictSame(failed(), ['start'], 'the chains of the others are still being read');
   step(replica, { kind: 'chains-checked', isOldCopy: false });
   t.strictSame(failed(), []);
+
+  Object.assign(dependencies.store, { damagedBlocks: new Map([[7, 'data hash mismatch']]) });
+  t.match(readinessChecks(dependencies)[0], {
+    name: 'ledger',
+    pass: true,
+    hint: /block 7 is damaged/,
+  });
+  Object.assign(dependencies.epochs.channel, { awaitedBlock: 7 });
+  t.strictSame(failed(), ['ledger'], 'nor while its order waits for a damaged block');
 });

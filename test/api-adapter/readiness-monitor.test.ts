@@ -44,3 +44,28 @@ t.test('readiness: in hybrid, a faulty orderer does not hide the lag', async (t)
   t.equal(lagOf({ ...replica(10, 70, 0), provenSequence: 64 }), 54, 'it reports too little');
   t.equal(lagOf(replica(10, 10, 1000)), 0, 'nor can it invent one');
 });
+
+t.test('readiness: the log has each new cause of a wait, and how long it has lasted', async (t) => {
+  const monitor = new ReadinessMonitor();
+  const logged: unknown[] = [];
+  const wait = (seconds: number, ...names: string[]): void => {
+    const checks = names.map((name) => ({ name, pass: false, observed: 'no' }));
+    for (let second = 0; second < seconds; second++)
+      monitor.countSecond(monitor.withDurations(checks), (entry) =>
+        logged.push(entry['why'] ?? entry.message),
+      );
+  };
+  wait(5, 'quorum');
+  wait(39, 'lag');
+  wait(5);
+  wait(2, 'lag');
+  wait(30, 'consenter');
+  t.strictSame(logged, [
+    'quorum: no',
+    'lag: no',
+    'lag: no (for 10 s so far)',
+    'lag: no (for 20 s so far)',
+    'ready',
+    'consenter: no',
+  ]);
+});

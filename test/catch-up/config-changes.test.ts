@@ -82,3 +82,13 @@ t.test('block repair: a damaged config comes first, and no correct peer is blame
     for (const number of damaged) t.equal((await store.block(number)).kind, 'block');
   }
 });
+
+t.test('config history: the record of a damaged newest block leads to the configs', async (t) => {
+  const chain = new SignedChain(4);
+  chain.reconfigure(4);
+  chain.extend('long enough for the damage to hit it'.repeat(50));
+  const { store, configs } = createLedger(chain.blocks);
+  store.damage(2);
+  await configs.load(crypto, store);
+  t.strictSame([configs.newest.block, configs.unreadableBlocks], [1, []]);
+});

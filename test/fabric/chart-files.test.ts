@@ -103,6 +103,7 @@ Metrics: { Provider: prometheus }
     openChannels: async () =>
       Object.assign(new MemoryRegistrar([new MemoryChannel({ config })]), {
         createPort: (onClient: (socket: Socket) => void) => createServer(onClient),
+        checkKeptKeys: async () => ({ damage: [], repaired: [] }),
         addCredentials: async () => {},
         close: async () => {},
       }),

@@ -69,6 +69,7 @@ function memoryChannels() {
     opened.push(options);
     return Object.assign(registrar, {
       createPort: (onClient: (socket: Socket) => void) => createServer(onClient),
+      checkKeptKeys: async () => ({ damage: [], repaired: [] }),
       addCredentials: async (credentials: Credentials<LocalIdentity>) =>
         void added.push(credentials),
       close: async () => void closed++,

@@ -55,6 +55,8 @@ t.test('renewed key: the listed one outlasts a restart, until an update replaces
 
   let stop = await start();
   await admin.join(withoutIdentities(readFileSync(homes.blockFile({ home, channel }))));
+  writeFileSync(keptFile, readFileSync(keptFile).subarray(0, -90));
+  t.match(await admin.beginScrub(), { damage: { length: 0 }, repaired: [{ subject: keptFile }] });
   await stop();
   t.notMatch(readFileSync(keptFile, 'utf8'), 'BEGIN PRIVATE KEY');
 

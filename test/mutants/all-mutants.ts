@@ -3,6 +3,7 @@
 import type { SeededRandom } from '../simulation/seeded-random.ts';
 import { brokenPromises } from './broken-promises.ts';
 import { counterBugs } from './counter.ts';
+import { damageBugs } from './damage.ts';
 import { falseProofs } from './false-proofs.ts';
 import { fastPathBugs } from './fast-path.ts';
 import { gatewayTrust } from './gateway-trust.ts';
@@ -33,6 +34,7 @@ export const allMutants: readonly Mutant[] = [
   ...apiRights,
   ...fastPathBugs,
   ...counterBugs,
+  ...damageBugs,
   ...twoPhaseForks,
   ...twoPhaseStalls,
   ...twoPhaseRules,

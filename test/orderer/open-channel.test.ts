@@ -10,7 +10,7 @@ t.test(
     const starts = t.capture(Ticker.prototype, 'start', Ticker.prototype.start);
     let onOthersOpen = (): void => {};
     const others = new Promise<void>((resolve) => (onOthersOpen = resolve));
-    const orderer = await startOrderer(own, 1, undefined, () => others);
+    const orderer = await startOrderer(own, 1, { waitForOtherChannels: () => others });
     try {
       await new Promise(setImmediate);
       t.equal(starts().length, 0, 'the opening itself does not wait for them');

@@ -169,12 +169,12 @@ t.test('summaries: a lost one is fetched from one source, whatever the others do
     serve(await signed(24, [3])),
   ];
   const { summaries, advance, home } = await start(t, { oldest: 19, sources });
-  t.match(await summaries.check(), [{ file: summaryFileName }]);
+  t.match(await summaries.check(), /missing or damaged/);
   await advance(3_000);
   t.equal(summaries.current?.height, 20);
   await home.remove(summaryFileName);
-  t.match(await summaries.check(), [{ isRepaired: true }], 'a running orderer writes it again');
-  t.strictSame(await summaries.check(), []);
+  t.match(await summaries.check(), /missing or damaged/, 'a running orderer writes it again');
+  t.equal(await summaries.check(), undefined);
 });
 
 t.test('summaries: one that a damaged ledger cannot compute is fetched', async (t) => {

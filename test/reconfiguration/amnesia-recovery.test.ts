@@ -7,6 +7,8 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { splitList } from '../../ledger/envelope.ts';
 import { validateUpdate } from '../../ledger/updates/update.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
+import type { ApiDependencies } from '../../orderer/api-adapter/dependencies.ts';
+import { readinessChecks } from '../../orderer/api-adapter/readiness-checks.ts';
 import type { Channel } from '../../orderer/channel/channel.ts';
 import { Metrics } from '../../orderer/observability/metrics.ts';
 import { AmnesiaRecovery } from '../../orderer/reconfiguration/amnesia-recovery.ts';
@@ -173,7 +175,9 @@ t.test('amnesia recovery: a request of an earlier process does not count (H4)', 
     epoch: { configBlock: genesisBlock, config: channelConfig(nodeCrypto, genesisBlock) },
     signer: signers[0],
     pool: { uncertifiedBatches: [] },
-    admission: { submit: async (list: Uint8Array) => requests.push(...(splitList(list) ?? [])) },
+    admission: {
+      submit: async (list: Uint8Array) => void requests.push(...(splitList(list) ?? [])),
+    },
   } as unknown as Channel;
   const isSelf = ({ id }: { readonly id: number }) => id === 1;
   const onFatal = (error: Error) => t.error(error);
@@ -195,4 +199,30 @@ t.test('amnesia recovery: a request of an earlier process does not count (H4)', 
     first?.kind === 'update' && before.isGranted(first.config) && !after.isGranted(first.config),
   );
   t.ok(second?.kind === 'update' && after.isGranted(second.config));
+});
+
+t.test('amnesia recovery: log and status say why an orderer waits, and how long', async (t) => {
+  const logged: { message?: string; why?: string }[] = [];
+  const cluster = new TestCluster(4, { log: (entry) => logged.push(entry) });
+  t.teardown(() => cluster.close());
+  for (const self of [0, 1, 2, 3]) await cluster.start(self);
+  const findWait = () =>
+    logged.findLast(
+      ({ message, why }) => /has to wait/.test(message!) && /within a day/.test(why!),
+    );
+  for (let losses = 0; findWait() === undefined; losses++) {
+    if (losses > 8) return t.fail('the log names no wait');
+    cluster.clockOffsetMs += 10_000;
+    await loseVotes(cluster, 2);
+    await until(() => isVoting(cluster.orderers[2]) || findWait() !== undefined);
+  }
+  const wait = /consenter 3 was restarted \d times within a day, and may restart again in \d+ s/;
+  t.match(findWait(), { why: wait });
+  const dependencies = { ...cluster.orderers[2], readinessMonitor: { lagOf: () => 0 } };
+  const readHint = () =>
+    readinessChecks(dependencies as unknown as ApiDependencies).find(
+      ({ name }) => name === 'recovering',
+    )!.hint!;
+  await until(() => !/quorum/.test(readHint()));
+  return t.match(readHint(), wait);
 });

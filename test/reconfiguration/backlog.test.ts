@@ -16,8 +16,13 @@ async function startCluster(t: Test): Promise<TestCluster> {
   return cluster;
 }
 
-function failedChecks({ epochs }: TestOrderer): string[] {
-  const dependencies = { epochs, readinessMonitor: { lagOf: () => 0 }, journal: { waitMs: 0 } };
+function failedChecks({ epochs, store }: TestOrderer): string[] {
+  const dependencies = {
+    epochs,
+    store,
+    readinessMonitor: { lagOf: () => 0 },
+    journal: { waitMs: 0 },
+  };
   const checks = readinessChecks(dependencies as unknown as ApiDependencies);
   return checks.flatMap(({ name, pass }) => (pass ? [] : [name]));
 }

@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fillerByte } from '../../orderer/journal/segment-files.ts';
+import { blockFiles, channelFiles, disposableFiles } from '../../orderer/scrub/channel-files.ts';
 
 export type Damage = { readonly name: string; apply(folder: string): void };
 
@@ -10,9 +11,18 @@ const [sectorBytes, pageBytes] = [512, 4096];
 /** Paths relative to the folder, sorted. */
 export function filesIn(folder: string): string[] {
   return readdirSync(folder, { recursive: true, encoding: 'utf8' })
-    .filter((file) => statSync(join(folder, file)).isFile())
+    .filter((file) => statSync(join(folder, file), { throwIfNoEntry: false })?.isFile())
     .sort();
 }
+
+export const isChecked = (file: string): boolean =>
+  blockFiles.test(file) || channelFiles.some(({ paths }) => paths.test(file));
+
+/** The files in the folder of a channel that `verbatim scrub` does not know. */
+export const uncheckedFilesIn = (folder: string): string[] =>
+  filesIn(folder).filter(
+    (file) => !isChecked(file) && !disposableFiles.some((paths) => paths.test(file)),
+  );
 
 /** Offsets at which a file is cut or zeroed: near its ends, in the middle, and in its last write. */
 function offsetsIn(bytes: Buffer): number[] {

@@ -12,7 +12,11 @@ import { readGenesis } from '../../ledger/verify/audit.ts';
 import { epochFromBlock } from '../../orderer/epoch/epoch.ts';
 import { formatFileName } from '../../orderer/files/stored-format.ts';
 import { genesisFile } from '../../orderer/host/channels/channel-folders.ts';
-import { type OpenChannel, openChannel } from '../../orderer/host/channels/open-channel.ts';
+import {
+  type ChannelHost,
+  type OpenChannel,
+  openChannel,
+} from '../../orderer/host/channels/open-channel.ts';
 import { readGenesisFile } from '../../orderer/host/rest/channel-kind.ts';
 import { createJournal } from '../../orderer/journal/disk-journal.ts';
 import { createAllocator, verifyJournal } from '../../orderer/journal/verify-journal.ts';
@@ -24,17 +28,17 @@ import { MemoryNetwork } from '../support/memory-transport.ts';
 import { administrator, envelopeOptions, members } from '../support/model-chain.ts';
 
 /** Small, so that a few votes fill several segments. */
-const segmentBytesMin = 32 << 10;
+export const segmentBytesMin = 32 << 10;
 const ids = [1, 2, 3];
 
 export type RunningOrderer = OpenChannel & { close(): Promise<void> };
 
-/** Opens the folder as the host does. Without a network, the orderer reaches no other one. */
+/** Opens the folder as the host does. Without a transport, the orderer reaches no other one. */
 export async function startOrderer(
   home: string,
   id: number,
-  network?: MemoryNetwork,
-  waitForOtherChannels?: () => Promise<unknown>,
+  host: Partial<ChannelHost> = {},
+  copiedFolder: 'recover' | 'vote' = 'recover',
 ): Promise<RunningOrderer> {
   const closers: (() => unknown)[] = [];
   const close = async (): Promise<void> => {
@@ -44,19 +48,20 @@ export async function startOrderer(
   const times = { tickMs: 10, viewTimeoutMs: 5_000, paceMs: 10, sealMs: 10 };
   const settings = {
     ...{ id, home, name: config.channel, segmentBytesMin, poolBytes: 1 << 24, workers: 0 },
-    ...({ durability: 'sync', copiedFolder: 'recover' } as const),
+    ...({ durability: 'sync', copiedFolder } as const),
     ...{ ...times, counter: { socket: join(home, 'no-counter') } },
   };
   const opening = openChannel(settings, block, {
     remoteChains: { addresses: () => [], addressesOf: () => [], open: undefined as never },
     signer: () => members[id - 1]!.signer,
-    transport: (_, self) => network?.transport(self) ?? nullTransport,
-    waitForOtherChannels,
+    transport: () => nullTransport,
     log() {},
+    reopen() {},
     onFatal(error) {
       throw error;
     },
     onOpened: (closer) => closers.push(closer),
+    ...host,
   });
   await opening.catch(close);
   return { ...(await opening), close };
@@ -103,7 +108,11 @@ export async function createFolders(parent: string, channel: string) {
   }
   const run = async (use: (orderers: RunningOrderer[]) => Promise<void>): Promise<void> => {
     const network = new MemoryNetwork({ n: ids.length, registerCount: board.registerCount });
-    const orderers = await Promise.all(ids.map((id) => startOrderer(pathOf(id), id, network)));
+    const orderers = await Promise.all(
+      ids.map((id) =>
+        startOrderer(pathOf(id), id, { transport: (_, self) => network.transport(self) }),
+      ),
+    );
     await use(orderers).finally(() => Promise.all(orderers.map(({ close }) => close())));
   };
   const order = async ([first]: RunningOrderer[], count: number): Promise<void> => {

@@ -391,6 +391,10 @@ export class FakeChannel implements ChannelPort {
     return blocks;
   }
 
+  async scrub(step: number) {
+    return { damage: [], blocks: 0, next: step + 1, end: 1 };
+  }
+
   async evidence(): Promise<readonly Evidence[]> {
     return [];
   }

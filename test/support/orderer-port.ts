@@ -17,6 +17,7 @@ export function portOf({ epochs, store, metrics }: TestOrderer): Port {
     durability: 'memory',
     signForClients: true,
     endpoints: () => ({}),
+    scrub: () => Promise.reject(new Error('an orderer in memory has no files')),
     evidence: { list: [] },
     log: () => undefined,
   });

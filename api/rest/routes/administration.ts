@@ -5,11 +5,12 @@ import { splitList } from '../../../ledger/envelope.ts';
 import { problem } from '../../http/errors.ts';
 import { octetStreamType } from '../../http/media-types.ts';
 import { jsonResponse, noStore } from '../../http/responses.ts';
-import { binary, matching } from '../../json-schema.ts';
+import { binary, described, matching } from '../../json-schema.ts';
 import type { InstallationJson } from '../../json-types.ts';
+import { ChannelStoppedError } from '../../port.ts';
 import type { App } from '../context.ts';
 import { bodyOf, returnsJson } from '../schemas/operations.ts';
-import { parameter, query } from '../schemas/parameters.ts';
+import { integerParameter, parameter, query } from '../schemas/parameters.ts';
 import type { JsonOf } from '../schemas.ts';
 
 const notAdministered = problem(
@@ -56,6 +57,27 @@ export async function administrationRoutes(app: App): Promise<void> {
         keys: keys.map(({ publicKey, proof }) => ({ publicKey, proof: toBase64(proof) })),
       };
       return jsonResponse(body, noStore);
+    },
+  });
+
+  app.post('/scrub', {
+    schema: {
+      operationId: 'scrubFiles',
+      summary: 'For operators: take one step of checking and repairing the stored files',
+      querystring: query({
+        step: integerParameter('0, or `next` of the last answer', 0, 2 ** 52, 0),
+      }),
+      body: bodyOf({ [octetStreamType]: described(binary, 'Empty.') }),
+      response: returnsJson('ScrubStep'),
+    },
+    config: { role: 'operator' },
+    async handler({ channel: { port }, query }) {
+      try {
+        return jsonResponse(await port.scrub(query.step), noStore);
+      } catch (error) {
+        if (error instanceof ChannelStoppedError) throw error;
+        return problem('internal', `The check has failed: ${(error as Error).message}.`);
+      }
     },
   });
 

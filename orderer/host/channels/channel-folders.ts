@@ -53,19 +53,23 @@ export async function createChannelFolder(
   return folder;
 }
 
-/**
- * The names of all channels, sorted. Removes what an interrupted call left behind. A folder that is
- * incomplete or unreadable counts as a channel, which then fails; other folders are ignored.
- */
+/** Like `findChannelFolders`, and removes what an interrupted call left behind. */
 export async function listChannelFolders(parent: string): Promise<string[]> {
-  const names: string[] = [];
-  for (const name of (await listFolder(parent)).sort((a, b) => (a < b ? -1 : 1))) {
-    const path = join(parent, name);
+  for (const name of await listFolder(parent))
     if (name.startsWith(unfinished) || name.startsWith(deleted))
-      await rm(path, { recursive: true, force: true });
-    else if (channelNameError(name) === undefined && (await isChannelFolder(path)))
+      await rm(join(parent, name), { recursive: true, force: true });
+  return findChannelFolders(parent);
+}
+
+/**
+ * The names of all channels, sorted. A folder that is incomplete or unreadable counts as a channel, which then
+ * fails; other folders are ignored.
+ */
+export async function findChannelFolders(parent: string): Promise<string[]> {
+  const names: string[] = [];
+  for (const name of (await listFolder(parent)).sort((a, b) => (a < b ? -1 : 1)))
+    if (channelNameError(name) === undefined && (await isChannelFolder(join(parent, name))))
       names.push(name);
-  }
   return names;
 }
 

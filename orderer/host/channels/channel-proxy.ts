@@ -141,6 +141,7 @@ export class ChannelProxy implements MirroredPort {
   readonly summaryPiece = this.#forward('summaryPiece');
   readonly cluster = this.#forward('cluster');
   readonly statistics = this.#forward('statistics');
+  readonly scrub = this.#forward('scrub');
   readonly evidence = this.#forward('evidence');
 
   get height(): number {

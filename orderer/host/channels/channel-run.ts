@@ -82,6 +82,8 @@ export type RunEvent<Event, Running> =
   | { readonly kind: 'checks'; readonly checks: readonly Check[] }
   /** At the beginning of each epoch: the share of the memory that the channel needs under its config. */
   | { readonly kind: 'memory'; readonly shareBytesMin: number }
+  /** A file is damaged that the next opening replaces. */
+  | { readonly kind: 'damaged' }
   | { readonly kind: 'own'; readonly event: Event }
   /** The channel has stopped working. `closed` follows when it has released its folder. */
   | { readonly kind: 'failed'; readonly error: Error }
@@ -99,6 +101,9 @@ export type ChannelRun = {
   /** Passes on a changed setup now, instead of within a second. */
   refresh?(): void;
 };
+
+/** In this time, the check that has found the damage sends its answer. */
+const reopenDelayMs = 200;
 
 export function runChannel<Setup, Event, Calls extends ChannelCalls>(
   kind: ChannelKind<Setup, Event, Calls>,
@@ -123,6 +128,11 @@ export function runChannel<Setup, Event, Calls extends ChannelCalls>(
     close();
   }
 
+  function reopen(why: string): void {
+    log({ level: 'warn', message: 'damaged file found, opening the channel again', why });
+    setTimeout(() => signal.aborted || onEvent({ kind: 'damaged' }), reopenDelayMs);
+  }
+
   const open: RunContext<Setup, Event>['open'] = async (settings, genesisBlock, connections) => {
     const onClusterReport: ChannelConnections['onClusterReport'] = (report) => {
       connections.onClusterReport?.(report);
@@ -136,7 +146,7 @@ export function runChannel<Setup, Event, Calls extends ChannelCalls>(
     const onOpened = (close: () => unknown) => closers.push(close);
     const { onProgress } = progress;
     const callbacks = { onClusterReport, onEpoch, onFatal, onProgress, onTurnEnd, onOpened };
-    const host = { ...connections, ...callbacks, log, waitForOtherChannels };
+    const host = { ...connections, ...callbacks, reopen, log, waitForOtherChannels };
     const opened = await openChannel({ ...settings, name, home: folder }, genesisBlock, host);
     return {
       ...opened,
@@ -161,7 +171,7 @@ export function runChannel<Setup, Event, Calls extends ChannelCalls>(
     progress.onOpen();
     const checks = () => [
       ...(progress.check ? [progress.check] : []),
-      ...readinessChecks(dependencies),
+      ...readinessMonitor.withDurations(readinessChecks(dependencies)),
     ];
     readinessMonitor.start({
       consensus: () => epochs.channel.consensus,

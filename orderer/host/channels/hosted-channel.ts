@@ -121,6 +121,9 @@ export class HostedChannel<Event = never, Calls extends ChannelCalls = Record<ne
         this.health.onOpening(event.check);
         this.#options.onOpening?.();
         break;
+      case 'damaged':
+        void this.restart();
+        break;
       case 'memory':
         addChannel(this, event.shareBytesMin);
         break;

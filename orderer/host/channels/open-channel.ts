@@ -25,9 +25,12 @@ import { BufferPool } from '../../runtime/buffer-pool.ts';
 import { randomNonce } from '../../runtime/nonces.ts';
 import { systemTimers } from '../../runtime/system-timers.ts';
 import { Ticker } from '../../runtime/ticker.ts';
+import { checkedWhileRunning } from '../../scrub/checked-channel.ts';
+import { takeStep, takeStepsInTurn } from '../../scrub/steps.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
 import { sharedBlockVerifier } from '../../verification/block-verifier-pool.ts';
 import { SignatureVerifierPool } from '../../verification/signature-verifier-pool.ts';
+import { genesisFile } from './channel-folders.ts';
 import { fittingPoolBytes } from './channel-memory.ts';
 import { startPruning } from './channel-pruning.ts';
 import { openStorage, type StorageHost, type StorageSettings } from './open-storage.ts';
@@ -54,6 +57,8 @@ export type ChannelConnections = Pick<Environment, 'remoteChains' | 'signer' | '
 /** The channel has stopped when `onFatal` is called, and can only be closed. */
 export type ChannelHost = ChannelConnections &
   Omit<StorageHost, 'onJournalWrite'> & {
+    /** Closes the channel soon, and opens it again, which repairs this damage. */
+    readonly reopen: (why: string) => void;
     readonly onTurnEnd?: (() => void) | undefined;
     /**
      * Resolves when the channels that are being opened in this thread are open. The ticks begin only then, because
@@ -103,7 +108,7 @@ export async function openChannel(
   onOpened(() => counter.close());
   const metrics = new Metrics();
   const onJournalWrite = (ms: number) => metrics.onDuration?.('journalWrite', ms);
-  const { store, journal, evidence, incarnation, journalReplay, journalState, ...folder } =
+  const { store, journal, evidence, incarnation, format, journalReplay, journalState, ...folder } =
     await openStorage(settings, genesisBlock, { ...host, onFatal, onJournalWrite });
   const toTicks = (ms: number): number => Math.max(1, Math.round(ms / settings.tickMs));
   const ticker = new Ticker(settings.tickMs, onFatal);
@@ -191,7 +196,14 @@ export async function openChannel(
   };
   const { pruneOldest, stop } = startPruning(new Pruner(sources), keepDays, log);
   onOpened(stop);
-  return { epochs, store, journal, metrics, evidence, incarnation, pruneOldest };
+  const checked = checkedWhileRunning({
+    ...{ epochs, store, journal, evidence, incarnation, format },
+    home: diskFolder(settings.home),
+    genesisFile: settings.genesis ?? join(settings.home, genesisFile),
+    reopen: host.reopen,
+  });
+  const scrub = takeStepsInTurn((step) => takeStep(checked, step));
+  return { epochs, scrub, store, journal, metrics, evidence, incarnation, pruneOldest };
 }
 
 function selectBulk(log: Log): BulkOperations {

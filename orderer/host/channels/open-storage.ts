@@ -73,7 +73,7 @@ export async function openStorage(
   genesisBlock: Uint8Array,
   { log, onFatal, onProgress, onJournalWrite, onOpened }: StorageHost,
 ) {
-  readStoredFormat(settings.home);
+  const format = readStoredFormat(settings.home);
   const home = diskFolder(settings.home);
   const { hash: genesis, newBlock } = readGenesis(fastestCrypto, genesisBlock);
   let heightMark: HeightMark | undefined;
@@ -156,6 +156,7 @@ export async function openStorage(
     journalState: state,
     evidence,
     incarnation,
+    format,
     mayBeSnapshot,
     hasEarlierJournal: isEarlierFormat,
   };

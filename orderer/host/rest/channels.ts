@@ -7,6 +7,7 @@ import { type ChannelSummary, type Check, passesAll } from '../../../api/port.ts
 import { version } from '../../../base/version.ts';
 import type { Fetch } from '../../../client/request.ts';
 import type { ApiDependencies } from '../../api-adapter/dependencies.ts';
+import { checkOrdererKeys } from '../../files/identity.ts';
 import type { Log } from '../../observability/log.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
 import { SharedPorts } from '../../transport/shared-port.ts';
@@ -71,7 +72,16 @@ export async function openRestChannels(options: RestChannelsOptions) {
   const openFirst = async (context: RunContext<RestSetup, never>) => {
     const opened = await openRestChannel(context, config.genesis, peerFetch);
     firstRun = opened.dependencies;
-    return opened;
+    const { scrub: takeStep, epochs } = opened.dependencies;
+    // The first step of the first channel also covers the files of the whole orderer.
+    const scrub: typeof takeStep = async (step) => {
+      const result = await takeStep(step);
+      if (step > 0) return result;
+      const keys = checkOrdererKeys(config, epochs.channel.config.consenters);
+      const own = [...keys, ...host.checkFiles()].map((each) => ({ ...each, needsOperator: true }));
+      return { ...result, damage: [...own, ...result.damage] };
+    };
+    return { ...opened, dependencies: { ...opened.dependencies, scrub } };
   };
   let startError: Error | undefined;
   let isStarted = false;

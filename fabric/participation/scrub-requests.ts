@@ -1,0 +1,51 @@
+/**
+ * The resources of `verbatim scrub` below `/participation/v1/channels`, which Fabric's orderers do not have:
+ *
+ *     POST _scrub                  checks keys and settings, and lists the channels. No channel can have this name
+ *     POST <name>/scrub?step=<n>   takes one step of the check of a channel, as `/v1/scrub` of the REST interface does
+ */
+import type { IncomingMessage } from 'node:http';
+import { describeFailures, type Port } from '../../api/port.ts';
+import type { Damage } from '../../ledger/store/store.ts';
+import { ApiError } from './api-error.ts';
+import type { Answer } from './channel-requests.ts';
+
+type OwnFiles = Readonly<Record<'damage' | 'repaired', readonly Damage[]>>;
+
+export type ScrubStart = OwnFiles & { readonly channels: readonly string[] };
+
+export type ScrubContext = {
+  readonly port: Pick<Port, 'channel' | 'channels'>;
+  checkOwnFiles(): Promise<OwnFiles>;
+};
+
+const pattern = /^\/participation\/v1\/channels\/(?:_scrub|([^/]+)\/scrub)$/;
+
+/** Undefined if the path names none of these resources. */
+export function scrubMethods(context: ScrubContext, path: string) {
+  const [isMatch, name] = pattern.exec(path) ?? [];
+  if (isMatch === undefined) return undefined;
+  return {
+    async POST(request: IncomingMessage): Promise<Answer> {
+      const body = await (name === undefined ? begin(context) : takeStep(context, name, request));
+      return { status: 200, headers: { 'Cache-Control': 'no-store' }, body };
+    },
+  };
+}
+
+async function begin({ port, checkOwnFiles }: ScrubContext): Promise<ScrubStart> {
+  return { ...(await checkOwnFiles()), channels: port.channels().map(({ name }) => name) };
+}
+
+async function takeStep({ port }: ScrubContext, name: string, { url = '' }: IncomingMessage) {
+  const step = new URLSearchParams(url.split('?')[1]).get('step') ?? '0';
+  if (!/^\d{1,15}$/.test(step)) throw new ApiError(400, 'step must be a whole number');
+  const summary = port.channels().find((channel) => channel.name === name);
+  if (summary === undefined) throw new ApiError(404, 'channel does not exist');
+  const result = await port
+    .channel(name)
+    ?.scrub(Number(step))
+    .catch(({ message }: Error) => message);
+  if (typeof result === 'object') return result;
+  throw new ApiError(409, result ?? describeFailures(summary.checks).join('; '));
+}

@@ -1,0 +1,86 @@
+/** Each mutant overlooks or misreports damage, or forgets what a restart or a new epoch means for a read. */
+import type { Mutant } from './mutant.ts';
+
+export const damageBugs: readonly Mutant[] = [
+  {
+    id: 'M520',
+    bug: 'D1: forgets the damage that the start has found',
+    file: 'orderer/catch-up/block-repair',
+    was: '[number, why] of store.damagedBlocks',
+    becomes: '[number, why] of []',
+    tests: ['catch-up/block-repair'],
+  },
+  {
+    id: 'M521',
+    bug: 'D1: scrub leaves out the kept blocks',
+    file: 'ledger/store/block-reader',
+    was: 'yield* [...kept]',
+    becomes: 'yield* []',
+    tests: ['scrub/repairs'],
+  },
+  {
+    id: 'M522',
+    bug: 'D1: takes a kept block without its mark for pruned',
+    file: 'ledger/store/chain-store',
+    was: 'unmarked.length === 0',
+    becomes: 'true',
+    tests: ['scrub/repairs'],
+  },
+  {
+    id: 'M523',
+    bug: 'D2: takes a copy without a record for a damaged database',
+    file: 'ledger/store/build-records',
+    was: 'head.oldest > range.oldest',
+    becomes:
+      'head.oldest > range.oldest || (head.writes > 0 && head.copiesBytes !== files.copiesBytes)',
+    tests: ['scrub/repairs'],
+  },
+  {
+    id: 'M524',
+    bug: 'D3: does not say why a request for a new epoch has to wait',
+    file: 'orderer/reconfiguration/amnesia-recovery',
+    was: 'this.#rejection === undefined ? wait',
+    becomes: 'true ? wait',
+    tests: ['reconfiguration/amnesia-recovery'],
+  },
+  {
+    id: 'M525',
+    bug: 'D3: does not say how long a check has failed',
+    file: 'orderer/api-adapter/readiness-monitor',
+    was: 'seconds < longWaitSeconds',
+    becomes: 'true',
+    tests: ['api-adapter/readiness-monitor'],
+  },
+  {
+    id: 'M526',
+    bug: 'the read index forgets the journal after a restart',
+    file: 'orderer/deliver/read-index',
+    was: 'this.#journalledAtStart = lastJournalled',
+    becomes: 'this.#journalledAtStart = 0',
+    tests: ['deliver/read-index'],
+  },
+  {
+    id: 'M527',
+    bug: 'the read index ignores the end of an epoch',
+    file: 'orderer/deliver/read-index',
+    was: 'channel.state.chain.lastConfigBlock <= channel.config.block',
+    becomes: 'true',
+    tests: ['deliver/read-index'],
+  },
+  {
+    id: 'M528',
+    bug: 'asks a peer again for a block that it has refused, and for no later one',
+    file: 'orderer/catch-up/block-repair',
+    was: 'source.next += 1',
+    becomes: 'source.next += 0',
+    tests: ['catch-up/block-repair'],
+  },
+  {
+    id: 'M529',
+    bug: 'gives up its votes for a repair although the quorum needs them',
+    file: 'orderer/scrub/checked-channel',
+    was: '!hasReportedQuorum(epochs.channel)',
+    becomes: 'false',
+    tests: ['scrub/repairs'],
+  },
+];
