@@ -225,6 +225,7 @@ export class Stages {
         strictBlocks: settings.strictBlocks,
         batchEnvelopesMax: settings.batchEnvelopesMax,
         batchBytesMax: settings.batchBytesMax,
+        blockBytesPreferred: settings.blockBytesPreferred,
         verify: verifiersOf(settings),
         perOriginBytesMax: () => 2 * poolBytesMax(epoch.config),
         settledBytesMax: () => poolBytesMax(epoch.config) / 2,

@@ -33,6 +33,7 @@ export function tickStages(
     connected,
     diskTicks,
     roundTicks,
+    unacknowledged: stages.payload.life.findUnacknowledged(),
     lacksCounter: counter?.problem !== undefined,
   });
   stages.payload.tick();

@@ -1,7 +1,14 @@
 /** The inputs of a protocol's `step`. Messages have been checked: they are authentic and well-formed. */
 
 import type { CounterAnswer } from '../../counter/interface.ts';
-import type { Assembly, CheckpointCertificate, Reference, ReplicaId, Sequence } from './types.ts';
+import type {
+  Assembly,
+  CheckpointCertificate,
+  Digest,
+  Reference,
+  ReplicaId,
+  Sequence,
+} from './types.ts';
 
 export type Input<Message> =
   /** A message from another replica, or our own one after signing (see effect `sign`). */
@@ -33,6 +40,8 @@ export type Input<Message> =
       readonly connected: readonly boolean[];
       readonly diskTicks?: number;
       readonly roundTicks?: number;
+      /** Ready batches that the primary may be unable to get, so that it is not blamed for them in this tick. */
+      readonly unacknowledged?: ReadonlySet<Digest> | undefined;
       readonly lacksCounter?: boolean;
     }
   /** The result of a `call-counter`. */

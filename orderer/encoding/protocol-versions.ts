@@ -45,6 +45,8 @@ export const sharedBudgetProtocolMin = 7;
 
 /** The first protocol in which an origin is banned for a batch that it has not signed. */
 export const signedBatchProtocolMin = 9;
+/** The first protocol in which a replica attests every late batch (`payload/batch-life.ts`). */
+export const acknowledgementProtocolMin = 11;
 /** The first protocol with the frame `echo`. */
 export const echoProtocolMin = 9;
 

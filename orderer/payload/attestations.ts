@@ -4,7 +4,7 @@
  * the memory used here.
  */
 
-import type { Attestation, BatchNumber, Digest, ReplicaId } from '../consensus/types.ts';
+import type { Attestation, BatchId, BatchNumber, Digest, ReplicaId } from '../consensus/types.ts';
 
 export class Attestations {
   readonly #window: number;
@@ -35,6 +35,14 @@ export class Attestations {
   /** What a replica has last written into the register that a batch with this number uses. */
   inRegister(replica: ReplicaId, batch: BatchNumber): Attestation | undefined {
     return this.#registers[replica]!.get(this.#registerOf(batch));
+  }
+
+  /** The replicas that attest this digest under this number. A faulty one may name it under any other. */
+  countOffers(id: BatchId): number {
+    return this.attestersOf(id.digest).filter((replica) => {
+      const { incarnation, number, digest } = this.inRegister(replica, id) ?? {};
+      return incarnation === id.incarnation && number === id.number && digest === id.digest;
+    }).length;
   }
 
   #registerOf({ origin, number }: BatchNumber): number {

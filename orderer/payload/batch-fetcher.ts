@@ -7,7 +7,8 @@
  * number. So a request is for a whole batch ID, and each holder has limits of its own.
  */
 
-import { isSameReference } from '../consensus/references.ts';
+import type { FaultModel } from '../../ledger/fault-model.ts';
+import { comesBefore, isSameReference } from '../consensus/references.ts';
 import type { Trace } from '../consensus/trace.ts';
 import type { BatchId, Digest, Reference, ReplicaId } from '../consensus/types.ts';
 
@@ -17,6 +18,9 @@ export type FetcherPort = {
   canTakeEffect(id: BatchId): boolean;
   /** True if the batch could be stored now, if this holder sent it. */
   hasRoom(id: BatchId, holder: ReplicaId): boolean;
+  /** True if b+1 replicas offer the batch under this ID, so that it exists. */
+  isCertain(id: BatchId): boolean;
+  isPrimary(): boolean;
   /** The number of a needed batch has taken effect, so its payload is needed no more. */
   onObsolete(reference: Reference): void;
   /** The time that a quorum takes to answer. */
@@ -36,6 +40,8 @@ type Request = {
   /** When a proposal first needed the batch, on the monotonic clock. */
   neededAtMs: number;
   attempts: number;
+  /** The ticks of the last attempt, and of the next one. */
+  askedTick: number | undefined;
   nextTick: number;
 };
 
@@ -66,19 +72,21 @@ const keyOf = ({ origin, incarnation, number, digest }: BatchId): string =>
   `${origin} ${incarnation} ${number} ${digest}`;
 
 export class BatchFetcher {
+  readonly #liarsMax: number;
   readonly #port: FetcherPort;
   readonly #requests = new Map<string, Request>();
   /** By replica. */
   readonly #offerCounts: number[];
   readonly #requestCounts: number[];
-  /** By origin: the tick from which on its pushes are waited for. */
-  readonly #trustedFrom: number[];
+  /** By origin: the last tick in which one of its batches arrived late, or from a holder. */
+  readonly #fetchedTicks: number[];
   #ticks = 0;
 
-  constructor(n: number, port: FetcherPort) {
+  constructor({ n, b }: FaultModel, port: FetcherPort) {
+    this.#liarsMax = b;
     this.#port = port;
     this.#offerCounts = Array.from({ length: n }, () => 0);
-    this.#trustedFrom = Array.from({ length: n }, () => 0);
+    this.#fetchedTicks = Array.from({ length: n }, () => Number.NEGATIVE_INFINITY);
     this.#requestCounts = Array.from({ length: n }, () => 0);
   }
 
@@ -116,12 +124,14 @@ export class BatchFetcher {
 
   /** The first request waits a moment, because the push of the origin is usually on its way. */
   #ticksForPush({ origin }: BatchId): number {
-    return this.#ticks >= this.#trustedFrom[origin]! ? responseTicksMin : 0;
+    return this.#ticks >= this.#fetchedTicks[origin]! + distrustTicks ? responseTicksMin : 0;
   }
 
   onOffer(id: BatchId, holder: ReplicaId, waitTicks = this.#ticksForPush(id)): void {
     const existing = this.#find(id);
-    if (existing === undefined && this.#offerCounts[holder]! >= offersMax) {
+    // Faulty origins can make a correct holder reach its limit, by batches that they give to that holder only.
+    const isFull = this.#offerCounts[holder]! >= offersMax;
+    if (existing === undefined && isFull && !this.#port.isCertain(id)) {
       this.#explain('too many batches that this replica offers are missing', id, holder);
       return;
     }
@@ -130,7 +140,8 @@ export class BatchFetcher {
     // Faulty replicas that offered the batch before must not have used up the attempts of a correct one.
     request.attempts = 0;
     request.nextTick = Math.min(request.nextTick, this.#ticks + waitTicks);
-    if (holder === id.origin) request.holders.push(holder);
+    // An offer must not put a faulty replica before the primary, which has all that it proposes.
+    if (holder === id.origin || request.need !== undefined) request.holders.push(holder);
     else request.holders.unshift(holder);
   }
 
@@ -159,6 +170,7 @@ export class BatchFetcher {
       need: undefined,
       neededAtMs: Number.POSITIVE_INFINITY,
       attempts: 0,
+      askedTick: undefined,
       nextTick,
     };
     this.#requests.set(keyOf(id), request);
@@ -172,7 +184,7 @@ export class BatchFetcher {
     if (request === undefined) return false;
     const isLate =
       this.#port.nowMs() > request.neededAtMs + pushMsMax + pushMsPerByte * reference.bytes;
-    if (!isPushed || isLate) this.#trustedFrom[reference.origin] = this.#ticks + distrustTicks;
+    if (!isPushed || isLate) this.#fetchedTicks[reference.origin] = this.#ticks;
     this.#cancel(reference);
     return true;
   }
@@ -190,7 +202,10 @@ export class BatchFetcher {
     const open = [...this.#requests.values()].filter((request) => this.#staysOpen(request));
     const due = open.filter((request) => this.#isDue(request));
     for (const request of due) if (request.need !== undefined) this.#askNextHolder(request);
-    for (const request of due) if (request.need === undefined) this.#askNextHolder(request);
+    // There may be room only for the first responses, and the backups wait for the lowest numbers.
+    const offers = due.filter(({ need }) => need === undefined);
+    offers.sort((a, b) => (comesBefore(a.id, b.id) ? -1 : 1));
+    for (const request of offers) this.#askNextHolder(request);
   }
 
   /** Ends the request if it is of no further use. */
@@ -218,14 +233,23 @@ export class BatchFetcher {
         this.#requestCounts[holder]! < requestsPerTickMax && this.#port.hasRoom(id, holder),
     );
     if (candidates.length === 0) return;
+    const isRepeatedOffer = need === undefined && request.askedTick !== undefined;
+    // While other batches of the origin arrive, this one only waits for its turn, and must not be given up.
+    if (isRepeatedOffer && this.#fetchedTicks[id.origin]! >= request.askedTick!)
+      request.attempts = 0;
+    request.askedTick = this.#ticks;
     const rounds = Math.min(Math.floor(request.attempts++ / holders.length), attemptsMax);
     const transferTicks = Math.floor((need?.reference.bytes ?? 0) * responseTicksPerByte);
     request.nextTick =
       this.#ticks + responseTicksMin + this.#port.roundTicks() + transferTicks + rounds;
-    const asked = candidates.find((holder) => this.#port.sendRequest(holder, id.digest));
-    if (asked === undefined) return;
-    this.#requestCounts[asked]!++;
-    holders.push(...holders.splice(holders.indexOf(asked), 1));
+    // The backups would suspect a primary that waited for one faulty holder after the other.
+    let holdersToAsk = isRepeatedOffer && this.#port.isPrimary() ? this.#liarsMax : 1;
+    for (const holder of candidates) {
+      if (!this.#port.sendRequest(holder, id.digest)) continue;
+      this.#requestCounts[holder]!++;
+      holders.push(...holders.splice(holders.indexOf(holder), 1));
+      if (--holdersToAsk <= 0) return;
+    }
   }
 
   #explain(reason: string, { origin, number }: BatchId, replica?: ReplicaId): void {

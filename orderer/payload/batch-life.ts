@@ -27,15 +27,15 @@
  * Two things happen to a batch without changing its state:
  *
  * - If a proposal *needs* a batch that is only `valid`, the core is told that it may vote for that proposal.
- * - A valid batch that is *late* is attested, which offers it to the replicas that lack it. So no replica suspects
- *   the primary because of a batch that the primary cannot get.
+ * - A valid batch that is *late* is attested, which offers it to the replicas that lack it. From then on the primary
+ *   is blamed for it only while it is *acknowledged*: so many attest it that the primary can get it.
  *
  * Before `begin`, the state of a stored batch is `unsigned`. Only a batch of an earlier version stays in that
  * state (`origin-signature.ts`).
  */
 
 import { comesBefore } from '../consensus/references.ts';
-import type { Attestation, Reference, ReplicaId } from '../consensus/types.ts';
+import type { Attestation, Digest, Reference, ReplicaId } from '../consensus/types.ts';
 import type { Attestations } from './attestations.ts';
 import type { Batch } from './batch.ts';
 import { type BatchState, type BatchStore, isUnordered, type StoredBatch } from './batch-store.ts';
@@ -51,6 +51,17 @@ type OrderedSequence = {
 
 /** A valid batch is late after this many ticks. */
 const lateTicks = 4;
+
+/**
+ * That holds also for a batch in a proposal. Otherwise a faulty primary could propose it to one backup only, and the
+ * others would never see it acknowledged.
+ */
+const isLate = ({ state, stateTicks }: StoredBatch): boolean =>
+  (state === 'valid' || state === 'ready') && stateTicks >= lateTicks;
+
+/** A faulty origin can fill its queue at the verifiers of the backups, and so hold up a proposal of a correct primary. */
+const isStuckInQueue = ({ state, stateTicks, isNeeded, isUrgent }: StoredBatch): boolean =>
+  state === 'verifying' && isNeeded && !isUrgent && stateTicks >= lateTicks;
 
 export class BatchLife {
   readonly #options: PayloadOptions;
@@ -83,8 +94,9 @@ export class BatchLife {
 
   onAttestation(from: ReplicaId, attestation: Attestation): void {
     const stored = this.#store.get(attestation.digest);
-    this.#verifier.onAttestation(from, attestation.origin, stored);
-    if (stored !== undefined) this.#advance(stored);
+    if (stored === undefined) return;
+    this.#verifier.onAttestation(from, stored);
+    this.#advance(stored);
   }
 
   /**
@@ -99,7 +111,11 @@ export class BatchLife {
 
   /** Returns the stored batches that have become obsolete by this sequence. */
   onOrdered({ sequence, effective, obsolete: named }: OrderedSequence): Reference[] {
-    for (const { digest } of effective) this.#enter(this.#store.get(digest)!, 'ordered');
+    for (const { digest } of effective) {
+      const stored = this.#store.get(digest)!;
+      this.#enter(stored, 'ordered');
+      this.#store.moveToOriginAccount(stored);
+    }
     return this.#endObsolete(this.#store.unordered, sequence, ({ digest }) =>
       named.some((each) => each.digest === digest),
     );
@@ -145,19 +161,25 @@ export class BatchLife {
     for (const stored of this.#store.unordered) {
       stored.stateTicks++;
       this.#advance(stored);
-      if (this.#isLate(stored)) this.#attest(stored);
+      if (isLate(stored)) this.#attest(stored);
+      else if (isStuckInQueue(stored)) this.#verify(stored);
     }
   }
 
   /**
-   * A proposed batch is not late: the primary has it, and its attestations tell the others where to get it. But a
-   * batch that all verify themselves has no attestations, so it is late even if it is proposed.
+   * The ready batches for which the primary is not to blame at present, if there are any. A config was acknowledged
+   * before it became ready, and the primary has acknowledged a batch that it has proposed.
    */
-  #isLate({ batch, state, stateTicks }: StoredBatch): boolean {
-    if ((state !== 'valid' && state !== 'ready') || stateTicks < lateTicks) return false;
-    return (
-      this.#verifier.isVerifiedByAll(batch) || !this.#dependencies.port.isProposed(batch.reference)
-    );
+  findUnacknowledged(): ReadonlySet<Digest> | undefined {
+    let digests: Set<Digest> | undefined;
+    for (const stored of this.#store.unordered) {
+      const { batch, state } = stored;
+      if (state !== 'ready' || !isLate(stored) || batch.isConfig) continue;
+      if (this.#dependencies.port.isProposed(batch.reference)) continue;
+      if (!this.#verifier.isAcknowledged(batch))
+        digests = (digests ?? new Set()).add(batch.reference.digest);
+    }
+    return digests;
   }
 
   /** Takes the steps towards `ready` that are possible now. */
@@ -188,6 +210,7 @@ export class BatchLife {
       this.#onVerdict(stored, verdict);
       return;
     }
+    stored.isUrgent = stored.isNeeded;
     this.#enter(stored, 'verifying');
     verdict
       .then((result) => {
@@ -211,8 +234,8 @@ export class BatchLife {
   }
 
   /**
-   * An obsolete batch is kept for peers that lag. But it leaves the account of the replica that has offered it,
-   * or a faulty origin could fill that. Then it is kept only if a proposal names it, which the window bounds.
+   * An obsolete batch is kept for peers that lag. But it leaves the accounts for offered batches,
+   * or a faulty origin could fill those. Then it is kept only if a proposal names it, which the window bounds.
    */
   #endObsolete(
     batches: Iterable<StoredBatch>,
@@ -237,6 +260,7 @@ export class BatchLife {
     this.#store.move(stored, state, endSequence);
     this.#verifier.onStateChange(stored);
     const { reference, isConfig } = stored.batch;
+    if (state === 'valid' && isConfig) this.#attest(stored);
     if (state === 'ready') this.#dependencies.port.onReady(reference, isConfig);
     else if (state === 'valid' && stored.isNeeded) this.#allowVotes(stored);
   }

@@ -170,9 +170,11 @@ export class BatchReceiver {
     if (fetcher.isNeeded(id)) return ofOrigin;
     if (!this.#dependencies.port.canTakeEffectNext(id)) return undefined;
     if (hasRoom(ofOrigin)) return ofOrigin;
-    const isOffered = sender !== id.origin && attestations.attestersOf(id.digest).includes(sender);
-    const ofSender = store.offerAccounts[sender]!;
-    return isOffered && hasRoom(ofSender) ? ofSender : undefined;
+    const offerers = attestations.attestersOf(id.digest).filter((replica) => replica !== id.origin);
+    if (!offerers.includes(sender)) return undefined;
+    const isAttested = 1 + offerers.length > this.#options.faultModel.b;
+    const account = isAttested ? store.attestedAccounts[id.origin]! : store.offerAccounts[sender]!;
+    return hasRoom(account) ? account : undefined;
   }
 
   /** Returns the copy that is stored already, if there is one. Undefined if an envelope is not admissible. */

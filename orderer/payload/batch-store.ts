@@ -3,9 +3,14 @@
  * what their states mean.
  *
  * Until it is settled, a batch counts against an *account*. Each origin has one, so that an origin that floods the
- * store crowds out only its own batches. Each replica has a second, smaller one for the batches of others that it
- * offers, so that a faulty origin cannot keep its batch from the primary by filling its own account there. A batch
- * that a proposal needs is stored even if its account is full; the window bounds those.
+ * store crowds out only its own batches. A batch that a proposal needs is stored even if that account is full; the
+ * window bounds those.
+ *
+ * A faulty origin can fill its account at the primary with batches that are never ordered, and give others to the
+ * backups. So a batch that a replica offers may use one of two further accounts, until it is decided:
+ *
+ * - If b+1 replicas attest it, that is a second account of its origin. Such a batch is valid, so it makes room soon.
+ * - Otherwise it is an account of the replica that offers it. In `hybrid`, one correct holder can make a batch due.
  */
 
 import type { Digest, ReplicaId } from '../consensus/types.ts';
@@ -31,6 +36,8 @@ export type StoredBatch = {
   stateTicks: number;
   /** True if the core has asked for the batch, because a proposal names it. */
   isNeeded: boolean;
+  /** True if it is verified in the queue for proposals, and not only in that of its origin. */
+  isUrgent: boolean;
   /** The journal keeps the batch until it is trimmed beyond this sequence. */
   journalled: number;
   /** The sequence that made the batch settled or obsolete; 0 before that. */
@@ -61,6 +68,7 @@ export class BatchStore {
   readonly #dependencies: PayloadDependencies;
   /** By replica. */
   readonly originAccounts: readonly Account[];
+  readonly attestedAccounts: readonly Account[];
   readonly offerAccounts: readonly Account[];
   readonly #readyCounts: number[];
   readonly #byDigest = new Map<Digest, StoredBatch>();
@@ -71,12 +79,17 @@ export class BatchStore {
   readonly #invalid = new Set<Digest>();
 
   constructor(options: PayloadOptions, dependencies: PayloadDependencies) {
-    const { n, window, perOriginBytesMax } = options;
+    const { n, window, perOriginBytesMax, blockBytesPreferred } = options;
     const accounts = (bytesMax: () => number, batchesMax: number): Account[] =>
       Array.from({ length: n }, () => ({ bytes: 0, batches: 0, bytesMax, batchesMax }));
     this.#options = options;
     this.#dependencies = dependencies;
     this.originAccounts = accounts(perOriginBytesMax, 4 * window);
+    // Room for all that can be due at once, or the primary would have to fetch that in many rounds.
+    this.attestedAccounts = accounts(
+      () => Math.min(perOriginBytesMax(), 2 * blockBytesPreferred),
+      window,
+    );
     this.offerAccounts = accounts(() => perOriginBytesMax() / 8, window);
     this.#readyCounts = Array.from({ length: n }, () => 0);
   }
@@ -119,6 +132,7 @@ export class BatchStore {
       state: 'unsigned',
       stateTicks: 0,
       isNeeded: false,
+      isUrgent: false,
       journalled: journalled ?? 0,
       endSequence: 0,
     };

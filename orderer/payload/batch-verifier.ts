@@ -6,6 +6,7 @@
 
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import type { ReplicaId } from '../consensus/types.ts';
+import { acknowledgementProtocolMin } from '../encoding/protocol-versions.ts';
 import type { Attestations } from './attestations.ts';
 import type { Batch } from './batch.ts';
 import type { StoredBatch } from './batch-store.ts';
@@ -30,6 +31,13 @@ export function verifiersOf({
   const isOriginEnough = faultModel === 'crash' && verify === 'weak-quorum';
   return writers === 'anyone' || isOriginEnough ? 'none' : verify;
 }
+
+/**
+ * Among 2b+1 attesters, b+1 are correct. They attest the batch to all replicas, which makes it valid there. The
+ * fault model `hybrid` can wait only for a quorum, of which one is correct.
+ */
+const acknowledgementsMin = ({ b, quorum }: PayloadOptions['faultModel']): number =>
+  Math.min(2 * b + 1, quorum);
 
 export class BatchVerifier {
   readonly #options: PayloadOptions;
@@ -57,12 +65,33 @@ export class BatchVerifier {
   /**
    * Call for a batch that is valid here. True if the others need not wait for further attestations. Until then the
    * primary cannot get it ordered, and must not be suspected whenever the verifiers have a backlog.
+   *
+   * A config may be valid only by the clock of the primary, whose proposal would then get no votes.
    */
   isValidForOthers(batch: Batch): boolean {
-    const { self, verify, faultModel } = this.#options;
-    if (verify === 'none' || batch.isConfig || this.isVerifiedByAll(batch)) return true;
-    const own = batch.reference.origin === self ? 0 : 1;
-    return own + this.#countOtherAttesters(batch) > faultModel.b;
+    const { verify, faultModel } = this.#options;
+    if (batch.isConfig) return this.#countHolders(batch) >= acknowledgementsMin(faultModel);
+    if (verify === 'none' || this.isVerifiedByAll(batch)) return true;
+    return this.#countHolders(batch) > faultModel.b;
+  }
+
+  /**
+   * Call for a batch that is valid here. True if the primary can have it, whatever its origin does. An orderer of an
+   * earlier version attests no batch that it has seen in a proposal, so its attestation is not waited for.
+   */
+  isAcknowledged(batch: Batch): boolean {
+    const { n, self, faultModel } = this.#options;
+    const { transport } = this.#dependencies;
+    const { origin, digest } = batch.reference;
+    const attesters = this.#attestations.attestersOf(digest);
+    const isEarlier = (peer: ReplicaId): boolean =>
+      peer !== self &&
+      transport.isConnected(peer) &&
+      transport.peerInfo(peer).protocol < acknowledgementProtocolMin;
+    let count = 0;
+    for (let replica = 0; replica < n; replica++)
+      if (replica === origin || attesters.includes(replica) || isEarlier(replica)) count++;
+    return count >= acknowledgementsMin(faultModel);
   }
 
   /**
@@ -82,8 +111,14 @@ export class BatchVerifier {
     return count;
   }
 
-  onAttestation(from: ReplicaId, origin: ReplicaId, stored: StoredBatch | undefined): void {
-    if (from !== origin) this.#schedule.onAttestation(from, origin, stored?.batch);
+  /** The same with this replica. */
+  #countHolders(batch: Batch): number {
+    const own = batch.reference.origin === this.#options.self ? 0 : 1;
+    return own + this.#countOtherAttesters(batch);
+  }
+
+  onAttestation(from: ReplicaId, { batch }: StoredBatch): void {
+    if (from !== batch.reference.origin) this.#schedule.onAttestation(from, batch);
   }
 
   onStateChange({ batch, state }: StoredBatch): void {
@@ -97,29 +132,24 @@ export class BatchVerifier {
 
   /** True if this replica is to verify the held batch now. */
   isDue({ batch, isNeeded }: StoredBatch): boolean {
-    if (batch.isConfig) return this.#schedule.takeConfigTurn(batch);
-    if (isNeeded || this.isVerifiedByAll(batch)) return true;
-    return this.#schedule.isDue(batch, this.#attestations.attestersOf(batch.reference.digest));
+    if (this.isVerifiedByAll(batch)) return true;
+    const attesters = this.#attestations.attestersOf(batch.reference.digest);
+    if (batch.isConfig) return this.#schedule.takeConfigTurn(batch, attesters.length);
+    return isNeeded || this.#schedule.isDue(batch, attesters);
   }
 
-  verify({ batch }: StoredBatch): Verdict | Promise<Verdict> {
+  verify({ batch, isNeeded }: StoredBatch): Verdict | Promise<Verdict> {
     if (batch.isConfig) return this.#validateConfig(batch);
     const { reference, envelopes, lengths } = batch;
-    const rows = this.#dependencies.signatureVerifiers?.verify(
-      reference.origin,
-      envelopes,
-      lengths,
-    );
+    const source = isNeeded ? 'proposals' : reference.origin;
+    const verify = () => this.#dependencies.signatureVerifiers?.verify(source, envelopes, lengths);
+    const rows = this.isVerifiedByAll(batch) ? verify() : this.#schedule.measure(batch, verify);
     if (rows === undefined) {
       this.#explain('batch not verified yet', 'the queue for signatures is full', batch);
       return 'unknown';
     }
     if (rows instanceof Uint8Array) return this.#verdictOf(batch, rows);
-    const end = this.#schedule.beginVerification();
-    return rows.then((result) => {
-      end();
-      return this.#verdictOf(batch, result);
-    });
+    return rows.then((result) => this.#verdictOf(batch, result));
   }
 
   #verdictOf(batch: Batch, rows: Uint8Array): Verdict {

@@ -35,7 +35,7 @@ export class PayloadStage {
     const { transport, port, timers, trace } = dependencies;
     const store = new BatchStore(options, dependencies);
     const attestations = new Attestations(options.n, options.window);
-    const fetcher = new BatchFetcher(options.n, {
+    const fetcher = new BatchFetcher(options.faultModel, {
       sendRequest: (holder, digest) => {
         if (holder === options.self || !transport.isConnected(holder)) return false;
         const request = new ByteWriter(32).digest(digest).finish();
@@ -43,6 +43,8 @@ export class PayloadStage {
       },
       canTakeEffect: (id) => port.canTakeEffect(id),
       hasRoom: (id, holder) => this.receiver.findAccount(id, holder) !== undefined,
+      isCertain: (id) => attestations.countOffers(id) > options.faultModel.b,
+      isPrimary: () => port.primary() === options.self,
       onObsolete: (reference) => port.onVotable(reference, 'any'),
       roundTicks: () => port.roundTicks(),
       nowMs: () => timers.nowMs(),
@@ -134,7 +136,10 @@ export class PayloadStage {
     }
   }
 
-  /** A correct primary has all that it proposes, so it is asked first. */
+  /**
+   * A correct primary has all that it proposes, so it is asked first. In the end every replica is asked: a faulty
+   * primary may have given its own batch to all but this one.
+   */
   #request(reference: Reference, from: readonly ReplicaId[], areVoted: boolean): void {
     const { digest, origin } = reference;
     if (!this.#store.isMissing(digest)) return;
@@ -143,7 +148,11 @@ export class PayloadStage {
       ...this.#attestations.attestersOf(digest),
       ...from,
     ];
-    const holders = [...known.filter((holder) => holder !== origin), origin];
+    const holders = [
+      ...known.filter((holder) => holder !== origin),
+      origin,
+      ...Array(this.#options.n).keys(),
+    ];
     this.#fetcher.onNeeded(reference, holders, areVoted);
   }
 

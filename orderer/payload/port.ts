@@ -16,6 +16,7 @@ export type PayloadOptions = {
   readonly strictBlocks: boolean;
   readonly batchEnvelopesMax: number;
   readonly batchBytesMax: number;
+  readonly blockBytesPreferred: number;
   /**
    * Replicas that verify the signatures of envelopes: none besides the origin, b+1 on behalf of all,
    * or all.

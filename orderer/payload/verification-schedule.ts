@@ -1,22 +1,23 @@
 /**
  * Decides when this replica verifies a batch of another origin. The first b connected replicas after the origin
- * are its *verifiers*, and begin at once. The replicas behind them step in if the attestations take longer than
- * the waiting envelopes of that origin explain. A verifier that made them step in is passed over until it attests
- * a batch of that origin again.
+ * are its *verifiers*, and begin at once. The replicas behind them step in if the attestations take much longer than
+ * their own verification would. A verifier that made them step in is passed over, until it attests in time a batch of
+ * that origin which is stored here.
  *
- * Under load a needless verification delays another batch. So a replica whose own verifications have a backlog
- * assumes that the verifiers have one too, and waits longer.
+ * A faulty verifier can attest each batch at the last moment, so the wait is what it costs. That is why the wait
+ * follows only from what this replica has measured itself.
  */
 
 import type { ReplicaId } from '../consensus/types.ts';
+import type { SignatureVerifier } from '../verification/signature-verifier-pool.ts';
 import type { Batch } from './batch.ts';
 import type { PayloadDependencies, PayloadOptions } from './port.ts';
 
-/** The wait for the verifiers: for a message, for each envelope that they have to verify first, and at most. */
-const waitMs = { message: 4, envelope: 0.5, max: 1000 } as const;
+/** The wait for the verifiers: for a message, at most for each envelope that they have to verify, and at most in all. */
+const waitMs = { message: 4, envelopeMax: 0.5, max: 1000 } as const;
 
-/** A verification that takes longer than this shows a backlog. */
-const backlogMsMin = 20;
+/** The verifiers may take this many times as long as this replica. */
+const slownessMax = 6;
 
 /**
  * The longest wait of the primary once a replica has attested the batch. Faulty replicas may have given their
@@ -27,18 +28,33 @@ const primaryWaitMsMax = 40;
 /** Between two validations of configs from one origin. Each takes milliseconds, and sending one costs nothing. */
 const configIntervalMs = 50;
 
-/** Times on the monotonic clock. `waitMs` is the wait of the first replica that steps in. */
-type Plan = { sinceMs: number; waitMs: number; latestMs: number };
+type Verification = ReturnType<SignatureVerifier['verify']>;
+
+type Plan = {
+  /** Times on the monotonic clock. `waitMs` is the wait of the first replica that steps in. */
+  sinceMs: number;
+  waitMs: number;
+  latestMs: number;
+  /** The most attesters that a config had when it was validated. */
+  attesterCount: number;
+};
+
+/** Batches are of similar size if their numbers of envelopes have equally many bits. */
+const sizeClassOf = ({ reference }: Batch): number => Math.clz32(reference.count);
 
 export class VerificationSchedule {
   readonly #options: PayloadOptions;
   readonly #dependencies: PayloadDependencies;
   /** Of the batches that are held. */
   readonly #plans = new Map<Batch, Plan>();
-  /** By origin: the envelopes in those batches, the verifiers that are passed over, and the next turn of a config. */
+  /** Of the batches that this replica verifies in place of a verifier that is passed over. */
+  readonly #takenOver = new WeakMap<Batch, Plan>();
+  /** By origin: the envelopes in held batches, the verifiers that are passed over, and the next turn of a config. */
   readonly #origins: readonly { envelopes: number; passedOver: Set<ReplicaId>; configMs: number }[];
   /** The verifications that are under way here, oldest first. */
   readonly #running = new Set<{ readonly sinceMs: number }>();
+  /** By size class: how long the last verification took here. A replica that knows none steps in early, once. */
+  readonly #durationsMs = new Float64Array(32);
 
   constructor(options: PayloadOptions, dependencies: PayloadDependencies) {
     this.#options = options;
@@ -53,10 +69,15 @@ export class VerificationSchedule {
   add(batch: Batch): void {
     const origin = this.#origins[batch.reference.origin]!;
     origin.envelopes += batch.reference.count;
+    const workMs = Math.min(
+      slownessMax * this.#durationsMs[sizeClassOf(batch)]!,
+      waitMs.envelopeMax * origin.envelopes,
+    );
     this.#plans.set(batch, {
       sinceMs: this.#dependencies.timers.nowMs(),
-      waitMs: batch.isConfig ? 0 : waitMs.message + waitMs.envelope * origin.envelopes,
+      waitMs: batch.isConfig ? 0 : waitMs.message + workMs,
       latestMs: Number.POSITIVE_INFINITY,
+      attesterCount: 0,
     });
   }
 
@@ -65,22 +86,31 @@ export class VerificationSchedule {
       this.#origins[batch.reference.origin]!.envelopes -= batch.reference.count;
   }
 
-  /** `batch` is undefined unless it is stored here. */
-  onAttestation(replica: ReplicaId, origin: ReplicaId, batch: Batch | undefined): void {
+  /** Call only for a batch that is stored here: any replica can attest batches that do not exist. */
+  onAttestation(replica: ReplicaId, batch: Batch): void {
     const { port, timers } = this.#dependencies;
-    this.#origins[origin]!.passedOver.delete(replica);
-    const plan = batch && this.#plans.get(batch);
-    // The verdict on a config can depend on its attesters.
-    if (plan !== undefined && batch?.isConfig) plan.waitMs = 0;
-    if (plan !== undefined && port.primary() === this.#options.self)
+    const plan = this.#plans.get(batch) ?? this.#takenOver.get(batch);
+    if (plan === undefined) return;
+    const { passedOver } = this.#origins[batch.reference.origin]!;
+    if (passedOver.has(replica) && !this.#isWaitOver(plan, 0, timers.nowMs()))
+      passedOver.delete(replica);
+    if (port.primary() === this.#options.self)
       plan.latestMs = Math.min(plan.latestMs, timers.nowMs() + primaryWaitMsMax);
   }
 
-  /** Returns the function to call at the end of the verification. */
-  beginVerification(): () => void {
-    const verification = { sinceMs: this.#dependencies.timers.nowMs() };
-    this.#running.add(verification);
-    return () => this.#running.delete(verification);
+  /** Runs the verification of a batch, and notes how long it takes. */
+  measure(batch: Batch, verify: () => Verification): Verification {
+    const { timers } = this.#dependencies;
+    const running = { sinceMs: timers.nowMs() };
+    const end = (rows: Uint8Array): Uint8Array => {
+      this.#running.delete(running);
+      this.#durationsMs[sizeClassOf(batch)] = timers.nowMs() - running.sinceMs;
+      return rows;
+    };
+    const rows = verify();
+    if (!(rows instanceof Promise)) return rows && end(rows);
+    this.#running.add(running);
+    return rows.then(end);
   }
 
   /** True if this replica must verify a held batch that only `attesters` attest. */
@@ -88,19 +118,20 @@ export class VerificationSchedule {
     const { n, verify, faultModel } = this.#options;
     const verifierCount = verify === 'all' ? n : faultModel.b;
     const { origin } = batch.reference;
+    const { passedOver } = this.#origins[origin]!;
+    const plan = this.#plans.get(batch)!;
+    if (passedOver.size > 0) this.#takenOver.set(batch, plan);
     const preceding = this.#replicasBefore(origin);
     const rank = preceding.length - verifierCount;
     if (rank < 0) return true;
 
     // Each wave has twice as many replicas as the one before, so that many silent ones are replaced soon.
     const wave = Math.floor(Math.log2(rank + 1));
-    const plan = this.#plans.get(batch)!;
     const nowMs = this.#dependencies.timers.nowMs();
     if (nowMs >= plan.latestMs) return true;
-    const firstWaitMs = this.#hasBacklog(nowMs) ? waitMs.max : Math.min(plan.waitMs, waitMs.max);
-    if (nowMs < plan.sinceMs + (1 + wave) * firstWaitMs) return false;
+    if (!this.#isWaitOver(plan, wave, nowMs)) return false;
     for (const replica of preceding.slice(0, verifierCount + 2 ** wave - 1))
-      if (!attesters.includes(replica)) this.#origins[origin]!.passedOver.add(replica);
+      if (!attesters.includes(replica)) passedOver.add(replica);
     return true;
   }
 
@@ -115,20 +146,29 @@ export class VerificationSchedule {
     return preceding;
   }
 
-  #hasBacklog(nowMs: number): boolean {
+  /**
+   * Under load a needless verification delays another batch. So a replica whose own verifications have a backlog
+   * assumes that the verifiers have one too.
+   */
+  #isWaitOver(plan: Plan, wave: number, nowMs: number): boolean {
     const [oldest] = this.#running;
-    return oldest !== undefined && nowMs - oldest.sinceMs > backlogMsMin;
+    const backlogMs = nowMs - (oldest?.sinceMs ?? nowMs);
+    const firstWaitMs = Math.min(Math.max(plan.waitMs, slownessMax * backlogMs), waitMs.max);
+    return nowMs >= plan.sinceMs + (1 + wave) * firstWaitMs;
   }
 
   /**
    * True if this held config may be validated now. One that stays invalid waits twice as long each time, so that
-   * the later configs of its origin get their turn.
+   * the later configs of its origin get their turn. The verdict can depend on the attesters, so a further one ends
+   * the wait. A repeated attestation does not, or a faulty replica could give every turn to the invalid config.
    */
-  takeConfigTurn(batch: Batch): boolean {
+  takeConfigTurn(batch: Batch, attesterCount: number): boolean {
     const origin = this.#origins[batch.reference.origin]!;
     const plan = this.#plans.get(batch)!;
     const nowMs = this.#dependencies.timers.nowMs();
-    if (nowMs < origin.configMs || nowMs < plan.sinceMs + plan.waitMs) return false;
+    const isWaiting = nowMs < plan.sinceMs + plan.waitMs && attesterCount <= plan.attesterCount;
+    if (nowMs < origin.configMs || isWaiting) return false;
+    plan.attesterCount = Math.max(plan.attesterCount, attesterCount);
     origin.configMs = nowMs + configIntervalMs;
     plan.sinceMs = nowMs;
     plan.waitMs = Math.max(configIntervalMs, 2 * plan.waitMs);

@@ -15,8 +15,8 @@ import { Verifiers } from './verifiers.ts';
 /** Interface for the stages. Simulations have another implementation. */
 export type SignatureVerifier = Pick<SignatureVerifierPool, 'verify'>;
 
-/** The origin of a batch, or this orderer's own clients. */
-export type RequestSource = number | 'clients';
+/** The origin of a batch, this orderer's own clients, or the proposals that wait for a batch. */
+export type RequestSource = number | 'clients' | 'proposals';
 
 type SourceQueue = {
   /** Requests that were not sent to the worker yet. */

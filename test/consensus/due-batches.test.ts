@@ -9,6 +9,8 @@ import {
 } from '../../orderer/consensus/shared/batch-pool.ts';
 import { countDueTicks } from '../../orderer/consensus/shared/due-batches.ts';
 import { initialSharedState } from '../../orderer/consensus/shared/initial-state.ts';
+import { watchPrimary } from '../../orderer/consensus/shared/primary-watch.ts';
+import { passTime } from '../../orderer/consensus/shared/progress.ts';
 import type { Reference } from '../../orderer/consensus/types.ts';
 import { genesis } from './fixtures.ts';
 
@@ -34,7 +36,9 @@ function countDue(batches: readonly Partial<Reference>[]): number {
 
 t.test('due batches: they are the share of their origin in one block', async (t) => {
   t.equal(countDue(Array(100).fill({})), 32);
-  t.equal(countDue(Array(100).fill({ count: 500 })), 3);
+  const lists = Array(100).fill({ count: 500 });
+  t.equal(countDue(lists), 5, 'half a block, if no other origin is busy');
+  t.equal(countDue([...lists, { origin: 0 }, { origin: 1 }, { origin: 3 }]), 3 + 3);
   t.equal(countDue(Array(100).fill({ bytes: 2 ** 20 })), 1);
   t.equal(countDue([{ count: 5000 }, {}, { origin: 3 }]), 2);
 });
@@ -70,3 +74,46 @@ t.test('due batches: their time stops while they are decided, and in a pause', a
   state.assembled = 128;
   t.equal(countDueTicks(state, true), 3, 'the primary has filled the window without them');
 });
+
+t.test(
+  'due batches: their time begins again when an earlier batch appears, and not for a later one',
+  async (t) => {
+    const { state, references } = createBackup([{ number: 5 }]);
+    const numbered = (number: number) => ({
+      ...references[0]!,
+      number,
+      digest: `number ${number}`,
+    });
+    countDueTicks(state, false);
+    addBatch(state, numbered(6), 'batches', 0);
+    markOrdered(state, [numbered(7)]);
+    t.equal(countDueTicks(state, false), 2);
+    addBatch(state, numbered(4), 'batches', 0);
+    t.equal(countDueTicks(state, false), 1);
+    markOrdered(state, [numbered(3)]);
+    t.equal(countDueTicks(state, false), 1, 'also if that one was never ready here');
+  },
+);
+
+t.test(
+  'due batches: an unacknowledged one gives no cause of any kind, and hides none',
+  async (t) => {
+    const watch = (batches: readonly Partial<Reference>[], accepted = 0) => {
+      const { state } = createBackup(batches);
+      const tick = {
+        kind: 'tick',
+        clock: 0,
+        missedTicks: 0,
+        connected: Array(4).fill(true),
+        unacknowledged: new Set(['0']),
+      } as const;
+      state.accepted = accepted;
+      for (let count = 0; count < 100; count++)
+        watchPrimary(state, passTime(state, tick), { push: () => undefined });
+      return state;
+    };
+    t.has(watch([{}]), { suspectedView: -1, timers: { slowPrimary: 0 } });
+    t.equal(watch([{}, {}]).suspicionCause, 'a batch is overdue');
+    t.equal(watch([{}], 1).suspicionCause, 'no progress');
+  },
+);

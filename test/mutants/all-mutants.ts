@@ -11,6 +11,7 @@ import { knownBugs } from './known-bugs.ts';
 import type { Mutant } from './mutant.ts';
 import { omittedGuards } from './omitted-guards.ts';
 import { omittedRules } from './omitted-rules.ts';
+import { primaryBlameBugs } from './primary-blame.ts';
 import { pruningBugs } from './pruning.ts';
 import { rareCases } from './rare-cases.ts';
 import { restartBugs } from './restart.ts';
@@ -40,6 +41,7 @@ export const allMutants: readonly Mutant[] = [
   ...twoPhaseRules,
   ...brokenPromises,
   ...pruningBugs,
+  ...primaryBlameBugs,
   ...rareCases,
   ...restartBugs,
   ...unequalReplicas,

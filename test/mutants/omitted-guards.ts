@@ -162,7 +162,7 @@ export const omittedGuards: readonly Mutant[] = [
     id: 'M287',
     bug: 'does not let a replica offer a batch whose origin has no room',
     file: 'orderer/payload/batch-receiver',
-    was: 'isOffered && hasRoom(ofSender)',
+    was: 'hasRoom(account)',
     becomes: 'false',
     tests: ['payload/batch-receiver'],
   },

@@ -80,7 +80,7 @@ t.test(
     for (const offer of invented(5000)) payload.onAttestation(3, offer);
     payload.onAttestation(2, attestation);
     tick(2);
-    t.strictSame(asked(), [...Array(256).fill(3), 2]);
+    t.strictSame(asked(), [2, ...Array(256).fill(3)]);
     tick(3000);
     t.equal(asked().filter((holder) => holder === 3).length, 1023 * 30);
   },
@@ -143,3 +143,61 @@ t.test('batch fetcher: a batch does not answer the request for its alias', async
     t.strictSame({ votable, asked: asked() }, { votable: [], asked: [0] });
   }
 });
+
+t.test(
+  'batch fetcher: an offer puts no replica before the primary, and all are asked in the end',
+  async (t) => {
+    const { payload, tick, asked } = createReplica({ n: 5 });
+    const { reference, attestation } = createBatch();
+    payload.fetch([reference], [0], false);
+    payload.onAttestation(4, attestation);
+    tick(8);
+    t.strictSame(asked(), [0, 3, 2, 4]);
+  },
+);
+
+t.test('batch fetcher: the primary asks b holders at once if the first is silent', async (t) => {
+  for (const [primary, expected] of [
+    [1, [6, 5, 4, 2]],
+    [0, [6, 5]],
+  ] as const) {
+    const { payload, tick, asked } = createReplica({ n: 10, primary });
+    for (const holder of [0, 2, 4, 5, 6]) payload.onAttestation(holder, createBatch().attestation);
+    tick(4);
+    t.strictSame(asked(), expected);
+  }
+});
+
+t.test(
+  'batch fetcher: the limit of a holder does not apply to what b+1 replicas offer',
+  async (t) => {
+    const { payload, respond } = createReplica();
+    for (const holder of [0, 2])
+      for (const offer of invented(1024))
+        payload.onAttestation(holder, { ...offer, digest: `${holder} ${offer.digest}` });
+    const created = createBatch();
+    const { attestation, digest } = created;
+    payload.onAttestation(0, { ...attestation, incarnation: 2 });
+    payload.onAttestation(2, attestation);
+    respond(2, created);
+    t.notOk(payload.get(digest), 'an offer under another ID does not count');
+    payload.onAttestation(0, attestation);
+    respond(0, created);
+    t.ok(payload.get(digest));
+  },
+);
+
+t.test(
+  'batch fetcher: an offer is not given up while other batches of its origin arrive',
+  async (t) => {
+    const { payload, respond, tick, asked } = createReplica();
+    payload.onAttestation(2, createBatch().attestation);
+    for (let round = 0; round < 40; round++) {
+      const other = createBatch({ number: 2 + round });
+      payload.fetch([other.reference], [], false);
+      respond(0, other);
+      tick(2);
+    }
+    t.equal(asked().filter((holder) => holder === 2).length, 40);
+  },
+);

@@ -72,15 +72,12 @@ t.test('batch life: a lone envelope is verified by every replica, and attested l
   t.strictSame(attested, [digest], 'for the replicas whose verification is slow');
 });
 
-t.test('batch life: a late batch is offered, unless the primary has proposed it', async (t) => {
+t.test('batch life: a late batch is offered, even if the primary has proposed it', async (t) => {
   const { push, tick, attested, proposed } = createReplica({ verify: 'none' });
   const [waiting, inProposal] = [push(), push({ number: 2 })];
   proposed.add(inProposal.digest);
   tick(3);
   t.strictSame(attested, []);
-  tick(50);
-  t.strictSame(attested, [waiting.digest]);
-  proposed.clear();
   tick();
   t.strictSame(attested, [waiting.digest, inProposal.digest]);
 });
@@ -267,7 +264,7 @@ t.test('batch life: config validations are limited, and each config gets its tur
   let validations = 0;
   let isTooSoon = true;
   const validateConfig = () => (++validations && isTooSoon ? 'restart-too-soon' : undefined);
-  const { payload, push, tick, ready } = createReplica({ validateConfig, areAdmissible: false });
+  const { payload, push, tick, attested } = createReplica({ validateConfig, areAdmissible: false });
   for (const { attestation } of [1, 2, 3].map((number) => push(configBatch(number))))
     for (let times = 0; times < 10; times++) payload.onAttestation(3, attestation);
   t.equal(validations, 1);
@@ -275,7 +272,7 @@ t.test('batch life: config validations are limited, and each config gets its tur
   t.ok(validations > 5 && validations <= 21, `${validations} times`);
   isTooSoon = false;
   tick(200);
-  t.equal(ready.length, 3);
+  t.equal(attested.length, 3);
 });
 
 t.test(
@@ -314,4 +311,104 @@ t.test('batch life: an invalid config from the journal is kept for its decision'
   t.ok(payload.get(digest));
   payload.life.onCheckpoint(12);
   t.equal(payload.get(digest), undefined, 'no vote of this replica can name it any more');
+});
+
+t.test(
+  'batch life: a late batch is acknowledged by 2b+1 replicas, or by a quorum if that is less',
+  async (t) => {
+    // The origin and this replica are two of them.
+    for (const [model, n, attesters] of [
+      ['byzantine', 4, [2]],
+      ['byzantine', 7, [2, 4, 5]],
+      ['hybrid', 5, [2]],
+      ['crash', 5, []],
+    ] as const) {
+      const { payload, push, tick } = createReplica({ model, n, verify: 'none' });
+      const { digest, attestation } = push();
+      t.equal(payload.life.findUnacknowledged(), undefined, 'it is not late yet');
+      payload.onAttestation(3, attestation);
+      tick(4);
+      for (const attester of attesters) {
+        t.strictSame(payload.life.findUnacknowledged(), new Set([digest]));
+        payload.onAttestation(attester, attestation);
+      }
+      t.equal(payload.life.findUnacknowledged(), undefined);
+    }
+  },
+);
+
+t.test('batch life: a proposal acknowledges a batch, and so do peers of version 0.4', async (t) => {
+  for (const protocol of [10, 11]) {
+    const { payload, push, tick, proposed } = createReplica({ verify: 'none', protocol });
+    const { digest } = push();
+    if (protocol === 11) proposed.add(digest);
+    tick(4);
+    t.equal(payload.life.findUnacknowledged(), undefined);
+  }
+});
+
+t.test(
+  'batch life: a config is ready only when the others can find it valid, whatever their clocks',
+  async (t) => {
+    const { payload, push, ready } = createReplica({ n: 7, areAdmissible: false });
+    const { digest, attestation } = push(configBatch());
+    for (const attester of [2, 4]) payload.onAttestation(attester, attestation);
+    t.strictSame(ready, []);
+    payload.onAttestation(5, attestation);
+    t.strictSame(ready, [digest]);
+  },
+);
+
+t.test(
+  'batch life: repeated attestations of an invalid config take no turn from others',
+  async (t) => {
+    let validations = 0;
+    const validateConfig = () => (++validations ? 'restart-too-soon' : undefined);
+    const { payload, push, tick } = createReplica({ n: 7, validateConfig, areAdmissible: false });
+    const { attestation } = push(configBatch());
+    for (let round = 0; round < 100; round++) {
+      payload.onAttestation(2, attestation);
+      tick();
+    }
+    t.equal(validations, 5, 'after 0, 50, 150, 350 and 750 ms');
+    payload.onAttestation(3, attestation);
+    t.equal(validations, 6, 'a further attester ends the wait');
+  },
+);
+
+t.test(
+  'batch life: a needed batch does not wait in the queue of an origin that floods',
+  async (t) => {
+    const { payload, push, tick, verified, votable } = createReplica({
+      getVerdict: () => 1,
+      floodedOrigin: 3,
+    });
+    const { reference, digest } = push({ count: 1 });
+    payload.fetch([reference], [0], false);
+    tick(20);
+    await nextTurn();
+    t.strictSame(
+      { verified, votable },
+      { verified: [3, 'proposals'], votable: [`batches ${digest}`] },
+    );
+  },
+);
+
+t.test('batch life: attested batches of one origin leave room for those of another', async (t) => {
+  const { payload, push, respond, order } = createReplica({ verify: 'none' });
+  // An account of an origin has room for 16 pages, and one for offers for 2.
+  for (const origin of [0, 3])
+    for (let number = 101; number <= 116; number++) push({ origin, number });
+  const isStored = (origin: number, number: number): boolean => {
+    const offered = createBatch({ origin, number });
+    payload.onAttestation(2, offered.attestation);
+    respond(2, offered);
+    return payload.get(offered.digest) !== undefined;
+  };
+  t.strictSame(
+    [isStored(3, 1), isStored(3, 2), isStored(3, 3), isStored(0, 4)],
+    [true, true, false, true],
+  );
+  order(1, createBatch().reference);
+  t.ok(isStored(3, 3), 'a decision makes room');
 });

@@ -31,6 +31,8 @@ export function createReplica({
   areAdmissible = true,
   /** The verdict on each signature of a client. Default: the queue of the verifiers is full. */
   getVerdict = (): number | undefined => undefined,
+  /** Verifications in the queue of this origin never end. */
+  floodedOrigin = -1,
   primary = 0,
   n = 4,
   disconnected = -1,
@@ -88,6 +90,7 @@ export function createReplica({
       const verdict = getVerdict();
       if (verdict === undefined) return undefined;
       verified.push(source);
+      if (source === floodedOrigin) return new Promise(() => undefined);
       return Promise.resolve(new Uint8Array(lengths!.length / 4).fill(verdict));
     },
   };
@@ -108,6 +111,7 @@ export function createReplica({
       strictBlocks,
       batchEnvelopesMax: 10,
       batchBytesMax: 2 ** 21,
+      blockBytesPreferred: 2 ** 12,
       verify,
       perOriginBytesMax: () => 2 ** 16,
       settledBytesMax: () => 2 ** 14,

@@ -5,8 +5,14 @@ import type { Batch } from '../../orderer/payload/batch.ts';
 import type { PayloadDependencies, PayloadOptions } from '../../orderer/payload/port.ts';
 import { VerificationSchedule } from '../../orderer/payload/verification-schedule.ts';
 
-/** All batches are of origin 0. */
-function createSchedule({ self = 2, n = 4, primary = 0, disconnected = -1 } = {}) {
+/** All batches are of origin 0. This replica has taken `verificationMs` for batches of 2, 100 and 500 envelopes. */
+function createSchedule({
+  self = 2,
+  n = 4,
+  primary = 0,
+  disconnected = -1,
+  verificationMs = 1000,
+} = {}) {
   let nowMs = 0;
   const options = { self, n, verify: 'weak-quorum', faultModel: faultModelOf('byzantine', n) };
   const schedule = new VerificationSchedule(
@@ -17,6 +23,12 @@ function createSchedule({ self = 2, n = 4, primary = 0, disconnected = -1 } = {}
       port: { primary: () => primary },
     } as PayloadDependencies,
   );
+  for (const count of [2, 100, 500]) {
+    schedule.measure({ reference: { count } } as Batch, () => {
+      nowMs += verificationMs;
+      return new Uint8Array(count);
+    });
+  }
   function add(count: number): Batch {
     const batch = { reference: { origin: 0, count }, isConfig: false } as Batch;
     schedule.add(batch);
@@ -29,7 +41,7 @@ function createSchedule({ self = 2, n = 4, primary = 0, disconnected = -1 } = {}
     schedule.remove(batch);
     return nowMs - startMs;
   }
-  return { schedule, add, waitFor };
+  return { schedule, add, waitFor, pass: (ms: number) => (nowMs += ms) };
 }
 
 t.test('verification schedule: the next connected replica verifies a batch at once', async (t) => {
@@ -40,14 +52,16 @@ t.test('verification schedule: the next connected replica verifies a batch at on
 });
 
 t.test(
-  'verification schedule: a late verifier is passed over until it attests again',
+  'verification schedule: a late verifier is passed over until it attests in time',
   async (t) => {
-    const { schedule, add, waitFor } = createSchedule();
+    const { schedule, add, waitFor, pass } = createSchedule();
     t.equal(waitFor(add(2)), 5);
-    t.equal(waitFor(add(2)), 0);
-    schedule.onAttestation(1, 3, undefined);
-    t.equal(waitFor(add(2)), 0, 'an attestation for another origin does not count');
-    schedule.onAttestation(1, 0, undefined);
+    for (const attestationMs of [5, 4]) {
+      const batch = add(2);
+      t.equal(waitFor(batch), 0);
+      pass(attestationMs);
+      schedule.onAttestation(1, batch);
+    }
     t.equal(waitFor(add(2)), 5);
   },
 );
@@ -62,10 +76,13 @@ t.test(
     };
     t.strictSame([waitBehind(0), waitBehind(100), waitBehind(5000)], [54, 104, 1000]);
     const { schedule, add, waitFor } = createSchedule();
-    const end = schedule.beginVerification();
-    t.equal(waitFor(add(100)), 1000);
-    end();
-    schedule.onAttestation(1, 0, undefined);
+    const batch = add(100);
+    const verification = schedule.measure(batch, async () => new Uint8Array(100));
+    t.equal(waitFor(batch), 1000);
+    await verification;
+    const timely = add(100);
+    schedule.onAttestation(1, timely);
+    schedule.remove(timely);
     t.equal(waitFor(add(100)), 54);
   },
 );
@@ -74,7 +91,7 @@ t.test('verification schedule: the primary waits only briefly after an attestati
   const waitAs = (primary: number): number => {
     const { schedule, add, waitFor } = createSchedule({ self: 5, n: 7, primary });
     const batch = add(500);
-    schedule.onAttestation(1, 0, batch);
+    schedule.onAttestation(1, batch);
     return waitFor(batch, [1]);
   };
   t.strictSame([waitAs(5), waitAs(0)], [40, 508]);
@@ -87,3 +104,15 @@ t.test('verification schedule: 21 silent replicas are replaced in five waves', a
   });
   t.strictSame(waits, [0, 5, 10, 10, 15, 25]);
 });
+
+t.test(
+  'verification schedule: a verifier may take six times as long as this replica',
+  async (t) => {
+    const waitFor = (count: number): number => {
+      const replica = createSchedule({ verificationMs: 2 });
+      return replica.waitFor(replica.add(count));
+    };
+    t.equal(waitFor(400), 4 + 6 * 2);
+    t.equal(waitFor(200), 4, 'no batch of that size was verified here yet');
+  },
+);

@@ -146,11 +146,14 @@ for (const [faultModel, n] of [
     const scenario = await Scenario.start({
       profile: { n, writers: 'listed', checkMs: 800, faultModel },
     });
+    let answers = 0;
     for (let round = 0; round < 10; round++) {
-      for (const { id } of scenario.orderers) scenario.submit(id, 4);
+      // New envelopes only: repetitions could leave a batch of one, which waits for no verifier.
+      for (const orderer of scenario.orderers)
+        void scenario.clients.submitAndWait(orderer, 4).then(() => answers++);
       await scenario.advance(200);
     }
-    await scenario.waitUntilCertified();
+    await scenario.waitUntil('all lists are answered', () => answers === 10 * n);
     t.ok(scenario.height > 5);
     t.equal(scenario.view, 0);
   });

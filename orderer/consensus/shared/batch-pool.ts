@@ -45,6 +45,18 @@ export function isFree({ assembled }: SharedState, { sequence }: PooledBatch): b
   return sequence <= assembled;
 }
 
+/**
+ * Returns the place of a new batch in the queue of its origin. The batches behind it get a new deadline: a faulty
+ * origin could give one batch to the backups, and keep a correct primary busy with ever more that come before it. A
+ * correct origin sends its batches in order, so a faulty primary gains nothing by this.
+ */
+function overtake(queue: readonly PooledBatch[], reference: Reference): number {
+  let index = queue.length;
+  while (index > 0 && comesBefore(reference, (queue[index - 1] as PooledBatch).reference))
+    (queue[--index] as PooledBatch).dueTicks = 0;
+  return index;
+}
+
 /** `sequence`: that of an accepted proposal that references the batch, or 0. */
 export function addBatch(
   state: SharedState,
@@ -60,8 +72,7 @@ export function addBatch(
     config.trace?.('batch ignored', { reason: 'too large for a block', origin, number });
     return;
   }
-  let index = queue.length;
-  while (index > 0 && comesBefore(reference, (queue[index - 1] as PooledBatch).reference)) index--;
+  const index = overtake(queue, reference);
   const readyAt = state.ticks;
   const batch = { reference, content, sequence, ordered: false, readyAt, dueTicks: 0, dueAbove: 0 };
   if (index === queue.length) queue.push(batch);
@@ -116,8 +127,9 @@ function removeFromQueue(pool: BatchPool, batch: PooledBatch): void {
 
 /** Call when these batches took effect. */
 export function markOrdered({ pool }: SharedState, references: readonly Reference[]): void {
-  for (const { digest } of references) {
-    const batch = pool.batches.get(digest);
+  for (const reference of references) {
+    const batch = pool.batches.get(reference.digest);
+    if (batch === undefined) overtake(pool.waitingByOrigin[reference.origin] ?? [], reference);
     if (batch === undefined || batch.ordered) continue;
     batch.ordered = true;
     removeFromQueue(pool, batch);

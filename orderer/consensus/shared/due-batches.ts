@@ -5,7 +5,11 @@
  * serving an origin drop by drop, or by skipping one batch.
  *
  * The batches behind the due ones have no deadline yet. Under more load than the orderers can take they wait
- * longer, and no other primary would change that.
+ * longer, and no other primary would change that. A backup cannot tell such load from a primary that orders no more
+ * than is due, so the bound holds only for an origin whose waiting batches fit into its share.
+ *
+ * A primary is blamed only for what it can have. So the time of a batch stands still while too few replicas
+ * acknowledge it (`payload/batch-life.ts`), and begins again when an earlier one of its origin appears (`batch-pool.ts`).
  */
 
 import type { PooledBatch, SharedState } from './state.ts';
@@ -24,9 +28,13 @@ export function countDueTicks(state: SharedState, isPaused: boolean): number {
   const { config, pool, decided, assembled } = state;
   // A correct primary needs no more sequences than these to empty its pipeline and to serve every origin.
   const sequencesMax = Math.max(config.window / 2, config.depth + 2 * config.n);
+  // Idle origins need no share. But none gets more than half, because a block of large batches may be full with that.
+  const busyOrigins = pool.waitingByOrigin.filter((waiting) => waiting.length > 0);
+  const shares = Math.max(2, busyOrigins.length);
   let longest = 0;
-  for (const waiting of pool.waitingByOrigin) {
-    for (const batch of dueBatchesOf(state, waiting)) {
+  for (const waiting of busyOrigins) {
+    for (const batch of dueBatchesOf(state, waiting, shares)) {
+      if (pool.unacknowledged?.has(batch.reference.digest)) continue;
       if (batch.dueTicks === 0) batch.dueAbove = decided;
       // A primary that fills the window again and again while a batch is due has caused the pause itself.
       const isExcused = isPaused && decided - batch.dueAbove < sequencesMax;
@@ -45,9 +53,9 @@ export function countDueTicks(state: SharedState, isPaused: boolean): number {
 function* dueBatchesOf(
   { config }: SharedState,
   waiting: readonly PooledBatch[],
+  shares: number,
 ): Generator<PooledBatch> {
-  const first = waiting[0]?.reference;
-  if (first === undefined) return;
+  const first = (waiting[0] as PooledBatch).reference;
   const countMax = Math.min(dueBatchesMax, config.referencesMax, waiting.length);
   let envelopes = 0;
   let bytes = 0;
@@ -58,8 +66,8 @@ function* dueBatchesOf(
     yield batch;
     envelopes += batch.reference.count;
     bytes += batch.reference.bytes;
-    if (config.n * envelopes >= config.blockEnvelopesMax) return;
-    if (config.n * bytes >= config.blockBytesMax) return;
+    if (shares * envelopes >= config.blockEnvelopesMax) return;
+    if (shares * bytes >= config.blockBytesMax) return;
   }
 }
 

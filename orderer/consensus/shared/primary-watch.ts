@@ -103,7 +103,9 @@ function updateTimers(state: SharedState): void {
   const isPaused = state.accepted <= state.decided && (isFull || lacksRoom);
   // A primary that filled the window with sequences without effect is not excused.
   const isExcused = isPaused && (lacksRoom || state.lastEffective > state.lowWatermark);
-  if (!hasPendingWork(state)) timers.noProgress = 0;
+  // While the primary may lack a waiting batch, only its proposals and the due batches can count against it.
+  const isProgressOwed = state.pool.unacknowledged === undefined || hasSequenceUnderWay(state);
+  if (!hasPendingWork(state) || !isProgressOwed) timers.noProgress = 0;
   else if (!isExcused) timers.noProgress++;
   timers.oldestDue = state.isEpochOver ? 0 : countDueTicks(state, isExcused);
 
@@ -124,8 +126,10 @@ function isNeglectingBatches(state: SharedState): boolean {
   const { pool, accepted, decided, ticks, config } = state;
   if (accepted - decided >= config.depth / 4) return false;
   for (const waiting of pool.waitingByOrigin) {
-    for (const batch of waiting)
-      if (isFree(state, batch) && ticks - batch.readyAt > 2 * config.paceTicks + 1) return true;
+    for (const batch of waiting) {
+      if (!isFree(state, batch) || pool.unacknowledged?.has(batch.reference.digest)) continue;
+      if (ticks - batch.readyAt > 2 * config.paceTicks + 1) return true;
+    }
   }
   return false;
 }

@@ -68,6 +68,7 @@ export function passTime(state: SharedState, tick: Tick): number {
       peer.clockOffset = peer.status.clock - clock;
   }
   measureTimeout(state, tick.roundTicks ?? 0, tick.diskTicks ?? 0);
+  state.pool.unacknowledged = tick.unacknowledged;
   state.lacksCounter = tick.lacksCounter === true;
   return ticksPassed;
 }

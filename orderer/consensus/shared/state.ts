@@ -194,6 +194,8 @@ export type BatchPool = {
   readonly waitingByOrigin: readonly PooledBatch[][];
   /** The origin that comes first in the next proposal. */
   nextOrigin: ReplicaId;
+  /** As the last tick said. */
+  unacknowledged?: ReadonlySet<Digest> | undefined;
 };
 
 export type PooledBatch = {

@@ -13,6 +13,7 @@ import {
 } from './batches.ts';
 import { exceedLimits, floodWithFutureMessages } from './floods.ts';
 import { equivocateBatches, impersonatePeers, useInvalidReplicaIds } from './forged-ids.ts';
+import { hideBatchesFromPrimary } from './hidden-batches.ts';
 import {
   corruptMessages,
   replayMessages,
@@ -32,11 +33,16 @@ import {
 } from './proposals.ts';
 import { forgetVotes, omitOneStep, sendSelectively, withholdPayload } from './selective-sending.ts';
 import {
+  attestEverLater,
   dripBatches,
+  inventAttestations,
   lengthenTimeout,
   proposeJustInTime,
+  proposeToOneBackup,
   pushToPrimaryOnly,
   skipOneOrigin,
+  slowEveryStep,
+  starveOneBackup,
   voteBeforeTicks,
 } from './slowdowns.ts';
 import { forgeCheckpoints, serveBlocksSlowly, serveCorruptBlocks } from './state-transfer.ts';
@@ -92,6 +98,12 @@ const commonAttacks: Attacks = {
   B58: { attack: proposeJustInTime, roles: ['primary'], onlySlows: true },
   B59: { attack: dripBatches, roles: ['primary'], onlySlows: true },
   B60: { attack: lengthenTimeout, roles: ['primary'], onlySlows: true },
+  B61: { attack: inventAttestations, roles: ['backup'], onlySlows: true },
+  B62: { attack: attestEverLater, roles: ['backup'], onlySlows: true },
+  B63: { attack: slowEveryStep, roles: ['backup'], onlySlows: true },
+  B64: { attack: starveOneBackup, roles: ['primary'], onlySlows: true },
+  B65: { attack: proposeToOneBackup, roles: ['primary'], onlySlows: true },
+  B66: { attack: hideBatchesFromPrimary, roles: ['origin'], onlySlows: true },
   S1: { attack: equivocateBatches, roles: ['primary', 'origin'] },
   S4: { attack: withholdPayload, roles: ['primary', 'origin'] },
 };

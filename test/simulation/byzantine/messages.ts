@@ -30,6 +30,9 @@ export function isActivePrimary({ self, getReplica }: AttackSetup): boolean {
   );
 }
 
+export const currentPrimary = ({ getReplica, context }: AttackSetup): number =>
+  (getReplica()?.view ?? 0) % context.n;
+
 /** Time after which peers suspect a primary, as estimated by its own replica. */
 export function viewTimeoutMs({ getReplica }: AttackSetup): number {
   const replica = getReplica();
@@ -44,6 +47,10 @@ export function isFrame(message: WireMessage, kind: keyof typeof frameKinds): bo
 export function isVote(setup: AttackSetup, message: WireMessage): boolean {
   const step = setup.forger.stepOf(setup, message);
   return message.lane === 'register' || step === 'prepare' || step === 'commit';
+}
+
+export function isAttestation({ epoch }: AttackSetup, message: WireMessage): boolean {
+  return message.lane === 'register' && !epoch.board.isVote(message.register);
 }
 
 export function encodeAttestation(

@@ -5,21 +5,26 @@
 import type { Reference } from '../../../orderer/consensus/types.ts';
 import type { PeerId } from '../../../orderer/transport/transport.ts';
 import { batchCodec } from '../adversary/stage-frames.ts';
+import { resealBatch } from './forged-ids.ts';
 import {
   type AttackHooks,
   broadcast,
   combineHooks,
   correctPeers,
+  otherPeers,
   type WireMessage,
 } from './interceptor.ts';
 import {
   type AttackSetup,
+  currentPrimary,
   decodeShared,
   encodeAttestation,
   isActivePrimary,
+  isAttestation,
   isFrame,
 } from './messages.ts';
 import { forgeProposals } from './proposals.ts';
+import { suspectEveryPrimary } from './status.ts';
 
 const tickMs = 10;
 /** About the longest pause that the backups do not notice with the default view timeout. */
@@ -29,10 +34,6 @@ const copyOf = (message: WireMessage): WireMessage => ({
   ...message,
   bytes: Uint8Array.from(message.bytes),
 });
-
-function isAttestation({ epoch }: AttackSetup, message: WireMessage): boolean {
-  return message.lane === 'register' && !epoch.board.isVote(message.register);
-}
 
 function isVoteOfProtocol(setup: AttackSetup, message: WireMessage): boolean {
   const step = setup.forger.stepOf(setup, message);
@@ -71,8 +72,7 @@ export function pushToPrimaryOnly(setup: AttackSetup): AttackHooks {
   return {
     transformSent(to, message) {
       if (isFrame(message, 'payloadResponse') || isAttestation(setup, message)) return [];
-      const primary = (setup.getReplica()?.view ?? 0) % setup.context.n;
-      return message.lane !== 'payload' || to === primary ? [message] : [];
+      return message.lane !== 'payload' || to === currentPrimary(setup) ? [message] : [];
     },
   };
 }
@@ -98,7 +98,7 @@ export function skipOneOrigin(setup: AttackSetup): AttackHooks {
 }
 
 /** While it is the primary, its channel gets the batches of others in rounds, so many of each origin. */
-function takeBatchesInRounds(setup: AttackSetup, batchesMax: number): AttackHooks {
+export function takeBatchesInRounds(setup: AttackSetup, batchesMax: number): AttackHooks {
   const waiting = new Map<PeerId, WireMessage[]>();
   let nextRoundMs = 0;
   return {
@@ -148,4 +148,85 @@ export function lengthenTimeout(setup: AttackSetup): AttackHooks {
       return [];
     },
   });
+}
+
+/** Attests no real batch, and in each tick an invented one of every origin. */
+export function inventAttestations(setup: AttackSetup): AttackHooks {
+  const invented = { kind: 'attest', number: 200, digest: 'ab'.repeat(32) } as const;
+  let incarnation = 0;
+  return {
+    transformSent: (_to, message) => (isAttestation(setup, message) ? [] : [message]),
+    tick() {
+      incarnation++;
+      for (const origin of correctPeers(setup))
+        broadcast(setup, encodeAttestation(setup, { ...invented, origin, incarnation }));
+    },
+  };
+}
+
+/** Attests one batch in time, so that it is not passed over, and the next ones ever later, up to a fifth of a second. */
+export function attestEverLater(setup: AttackSetup): AttackHooks {
+  const delaysMs = [0, 8, 14, 200];
+  return {
+    transformSent(to, message) {
+      if (message.lane !== 'register' || !isAttestation(setup, message)) return [message];
+      const copy = copyOf(message);
+      setup.schedule(delaysMs[message.register % delaysMs.length]!, () => setup.send(to, copy));
+      return [];
+    },
+  };
+}
+
+/**
+ * Votes and attests late, and keeps proposals in flight with a batch of its own every few milliseconds. Only the primary
+ * gets these batches, and the attestations of its accomplices for them.
+ */
+export function slowEveryStep(setup: AttackSetup): AttackHooks {
+  const { coalition, epoch } = setup;
+  let number = 0;
+  const pushAgain = (batch: WireMessage & { lane: 'payload' }): void => {
+    const next = resealBatch(setup, batch, { incarnation: 100, number: ++number, count: 2 });
+    for (const peer of otherPeers(setup))
+      if (peer === currentPrimary(setup) || coalition.members.has(peer)) setup.send(peer, next);
+    setup.schedule(7, () => pushAgain(batch));
+  };
+  const asOrigin: AttackHooks = {
+    transformSent(to, message) {
+      if (message.lane === 'payload' && number === 0)
+        pushAgain({ ...message, bytes: Uint8Array.from(message.bytes) });
+      if (isFrame(message, 'payloadResponse')) return [];
+      if (message.lane !== 'register' || !isAttestation(setup, message)) return [message];
+      const { origin } = epoch.board.decodeAttestation(message.register, message.bytes)!;
+      return coalition.members.has(origin) && to !== currentPrimary(setup) ? [] : [message];
+    },
+  };
+  return [
+    asOrigin,
+    attestEverLater(setup),
+    voteBeforeTicks(setup),
+    suspectEveryPrimary(setup),
+  ].reduce(combineHooks);
+}
+
+/** Proposes and attests as late as it can, and gives its own batches to all backups but one. */
+export function starveOneBackup(setup: AttackSetup): AttackHooks {
+  const victim = correctPeers(setup).at(-1);
+  const withholding: AttackHooks = {
+    transformSent: (to, message) =>
+      to === victim && (message.lane === 'payload' || isFrame(message, 'payloadResponse'))
+        ? []
+        : [message],
+  };
+  return [withholding, attestEverLater(setup), proposeJustInTime(setup)].reduce(combineHooks);
+}
+
+/** Pretends to all backups but one that it has no batch: it attests none, and sends them no proposal and no vote. */
+export function proposeToOneBackup(setup: AttackSetup): AttackHooks {
+  const chosen = correctPeers(setup).at(-1);
+  return {
+    transformSent(to, message) {
+      if (isAttestation(setup, message) || isVoteOfProtocol(setup, message)) return [];
+      return to === chosen || setup.forger.stepOf(setup, message) !== 'proposal' ? [message] : [];
+    },
+  };
 }
