@@ -1,5 +1,6 @@
 import t from 'tap';
 import { findLatencyViolation, type Latency } from './latency-checker.ts';
+import { PrimaryChecker } from './primary-checker.ts';
 
 /** Twenty envelopes at each of two orderers, from 1,000 ms on. Those of orderer 1 take `msOf(index)`. */
 function judge(msOf: (index: number) => number, faultyPrimaryUntilMs?: number): string | undefined {
@@ -12,14 +13,14 @@ function judge(msOf: (index: number) => number, faultyPrimaryUntilMs?: number): 
 
 const firstTakes = (ms: number) => (index: number) => (index === 0 ? ms : 4);
 
-t.test('latency checker: a backup may cost five times the median at each orderer', async (t) => {
+t.test('latency checker: a backup may add 80 ms to the median at each orderer', async (t) => {
   t.equal(
-    judge(() => 20),
+    judge(() => 84),
     undefined,
   );
   t.match(
-    judge(() => 21),
-    /orderer 1: a faulty backup raises the median from 4.0 to 21.0 ms/,
+    judge(() => 85),
+    /orderer 1: a faulty backup raises the median from 4.0 to 85.0 ms/,
   );
   t.equal(judge(firstTakes(200)), undefined);
   t.match(judge(firstTakes(201)), /took 201 ms under a correct primary/);
@@ -32,6 +33,37 @@ t.test('latency checker: a primary may cost 200 ms, or is replaced within a seco
     undefined,
   );
   t.match(judge(firstTakes(201), 5000), /the faulty primary kept its place/);
+  t.match(judge(firstTakes(201), 980), /under a correct primary/);
   t.equal(judge(firstTakes(600), 1500), undefined);
   t.match(judge(firstTakes(1100), 1500), /while a faulty primary was replaced/);
+});
+
+t.test(
+  'latency checker: a backlog excuses only a faulty primary, by 200 ms for each share',
+  async (t) => {
+    const judgeOne = (ms: number, faultyPrimaryUntilMs?: number) =>
+      findLatencyViolation([{ ordererId: 1, submittedMs: 0, ms, sharesAhead: 1 }], {
+        healthyMedianMs: 4,
+        faultyPrimaryUntilMs,
+      });
+    t.equal(judgeOne(400, 5000), undefined);
+    t.match(judgeOne(401, 5000), /kept its place/);
+    t.match(judgeOne(201), /under a correct primary/);
+  },
+);
+
+t.test('primary checker: a faulty primary does not excuse the loss of the next one', async (t) => {
+  const problems: string[] = [];
+  const checker = new PrimaryChecker({
+    areLiarsTheOnlyFault: true,
+    isFaulty: (id) => id === 1,
+    reportViolation: (problem) => problems.push(problem),
+  });
+  for (const [view, nowMs] of [0, 100, 1000, 2000].entries())
+    checker.onTick(
+      3,
+      { primary: view, view, configBlock: 0, isStarting: nowMs === 0, hasLeftView: false },
+      nowMs,
+    );
+  t.strictSame(problems, ['orderer 3: the correct primary 2 was replaced']);
 });

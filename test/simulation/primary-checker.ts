@@ -1,6 +1,7 @@
 /**
  * Follows whom each correct orderer takes for the primary. While Byzantine backups are the only fault, a
- * correct primary must keep its place. A new view or epoch with the same primary replaces nobody.
+ * correct primary must keep its place. That holds also after a faulty one was replaced. Only a new epoch may choose
+ * another, and a view may be lost while an orderer starts.
  */
 
 export type PrimaryCheckerOptions = {
@@ -12,12 +13,14 @@ export type PrimaryCheckerOptions = {
 /** What an orderer is doing at one of its ticks. */
 type Observation = {
   readonly primary: number;
+  readonly configBlock: number;
+  readonly view: number;
   /** It checks its history after a start, and does not vote yet. */
   readonly isStarting: boolean;
   readonly hasLeftView: boolean;
 };
 
-/** A view that is left this soon after the start of an orderer may have lacked its votes. */
+/** A view that is left this soon after the start of an orderer or an epoch may have lacked votes. */
 const startGraceMs = 300;
 
 export class PrimaryChecker {
@@ -25,29 +28,29 @@ export class PrimaryChecker {
   faultyPrimaryUntilMs: number | undefined;
   readonly #options: PrimaryCheckerOptions;
   /** By orderer. */
-  readonly #primaries: number[] = [];
+  readonly #observations: Observation[] = [];
   #startingUntilMs = -Infinity;
-  #wasViewLeftAtStart = false;
+  readonly #excusedViews = new Set<string>();
 
   constructor(options: PrimaryCheckerOptions) {
     this.#options = options;
   }
 
-  onTick(
-    ordererId: number,
-    { primary, isStarting, hasLeftView }: Observation,
-    nowMs: number,
-  ): void {
+  onTick(ordererId: number, observation: Observation, nowMs: number): void {
     const { areLiarsTheOnlyFault, isFaulty, reportViolation } = this.#options;
     if (isFaulty(ordererId)) return;
-    const previous = this.#primaries[ordererId] ?? primary;
-    this.#primaries[ordererId] = primary;
-    if (isStarting) this.#startingUntilMs = nowMs;
-    if (nowMs < this.#startingUntilMs + startGraceMs)
-      this.#wasViewLeftAtStart ||= hasLeftView || previous !== primary;
-    const isExcused = this.#wasViewLeftAtStart || this.faultyPrimaryUntilMs !== undefined;
-    if (previous !== primary && areLiarsTheOnlyFault && !isExcused)
-      reportViolation(`orderer ${ordererId}: the correct primary ${previous} was replaced`);
+    const { primary, configBlock, isStarting, hasLeftView } = observation;
+    const previous = this.#observations[ordererId] ?? observation;
+    this.#observations[ordererId] = observation;
     if (isFaulty(primary)) this.faultyPrimaryUntilMs = nowMs;
+    const isNewEpoch = previous.configBlock !== configBlock;
+    if (isStarting || isNewEpoch) this.#startingUntilMs = nowMs;
+    const isReplaced = !isNewEpoch && previous.primary !== primary;
+    const view = `${previous.configBlock} ${previous.view}`;
+    if (nowMs < this.#startingUntilMs + startGraceMs && (hasLeftView || isReplaced))
+      this.#excusedViews.add(view);
+    const isExcused = isFaulty(previous.primary) || this.#excusedViews.has(view);
+    if (isReplaced && areLiarsTheOnlyFault && !isExcused)
+      reportViolation(`orderer ${ordererId}: the correct primary ${previous.primary} was replaced`);
   }
 }

@@ -391,6 +391,8 @@ export class SimulatedOrderer {
     if (primary !== undefined) {
       const observation = {
         primary: primary.id - 1,
+        configBlock: config.block,
+        view,
         isStarting,
         hasLeftView: requestedView > view,
       };

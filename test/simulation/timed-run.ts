@@ -52,6 +52,8 @@ async function measureLatencies(
   const { eventQueue, orderers, profile, random } = cluster;
   const latencies: Latency[] = [];
   const intervalMs = (1000 * orderers.length) / profile.rate;
+  const waitingShares = orderers.map(() => 0);
+  const { blockEnvelopesMax, blockBytesPreferred } = cluster.config.settings;
   const submit = async (orderer: SimulatedOrderer): Promise<void> => {
     const submittedMs = eventQueue.now;
     if (submittedMs >= profile.safetyMs) return;
@@ -61,13 +63,17 @@ async function measureLatencies(
       submittedMs,
       ms: Number.POSITIVE_INFINITY,
       spansEpochs: false,
+      sharesAhead: Math.floor(waitingShares[orderer.id]!),
     };
     const configBlock = orderer.channel?.config.block;
     if (orderer.isCorrect && submittedMs >= fromMs) latencies.push(latency);
     // Batches of one envelope and of several are verified in different ways.
     const { count, dataBytes } = clients.drawListSize(orderer, 2);
+    const blocks = count * Math.max(1 / blockEnvelopesMax, (dataBytes ?? 0) / blockBytesPreferred);
+    waitingShares[orderer.id]! += profile.n * blocks;
     if (await clients.submitAndWait(orderer, count, dataBytes))
       latency.ms = eventQueue.now - submittedMs;
+    waitingShares[orderer.id]! -= profile.n * blocks;
     latency.spansEpochs = orderer.channel?.config.block !== configBlock;
   };
   // No queue of verifiers is full.

@@ -12,7 +12,12 @@ import type { Placement } from './placement.ts';
 /** The seed of a timed run selects the writers. */
 const seeds = { listed: 1n, anyone: 2n };
 
-function testBounds(title: string, placements: readonly Placement[]): void {
+/** `medianFactorMax`: a closer bound than the promised one, for strategies that delay a single step. */
+function testBounds(
+  title: string,
+  placements: readonly Placement[],
+  medianFactorMax?: number,
+): void {
   t.test(title, async (t) => {
     for (const kind of placements) {
       for (const faultModel of faultModelsFor(kind, 'mixed')) {
@@ -25,6 +30,8 @@ function testBounds(title: string, placements: readonly Placement[]): void {
             { writers, failures: /^$/ },
             `${replayArgumentsOf(run)}: ${describeLatencies(latencies!)}`,
           );
+          if (medianFactorMax !== undefined)
+            t.ok(latencies!.medianMs <= medianFactorMax * latencies!.healthyMedianMs, 'the median');
         }
       }
     }
@@ -32,8 +39,24 @@ function testBounds(title: string, placements: readonly Placement[]): void {
 }
 
 testBounds(
-  'attack impact: a faulty backup costs at most 5 times the healthy median (B9, B31, B55, B56, B57, S4)',
-  ['B9@backup', 'B31@backup', 'B55@backup', 'B56@origin', 'B57@backup', 'S4@origin'],
+  'attack impact: a backup that delays one step costs at most 5 times the healthy median (B9, B31, B55, B56, B57, B61, B62, B66, S4)',
+  [
+    'B9@backup',
+    'B31@backup',
+    'B55@backup',
+    'B56@origin',
+    'B57@backup',
+    'B61@backup',
+    'B62@backup',
+    'B66@origin',
+    'S4@origin',
+  ],
+  5,
+);
+
+testBounds(
+  'attack impact: two backups that delay every step add at most 80 ms to the median (B63)',
+  ['B63@backup+B63@backup'],
 );
 
 testBounds(
@@ -42,6 +65,6 @@ testBounds(
 );
 
 testBounds(
-  'attack impact: so does a primary that misleads, or leaves batches out (B1, B3, B5, B6, S10)',
-  ['B1@primary', 'B3@primary', 'B5@primary', 'B6@primary'],
+  'attack impact: so does a primary that misleads, or leaves batches out (B1, B3, B5, B6, B64, B65, S10)',
+  ['B1@primary', 'B3@primary', 'B5@primary', 'B6@primary', 'B64@primary', 'B65@primary'],
 );
