@@ -47,6 +47,8 @@ export class SimulatedClients {
   readonly #creator: Uint8Array;
   readonly #submitted: SubmittedEnvelope[] = [];
   #accepted: AcceptedEnvelope[] = [];
+  /** Orderer and ID of the envelopes whose outcome is unknown there, because of pruned blocks. */
+  readonly #givenUp = new Set<string>();
   #listCount = 0;
   readonly #pendingReceipts = new Set<Pick<AcceptedEnvelope, 'orderer' | 'startCount'>>();
 
@@ -139,7 +141,8 @@ export class SimulatedClients {
     for (let index = 0; index < response.count; index++) {
       const result = response.item(index);
       if (result.kind === 'rejected') onRejected[index]!(result.code);
-      else this.#accepted.push({ orderer, startCount, envelopeId: result.id });
+      // A waiting client may have joined a batch that its orderer has given up since.
+      else if (!isWaiting || response.isComplete || !this.#givenUp.has(`${orderer.id} ${result.id}`)) this.#accepted.push({ orderer, startCount, envelopeId: result.id });
     }
     this.#reportPlaces(orderer, response, 0, response.count);
     for (const { from, to, pending } of response.runs) {
@@ -161,6 +164,7 @@ export class SimulatedClients {
             orderer.storage.isLedgerIntact
           )
             this.#cluster.addFailure(`orderer ${orderer.id} gave up ${id}, which it can look up`);
+          if (isGivenUp) this.#givenUp.add(`${orderer.id} ${id}`);
           // A batch has no block of its own if its envelopes were resubmitted in the next epoch.
           const own = pending.block?.number;
           // The place may be a later one, if the envelope was ordered again outside the duplicate window.
@@ -177,7 +181,7 @@ export class SimulatedClients {
     for (const batch of response.pendingBatches())
       batch.whenReached('certified', () => {
         this.#accepted = this.#accepted.filter(
-          ({ envelopeId }) => !batch.rejections.has(envelopeId),
+          (each) => each.orderer !== orderer || !batch.rejections.has(each.envelopeId),
         );
       });
     return response.rejectedCount === 0;
