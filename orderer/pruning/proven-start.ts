@@ -73,7 +73,7 @@ export async function fetchSummary(
   }
 }
 
-/** As `fetchSummary`, for a ledger that is to begin at this start. A summary above the start proves that it can. */
+/** As `fetchSummary`, for a ledger that is to begin at this start. */
 export function fetchSummaryFor(
   crypto: Services['crypto'],
   source: PrunedSource,
@@ -86,15 +86,14 @@ export function fetchSummaryFor(
 }
 
 /**
- * For a source without a summary.
- * Returns why the source has not proved that a correct orderer could have pruned up to this start. The proof is in its
- * certified blocks, of which it claims to have `height`: they hold all that a replica remembers at a settled height.
+ * Returns why the source has not proved that a correct orderer could have pruned up to this start. It claims to have
+ * `height` blocks. All that a replica remembers at a settled height must be in a verified summary, or in those blocks.
  */
 export async function proveStart(
   { crypto, configs }: Pick<Services, 'crypto' | 'configs'>,
   source: PrunedSource,
   start: VerifiedChainStart,
-  height: number,
+  { height, hasSummary }: { readonly height: number; readonly hasSummary: boolean },
 ): Promise<string | undefined> {
   const tooLate = `the blocks from ${start.oldest} on lack transactions that orderers must remember`;
   if (height <= start.oldest) return tooLate;
@@ -103,18 +102,19 @@ export async function proveStart(
   const { config } = end.head;
   const { pruning, strictBlocks, duplicateWindow } = config.settings;
   if (pruning === 'forbidden') return 'the channel forbids pruning';
-  // Otherwise a liar could leave this orderer without the start of the Merkle tree.
-  if (
-    [start.head.config, ...end.configs, config].every(
-      ({ settings }) => settings.hardened || settings.pruning === 'forbidden',
-    )
-  )
-    return 'it has given no valid summary of the pruned blocks';
   const later = [...start.configs, ...end.configs];
   const at = (number: BlockNumber) =>
     later.findLast(({ block }) => block < number) ?? configs.at(number);
   const settled = settledHeight(config, height);
-  if (strictBlocks && start.oldest > (horizonOf(settled, config, { at }) ?? 0)) return tooLate;
+  // Admission does not search the summary, and would take the envelope of a stale batch again and again.
+  const horizon = horizonOf(hasSummary ? height : settled, config, { at }) ?? 0;
+  if (strictBlocks && start.oldest > horizon) return tooLate;
+  if (hasSummary) return undefined;
+  // Otherwise a liar could leave this orderer without the start of the Merkle tree.
+  const mayLackSummary = [start.head.config, ...end.configs, config].some(
+    ({ settings }) => settings.pruning === 'allowed' && !settings.hardened,
+  );
+  if (!mayLackSummary) return 'it has given no valid summary of the pruned blocks';
   for (let { head } = start, count = 0; head.height < settled; ) {
     const wanted = Math.min(settled - head.height, blocksPerRequestMax);
     const blocks = await source.blocks(head.height, wanted, responseBytesMax);

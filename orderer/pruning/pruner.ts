@@ -36,7 +36,7 @@ export type PrunerDependencies = Pick<
   Services,
   'crypto' | 'store' | 'configs' | 'clock' | 'log'
 > & {
-  readonly summaries: Pick<Summaries, 'current' | 'nextHeight' | 'isSigner' | 'request' | 'want'>;
+  readonly summaries: Pick<Summaries, 'current' | 'nextHeight' | 'isRequired' | 'request' | 'want'>;
   readonly transparencyLog?: Pick<TransparencyLog, 'beforePruning' | 'afterPruning'>;
 };
 
@@ -122,8 +122,7 @@ export class Pruner {
         : { kind: 'needed', blocks: 2 * settings.window, transactions: 0 };
     const findCovered = () => lastUpTo(Math.min(wanted, (summaries.current?.height ?? 0) - 1));
     summaries.want(wanted + 1);
-    // Only a consenter can have a summary signed, and only the ledgers of consenters must suffice for the others.
-    if (!summaries.isSigner) return findCovered() ?? whole ?? needsWhole;
+    if (!summaries.isRequired) return findCovered() ?? whole ?? needsWhole;
     const why = findCovered() === undefined ? await summaries.request(wanted + 1) : undefined;
     return findCovered() ?? { kind: 'unsigned', why: why ?? 'the config has changed' };
   }

@@ -29,6 +29,8 @@ export type SummariesDependencies = Pick<
 > & {
   /** The folder of the channel. */
   readonly home: Folder;
+  /** The height that follows from the decisions of this orderer. */
+  readonly assembledHeight: () => number;
   readonly transparencyLog: Pick<TransparencyLog, 'readStart'>;
   readonly remoteChains: {
     addresses(config: ChannelConfig): readonly string[];
@@ -55,6 +57,7 @@ export class Summaries implements SigningPort {
   #lastDraft: { readonly height: number; readonly draft: Promise<Draft> } | undefined;
   #lastWrite: Promise<unknown> = Promise.resolve();
   #epochBlock = 0;
+  #isConsenter = false;
   #wantedHeight = 0;
   #isObtaining = false;
   #problem: string | undefined;
@@ -91,9 +94,15 @@ export class Summaries implements SigningPort {
     return Math.max(config.block + 1, settled - (settled % config.settings.checkpointInterval));
   }
 
-  /** False for an orderer that can only fetch the summaries that others have asked for. */
-  get isSigner(): boolean {
-    return this.#signing !== undefined;
+  /**
+   * True if others may depend on this ledger alone, so that it is pruned only below a summary. They do not while it is
+   * copied from them, as at an orderer that catches up or is no consenter. Such an orderer can have no summary signed.
+   */
+  get isRequired(): boolean {
+    const { store, configs, assembledHeight } = this.#dependencies;
+    return (
+      this.#isConsenter && store.height - assembledHeight() <= 2 * configs.newest.settings.window
+    );
   }
 
   /** True if blocks are pruned, and no summary stands for them although the channel may rely on one. */
@@ -104,6 +113,7 @@ export class Summaries implements SigningPort {
   /** Begins an epoch. `membership` is undefined if this orderer is not a consenter. */
   onEpoch(config: ChannelConfig, membership: Membership | undefined): void {
     this.#epochBlock = config.block;
+    this.#isConsenter = membership !== undefined;
     this.#signing?.close();
     this.#signing =
       membership && hasSummaries(config)
@@ -156,7 +166,7 @@ export class Summaries implements SigningPort {
       const { crypto, home, store } = this.#dependencies;
       const { current } = this;
       if (current === undefined) {
-        if (!this.isMissing) return undefined;
+        if (!this.isMissing || !this.#isConsenter) return undefined;
         this.want(store.oldest + 1);
       } else {
         const found = await readSummaryFile(crypto, home);

@@ -70,6 +70,7 @@ export class EpochManager {
       ...environment,
       configs: this.configs,
       transparencyLog: this.transparencyLog,
+      assembledHeight: () => this.channel.state.chain.height,
     });
     this.#rollbackGuard = new RollbackGuard({
       ...environment,

@@ -159,17 +159,17 @@ export class PrunedGap {
     );
     if (typeof start === 'string') return start;
     const summary = await fetchSummaryFor(crypto, source, start);
-    const doubt =
-      isConfirmed || typeof summary !== 'string'
-        ? undefined
-        : await proveStart(this.#dependencies, source, start, height);
+    const hasSummary = typeof summary !== 'string';
+    const doubt = isConfirmed
+      ? undefined
+      : await proveStart(this.#dependencies, source, start, { height, hasSummary });
     if (doubt !== undefined) return doubt;
     const own = await configs.readBlocksToKeep(crypto, store, from, start.configBlocks);
     if (own === undefined) return 'a block to keep is damaged in the ledger';
     if (this.#isClosed || this.#isSkipping || store.height >= oldest) return undefined;
     this.#isSkipping = true;
     try {
-      if (typeof summary !== 'string') await summaries.keep(summary);
+      if (hasSummary) await summaries.keep(summary);
       await store.prune({ ...start, kept: [...own, ...start.kept] });
     } finally {
       this.#isSkipping = false;

@@ -32,7 +32,7 @@ type Case = Retention & {
   readonly freed?: number;
   /** The height of the summary that a request brings. */
   readonly signed?: number;
-  readonly isSigner?: boolean;
+  readonly isRequired?: boolean;
 };
 
 /** Prunes a ledger in which each tenth block begins a segment, and a block has one byte. */
@@ -47,7 +47,7 @@ async function prune(
     laterSettings,
     freed,
     signed,
-    isSigner = true,
+    isRequired = true,
   }: Case,
 ) {
   const store = memoryStore(crypto);
@@ -69,7 +69,7 @@ async function prune(
   const summaries = {
     current: undefined as Summary | undefined,
     nextHeight: 100,
-    isSigner,
+    isRequired,
     want() {},
     async request() {
       summaries.current = { height: signed ?? 0 } as Summary;
@@ -153,7 +153,7 @@ t.test(
     t.match(await prune(t, { ...base, signed: 100 }), { oldest: 80 });
     t.match(await prune(t, { ...base, signed: 70 }), { oldest: 60 });
     t.match(await prune(t, base), { oldest: 0, result: { kind: 'unsigned', why: 'no quorum' } });
-    t.match(await prune(t, { ...base, isSigner: false }), { oldest: 50 }, 'no consenter');
+    t.match(await prune(t, { ...base, isRequired: false }), { oldest: 50 }, 'no consenter');
   },
 );
 

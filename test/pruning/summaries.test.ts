@@ -25,7 +25,7 @@ const signed = async (height: number, positions?: number[]) =>
 /** The ledger has 40 blocks, so 24 is the settled height. Each draft takes 100 ms. */
 async function start(
   t: Test,
-  { oldest = 0, sources = [] as NonNullable<PrunedSource['summary']>[] } = {},
+  { oldest = 0, assembled = 40, sources = [] as NonNullable<PrunedSource['summary']>[] } = {},
 ) {
   const store = Object.assign(memoryStore(crypto), { oldest });
   for (const block of chain.blocks) store.append(toNewBlock(block));
@@ -37,6 +37,7 @@ async function start(
   const summaries = new Summaries({
     ...{ crypto, store, home, bulk: referenceBulk, log() {} },
     configs: new ConfigHistory(chain.config),
+    assembledHeight: () => assembled,
     timers: {
       nowMs: () => nowMs,
       after(ms, callback) {
@@ -182,4 +183,12 @@ t.test('summaries: one that a damaged ledger cannot compute is fetched', async (
   store.damage(18);
   await receive(3, { kind: 'certificate', ...(await signed(20)) });
   t.equal(summaries.current?.height, 20);
+});
+
+t.test('summaries: an orderer that only copies the chain may prune without one', async (t) => {
+  t.equal((await start(t, { assembled: 23 })).summaries.isRequired, false);
+  const { summaries } = await start(t, { assembled: 24, oldest: 5 });
+  t.equal(summaries.isRequired, true);
+  summaries.onEpoch(chain.config, undefined);
+  t.strictSame([summaries.isRequired, await summaries.check()], [false, undefined]);
 });

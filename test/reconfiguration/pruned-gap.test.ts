@@ -178,6 +178,8 @@ t.test(
       });
     t.match(await close(43), { oldest: 43, events: ['keep 44 at 0'] });
     t.match(await close(44), { oldest: 0 });
+    const late = { ...source(43, chain), summary: serve(sign(chain, draft)) };
+    t.match(await closeGap(t, [late], { chain, height: 50 }), { oldest: 0 }, 'above the horizon');
     t.match(await close(12, [0, 1]), { oldest: 0, reasons: [/no valid summary/] });
   },
 );
