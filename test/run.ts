@@ -127,6 +127,7 @@ const longTests = [
   'simulation/catch-up',
   'simulation/costs',
   'simulation/crash',
+  'simulation/enumeration/part',
   'simulation/reconfigure',
   'simulation/regression-case',
   'simulation/restart-run',

@@ -114,6 +114,14 @@ export class SimulatedClients {
     );
   }
 
+  /** The same with new envelopes only. */
+  submitNew(orderer: SimulatedOrderer, count: number): Promise<boolean> {
+    return this.#submitList(
+      orderer,
+      Array.from({ length: count }, () => this.createEnvelope()),
+    );
+  }
+
   /** Submits one new envelope to each of these orderers. */
   async submitToAll(orderers: readonly SimulatedOrderer[]): Promise<void> {
     const envelope = this.createEnvelope();

@@ -67,6 +67,8 @@ export type RunProfile = {
   readonly otherChain?: 'of another channel' | 'of the same name' | undefined;
   /** If present, the bytes of blocks that each orderer keeps. The setting `pruning` must allow that. */
   readonly retentionBytes?: readonly number[] | undefined;
+  /** Time in which the cluster must recover after the faults. By default a minute. */
+  readonly recoveryMsMax?: number;
   /** Time after which a banned peer may connect again. By default 300 ms. */
   readonly banMs?: number;
   /** True if some clients wait for a stage. Otherwise all are answered at once, and watch their batch. */

@@ -6,6 +6,7 @@
  */
 
 import type { ConsensusStatus } from '../../orderer/consensus/status.ts';
+import type { UnscriptedLiar } from './adversary/adversary.ts';
 import type { Attack } from './byzantine/interceptor.ts';
 import { SimulatedClients } from './clients.ts';
 import { scheduleFaults } from './faults.ts';
@@ -62,6 +63,8 @@ export type SimulationOptions = {
   readonly injectedBug?: InjectedBug;
   /** Byzantine orderers besides those of the profile, with attacks written for one test. */
   readonly attacks?: ReadonlyMap<number, Attack<never>>;
+  /** Replaces the random adversary at the orderers that the profile lists as `unscripted`. */
+  readonly createLiar?: (cluster: SimulatedCluster, orderer: SimulatedOrderer) => UnscriptedLiar;
 };
 
 export async function simulate(seed: bigint, options: SimulationOptions = {}): Promise<RunResult> {
@@ -181,7 +184,7 @@ export async function recoverWithoutClients(
 function waitForWholeChain(cluster: SimulatedCluster, isDone: () => boolean): Promise<boolean> {
   const { checker, orderers, profile } = cluster;
   let height: number | undefined;
-  return cluster.run(recoveryTimeoutMs, () => {
+  return cluster.run(profile.recoveryMsMax ?? recoveryTimeoutMs, () => {
     if (profile.mutations === undefined) height = undefined;
     if (height === undefined && checker.promisedBlocks === 0 && isDone()) height = checker.height;
     return orderers.every(
@@ -345,5 +348,5 @@ function describeStall(cluster: SimulatedCluster, clients: SimulatedClients): st
       return `${id} (${state}): view ${view}/${requestedView} low ${lowWatermark} certified ${certified} decided ${decided} accepted ${accepted} height ${height}${channel.isCatchingUp ? ', catching up' : ''}${channel.isBusy ? ', busy' : ''}`;
     },
   );
-  return `not recovered after ${recoveryTimeoutMs} ms: ${clients.uncertifiedEnvelopes} envelopes not certified, ${clients.pendingLists} lists without answer, ${cluster.checker.promisedBlocks} decided blocks missing\n  ${ordererLines.join('\n  ')}`;
+  return `not recovered after ${cluster.profile.recoveryMsMax ?? recoveryTimeoutMs} ms: ${clients.uncertifiedEnvelopes} envelopes not certified, ${clients.pendingLists} lists without answer, ${cluster.checker.promisedBlocks} decided blocks missing\n  ${ordererLines.join('\n  ')}`;
 }

@@ -107,6 +107,7 @@ export class SimulatedCluster {
   readonly #decisionActions: (() => void)[] = [];
 
   readonly injectedBug: InjectedBug;
+  readonly createLiar: SimulationOptions['createLiar'];
   readonly scriptedAttacks: ReadonlyMap<number, Attack<never>>;
 
   constructor(
@@ -118,6 +119,7 @@ export class SimulatedCluster {
       ignored,
       injectedBug = {},
       attacks = new Map(),
+      createLiar,
     }: SimulationOptions,
     main?: SimulatedCluster,
   ) {
@@ -130,6 +132,7 @@ export class SimulatedCluster {
     this.#printLine = printLine;
     this.#ignored = ignored === undefined ? undefined : new RegExp(ignored);
     this.injectedBug = injectedBug;
+    this.createLiar = createLiar;
     this.scriptedAttacks = attacks;
     const random = Object.entries(streams).map(([name, stream]) => {
       // The counters of both chains draw the same instances.

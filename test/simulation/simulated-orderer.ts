@@ -17,7 +17,7 @@ import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
 import type { Transport } from '../../orderer/transport/transport.ts';
 import { referenceHasher } from '../../proofs/log/tree-hasher.ts';
 import { UnsavedTreeError } from '../../proofs/log/tree-keeper.ts';
-import { Adversary } from './adversary/adversary.ts';
+import { Adversary, type UnscriptedLiar } from './adversary/adversary.ts';
 import {
   type AttackSetup,
   combineHooks,
@@ -59,7 +59,7 @@ export class SimulatedOrderer {
   readonly #cluster: SimulatedCluster;
   readonly #attackPlan: AttackPlan | undefined;
   /** Only for an orderer that is Byzantine without a script. */
-  readonly adversary: Adversary | undefined;
+  readonly adversary: UnscriptedLiar | undefined;
   /** The epoch for which the interceptor was made. */
   #attackedConfig: ChannelConfig | undefined;
   #interceptor: Interceptor | undefined;
@@ -71,6 +71,8 @@ export class SimulatedOrderer {
   /** The transport of the newest epoch. Closed while the process is down. */
   #transport: InterceptedTransport | undefined;
   #frozenUntilMs = 0;
+  /** What waits for `thaw`, if the process is suspended without an end. */
+  readonly #frozenActions: (() => void)[] = [];
   /** Number of starts. */
   startCount = 0;
   isRunning = false;
@@ -111,7 +113,7 @@ export class SimulatedOrderer {
     this.#attackedConfig = config;
     const withLogLies: typeof attack = (setup) => combineHooks(attack(setup), lieAboutLog(setup));
     this.#interceptor = createInterceptor(
-      profile.settings.proofs ? withLogLies : attack,
+      profile.settings.proofs && this.adversary === undefined ? withLogLies : attack,
       this.#attackSetup(epoch, protocol),
       profile.honestMs,
     );
@@ -186,7 +188,8 @@ export class SimulatedOrderer {
     const { eventQueue } = this.#cluster;
     eventQueue.schedule(delayMs, () => {
       if (this.#lastingFault === 'frozen') return;
-      if (eventQueue.now < this.#frozenUntilMs)
+      if (this.#frozenUntilMs === Number.POSITIVE_INFINITY) this.#frozenActions.push(action);
+      else if (eventQueue.now < this.#frozenUntilMs)
         this.schedule(this.#frozenUntilMs - eventQueue.now, action);
       else this.#runGuarded(action);
     });
@@ -470,5 +473,6 @@ export class SimulatedOrderer {
 
   thaw(): void {
     this.#frozenUntilMs = 0;
+    for (const action of this.#frozenActions.splice(0)) this.schedule(0, action);
   }
 }

@@ -51,7 +51,7 @@ export async function flood(cluster: SimulatedCluster, victim: SimulatedOrderer)
   /** Returns the items by which the state has grown for each copy. */
   const send = async (some: readonly Flood[], from: number, to: number): Promise<number> => {
     for (const each of some) {
-      cluster.orderers[each.ordererId]?.adversary?.flood(each, victim.id, from, to);
+      cluster.orderers[each.ordererId]?.adversary?.flood?.(each, victim.id, from, to);
       await cluster.run((to - from) * copyIntervalMs + 2);
     }
     const before = items;

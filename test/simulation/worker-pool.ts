@@ -4,9 +4,10 @@
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
+import type { Slice, SliceResult } from './enumeration/slice.ts';
 import type { SimulationCase } from './regression-case.ts';
 import type { RunResult } from './simulate.ts';
-import type { WorkerResult } from './worker.ts';
+import type { Task, WorkerResult } from './worker.ts';
 
 /** Time limit of one run. Generous, because a loaded machine is slow. */
 const runSecondsMax = 300;
@@ -30,11 +31,20 @@ export class WorkerPool {
     this.#idle = Array.from({ length: jobs }, () => undefined);
   }
 
-  async run(simulationCase: SimulationCase): Promise<RunResult> {
+  run(simulationCase: SimulationCase): Promise<RunResult> {
+    return this.#execute(simulationCase, (failure) => failedResult(simulationCase, failure));
+  }
+
+  /** Returns the reason if the worker ends without a result. */
+  enumerate(slice: Slice): Promise<SliceResult | string> {
+    return this.#execute<SliceResult | string>(slice, (failure) => failure);
+  }
+
+  async #execute<Result>(task: Task, onLost: (failure: string) => Result): Promise<Result> {
     while (this.#idle.length === 0)
       await new Promise<void>((resolve) => this.#waitingForWorker.push(resolve));
     const worker = this.#idle.pop() ?? this.#startWorker();
-    const result = await this.#runOn(worker, simulationCase);
+    const result = await this.#runOn(worker, task, onLost);
     this.#idle.push(this.#processes.has(worker) ? worker : undefined);
     this.#waitingForWorker.shift()?.();
     return result;
@@ -49,7 +59,11 @@ export class WorkerPool {
     return worker.once('exit', () => this.#processes.delete(worker));
   }
 
-  #runOn(worker: ChildProcess, simulationCase: SimulationCase): Promise<RunResult> {
+  #runOn<Result>(
+    worker: ChildProcess,
+    task: Task,
+    onLost: (failure: string) => Result,
+  ): Promise<Result> {
     // Count timer steps instead of reading the clock, so that a batch can be suspended and resumed.
     let seconds = 0;
     const timer = setInterval(() => {
@@ -62,7 +76,7 @@ export class WorkerPool {
         const failure = isTimedOut
           ? `timeout after ${this.#secondsMax} seconds`
           : `worker exited with ${signal ?? `status ${code}`}`;
-        resolve(failedResult(simulationCase, failure));
+        resolve(onLost(failure));
       };
       worker.once('exit', onExit);
       worker.once('message', ({ result, retainedBytes, cpuSeconds }: WorkerResult) => {
@@ -70,9 +84,9 @@ export class WorkerPool {
         if (retainedBytes !== undefined) this.memoryTrend.add(retainedBytes);
         clearInterval(timer);
         worker.off('exit', onExit);
-        resolve(result);
+        resolve(result as Result);
       });
-      worker.send(simulationCase);
+      worker.send(task);
     });
   }
 

@@ -1,9 +1,12 @@
 /** A process that executes simulation cases for `worker-pool.ts`, one after another. */
+import { runSlice, type Slice, type SliceResult } from './enumeration/slice.ts';
 import { runCase, type SimulationCase } from './regression-case.ts';
 import type { RunResult } from './simulate.ts';
 
+export type Task = SimulationCase | Slice;
+
 export type WorkerResult = {
-  readonly result: RunResult;
+  readonly result: RunResult | SliceResult;
   /** Of this process since its last result, all threads included. */
   readonly cpuSeconds: number;
   /** Memory in use after a garbage collection; only measured every tenth run. */
@@ -18,8 +21,8 @@ const runsPerMeasurement = 10;
 let runs = 0;
 let reportedCpuSeconds = 0;
 
-async function runAndMeasure(simulationCase: SimulationCase): Promise<WorkerResult> {
-  const result = await runCase(simulationCase);
+async function runAndMeasure(task: Task): Promise<WorkerResult> {
+  const result = await ('part' in task ? runSlice(task) : runCase(task));
   const { user, system } = process.cpuUsage();
   const cpuSeconds = (user + system) / 1e6 - reportedCpuSeconds;
   reportedCpuSeconds += cpuSeconds;
@@ -36,6 +39,6 @@ function measureRetainedBytes(): number {
   return heapUsed + external;
 }
 
-process.on('message', (simulationCase: SimulationCase) => {
-  void runAndMeasure(simulationCase).then((workerResult) => process.send?.(workerResult));
+process.on('message', (task: Task) => {
+  void runAndMeasure(task).then((workerResult) => process.send?.(workerResult));
 });

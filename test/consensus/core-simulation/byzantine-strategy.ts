@@ -10,6 +10,8 @@ import type { CoreDriver } from './variant.ts';
 
 export interface ByzantineStrategy<Driver extends CoreDriver = CoreDriver, Message = Tagged> {
   readonly name: string;
+  /** If present, it decides whether the others get this replica's signatures of blocks. */
+  isSigningBlocks?(): boolean;
   /** The messages to send instead of `message`. `side`: which of two twin processes sends. */
   rewrite(
     cluster: SimulatedCoreCluster<Driver>,

@@ -32,6 +32,8 @@ export type Settings = {
   readonly byzantine: ReadonlyMap<ReplicaId, ByzantineStrategy>;
 };
 
+export const referencesMax = 4;
+
 export class SimulatedCoreCluster<Driver extends CoreDriver = CoreDriver> {
   readonly random: Random;
   readonly chain = new SimulatedChain();
@@ -73,7 +75,7 @@ export class SimulatedCoreCluster<Driver extends CoreDriver = CoreDriver> {
       window,
       checkpointInterval,
       depth,
-      referencesMax: 4,
+      referencesMax,
       blockEnvelopesMax: 100,
       blockBytesMax: 1000,
       uncertifiedBytesMax: 5000,
@@ -95,6 +97,26 @@ export class SimulatedCoreCluster<Driver extends CoreDriver = CoreDriver> {
 
   get correct(): readonly SimulatedReplica[] {
     return this.replicas.filter(({ id }) => !this.byzantine.has(id));
+  }
+
+  /** True if all correct replicas have ordered all their batches, and have all decisions that any of them ever had. */
+  get isAllOrdered(): boolean {
+    const [first] = this.correct;
+    return this.correct.every(
+      ({ point, payloads }) =>
+        point.sequence === first?.point.sequence &&
+        point.sequence >= this.checker.lastDecided &&
+        // Not the batches that a liar forges for a proposal: in an orderer, `payload/` offers or ends these.
+        this.batches.every(({ digest }) => !payloads.has(digest) || point.ordered.has(digest)),
+    );
+  }
+
+  describePositions(): string {
+    const positions = this.correct.map(({ id, core }) => {
+      const { view, requestedView, lowWatermark, decided, accepted } = core ?? {};
+      return `${id}: view ${view}/${requestedView} low ${lowWatermark} decided ${decided} accepted ${accepted}`;
+    });
+    return positions.join('; ');
   }
 
   /** Runs an action after a delay in milliseconds, at least 1. */
@@ -229,6 +251,7 @@ export class SimulatedCoreCluster<Driver extends CoreDriver = CoreDriver> {
   builtInReach(replica: ReplicaId): Sequence {
     const signs = (id: ReplicaId): boolean => {
       const strategy = this.byzantine.get(id);
+      if (strategy?.isSigningBlocks !== undefined) return strategy.isSigningBlocks();
       return strategy === undefined || (strategy !== silent && !this.isHealed && replica % 2 === 0);
     };
     const built = this.replicas

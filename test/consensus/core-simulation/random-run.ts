@@ -186,20 +186,8 @@ function runUntilSettled(cluster: SimulatedCoreCluster, isIdle: boolean): number
   if (!isIdle || isEmpty) for (const { id } of cluster.correct) cluster.submit(id);
   // Let the batches arrive first: before that, nothing is left to order.
   cluster.run(10);
-  const isDone = (): boolean => {
-    const [first] = cluster.correct;
-    return cluster.correct.every(
-      ({ point, payloads }) =>
-        point.sequence === first?.point.sequence &&
-        point.sequence >= cluster.checker.lastDecided &&
-        // Not the batches that a liar forges for a proposal: in an orderer, `payload/` offers or ends these.
-        cluster.batches.every(({ digest }) => !payloads.has(digest) || point.ordered.has(digest)),
-    );
-  };
-  if (cluster.run(budgetMs, isDone)) return cluster.now - startedAt;
-  const positions = cluster.correct.map(({ id, core }) => {
-    const { view, requestedView, lowWatermark, decided, accepted } = core ?? {};
-    return `${id}: view ${view}/${requestedView} low ${lowWatermark} decided ${decided} accepted ${accepted}`;
-  });
-  throw new Error(`not everything was ordered after ${budgetMs} ms; ${positions.join('; ')}`);
+  if (cluster.run(budgetMs, () => cluster.isAllOrdered)) return cluster.now - startedAt;
+  throw new Error(
+    `not everything was ordered after ${budgetMs} ms; ${cluster.describePositions()}`,
+  );
 }

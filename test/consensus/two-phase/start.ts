@@ -1,6 +1,6 @@
 /** Starts a core of the two-phase protocol as an orderer does, from the bytes of its journal records. */
 import type { ReplicaConfig } from '../../../orderer/consensus/config.ts';
-import type { CounterStart } from '../../../orderer/consensus/interface.ts';
+import type { CounterStart, Protocol, Tagged } from '../../../orderer/consensus/interface.ts';
 import type { CoreRecord } from '../../../orderer/consensus/two-phase/message.ts';
 import type { Replica } from '../../../orderer/consensus/two-phase/state.ts';
 import { twoPhase } from '../../../orderer/consensus/two-phase/two-phase.ts';
@@ -17,15 +17,25 @@ export function startTwoPhase(
   written: readonly CoreRecord[],
   verify: CounterStart['verify'] = verifyReport,
 ): Replica {
+  return startCore(twoPhase, config, written, verify) as Replica;
+}
+
+/** The same for any protocol. */
+export function startCore(
+  protocol: Protocol,
+  config: ReplicaConfig,
+  written: readonly Tagged[],
+  verify: CounterStart['verify'] = verifyReport,
+): unknown {
   const context = contextOf(config);
   const replay = new JournalReplay();
   for (const record of written) {
-    const encoded = twoPhase.records.encode(record);
+    const encoded = protocol.records.encode(record);
     if (record.kind === 'stable') replay.visit({ ...encoded, kind: recordKinds.state });
     replay.visit(encoded);
   }
-  const records = replay.getState(twoPhase.records, context).core as CoreRecord[];
-  return twoPhase.restore(config, context, {
+  const records = replay.getState(protocol.records, context).core;
+  return protocol.restore(config, context, {
     certificate: genesisCertificate,
     records: replay.hasAmnesia ? undefined : records,
     isCheckingChains: false,

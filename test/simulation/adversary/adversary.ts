@@ -4,7 +4,7 @@
  * sends, receives and serves. This folder knows messages only as fields, and no weakness of any protocol.
  */
 import type { PeerId } from '../../../orderer/transport/transport.ts';
-import type { Attack, AttackSetup, WireMessage } from '../byzantine/interceptor.ts';
+import type { Attack, WireMessage } from '../byzantine/interceptor.ts';
 import type { Query } from '../public-chain.ts';
 import type { SimulatedCluster } from '../simulated-cluster.ts';
 import type { SimulatedOrderer } from '../simulated-orderer.ts';
@@ -35,6 +35,10 @@ type Passage = {
   readonly respond?: (answer: Fields) => void;
 };
 
+/** What an orderer needs of a liar that has no script. */
+export type UnscriptedLiar = Pick<Adversary, 'attack' | 'serve'> &
+  Partial<Pick<Adversary, 'flood'>>;
+
 export class Adversary {
   readonly #cluster: SimulatedCluster;
   readonly #orderer: SimulatedOrderer;
@@ -45,9 +49,11 @@ export class Adversary {
   readonly #endedMutations = new Set<RunningMutation>();
 
   /** Undefined unless the profile makes this orderer one. */
-  static of(cluster: SimulatedCluster, orderer: SimulatedOrderer): Adversary | undefined {
+  static of(cluster: SimulatedCluster, orderer: SimulatedOrderer): UnscriptedLiar | undefined {
     const isUnscripted = cluster.profile.byzantine.get(orderer.id) === unscripted;
-    return isUnscripted ? new Adversary(cluster, orderer) : undefined;
+    return isUnscripted
+      ? (cluster.createLiar?.(cluster, orderer) ?? new Adversary(cluster, orderer))
+      : undefined;
   }
 
   private constructor(cluster: SimulatedCluster, orderer: SimulatedOrderer) {
@@ -176,8 +182,9 @@ export class Adversary {
       else send();
     }
     const [first] = running.forged;
-    if (first !== undefined && running.mutation.original === 'withheld')
-      this.#voteFor(first, passage);
+    const isReplaced = running.mutation.original === 'withheld' && passage.direction === 'sent';
+    if (isReplaced && first?.wire !== undefined && passage.message.wire !== undefined)
+      this.#codec.voteFor(first.wire, passage.message.wire, peer);
     return first !== undefined;
   }
 
@@ -215,15 +222,6 @@ export class Adversary {
   /** False for a register that the board of this epoch lacks: the transport has no memory for it. */
   #fits(wire: WireMessage): boolean {
     return wire.lane !== 'register' || wire.register < this.#codec.setup.epoch.board.registerCount;
-  }
-
-  /** If a proposal was replaced, the votes of the coalition for its receiver follow the forged one. */
-  #voteFor({ wire }: Forged, { direction, peer, message }: Passage): void {
-    const setup: AttackSetup = this.#codec.setup;
-    if (direction !== 'sent' || wire === undefined || message.wire === undefined) return;
-    const forged = setup.forger.decodeProposal(setup, wire);
-    if (forged !== undefined && setup.forger.decodeProposal(setup, message.wire) !== undefined)
-      setup.forger.replaceProposal(setup, peer, message.wire, forged.proposal);
   }
 
   #send(

@@ -3,7 +3,16 @@
  * A message that differs a little from a correct one passes more checks than random bytes do.
  */
 import type { SeededRandom } from '../seeded-random.ts';
-import { copyOf, type Field, type Fields, fieldsOf, isBytes, keyOf, singularOf } from './fields.ts';
+import {
+  copyOf,
+  type Field,
+  type Fields,
+  fieldsOf,
+  isBytes,
+  keyOf,
+  singularOf,
+  textOf,
+} from './fields.ts';
 import type { Age, MessageMemory } from './message-memory.ts';
 
 /** Numbers from 0 to 1. The same choice makes the same change in each message of a kind. */
@@ -40,6 +49,8 @@ const ofAnyValue: Changes<unknown> = {
     otherMemory && random.pick(recall(detail < 0.5 ? 'newest' : 'old', otherMemory)),
 };
 
+const limits = [0, 1, 2 ** 31, 2 ** 32 - 1, 2 ** 53 - 1];
+
 const ofNumbers: Changes<number> = {
   ...ofAnyValue,
   '+1': (value) => value + 1,
@@ -48,7 +59,7 @@ const ofNumbers: Changes<number> = {
   'a little less': (value, { random }) => value - 1 - random.below(4),
   'a stride more': (value, { strides, detail }) => value + chosen(strides, detail),
   'a stride less': (value, { strides, detail }) => value - chosen(strides, detail),
-  'a limit': (_, { detail }) => chosen([0, 1, 2 ** 31, 2 ** 32 - 1, 2 ** 53 - 1], detail),
+  'a limit': (_, { detail }) => chosen(limits, detail),
 };
 
 const ofBytes: Changes<Uint8Array> = {
@@ -67,8 +78,6 @@ const ofTexts: Changes<string> = {
 
 /** Up to `count` of the items that the list lacks. */
 function itemsNotIn(list: readonly unknown[], items: readonly unknown[], count: number): unknown[] {
-  const textOf = (item: unknown): string =>
-    isBytes(item) ? Buffer.from(item).toString('latin1') : JSON.stringify(item);
   const known = new Set(list.map(textOf));
   return items
     .filter((item) => !known.has(textOf(item)) && known.add(textOf(item)))
@@ -122,19 +131,47 @@ export function changeField(
     | Field
     | undefined;
   if (field === undefined) return undefined;
-  const { path, value } = field;
+  const name = chosen(Object.keys(changesOf(field.value)), choice.change);
+  return applyChange(field, { ...choice, name }, context) ? `${field.path}: ${name}` : undefined;
+}
+
+type NamedChange = { readonly name: string; readonly detail: number };
+
+/** The changes that the enumeration makes to such a value, each with all its variants. */
+export function listChanges(value: unknown, strides: readonly number[]): NamedChange[][] {
+  const variantCounts: Readonly<Record<string, number>> = {
+    'a stride more': strides.length,
+    'a stride less': strides.length,
+    'a limit': limits.length,
+    // These draw a number, or need a second chain.
+    'a little more': 0,
+    'a little less': 0,
+    'a value of the other chain': 0,
+    'items of the other chain': 0,
+  };
+  return Object.keys(changesOf(value)).map((name) => {
+    const length = variantCounts[name] ?? 1;
+    return Array.from({ length }, (_, i) => ({ name, detail: (i + 0.5) / length }));
+  });
+}
+
+/** False if the change has no value for this field. */
+export function applyChange(
+  field: Field,
+  { name, detail }: NamedChange,
+  context: ChangeContext,
+): boolean {
+  const { value } = field;
   const listName = field.key.slice(0, -'[]'.length);
   const itemKey = (list: unknown[]) =>
     list.length > 0 ? keyOf(listName, list[0]) : singularOf(listName);
   const key = Array.isArray(value) ? itemKey(value) : field.key;
-  const { detail } = choice;
   const recall = (age: Age, memory = context.memory) =>
     memory.valuesOf(key, age, (16 * detail) % 1, context.random);
-  const [name, change] = chosen(Object.entries(changesOf(value)), choice.change);
-  const changed = change(value as never, { ...context, detail, recall });
-  if (changed === undefined || typeof changed !== typeof value) return undefined;
+  const changed = changesOf(value)[name]?.(value as never, { ...context, detail, recall });
+  if (changed === undefined || typeof changed !== typeof value) return false;
   field.set(copyOf(changed));
-  return `${path}: ${name}`;
+  return true;
 }
 
 /** The number in the field that `choice` selects; undefined if the message has no numbers. */

@@ -3,7 +3,8 @@
  * a message, from fields, and sends the report with which the counter answers.
  */
 import type { VotingCall } from '../../../counter/interface.ts';
-import type { Fields } from './fields.ts';
+import { type Fields, fillFrom } from './fields.ts';
+import type { Message } from './wire-codec.ts';
 
 const head = '00'.repeat(32);
 const report = { replica: 0, view: 0, votedView: 0, sequence: 0, head, signature: '' };
@@ -19,3 +20,9 @@ const blankCalls = {
 export const counterCalls: Readonly<Record<string, Fields>> = Object.fromEntries(
   Object.values(blankCalls).map((call) => [`counter ${call.kind}`, call]),
 );
+
+/** A call of each kind with the values of this message, if it carries a report. */
+export function counterCallsFrom(fields: Fields): Message[] {
+  const calls = 'report' in fields ? Object.entries(counterCalls) : [];
+  return calls.map(([kind, blank]) => ({ kind, fields: fillFrom(blank, fields) }));
+}

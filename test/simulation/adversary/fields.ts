@@ -47,6 +47,15 @@ export function fieldsOf(message: Fields): Field[] {
   return fields;
 }
 
+/** Equal values have equal texts. */
+export function textOf(value: unknown): string {
+  if (isBytes(value)) return Buffer.from(value).toString('hex');
+  if (Array.isArray(value)) return `[${value.map(textOf).join(', ')}]`;
+  if (!isRecord(value)) return String(value);
+  const fields = Object.entries(value).map(([name, field]) => `${name} ${textOf(field)}`);
+  return `{${fields.join(', ')}}`;
+}
+
 /** Copies objects and lists. Bytes are shared, and never changed in place. */
 export function copyOf<T>(value: T): T {
   if (Array.isArray(value)) return value.map(copyOf) as T;

@@ -14,7 +14,7 @@ import {
 } from '../../../orderer/catch-up/peer-source.ts';
 import type { Reference } from '../../../orderer/consensus/types.ts';
 import { ByteReader, ByteWriter, readU32 } from '../../../orderer/encoding/bytes.ts';
-import { frameKinds } from '../../../orderer/encoding/frame-kinds.ts';
+import { frameKinds, logFrameKind } from '../../../orderer/encoding/frame-kinds.ts';
 import {
   type Batch,
   encodeBatchId,
@@ -25,6 +25,7 @@ import {
   decodeSummaryMessage,
   encodeSummaryMessage,
 } from '../../../orderer/pruning/summary-signing.ts';
+import { decodeMessage, encodeMessage, type Message } from '../../../proofs/log/messages.ts';
 import { sealBatch } from '../../support/seal-batch.ts';
 import type { AttackSetup } from '../byzantine/interceptor.ts';
 import type { Fields } from './fields.ts';
@@ -114,7 +115,10 @@ function layout(types: Readonly<Record<string, FieldType>>): FrameCodec {
   };
 }
 
-const codecs: Partial<Record<keyof typeof frameKinds, FrameCodec>> = {
+const kinds = { ...frameKinds, log: logFrameKind };
+
+const codecs: Partial<Record<keyof typeof kinds, FrameCodec>> = {
+  log: { decode: decodeMessage, encode: (fields) => encodeMessage(fields as Message) },
   blockSignature: {
     decode: (bytes) => readSignatureFrame(bytes, bytes.length),
     encode(fields) {
@@ -162,6 +166,6 @@ export const stageFrames: Readonly<Record<string, FrameCodec & { readonly kind: 
   Object.fromEntries(
     Object.entries(codecs).map(([name, codec]) => [
       name,
-      { ...codec, kind: frameKinds[name as keyof typeof frameKinds] },
+      { ...codec, kind: kinds[name as keyof typeof kinds] },
     ]),
   );

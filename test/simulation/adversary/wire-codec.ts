@@ -123,6 +123,14 @@ export class WireCodec {
     }
   }
 
+  /** If a proposal is replaced, the votes of the coalition for its receiver follow the forged one. */
+  voteFor(forged: WireMessage, original: WireMessage, to: PeerId): void {
+    const { setup } = this;
+    const { proposal } = setup.forger.decodeProposal(setup, forged) ?? {};
+    if (proposal !== undefined && setup.forger.decodeProposal(setup, original) !== undefined)
+      setup.forger.replaceProposal(setup, to, original, proposal);
+  }
+
   #sign(kind: string, fields: Fields): Fields {
     if ('proof' in fields) return this.#authenticator.sign(fields as Tagged);
     if (kind === 'push' || kind === 'payloadResponse') {
