@@ -10,6 +10,7 @@ import { servedKinds } from '../public-chain.ts';
 import { findFirstSteps, type LiarPlan, type Step } from './liar.ts';
 import { type Act, type FieldChange, type Lie, type Silence, unforgeableValuesOf } from './lie.ts';
 import type { Recording } from './recording.ts';
+import { othersOf } from './situations.ts';
 import { map, oneOf, product, type Space, subsetsOf, union } from './space.ts';
 
 export type Plan = LiarPlan & { readonly recording: Recording; readonly eventStep?: number };
@@ -130,13 +131,33 @@ function byFieldChange<S extends Source, T>(
   return union(outerFields.map((inner) => union(groupsOf(inner, ({ path }) => path).map(ofPath))));
 }
 
-/** Messages are withheld or come late. `mayForge`: false if the faulty orderer changes no content. */
-export function slowdownsOf(recordings: readonly Recording[], mayForge: boolean): Space<Plan> {
+/** `mayForge`: false if the faulty orderer changes no content. */
+function slowActs(mayForge: boolean): Space<Act> {
   const manners = mayForge ? (['delays', 'drips'] as const) : (['delays'] as const);
-  const acts = union<Act>([
+  return union<Act>([
     oneOf([{ manner: 'withholds' }]),
     ...manners.map((manner) => map(oneOf(delaysMs), (delayMs) => ({ manner, delayMs }))),
   ]);
+}
+
+/** The plainest slowdowns, which are few enough to try them all: of one kind, to all peers, in the whole run. */
+export function habitsOf(recordings: readonly Recording[], mayForge: boolean): Space<Plan> {
+  const sent = stepsOf(recordings).filter(({ direction }) => direction === 'sent');
+  return byKind(sent, (steps) => {
+    const firstSteps = groupsOf(steps, ({ recording }) => recording).map(([first]) => first!);
+    return product(slowActs(mayForge), oneOf(firstSteps), (act, { kind, recording, step }) => {
+      const peers = othersOf(recording.scene.liar, recording.scene);
+      return planOf(
+        { ...act, kind, direction: 'sent' },
+        { recording, step, peers, isLasting: true },
+      );
+    });
+  });
+}
+
+/** Messages are withheld or come late. */
+export function slowdownsOf(recordings: readonly Recording[], mayForge: boolean): Space<Plan> {
+  const acts = slowActs(mayForge);
   const plansOf = (steps: readonly SourceStep[], kind: string | undefined) =>
     product(acts, union([...occasionsOf(steps).values()]), (act, occasion) =>
       planOf({ ...act, kind, direction: steps[0]!.direction }, occasion),
@@ -185,8 +206,7 @@ function addableMessagesOf(recording: Recording): Source[] {
 export function additionsOf(recordings: readonly Recording[]): Space<Plan> {
   const occasions = new Map<Source, Space<Occasion>>();
   for (const recording of recordings) {
-    const { n, liar } = recording.scene;
-    const peers = [...Array(n).keys()].filter((peer) => peer !== liar);
+    const peers = othersOf(recording.scene.liar, recording.scene);
     const steps = recording.additionSteps;
     const byStep = steps.map((step) => occasionsAt(recording, step, peers, peers));
     for (const source of addableMessagesOf(recording))

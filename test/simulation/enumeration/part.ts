@@ -7,7 +7,14 @@ import { SeededRandom } from '../seeded-random.ts';
 import { CoreWorld, ignoredLie } from './core-world.ts';
 import type { LiarPlan } from './liar.ts';
 import { describeLie } from './lie.ts';
-import { additionsOf, changesOf, type Plan, silencesFrom, slowdownsOf } from './lie-space.ts';
+import {
+  additionsOf,
+  changesOf,
+  habitsOf,
+  type Plan,
+  silencesFrom,
+  slowdownsOf,
+} from './lie-space.ts';
 import { OrdererWorld } from './orderer-world.ts';
 import { isVoid, type Recording, recordingOf } from './recording.ts';
 import {
@@ -31,7 +38,7 @@ export const partNames = Object.entries(situationsByWorld).flatMap(([world, situ
   ),
 );
 
-const lieFamilies = ['slowdowns', 'changes', 'additions'] as const;
+const lieFamilies = ['habits', 'slowdowns', 'changes', 'additions'] as const;
 export const families = ['events', ...lieFamilies] as const;
 export type Family = (typeof families)[number];
 
@@ -97,6 +104,7 @@ export class Part {
     const mayForge = this.#faultModel !== 'crash';
     const spaces = {
       events: () => union(recordings.map((recording) => this.#eventsOf(recording))),
+      habits: () => habitsOf(recordings, mayForge),
       slowdowns: () => slowdownsOf(recordings, mayForge),
       changes: () => changesOf(mayForge ? recordings : []),
       additions: () => additionsOf(mayForge ? recordings : []),

@@ -54,7 +54,7 @@ export const eventStepsMax = 16;
 /** Longer than the view timeout. */
 const timeoutMs = 200;
 
-const othersOf = (id: number, { n }: Scene): number[] =>
+export const othersOf = (id: number, { n }: Scene): number[] =>
   [...Array(n).keys()].filter((other) => other !== id);
 
 /** The orderers besides the victim submit in turn. A liar may keep them from ordering. */
