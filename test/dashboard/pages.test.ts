@@ -149,7 +149,7 @@ t.test('pages: text of clients and peers stays text', { skip: skipReason() }, as
   await see(page, `⟨U+202E⟩${markup}`);
   await see(page, `3 × ${markup}`);
   await see(page, 'Suspected', '.member:nth-child(2)');
-  await see(page, 'Proven faulty', '.member:nth-child(3)');
+  await see(page, 'Reported as faulty', '.member:nth-child(3)');
   t.equal(await page.locator('img').count(), 0);
   t.strictSame(errors, []);
 });

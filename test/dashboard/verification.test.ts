@@ -3,12 +3,14 @@ import { text } from 'node:stream/consumers';
 import type { Page } from 'playwright-core';
 import t from 'tap';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { encodeList } from '../../ledger/envelope.ts';
 import { verifyProof } from '../../proofs/proof.ts';
 import { fabricChain, fabricGenesis, flipped } from '../ledger/vectors.ts';
 import { serveLog } from '../proofs/served-log.ts';
 import { raftChain } from '../support/raft-chain.ts';
 import { SignedChain } from '../support/signed-chain.ts';
 import { startTestApi } from '../support/test-api.ts';
+import { TwinChain } from '../support/twin-chain.ts';
 import { createTabOpener, see, skipReason, verify } from './browser.ts';
 import { serveChain } from './served-chain.ts';
 
@@ -114,14 +116,14 @@ const lies: readonly Lie[] = [
   {
     title: 'a forged config',
     step: 'configs',
-    path: '/blocks/2',
+    path: '/configs?after=0',
     change: (body) => flipped(body, body.length - 60),
   },
   {
     title: 'an omitted config',
     step: 'configs',
-    path: '/blocks/3/header',
-    change: inJson((json) => Object.assign(json.certificate, { lastConfig: '0' })),
+    path: '/configs?after=0',
+    change: () => encodeList([chain.blocks[4]!]),
   },
   {
     title: 'a wrong hash',
@@ -279,5 +281,19 @@ t.test(
     await check('The proof is invalid.');
     t.equal(await page.getByRole('button', { name: 'Download proof' }).count(), 0);
     t.strictSame(errors, []);
+  },
+);
+
+t.test(
+  'verification: a restart is not confirmed by one orderer',
+  { skip: skipReason() },
+  async (t) => {
+    const restarted = serveChain(new TwinChain().restart().extend().blocks);
+    const { page } = await openTab(t);
+    await page.goto(`${(await startTestApi(t, restarted.port)).url}/#/blocks/2`);
+    t.match(await verify(page, restarted.hashes[0]!), {
+      verdict: /^Signed, but not confirmed/,
+      states: { configs: 'unproven', certificate: 'passed' },
+    });
   },
 );

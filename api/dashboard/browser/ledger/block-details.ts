@@ -4,15 +4,17 @@
  */
 
 import { fromBase64, toHex } from '../../../../base/text.ts';
+import { type ConfigSource, readLastConfig } from '../../../../client/light/configs.ts';
 import { parseBlock } from '../../../../ledger/block.ts';
 import { isSignerHeader } from '../../../../ledger/certificate.ts';
 import { type ChannelConfig, channelConfig } from '../../../../ledger/config/config.ts';
 import { isOperatorRestart, restartSignerSet } from '../../../../ledger/config/operator-restart.ts';
 import { portableCrypto } from '../../../../ledger/crypto/portable.ts';
+import { splitList } from '../../../../ledger/envelope.ts';
 import { fabricConfigInUse } from '../../../../ledger/fabric/config.ts';
 import { empty } from '../../../../ledger/protobuf.ts';
 import type { CreatorJson, HeaderJson } from '../../../json-types.ts';
-import { getBytes, getJson } from '../api.ts';
+import { getBytes, getJson, hasCode } from '../api.ts';
 import { describeIdentity } from './decode-transaction.ts';
 
 export type Signer = { readonly name: string; readonly mspId: string; readonly hasSigned: boolean };
@@ -54,19 +56,26 @@ export async function readBlockDetails(
 export const getBlockBytes = (number: number, signal: AbortSignal): Promise<Uint8Array> =>
   getBytes(`v1/blocks/${number}`, signal);
 
+/** The orderer that served the page. A page may ask no other one. */
+export const ownOrderer: ConfigSource = {
+  blocks: async (number, _, signal) => [await getBlockBytes(number, signal)],
+  configs: (after, signal) =>
+    getBytes(`v1/configs?after=${after}`, signal, 'application/vnd.verbatim.blocks').then(
+      (list) => splitList(list) ?? [],
+      // During an upgrade, a load balancer may choose an orderer without this route.
+      (error) => (hasCode(error, 'not-found') ? undefined : Promise.reject(error)),
+    ),
+  lastConfigAt: async (number, signal) =>
+    Number(
+      (await getJson<HeaderJson>(`v1/blocks/${number}/header`, signal)).certificate.lastConfig,
+    ),
+};
+
 /** The number of the config block that applies to this block. From the orderer, not verified. */
 export async function findConfigBefore(header: HeaderJson, signal: AbortSignal): Promise<number> {
   const number = Number(header.number);
   const lastConfig = Number(header.certificate.lastConfig);
-  return lastConfig < number ? lastConfig : findConfigBelow(number, signal);
-}
-
-/** Orderers that prune keep the block before each config block. */
-export async function findConfigBelow(number: number, signal: AbortSignal): Promise<number> {
-  const { certificate } = await getJson<HeaderJson>(`v1/blocks/${number - 1}/header`, signal);
-  const lastConfig = Number(certificate.lastConfig);
-  if (Number.isInteger(lastConfig) && lastConfig >= 0 && lastConfig < number) return lastConfig;
-  throw new Error(`block ${number - 1} names no earlier config block`);
+  return lastConfig < number ? lastConfig : readLastConfig(ownOrderer, number - 1, signal);
 }
 
 /** `before`: the config in force before the block. `configBytes`: the block, if it is a config block. */

@@ -1,8 +1,8 @@
 /** Fetches the proof of a transaction, and verifies it under the policy that block 0 and the configs give. */
 import { toHex } from '../../../../base/text.ts';
+import { configsUpTo, rootOf } from '../../../../client/light/configs.ts';
 import { portableCrypto as crypto } from '../../../../ledger/crypto/portable.ts';
 import { equalBytes, fromUtf8 } from '../../../../ledger/protobuf.ts';
-import { readGenesis } from '../../../../ledger/verify/audit.ts';
 import { formatPolicy, proofsOffCause } from '../../../../proofs/chain-policy.ts';
 import { verifyProof } from '../../../../proofs/proof.ts';
 import type { ChainJson } from '../../../json-types.ts';
@@ -10,13 +10,15 @@ import { getBytes, getJson } from '../api.ts';
 import { isBlockNumber } from '../format.ts';
 import { getBlockBytes } from './block-details.ts';
 import type { ShownTransaction } from './inclusion.ts';
-import { configsUpTo, followConfigs } from './trusted-config.ts';
+import { describeRestart, readConfig } from './verify.ts';
 
 export type CheckedProof = {
   readonly proof: string;
   readonly policy: string;
   readonly cosignerCount: number;
   readonly consenterCount: number;
+  /** Why the policy may be another than that of the channel. */
+  readonly doubt: string | undefined;
 };
 
 /** Throws an Error with the first fault. */
@@ -26,13 +28,12 @@ export async function checkProof(
   signal: AbortSignal,
 ): Promise<CheckedProof> {
   const proof = fromUtf8(await getBytes(`v1/transactions/${id}/proof`, signal, 'text/plain'));
-  const { config: first, hash } = readGenesis(crypto, await getBlockBytes(0, signal));
-  if (toHex(hash) !== genesisHash)
+  const root = rootOf(crypto, await getBlockBytes(0, signal));
+  if (toHex(root.hash) !== genesisHash)
     throw new Error(`block 0 of this orderer does not have the hash ${genesisHash}`);
   const { lastConfigBlock } = await getJson<ChainJson>('v1/chain', signal);
   if (!isBlockNumber(lastConfigBlock)) throw new Error('the orderer names no config block');
-  const genesis = { hash: genesisHash, config: first };
-  const config = await followConfigs(genesis, Number(lastConfigBlock), signal);
+  const config = await readConfig(root, Number(lastConfigBlock), signal);
   const policy = formatPolicy(crypto.sha256, configsUpTo(config));
   if (policy === undefined) throw new Error(proofsOffCause);
   const verdict = verifyProof(crypto, proof, policy);
@@ -41,5 +42,11 @@ export async function checkProof(
   if (verdict.id !== id || !isAtPlace || !equalBytes(verdict.envelope, envelope))
     throw new Error('the proof is not that of the transaction on this page');
   const cosignerCount = verdict.checkpoint.cosigners.length;
-  return { proof, policy, cosignerCount, consenterCount: config.consenters.length };
+  return {
+    proof,
+    policy,
+    cosignerCount,
+    consenterCount: config.consenters.length,
+    doubt: describeRestart(config),
+  };
 }

@@ -5,6 +5,12 @@
 
 import { fromBase64, fromHex, toHex } from '../../../../base/text.ts';
 import {
+  ConfigTree,
+  configsUpTo,
+  rootOf,
+  type VerifiedConfig,
+} from '../../../../client/light/configs.ts';
+import {
   type Block,
   encodeBlock,
   hashData,
@@ -31,6 +37,7 @@ import {
   describeBlock,
   findConfigBefore,
   getBlockBytes,
+  ownOrderer,
 } from './block-details.ts';
 import {
   checkCreator,
@@ -41,7 +48,6 @@ import {
   type ShownRows,
   type ShownTransaction,
 } from './inclusion.ts';
-import { followConfigs } from './trusted-config.ts';
 
 /** All that a page shows of the chain. */
 export type Shown = {
@@ -77,20 +83,18 @@ export async function verify(
   try {
     await begin('genesis');
     const genesisBytes = await getBlockBytes(0, signal);
-    const { config: first, hash } = readGenesis(crypto, genesisBytes);
-    end(checkGenesis(toHex(hash), trust));
+    const first = rootOf(crypto, genesisBytes);
+    end(checkGenesis(toHex(first.hash), trust));
 
     await begin('configs');
     const isGenesis = shown.block.number === '0';
     const configNumber = isGenesis ? 0 : await findConfigBefore(shown.block, signal);
-    const config = await followConfigs({ hash: toHex(hash), config: first }, configNumber, signal);
+    const config = await readConfig(first, configNumber, signal);
     const count = config.sequence - first.sequence;
     const changes = count === 0 ? '' : `, after ${plural(count, 'config change')}`;
-    end(
-      passed(
-        `Block ${formatCount(config.block)} names ${plural(config.consenters.length, 'orderer')}${changes}.`,
-      ),
-    );
+    const text = `Block ${formatCount(config.block)} names ${plural(config.consenters.length, 'orderer')}${changes}.`;
+    const doubt = describeRestart(config);
+    end(doubt === undefined ? passed(text) : { state: 'unproven', text: `${text} ${doubt}` });
 
     await begin('hash');
     const block = parseBlock(
@@ -117,6 +121,23 @@ export async function verify(
     const text = `${message.charAt(0).toUpperCase()}${message.slice(1).replace(/\.?$/, '.')}`;
     end({ state: error instanceof RequestError ? 'interrupted' : 'failed', text });
   }
+}
+
+/** The configs that were verified in this tab. */
+let configs: ConfigTree | undefined;
+
+export function readConfig(root: VerifiedConfig, number: number, signal: AbortSignal) {
+  if (configs?.root.history !== root.history) configs = new ConfigTree(crypto, root);
+  return configs.read(ownOrderer, number, signal);
+}
+
+/** Only other orderers could confirm a restart. */
+export function describeRestart(config: VerifiedConfig): string | undefined {
+  const restart = configsUpTo(config).findLast(({ isRestart }) => isRestart);
+  return (
+    restart &&
+    `The restart in block ${formatCount(restart.block)} is signed by the administrators alone, and no other orderer was asked whether it took place.`
+  );
 }
 
 function checkGenesis(hash: string, { genesisHash, isPasted }: Trust): StepResult {

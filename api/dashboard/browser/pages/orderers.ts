@@ -121,7 +121,12 @@ function drawEvidence(items: readonly Evidence[]): Child {
           : `Orderer ${consenter} signed two contradictory statements of the kind ${kind}.`,
       ),
     ),
-    h('p.note', prose('`verbatim verify evidence evidence.json` checks the proof offline.')),
+    h(
+      'p.note',
+      prose(
+        'That is the word of this orderer. `verbatim verify evidence evidence.json` checks the proof offline.',
+      ),
+    ),
     button('Download evidence', onclick),
   ];
 }

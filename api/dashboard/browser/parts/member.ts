@@ -70,7 +70,12 @@ export function drawMember(
       ['Suspicions', suspicions.length === 0 ? 'none' : list(suspicions, describeSuspicion)],
     ),
     isSuspected && notice('warning', 'Suspected.', `Orderer ${self} asks for another primary.`),
-    evidenceCount > 0 && notice('bad', 'Proven faulty.', 'It signed contradictory messages.'),
+    evidenceCount > 0 &&
+      notice(
+        'bad',
+        'Reported as faulty.',
+        'This orderer lists evidence against it, which the page does not verify.',
+      ),
     notReady.length > 0 &&
       h(
         'div.notice.bad',

@@ -39,9 +39,11 @@ export function createProofCard(fileName: string, { signal, redraw }: PageContex
     }
     const { proof, policy, cosignerCount, consenterCount, isTrusted } = result;
     const signed = `${cosignerCount} of ${consenterCount} orderers have cosigned its checkpoint.`;
-    const doubt = 'No genesis hash was verified above, so the orderer could have made up the keys.';
+    const doubt = isTrusted
+      ? result.doubt
+      : 'No genesis hash was verified above, so the orderer could have made up the keys.';
     return [
-      isTrusted
+      doubt === undefined
         ? notice('good', 'The proof is valid.', signed)
         : notice('warning', 'The proof is consistent, but not proven.', `${signed} ${doubt}`),
       h(

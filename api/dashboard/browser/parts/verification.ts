@@ -105,7 +105,7 @@ export function createVerification({ signal, redraw }: PageContext) {
       h(
         'p.note',
         prose(
-          'This page and its code came from the same orderer, which could have changed them. For a proof that does not depend on it, check a proof or a receipt with `verbatim verify`.',
+          'This page and its code came from the same orderer, which could have changed them, or show blocks that a restore has abandoned. For a proof that does not depend on it, check a proof or a receipt with `verbatim verify`.',
         ),
       ),
     );
@@ -127,6 +127,12 @@ function drawVerdict(results: Run['results']): Child {
       'No genesis hash was pasted, so the orderer could have made up the whole chain.',
     );
   }
+  if (results.get('configs')?.state === 'unproven')
+    return notice(
+      'warning',
+      'Signed, but not confirmed.',
+      prose('It follows a restart. `verbatim verify chain` asks all orderers.'),
+    );
   const isUnsigned = results.get('creator')?.state === 'unproven';
   return notice(
     'good',
