@@ -51,3 +51,21 @@ export const time = { ...text, format: 'date-time' };
 
 /** Content that is neither JSON nor text. */
 export const binary = { ...text, contentMediaType: 'application/octet-stream' };
+
+/**
+ * True if each member that the value has is of the type that the schema says. Other versions may omit members, add
+ * some, or know further names, so nothing else is checked.
+ */
+export function hasTypesOf(schema: Schema, value: unknown): boolean {
+  const { type, items, properties = {}, additionalProperties } = schema as Record<string, Members>;
+  const actual = value === null ? 'null' : Array.isArray(value) ? 'array' : typeof value;
+  const allowed: unknown[] = [type ?? actual].flat();
+  if (!allowed.includes(actual) && !(allowed.includes('integer') && Number.isInteger(value)))
+    return false;
+  if (actual !== 'array' && actual !== 'object') return true;
+  return Object.entries(value as object).every(([name, member]) => {
+    const inner =
+      items ?? (Object.hasOwn(properties, name) ? properties[name] : additionalProperties);
+    return !inner || hasTypesOf(inner, member);
+  });
+}

@@ -4,6 +4,7 @@ import { anySignal } from '../base/signals.ts';
 import { sleep } from '../base/waits.ts';
 import { type Attempt, hedgedRequest } from './hedged-request.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
+import { groupProblems, isRejection, ResponseError, totalFailure } from './request.ts';
 
 type Limits = {
   readonly retryMs: number;
@@ -52,4 +53,56 @@ export async function askMedian(
   const numbers = [...(await askAll(ranking, attempt, limits)).values()];
   if (numbers.length < 3) return numbers[0] as number;
   return numbers.sort((a, b) => b - a)[Math.floor(numbers.length / 2)] as number;
+}
+
+/**
+ * Yields the items of a list on which `witnessCount` orderers agree, one by one, because their pages may end at
+ * different items. So a faulty one can neither add, change nor omit one.
+ */
+export async function* agreeOnItems<Item>(
+  lists: readonly AsyncIterator<Item, void>[],
+  witnessCount: number,
+): AsyncGenerator<Item, void, void> {
+  /** `position`: of the item that it has shown or is reading. */
+  type Reader = {
+    readonly list: AsyncIterator<Item, void>;
+    position: number;
+    text: string | undefined;
+  };
+  const readers = new Set<Reader>(lists.map((list) => ({ list, position: -1, text: '' })));
+  const errors: unknown[] = [];
+  let wake = (): void => {};
+  const advance = async (reader: Reader): Promise<void> => {
+    Object.assign(reader, { position: reader.position + 1, text: undefined });
+    try {
+      reader.text = JSON.stringify(await reader.list.next());
+    } catch (error) {
+      readers.delete(reader);
+      errors.push(...(error instanceof AggregateError ? error.errors : [error]));
+    }
+    wake();
+  };
+  for (let position = 0; ; ) {
+    for (const each of readers)
+      if (each.position < position && each.text !== undefined) void advance(each);
+    const texts = [...readers].map(({ text }) => text);
+    const agreed = texts.find(
+      (text) => text && texts.filter((other) => other === text).length >= witnessCount,
+    );
+    if (agreed !== undefined) {
+      const { done, value } = JSON.parse(agreed);
+      if (done) return;
+      position++;
+      yield value;
+    } else if (texts.includes(undefined)) await new Promise<void>((resolve) => (wake = resolve));
+    else {
+      const [same = []] = groupProblems(errors.filter(isRejection));
+      const why = new ResponseError(
+        `fewer than ${witnessCount} orderers list the same transactions`,
+      );
+      throw same.length >= witnessCount
+        ? same[0]
+        : totalFailure('the list is not confirmed', [why, ...errors]);
+    }
+  }
 }

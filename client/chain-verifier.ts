@@ -197,7 +197,7 @@ function rebuildBlock(json: BlockJson): Uint8Array {
   return encodeBlock({ ...rebuildHeader(json), data });
 }
 
-function rebuildHeader(json: HeaderJson): Signed {
+export function rebuildHeader(json: HeaderJson): Signed {
   const toNumber = (text: string) => (/^\d{1,15}$/.test(text) ? Number(text) : undefined);
   const toHash = (text: string) => (text.length === 64 ? fromHex(text) : undefined);
   const number = decode(toNumber, json?.number, 'number');

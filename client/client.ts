@@ -60,7 +60,8 @@ import {
   readPage,
   type TransactionQuery,
 } from './transaction-pages.ts';
-import { blockNumberOf, checkReceipt } from './verified-reads.ts';
+import { blockNumberOf, checkReceipt, PlaceCheck } from './verified-reads.ts';
+import { type Read, VerifiedRequests } from './verified-requests.ts';
 
 export type SubmitOptions = {
   readonly wait?: TransactionStage;
@@ -75,9 +76,6 @@ export type DataOptions = SubmitOptions & {
 };
 
 type RequestContent = Pick<RequestOptions, 'accept' | 'type' | 'body'>;
-
-/** Throws if the response is invalid. */
-type Read<T> = (response: ResponseContent, orderer: string, signal: AbortSignal) => T | Promise<T>;
 
 const octetStreamType = 'application/octet-stream';
 /** A block with all envelopes in base64 is the largest response. */
@@ -132,12 +130,32 @@ export class Client {
     return this.#currentChain;
   }
 
+  get #verified(): VerifiedRequests | undefined {
+    const chain = this.#chain;
+    return (
+      chain &&
+      new VerifiedRequests(chain, {
+        ranking: this.#ranking,
+        request: (path, read, accept) => this.#request(path, accept ? { accept } : {}, read),
+        tryEach: (path, read) =>
+          hedgedRequest(
+            new OrdererRanking(this.#ranking.list(), this.#ranking.shortSilenceMs),
+            this.#attempt(path, {}, read),
+            0,
+            AbortSignal.timeout(this.#ranking.defaultSilenceMs),
+          ),
+        list: (query, ranking) => this.#list(query, ranking),
+        askNumber: (name) => this.#askNumber(name, {}),
+      })
+    );
+  }
+
   get #retryMs(): number {
     const { retryMs, firstRetryMs } = this.#limits;
     return this.#ranking.hasResponded ? retryMs : firstRetryMs;
   }
 
-  /** Submits one signed envelope (common.Envelope). Only its `receipt` proves the result. */
+  /** Submits one signed envelope (common.Envelope). With `trust`, the place of a certified one is confirmed. */
   submit(envelope: Uint8Array, options: SubmitOptions = {}): Promise<TransactionJson> {
     return submitEnvelope(this.#submission(options), envelope);
   }
@@ -170,29 +188,35 @@ export class Client {
   }
 
   /** With `decode`, a certified transaction has its `data`, `type` and `creator`. */
-  transaction(id: string, decode?: 'base64' | 'text' | 'json'): Promise<TransactionJson> {
-    return this.#getJson(`transactions/${id}${decode === undefined ? '' : `?decode=${decode}`}`);
+  async transaction(id: string, decode?: 'base64' | 'text' | 'json'): Promise<TransactionJson> {
+    const path = `transactions/${id}${decode === undefined ? '' : `?decode=${decode}`}`;
+    return this.#verified?.transaction(path, id, decode) ?? this.#getJson(path);
   }
 
   /**
-   * Yields the certified transactions that match, by default from the oldest to the newest. They are not
-   * verified, and a faulty orderer can leave some out: `transactionStream` excludes both.
+   * Yields the certified transactions that match, by default from the oldest to the newest. With `trust`, enough
+   * orderers must list the same ones. Otherwise a faulty one can forge some, and leave some out.
    */
   async *transactions(
     query: TransactionQuery = {},
   ): AsyncGenerator<ListedTransactionJson, void, void> {
+    yield* this.#verified?.transactions(query) ?? this.#list(query, this.#ranking);
+  }
+
+  async *#list(query: TransactionQuery, ranking: OrdererRanking) {
     let next: PageStart | undefined = firstPageStart(query);
     while (next !== undefined) {
       const start: PageStart = next;
       const read = (response: ResponseContent) => readPage(response, start, query.order);
-      const page = await this.#request(pagePath(query, start), {}, read, query.signal);
+      const attempt = this.#attempt(pagePath(query, start), {}, read);
+      const page = await hedgedRequest(ranking, attempt, this.#retryMs, query.signal);
       yield* page.items;
       next = page.next;
     }
   }
 
-  envelope(id: string): Promise<Uint8Array> {
-    return this.#getBytes(`transactions/${id}`);
+  async envelope(id: string): Promise<Uint8Array> {
+    return this.#verified?.envelope(id) ?? this.#getBytes(`transactions/${id}`);
   }
 
   /** With `trust`, an invalid receipt counts as a failed request, and the next orderer is tried. */
@@ -240,25 +264,39 @@ export class Client {
     return mergeEvidence(lists.values());
   }
 
-  /** With `none`, the orderer does not read the block. */
-  block(name: BlockName, transactions: StreamOptions['transactions'] = 'ids'): Promise<BlockJson> {
-    return this.#getJson(`blocks/${encodeBlockName(name)}?transactions=${transactions}`);
+  /** With `none` and without `trust`, the orderer does not read the block. */
+  async block(
+    name: BlockName,
+    transactions: StreamOptions['transactions'] = 'ids',
+  ): Promise<BlockJson> {
+    return (
+      this.#verified?.block(name, transactions) ??
+      this.#getJson(`blocks/${encodeBlockName(name)}?transactions=${transactions}`)
+    );
   }
 
   /** Header and certificate of a block. */
-  header(name: BlockName): Promise<HeaderJson> {
-    return this.#getJson(`blocks/${encodeBlockName(name)}/header`);
+  async header(name: BlockName): Promise<HeaderJson> {
+    return this.#verified?.header(name) ?? this.#getJson(`blocks/${encodeBlockName(name)}/header`);
   }
 
   /** The block as stored: common.Block. `ChainVerifier` verifies it. */
-  blockBytes(name: BlockName): Promise<Uint8Array> {
-    return this.#getBytes(`blocks/${encodeBlockName(name)}`);
+  async blockBytes(name: BlockName): Promise<Uint8Array> {
+    return this.#verified?.blockBytes(name) ?? this.#getBytes(`blocks/${encodeBlockName(name)}`);
   }
 
   /** Stored blocks from a number on, as many as fit into one response (1,000, or about 4 MiB). */
   storedBlocks(from: number): Promise<Uint8Array[]> {
-    const attempt = (orderer: string, signal: AbortSignal): Promise<Uint8Array[]> =>
-      fetchStoredBlocks(orderer, from, { fetch: this.#fetch, countMax: 1000, signal });
+    const attempt: Attempt<Uint8Array[]> = async (orderer, signal) => {
+      const blocks = await fetchStoredBlocks(orderer, from, {
+        fetch: this.#fetch,
+        countMax: 1000,
+        signal,
+      });
+      for (const [row, bytes] of blocks.entries())
+        await this.#chain?.verify(from + row, (verifier) => verifier.verifyBlock(bytes));
+      return blocks;
+    };
     return hedgedRequest(this.#ranking, attempt, this.#retryMs);
   }
 
@@ -305,10 +343,12 @@ export class Client {
     return askMedian(this.#ranking, attempt, retryMs, signal);
   }
 
+  /** What one orderer says about its chain. `header('latest')` is verified. */
   chain(): Promise<ChainJson> {
     return this.#getJson('chain');
   }
 
+  /** What one orderer says about itself and the others. */
   cluster(): Promise<ClusterJson> {
     return this.#getJson('cluster');
   }
@@ -327,7 +367,17 @@ export class Client {
     const path = `transactions?${submitQuery(options)}`;
     const post: Submission['post'] = (type, body) =>
       this.#attempt(path, { type, body }, read, 1000 * timeoutSeconds);
-    return { ranking: this.#ranking, post, retryMs: () => this.#retryMs, signal };
+    const chain = (wait ?? 'certified') === 'certified' ? this.#chain : undefined;
+    const places = chain && new PlaceCheck(chain, this.#ranking.witnessCount);
+    const hasTimedOut = (): boolean => performance.now() >= deadline;
+    return {
+      ranking: this.#ranking,
+      post,
+      places,
+      hasTimedOut,
+      retryMs: () => this.#retryMs,
+      signal,
+    };
   }
 
   #getJson<T>(path: string): Promise<T> {
@@ -338,13 +388,8 @@ export class Client {
     return this.#request(path, { accept: octetStreamType }, ({ body }) => body);
   }
 
-  #request<T>(
-    path: string,
-    content: RequestContent,
-    read: Read<T>,
-    signal?: AbortSignal,
-  ): Promise<T> {
-    return hedgedRequest(this.#ranking, this.#attempt(path, content, read), this.#retryMs, signal);
+  #request<T>(path: string, content: RequestContent, read: Read<T>): Promise<T> {
+    return hedgedRequest(this.#ranking, this.#attempt(path, content, read), this.#retryMs);
   }
 
   /** The orderer may wait for `waitMs` before it responds. */

@@ -12,9 +12,10 @@ import {
   type VerifiedHeader,
 } from './chain-verifier.ts';
 import { type HttpSource, httpSource, systemRuntime } from './http-source.ts';
-import { configsUpTo, rootOf, type VerifiedConfig } from './light/configs.ts';
+import { configsUpTo, findEpoch, rootOf, type VerifiedConfig } from './light/configs.ts';
 import { LightClient, type Survey } from './light/light-client.ts';
 import { isPruned, VerificationError } from './light/source.ts';
+import { isRestartInDoubt } from './light/witnesses.ts';
 import { type Fetch, isRejection, isTemporary, ResponseError, totalFailure } from './request.ts';
 import { pause, retryPauseMs } from './retry-pause.ts';
 
@@ -32,8 +33,7 @@ type Known = {
   readonly atMs: number;
 };
 
-type StoredBlock = VerifiedHeader & {
-  readonly bytes: Uint8Array;
+export type StoredBlock = VerifiedHeader & {
   readonly envelopes: readonly Uint8Array[];
 };
 
@@ -67,7 +67,7 @@ export class CurrentChain {
     const read = async (): Promise<StoredBlock> => {
       const [bytes = empty] = await this.sourceAt(orderer).blocks(number, 1, signal);
       const { hash, time } = await this.verify(number, (verifier) => verifier.verifyBlock(bytes));
-      return { number, hash, time, bytes, envelopes: parseBlock(bytes)!.data };
+      return { number, hash, time, envelopes: parseBlock(bytes)!.data };
     };
     // The call that has begun a shared read may be aborted.
     const shared = this.#reading.get(key)?.catch(read);
@@ -114,8 +114,7 @@ export class CurrentChain {
     number: number,
     check: Check<Verified>,
   ): Promise<Verified> {
-    const row = findRow(configs, number);
-    const [config, next] = [configs[row]!, configs[row + 1]];
+    const { config, next, mayBeReplaced } = findEpoch(configs, number);
     const fail = (why: string, isTemporary = false) =>
       new ResponseError(`verification failed: ${why}`, isTemporary);
     const verifier = new ChainVerifier(this.trust, config);
@@ -126,8 +125,8 @@ export class CurrentChain {
     if (number === next?.block) {
       if (verdict.hash !== toHex(next.hash)) throw fail(abandoned);
     } else if (verifier.lastConfigBlock !== config.block) throw fail(abandoned, next === undefined);
-    // A restart keeps blocks from the journals, which reach this far. Abandoned ones may have the same numbers.
-    else if (next?.isRestart && next.block - number <= 2 * config.settings.window) {
+    // The hash of one orderer is all there is if the others are down, or have pruned the block.
+    if (mayBeReplaced && survey.doubt === undefined && this.#sources.length > 1) {
       const hash = await this.light
         .hashAt(survey, number)
         .catch((error) => (isPruned(error) ? verdict.hash : throwAsResponse(error)));
@@ -144,27 +143,13 @@ export class CurrentChain {
     this.#surveying ??= this.light
       .survey(undefined, objectionMs)
       .then((survey) => {
-        const { doubt, answers, config } = survey;
-        // Without any restart, the signatures suffice. So blocks can be read while most orderers are down.
-        if (doubt && answers.some((each) => configsUpTo(each.config).some((one) => one.isRestart)))
-          throw new ResponseError(doubt, true);
-        this.#known = { survey, configs: configsUpTo(config), atMs: performance.now() };
+        if (isRestartInDoubt(survey)) throw new ResponseError(survey.doubt!, true);
+        this.#known = { survey, configs: configsUpTo(survey.config), atMs: performance.now() };
         return this.#known;
       }, throwAsResponse)
       .finally(() => (this.#surveying = undefined));
     return this.#surveying;
   }
-}
-
-/** The position of the config under which this block is signed. A stream needs it for each block. */
-function findRow(configs: readonly VerifiedConfig[], number: number): number {
-  let low = 0;
-  for (let high = configs.length; high - low > 1; ) {
-    const middle = (low + high) >>> 1;
-    if (configs[middle]!.block < number) low = middle;
-    else high = middle;
-  }
-  return low;
 }
 
 /** Turns an error of the light client into one by which a request decides whether to try again. */

@@ -4,6 +4,7 @@ import type { OrdererRanking } from './orderer-ranking.ts';
 import {
   type FetchOptions,
   fetchSmallJson,
+  groupProblems,
   isRejection,
   isTemporary,
   mayBeAccepted,
@@ -84,7 +85,8 @@ export async function submitToOne(
       }
     }
     const rejections = errors.filter(isRejection);
-    if (!unconfirmed && rejections.length > ranking.byzantineMax) throw rejections.at(-1);
+    if (!unconfirmed && rejections.length > ranking.byzantineMax)
+      throw groupProblems(rejections)[0]![0];
     if (!errors.some(isTemporary) || performance.now() >= retryUntil) {
       throw unconfirmed
         ? unconfirmedError(unconfirmed.error)

@@ -17,8 +17,10 @@ import {
   ProblemError,
   ResponseError,
   totalFailure,
+  verdictOf,
   withUnknownOutcome,
 } from './request.ts';
+import type { PlaceCheck } from './verified-reads.ts';
 
 export type Submission = {
   readonly ranking: OrdererRanking;
@@ -27,6 +29,10 @@ export type Submission = {
   /** It grows with the first response, which may accept only a part of a list. */
   readonly retryMs: () => number;
   readonly signal: AbortSignal | undefined;
+  /** For a client with `trust` that waits for `certified`. */
+  readonly places: PlaceCheck | undefined;
+  /** True once an orderer may answer with an earlier stage. */
+  readonly hasTimedOut: () => boolean;
 };
 
 /** Applications in plain JavaScript may pass an ArrayBuffer. */
@@ -39,7 +45,8 @@ function idOf(envelope: Uint8Array): string {
 class Attempts {
   /** Attempts that are under way, or have failed in a way that does not rule out their success. */
   unconfirmedCount = 0;
-  readonly rejectedBy = new Set<string>();
+  /** By orderer, why it has rejected the envelope. */
+  readonly #verdicts = new Map<string, string>();
   /** The orderers that have rejected the envelope itself, as every correct one does. */
   readonly #judgedBy = new Set<string>();
 
@@ -52,9 +59,17 @@ class Attempts {
     code: string | undefined,
     { id, block }: Record<string, unknown>,
   ): void {
-    this.rejectedBy.add(orderer);
+    this.#verdicts.set(orderer, verdictOf(code, { id, block }));
     const proof = code === 'identity-conflict' ? block : id;
     if (proof !== undefined || code === 'bad-envelope') this.#judgedBy.add(orderer);
+  }
+
+  /** True if a correct orderer is among those that have rejected the envelope as this one has. */
+  isRejected(orderer: string, { witnessCount }: OrdererRanking): boolean {
+    const same = [...this.#verdicts.values()].filter(
+      (each) => each === this.#verdicts.get(orderer),
+    );
+    return same.length >= witnessCount;
   }
 
   mayBeOrdered({ witnessCount }: OrdererRanking): boolean {
@@ -62,6 +77,8 @@ class Attempts {
   }
 }
 
+const unconfirmedPlace =
+  'no certified block shows the transaction at the place that an orderer names';
 const unknownDetail = 'an orderer may have accepted the transaction, and none has confirmed it';
 
 /** The error of `hedgedRequest`, for envelopes that may be ordered nevertheless. */
@@ -72,7 +89,7 @@ function unknownOutcomeOf(error: unknown): AggregateError {
 }
 
 export function submitEnvelope(
-  { ranking, post, retryMs, signal }: Submission,
+  { ranking, post, retryMs, signal, places, hasTimedOut }: Submission,
   envelope: Uint8Array,
 ): Promise<TransactionJson> {
   const send = post('application/octet-stream', envelope);
@@ -84,8 +101,13 @@ export function submitEnvelope(
       if (isRejection(error)) attempts.onRejection(orderer, error.code, error.problem);
       throw error;
     })) as TransactionJson | null;
-    if (result?.id === idOf(envelope)) return result;
-    throw new ResponseError('the response is for another transaction');
+    if (result?.id !== idOf(envelope))
+      throw new ResponseError('the response is for another transaction');
+    const isCertified = result.status === 'certified';
+    if (places === undefined || (!isCertified && hasTimedOut())) return result;
+    const confirmed = isCertified && (await places.confirm(orderer, result, envelope, rest[0]));
+    if (confirmed) return confirmed;
+    throw new ResponseError(unconfirmedPlace);
   };
   return hedgedRequest(ranking, attempt, retryMs, signal).catch((error) => {
     throw attempts.mayBeOrdered(ranking) && !signal?.aborted ? unknownOutcomeOf(error) : error;
@@ -97,7 +119,7 @@ export function submitEnvelope(
  * them. An item that stays open has the last result that it got, unless it may be ordered.
  */
 export async function submitEnvelopes(
-  { ranking, post, retryMs, signal }: Submission,
+  { ranking, post, retryMs, signal, places, hasTimedOut }: Submission,
   envelopes: readonly Uint8Array[],
 ): Promise<readonly ItemJson[]> {
   const open = new Map(envelopes.entries());
@@ -120,6 +142,13 @@ export async function submitEnvelopes(
     });
     if (!areResultsOf(items, sent))
       throw new ResponseError('the response does not have a result for each transaction');
+    for (const [at, item] of places ? items.entries() : []) {
+      if (item.status >= 400 || (item.status === 202 && hasTimedOut())) continue;
+      const confirmed =
+        item.status === 200 && (await places?.confirm(orderer, item, sent[at]!, rest[0]));
+      const problem = { code: 'catching-up', detail: unconfirmedPlace } as const;
+      items[at] = confirmed || { index: at, status: 503, problem };
+    }
     unanswered.delete(indexes);
     ranking.hasResponded = true;
     for (const [at, item] of items.entries()) {
@@ -130,10 +159,14 @@ export async function submitEnvelopes(
       else if (item.problem?.code === 'catching-up') attemptsOf(index).unconfirmedCount++;
       else if (isRejectionStatus(item.status)) {
         attemptsOf(index).onRejection(orderer, item.problem?.code, item);
-        if (attemptsOf(index).rejectedBy.size >= ranking.witnessCount) open.delete(index);
+        if (attemptsOf(index).isRejected(orderer, ranking)) open.delete(index);
       }
     }
-    if (open.size > 0) throw refusalOf(results.filter(({ index }) => open.has(index)));
+    if (open.size > 0)
+      throw refusalOf(
+        orderer,
+        results.filter(({ index }) => open.has(index)),
+      );
   };
   await hedgedRequest(ranking, attempt, retryMs, signal).catch((error) => {
     if (signal?.aborted) throw error;
@@ -164,10 +197,11 @@ function areResultsOf(items: unknown, envelopes: readonly Uint8Array[]): items i
 }
 
 /** Tells `hedgedRequest` whether to ask this orderer again, and whether to prefer others. */
-function refusalOf(items: readonly ItemJson[]): Error {
+function refusalOf(orderer: string, items: readonly ItemJson[]): Error {
   const detail = 'the orderer refused transactions of the list';
+  // The code differs between orderers, because their verdicts are compared for each item, and not for the list.
   if (items.every(({ status }) => isRejectionStatus(status)))
-    return new ProblemError({ status: 400, detail } as ProblemJson);
+    return new ProblemError({ status: 400, code: orderer, detail } as ProblemJson);
   const isTemporary = items.some(({ status, problem }) =>
     isTemporaryProblem(status, problem?.code),
   );

@@ -5,7 +5,13 @@
  */
 import { anySignal } from '../base/signals.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
-import { isRejection, isTemporary, type ProblemError, totalFailure } from './request.ts';
+import {
+  groupProblems,
+  isRejection,
+  isTemporary,
+  type ProblemError,
+  totalFailure,
+} from './request.ts';
 import { pause, retryPauseMs } from './retry-pause.ts';
 
 /**
@@ -50,9 +56,7 @@ export async function hedgedRequest<T>(
   const failures = new Map<string, Failure>();
   /** End of the time that the pending orderers have before the next one is asked. */
   let silentAt = 0;
-  let rejectionCount = 0;
-  /** Rejections that do not depend on the blocks that an orderer has. */
-  let finalCount = 0;
+  const rejections: ProblemError[] = [];
   /** Pending orderers have until then to refute a rejection. A 404 is too common to wait so long. */
   let refuteUntil = 0;
   let rejection: ProblemError | undefined;
@@ -97,10 +101,12 @@ export async function hedgedRequest<T>(
       if (untried.length > 0) silentAt = 0;
       const count = 1 + (failures.get(orderer)?.count ?? 0);
       if (isRejection(error)) {
-        const { status } = error.problem;
-        if (status !== 404 && status !== 410 && ++finalCount >= ranking.witnessCount) throw error;
-        if (++rejectionCount > ranking.byzantineMax) rejection = error;
-        if (status !== 404) refuteUntil = performance.now() + slowResponseMsMax;
+        rejections.push(error);
+        const same = groupProblems(rejections)[0]!;
+        const { status } = same[0]!.problem;
+        if (status !== 404 && status !== 410 && same.length >= ranking.witnessCount) throw same[0];
+        if (rejections.length > ranking.byzantineMax) rejection = same[0];
+        if (error.problem.status !== 404) refuteUntil = performance.now() + slowResponseMsMax;
       } else ranking.onFailure(orderer);
       const failedAt = performance.now();
       const retryUntil = startedAt + (typeof retryMs === 'number' ? retryMs : retryMs());

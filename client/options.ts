@@ -23,6 +23,6 @@ export type ClientOptions = {
   readonly token?: string | undefined;
   /** Replaces `fetch`. In Node, `createFetch` returns one with a private CA or a client certificate. */
   readonly fetch?: Fetch | undefined;
-  /** The trusted block 0. With it, receipts, proofs and streams are verified before they are returned. */
+  /** The trusted block 0. With it, blocks, transactions, receipts and proofs are verified before they are returned. */
   readonly trust?: Trust;
 };

@@ -3,6 +3,7 @@
  * requests and streams of one client share it.
  */
 import { faultModelOf } from '../ledger/fault-model.ts';
+import { witnessesAmong } from './light/witnesses.ts';
 
 /** How long an orderer comes last after its first failure. Doubles with each further one. */
 const demotionMs = 15_000;
@@ -33,9 +34,9 @@ export class OrdererRanking {
     return faultModelOf('hybrid', this.orderers.length).b;
   }
 
-  /** So many orderers include a correct one. Two URLs may be a part of a larger network. */
+  /** So many orderers include a correct one. */
   get witnessCount(): number {
-    return this.orderers.length === 2 ? 2 : this.byzantineMax + 1;
+    return witnessesAmong(this.orderers.length);
   }
 
   /** All orderers; those that failed lately come last. */

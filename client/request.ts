@@ -253,6 +253,20 @@ export const isTemporaryProblem = (status: number, code: string | undefined): bo
 export const isRejection = (error: unknown): error is ProblemError =>
   error instanceof ProblemError && isRejectionStatus(error.problem.status);
 
+/** Equal for the rejections of correct orderers that have the same blocks. */
+export const verdictOf = (code: unknown, { id, block }: Record<string, unknown>): string =>
+  JSON.stringify([code, id, Object(block).number, Object(block).index]);
+
+/** The problems by their verdicts, the most frequent first. So a liar does not choose the one that is reported. */
+export function groupProblems(errors: readonly ProblemError[]): ProblemError[][] {
+  const groups = new Map<string, ProblemError[]>();
+  for (const error of errors) {
+    const verdict = `${error.problem.status} ${verdictOf(error.code, error.problem)}`;
+    groups.set(verdict, [error, ...(groups.get(verdict) ?? [])]);
+  }
+  return [...groups.values()].reverse().sort((a, b) => b.length - a.length);
+}
+
 export const isRejectionStatus = (status: number): boolean => status < 500 && status !== 429;
 
 /**

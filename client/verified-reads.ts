@@ -1,15 +1,18 @@
 /** Checks what an orderer says about a transaction or a header against a verified block. All throw a ResponseError. */
 import { readContent } from '../api/envelope-content.ts';
-import type { HeaderJson, PlaceJson, TransactionJson } from '../api/json-types.ts';
+import type { HeaderJson, ItemJson, PlaceJson, TransactionJson } from '../api/json-types.ts';
 import { attempt } from '../base/attempt.ts';
 import { toBase64, toHex } from '../base/text.ts';
+import { encodeBlock } from '../ledger/block.ts';
 import { describeCreator } from '../ledger/creator.ts';
 import { computeEnvelopeId } from '../ledger/envelope.ts';
+import { equalBytes } from '../ledger/protobuf.ts';
 import { type Receipt, rebuildBlock, verifyReceipt } from '../ledger/verify/receipt.ts';
 import { isBlockNumber } from './arguments.ts';
 import type { VerifiedHeader } from './chain-verifier.ts';
-import type { CurrentChain } from './current-chain.ts';
-import { ResponseError } from './request.ts';
+import { rebuildHeader } from './chain-verifier.ts';
+import type { CurrentChain, StoredBlock } from './current-chain.ts';
+import { ResponseError, verdictOf } from './request.ts';
 
 export function blockNumberOf(json: { readonly number?: string } | undefined): number {
   if (isBlockNumber(json?.number)) return Number(json?.number);
@@ -25,7 +28,10 @@ export async function verifyHeader(
 ): Promise<VerifiedHeader> {
   const number = blockNumberOf(header);
   const config = header.kind === 'config' && (await chain.readBlock(orderer, number, signal));
-  const event = config ? { ...header, configBlock: toBase64(config.bytes) } : header;
+  // Behind a load balancer, the block may come from an orderer with other signatures.
+  const bytes =
+    config && attempt(() => encodeBlock({ ...rebuildHeader(header), data: config.envelopes }));
+  const event = bytes ? { ...header, configBlock: toBase64(bytes) } : header;
   return chain.verify(number, (verifier) => verifier.verifyHeader(event));
 }
 
@@ -37,8 +43,21 @@ export async function readEnvelope(
   place: PlaceJson | undefined,
   signal: AbortSignal,
 ): Promise<Uint8Array> {
-  const block = await chain.readBlock(orderer, blockNumberOf(place), signal);
-  const { index, hash = block.hash, time = block.time } = place!;
+  return envelopeIn(
+    chain,
+    await chain.readBlock(orderer, blockNumberOf(place), signal),
+    id,
+    place!,
+  );
+}
+
+export function envelopeIn(
+  chain: CurrentChain,
+  block: StoredBlock,
+  id: string,
+  place: PlaceJson,
+): Uint8Array {
+  const { index, hash = block.hash, time = block.time } = place;
   const envelope = Number.isInteger(index) ? block.envelopes[index] : undefined;
   const isThere = envelope && toHex(computeEnvelopeId(chain.trust.crypto.sha256, envelope)) === id;
   if (isThere && hash === block.hash && time === (block.time ?? time)) return envelope;
@@ -92,3 +111,57 @@ export async function checkFirstOfTime(
   if (before.number !== number - 1 || new Date(before.time ?? 0) >= start)
     throw new ResponseError(`block ${number} is not the first one of the requested time`);
 }
+
+/**
+ * Confirms the places that orderers name for the envelopes of one submission. Otherwise a faulty one could answer
+ * `certified`, and drop the transaction. The block proves a place. Where it cannot be read, because it is pruned or
+ * the client lacks the role, enough orderers must name the same place.
+ */
+export class PlaceCheck {
+  readonly #chain: CurrentChain;
+  readonly #witnessCount: number;
+  /** The orderers that have named a place, and the first answer. In the later ones, the envelope is a duplicate. */
+  readonly #named = new Map<string, { readonly by: Set<string>; readonly first: Placed }>();
+  /** The block that was last read from each orderer. Undefined after a failure: it is asked for no further one. */
+  readonly #blocks = new Map<string, StoredBlock | undefined>();
+
+  constructor(chain: CurrentChain, witnessCount: number) {
+    this.#chain = chain;
+    this.#witnessCount = witnessCount;
+  }
+
+  /** The answer to report, if the place is confirmed. */
+  async confirm<Result extends Placed>(
+    orderer: string,
+    result: Result,
+    envelope: Uint8Array,
+    signal: AbortSignal,
+  ): Promise<Result | undefined> {
+    const { id = '', block: place } = result;
+    if (!place || !isBlockNumber(place.number)) return undefined;
+    const key = verdictOf('certified', result);
+    const named = this.#named.get(key) ?? { by: new Set(), first: result };
+    this.#named.set(key, named);
+    const answer = { ...result, ...(named.first.duplicate === false && { duplicate: false }) };
+    if (named.by.add(orderer).size >= this.#witnessCount) {
+      const { hash, time, ...agreed } = place;
+      const isSame = hash === named.first.block?.hash && time === named.first.block?.time;
+      return isSame ? answer : { ...answer, block: agreed };
+    }
+    const block = await this.#read(orderer, Number(place.number), signal);
+    const found = block && attempt(() => envelopeIn(this.#chain, block, id, place));
+    return found && equalBytes(found, new Uint8Array(envelope)) ? answer : undefined;
+  }
+
+  async #read(orderer: string, number: number, signal: AbortSignal) {
+    const last = this.#blocks.get(orderer);
+    if (!this.#blocks.has(orderer) || (last && last.number !== number))
+      this.#blocks.set(
+        orderer,
+        await this.#chain.readBlock(orderer, number, signal).catch(() => undefined),
+      );
+    return this.#blocks.get(orderer);
+  }
+}
+
+type Placed = Pick<ItemJson, 'id' | 'block' | 'duplicate'>;

@@ -651,7 +651,7 @@ type SubmitOptions = {
 declare class Client {
     #private;
     constructor({ orderers, channel, silenceMs, retryMs, firstRetryMs, token, fetch, trust, }: ClientOptions);
-    /** Submits one signed envelope (common.Envelope). Only its `receipt` proves the result. */
+    /** Submits one signed envelope (common.Envelope). With `trust`, the place of a certified one is confirmed. */
     submit(envelope: Uint8Array, options?: SubmitOptions): Promise<TransactionJson>;
     /**
      * Submits signed envelopes in one request. The results are in the same order. Envelopes that an
@@ -668,8 +668,8 @@ declare class Client {
     /** With `decode`, a certified transaction has its `data`, `type` and `creator`. */
     transaction(id: string, decode?: 'base64' | 'text' | 'json'): Promise<TransactionJson>;
     /**
-     * Yields the certified transactions that match, by default from the oldest to the newest. They are not
-     * verified, and a faulty orderer can leave some out: `transactionStream` excludes both.
+     * Yields the certified transactions that match, by default from the oldest to the newest. With `trust`, enough
+     * orderers must list the same ones. Otherwise a faulty one can forge some, and leave some out.
      */
     transactions(query?: TransactionQuery): AsyncGenerator<ListedTransactionJson, void, void>;
     envelope(id: string): Promise<Uint8Array>;
@@ -694,7 +694,7 @@ declare class Client {
      * one can add false items: check each with `verbatim verify evidence`.
      */
     evidence(): Promise<Evidence[]>;
-    /** With `none`, the orderer does not read the block. */
+    /** With `none` and without `trust`, the orderer does not read the block. */
     block(name: BlockName, transactions?: StreamOptions['transactions']): Promise<BlockJson>;
     /** Header and certificate of a block. */
     header(name: BlockName): Promise<HeaderJson>;
@@ -716,7 +716,9 @@ declare class Client {
      * Throws an AbandonedBlockError if the chain no longer has the block of the position.
      */
     transactionStream(options?: TransactionStreamOptions): AsyncGenerator<VerifiedTransaction, void, void>;
+    /** What one orderer says about its chain. `header('latest')` is verified. */
     chain(): Promise<ChainJson>;
+    /** What one orderer says about itself and the others. */
     cluster(): Promise<ClusterJson>;
 }
 
@@ -741,7 +743,7 @@ type ClientOptions = {
     readonly token?: string | undefined;
     /** Replaces `fetch`. In Node, `createFetch` returns one with a private CA or a client certificate. */
     readonly fetch?: Fetch | undefined;
-    /** The trusted block 0. With it, receipts, proofs and streams are verified before they are returned. */
+    /** The trusted block 0. With it, blocks, transactions, receipts and proofs are verified before they are returned. */
     readonly trust?: Trust;
 };
 

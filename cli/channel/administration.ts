@@ -1,13 +1,10 @@
 /** Finds the orderers that a command of the administrator changes, and what they report. */
 import type { InstallationJson } from '../../api/json-types.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
+import type { SurveyOptions } from '../client/chain-survey.ts';
 import { channelInUrls, networkUrls } from '../client/connection.ts';
-import {
-  fetchInstallations,
-  findResponders,
-  type Responder,
-  urlsOf,
-} from '../client/installations.ts';
+import { fetchInstallations } from '../client/installations.ts';
+import { findResponders, type Responder, urlsOf } from '../client/responders.ts';
 import { withLock } from '../machine/processes.ts';
 import { fetchHeight } from '../network/health.ts';
 import {
@@ -91,14 +88,17 @@ export function accessTo(administration: Administration, name: string | undefine
 }
 
 /** The config in force, and those of its members that respond. */
-export async function fetchMembers(urls: readonly string[]) {
-  const config = await fetchConfig(urls);
-  return { config, responders: await findResponders(urls, config.consenters) };
+export async function fetchMembers(urls: readonly string[], options?: SurveyOptions) {
+  const config = await fetchConfig(urls, options);
+  return { config, responders: await findResponders(urls, config) };
 }
 
-export async function surveyNetwork(administration: Administration): Promise<Survey> {
+export async function surveyNetwork(
+  administration: Administration,
+  options?: SurveyOptions,
+): Promise<Survey> {
   const { urls } = accessTo(administration, undefined);
-  const { config, responders } = await fetchMembers(urls);
+  const { config, responders } = await fetchMembers(urls, options);
   const installations = await fetchInstallations(responders);
   const responding = responders.length > 0 ? responders.map(({ url }) => url) : urls;
   return { ...administration, urls: responding, config, responders, installations };
@@ -106,7 +106,10 @@ export async function surveyNetwork(administration: Administration): Promise<Sur
 
 /** API URLs of the members, as the running orderers know them. */
 export function findEndpoints({ config, responders }: Survey): Readonly<Record<string, string>> {
-  const entries = config.consenters.map((member) => [member.id, urlsOf(member, responders)[0]]);
+  const entries = config.consenters.map((member) => [
+    member.id,
+    urlsOf(member, responders, config)[0],
+  ]);
   return Object.fromEntries(entries.filter(([, url]) => url !== undefined));
 }
 

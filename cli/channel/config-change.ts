@@ -4,33 +4,30 @@
  */
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { toHex } from '../../base/text.ts';
-import { channelBases, isBlockNumber } from '../../client/arguments.ts';
 import { Client } from '../../client/client.ts';
-import { type Attempt, hedgedRequest } from '../../client/hedged-request.ts';
-import { OrdererRanking } from '../../client/orderer-ranking.ts';
+import type { VerifiedConfig } from '../../client/light/configs.ts';
 import { ProblemError } from '../../client/request.ts';
 import { identityPem } from '../../ledger/config/approval.ts';
-import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
 import { type ConfigChange, configUpdate, validateUpdate } from '../../ledger/updates/update.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
+import { type ChainSurvey, confirmChain, type SurveyOptions } from '../client/chain-survey.ts';
 import { fetchChain } from '../network/health.ts';
 import { recordNewestConfig } from '../network/newest-config.ts';
-import { watchStarts } from '../network/starting-orderers.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import { requireQuorum } from './quorum-check.ts';
 import { restVoters } from './rest-voters.ts';
-import { fetchVerifiedConfigBlock, selectChain } from './verified-config.ts';
 
 /** Maximum time without a new block until an orderer that responds uses the new config. */
 const activationTimeoutMs = 60_000;
 /** How often an update is created again because another change was ordered first. */
 const attemptsMax = 5;
-const silenceMs = 2_000;
+/** The time for the last b orderers. They may be liars, which could report progress without end. */
+const lastOrderersMs = 5_000;
 
 /** The orderers that a change is submitted to, and the file with the administrator's key. */
 export type ChannelAccess = {
@@ -44,63 +41,19 @@ export type ChannelAccess = {
 
 /** Returns the change of this config; undefined if the config needs none. */
 export type CreateChange = (
-  config: ChannelConfig,
+  config: VerifiedConfig,
 ) => ConfigChange | undefined | Promise<ConfigChange | undefined>;
 
-/**
- * Fetches the newest config block that one of the orderers has, and verifies it from block 0 on.
- * `genesis`: the trusted block 0. Without it, `selectChain` chooses one.
- */
-export async function fetchConfigBlock(
-  urls: readonly string[],
-  genesis?: Uint8Array,
-): Promise<Uint8Array> {
-  const ranking = new OrdererRanking(channelBases(urls, undefined), silenceMs);
-  const chains = await fetchChains(urls);
-  if (!chains.some(Boolean))
-    chains.push(await new Client({ orderers: urls, firstRetryMs: 0 }).chain());
-  const trusted = genesis
-    ? { genesisHash: toHex(channelConfig(nodeCrypto, genesis).hash), channel: undefined }
-    : selectChain(
-        urls[0]!,
-        chains.flatMap((chain) => chain?.genesis ?? []),
-        ranking.witnessCount,
-      );
-  const own = chains.filter((chain) => chain?.genesis === trusted.genesisHash);
-  if (own.length === 0)
-    throw new Failure('unverified', 'The orderers have another block 0 than the trusted one.');
-  const claims = own.map((chain) => chain?.lastConfigBlock).filter(isBlockNumber);
-  const numbers = claims.map(Number).sort((a, b) => b - a);
-  let failure: unknown = new Failure('unverified', 'No orderer names its config block.');
-  // At least one of the highest `witnessCount` numbers is from a correct orderer, so any lower one is outdated.
-  for (const number of new Set(numbers.slice(0, ranking.witnessCount))) {
-    try {
-      const attempt: Attempt<Uint8Array> = (orderer, signal) =>
-        fetchVerifiedConfigBlock(orderer, trusted, number, signal);
-      return await hedgedRequest(ranking, attempt, 0);
-    } catch (error) {
-      const errors = error instanceof AggregateError ? error.errors : [];
-      failure = errors.find((each) => each instanceof Failure) ?? error;
-    }
-  }
-  throw failure;
-}
-
-/** Undefined for each orderer that does not respond. Waits while none does, and one is opening the channel. */
-async function fetchChains(urls: readonly string[]) {
-  for (const isStarting = watchStarts(); ; await sleep(200)) {
-    const chains = await Promise.all(urls.map((url) => fetchChain(url).catch(() => undefined)));
-    if (chains.some(Boolean) || !(await isStarting(urls))) return chains;
-  }
-}
-
-/** Takes the arguments of `fetchConfigBlock`. */
+/** The config in force. Throws like `confirmChain`. */
 export async function fetchConfig(
   urls: readonly string[],
-  genesis?: Uint8Array,
-): Promise<ChannelConfig> {
-  return channelConfig(nodeCrypto, await fetchConfigBlock(urls, genesis));
+  options?: SurveyOptions,
+): Promise<VerifiedConfig> {
+  return (await confirmChain(urls, options)).config;
 }
+
+export const fetchConfigBlock = async (urls: readonly string[]): Promise<Uint8Array> =>
+  (await fetchConfig(urls)).bytes;
 
 /**
  * Applies a change to the config in force. Resolves when every orderer that responds uses the new
@@ -121,11 +74,16 @@ export async function changeConfig(
 
 async function submitChange(access: ChannelAccess, createChange: CreateChange): Promise<void> {
   for (let attempt = 1; ; attempt++) {
-    const envelope = await checkChange(access, createChange);
-    if (envelope === undefined) return;
+    const update = await checkChange(access, createChange);
+    if (update === undefined) return;
+    const { envelope, chain } = update;
+    const client = new Client({
+      orderers: chain.urls,
+      trust: { crypto: nodeCrypto, genesis: chain.root.bytes },
+    });
     try {
-      const { block } = await new Client({ orderers: access.urls }).submit(envelope);
-      if (block !== undefined) return await waitUntilActive(access.urls, Number(block.number));
+      const { block, status } = await client.submit(envelope);
+      if (status === 'certified') return await waitUntilActive(chain, Number(block?.number));
     } catch (error) {
       const isOutdated = error instanceof ProblemError && error.code === 'config-outdated';
       if (isOutdated && attempt < attemptsMax) continue;
@@ -148,9 +106,9 @@ export async function checkChange(
   access: ChannelAccess,
   createChange: CreateChange,
   stopping?: number,
-): Promise<Uint8Array | undefined> {
-  const current = await fetchConfigBlock(access.urls);
-  const config = channelConfig(nodeCrypto, current);
+): Promise<{ readonly envelope: Uint8Array; readonly chain: ChainSurvey } | undefined> {
+  const chain = await confirmChain(access.urls);
+  const [config, current] = [chain.config, chain.config.bytes];
   const change = await createChange(config);
   if (change === undefined) return undefined;
   const administrator = findAdministrator(config, access.adminKey);
@@ -164,7 +122,7 @@ export async function checkChange(
   const next = change.consenters ?? config.consenters;
   const voters = restVoters(urls, { config, next, stopping, isRemote });
   await requireQuorum(config.faultModel, verdict.config.faultModel, voters);
-  return envelope;
+  return { envelope, chain };
 }
 
 /** The administrator of the channel with the key in this file, and its position, from 1. */
@@ -184,17 +142,23 @@ export function findAdministrator(
 }
 
 /** Waits until the orderers that respond use the config of this block. */
-async function waitUntilActive(urls: readonly string[], block: number): Promise<void> {
-  for (const url of urls) {
+async function waitUntilActive({ urls, config }: ChainSurvey, block: number): Promise<void> {
+  const lagging = new Set(urls);
+  let endMs = Number.POSITIVE_INFINITY;
+  const waitFor = async (url: string): Promise<void> => {
     for (const progress = new Progress(activationTimeoutMs); ; await sleep(20)) {
       // An orderer that does not respond will adopt the new config when it is back.
       const chain = await fetchChain(url).catch(() => undefined);
       if (chain === undefined || Number(chain.lastConfigBlock) >= block) break;
       progress.update(Number(chain.height), `${url} is still at block ${chain.height} of ${block}`);
       progress.showStandstill(`Waiting until ${url} uses the config of block ${block}.`);
-      if (!progress.hasTimedOut) continue;
+      if (lagging.size <= config.faultModel.b)
+        endMs = Math.min(endMs, performance.now() + lastOrderersMs);
+      if (!progress.hasTimedOut && performance.now() < endMs) continue;
       console.error(`${url} does not use the config of block ${block} yet.`);
       break;
     }
-  }
+    lagging.delete(url);
+  };
+  await Promise.all(urls.map(waitFor));
 }

@@ -11,8 +11,9 @@ import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { type FaultModelName, faultModelOf, liarsMax } from '../../ledger/fault-model.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
+import type { SurveyOptions } from '../client/chain-survey.ts';
 import { channelInUrls, readTrustedGenesis } from '../client/connection.ts';
-import type { Responder } from '../client/installations.ts';
+import type { Responder } from '../client/responders.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { joinChannel, leaveChannel, listChannels } from '../network/channels.ts';
 import { grantAdministratorRole } from '../network/clients.ts';
@@ -115,9 +116,10 @@ export async function fetchFurtherChannels(survey: Survey): Promise<string[]> {
 export async function fetchConfigs(
   survey: Survey,
   further: readonly string[],
+  options?: SurveyOptions,
 ): Promise<ChannelConfig[]> {
   const configs = [survey.config];
-  for (const name of further) configs.push(await fetchConfig(accessTo(survey, name).urls));
+  for (const name of further) configs.push(await fetchConfig(accessTo(survey, name).urls, options));
   return configs;
 }
 
@@ -196,13 +198,17 @@ async function createGenesis(
   { writers = 'listed', fastPath, faultModel: chosenModel, counter }: ChannelOptions,
 ): Promise<Uint8Array> {
   // Clients will trust this block, so no orderer may choose its members.
-  const config = await fetchConfig(survey.urls, readTrustedGenesis());
+  const config = await fetchConfig(survey.urls, { genesis: readTrustedGenesis() });
   requireOwnRules(config);
   const { consenters, administrators } = config;
   const faultModel = faultModelOf(chosenModel ?? config.faultModel.name, consenters.length);
   if (counter !== undefined && faultModel.name !== 'hybrid')
     throw new Failure('usage', '--counter needs --fault-model hybrid.');
-  const earlier = survey.responders.map(({ id }) => id).filter((id) => !lists.has(id));
+  // Where the settings keep earlier versions out, an orderer that answers like one is faulty, and has no veto.
+  const mayBeEarlier = !impliesSupport(config.settings, 'fastPath');
+  const earlier = survey.responders
+    .map(({ id }) => id)
+    .filter((id) => mayBeEarlier && !lists.has(id));
   if (earlier.length > 0 || lists.size < faultModel.quorum) {
     const cause =
       earlier.length > 0
@@ -211,8 +217,8 @@ async function createGenesis(
     throw new Failure('failed', `${cause} Nothing was changed.`);
   }
   const reports = survey.responders.map(({ cluster }) => cluster);
-  if (fastPath) requireVersions(reports, 'fastPath');
-  if (faultModel.name !== 'byzantine' && config.faultModel.name === 'byzantine') {
+  if (fastPath && mayBeEarlier) requireVersions(reports, 'fastPath');
+  if (faultModel.name !== 'byzantine' && !impliesSupport(config.settings, 'faultModel')) {
     requireVersions(reports, 'faultModel');
     throwFailures(
       findSilent(survey, 'Start it, so that its version is known. Nothing was changed.').values(),
@@ -285,7 +291,10 @@ export async function removeChannel(
   console.log([`Removing channel "${name}" deletes for good:`, ...deleted].join('\n'));
   if (!isConfirmed) throw new Failure('usage', 'Nothing was deleted. Add --yes to remove it.');
   await grantAdministratorRole(home);
-  for (const { url, id } of responders) await leaveChannel(url, id, name);
+  const results = await Promise.allSettled(
+    responders.map(({ url, id }) => leaveChannel(url, id, name)),
+  );
+  throwFailures(results.flatMap((result) => (result.status === 'rejected' ? result.reason : [])));
   await rm(newestConfigFile(home, name), { force: true });
   await rm(file, { force: true });
   if (existsSync(dirname(file))) await syncEntry(dirname(file));

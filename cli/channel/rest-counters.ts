@@ -1,6 +1,7 @@
 /** Where the commands of a REST network find the counters that `counters.ts` checks. */
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import { fetchReport, type Responder } from '../client/installations.ts';
+import { fetchReport } from '../client/installations.ts';
+import type { Responder } from '../client/responders.ts';
 import { provideCounter } from '../network/counters.ts';
 import { fetchCluster } from '../network/health.ts';
 import { counterHome, type Network } from '../network/home.ts';

@@ -2,14 +2,8 @@
 import type { MemberJson } from '../../api/json-types.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
-import {
-  describeMissingKey,
-  fetchInstallations,
-  findResponders,
-  holdsKey,
-  type Responder,
-  urlsOf,
-} from '../client/installations.ts';
+import { describeMissingKey, fetchInstallations, holdsKey } from '../client/installations.ts';
+import { findResponders, type Responder, urlsOf } from '../client/responders.ts';
 import { fetchHealth, notReadyReasons } from '../network/health.ts';
 import { watchStarts } from '../network/starting-orderers.ts';
 import type { VoterCount, Voters } from './quorum-check.ts';
@@ -30,10 +24,11 @@ export function restVoters(urls: readonly string[], change: PlannedChange): Vote
   return {
     timeoutMs: 5_000,
     async count() {
-      responders = await findResponders(urls, consenters);
+      responders = await findResponders(urls, change.config);
       return countVoters(responders, change);
     },
-    isStarting: () => isStarting(consenters.flatMap((member) => urlsOf(member, responders))),
+    isStarting: () =>
+      isStarting(consenters.flatMap((member) => urlsOf(member, responders, change.config))),
   };
 }
 

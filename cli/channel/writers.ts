@@ -1,20 +1,17 @@
 /** The writers of a channel: their description, and the changes of their list. */
 import { existsSync } from 'node:fs';
-import { Client } from '../../client/client.ts';
-import { parseBlock } from '../../ledger/block.ts';
-import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
+import { configsUpTo, type VerifiedConfig } from '../../client/light/configs.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { type Creator, describeCreator } from '../../ledger/creator.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { parseSerializedIdentity, serializedIdentity } from '../../ledger/envelope.ts';
 import { empty, equalBytes, fromUtf8 } from '../../ledger/protobuf.ts';
-import { type ConfigChange, isUpdateOf } from '../../ledger/updates/update.ts';
+import type { ConfigChange } from '../../ledger/updates/update.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { listedWriters } from '../network/create-network.ts';
 import { keyFile, networkHome } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
-import { fetchConfigBlock } from './config-change.ts';
-import { hasDataOfHeader } from './verified-config.ts';
 
 export type Writer = Creator & {
   /** The consenter that has this key; null for a client. */
@@ -108,51 +105,28 @@ export function withoutKey(
   return { writers: config.writers.filter((_, index) => isKept[index]) };
 }
 
-/** `none`: the channel never had a list. `unknown`: the earlier configs cannot be verified. */
-export type LastListed = ChannelConfig | 'none' | 'unknown';
-
-/**
- * The newest config that lists writers. Each config names the header of the one before it, so an
- * orderer cannot add a key of its choice by a forged block.
- */
-export async function fetchLastListedConfig(urls: readonly string[]): Promise<LastListed> {
-  const client = new Client({ orderers: urls, firstRetryMs: 0 });
-  for (let bytes = await fetchConfigBlock(urls); ; ) {
-    const config = channelConfig(nodeCrypto, bytes);
-    if (config.settings.writers === 'listed') return config;
-    if (config.block === 0) return 'none';
-    const { certificate } = await client.block(config.block - 1, 'none');
-    const previous = await client.blockBytes(Number(certificate.lastConfig));
-    const [envelope = empty] = parseBlock(bytes)?.data ?? [];
-    if (!hasDataOfHeader(previous) || !isUpdateOf(nodeCrypto, previous, envelope)) return 'unknown';
-    bytes = previous;
-  }
-}
-
 /**
  * The writers when `anyone` ends, and a sentence about their source: the last list, in which the
  * orderers that joined or left since are added or removed. Without one, those of a new network.
  */
-export function writersAfterAnyone(
-  { consenters }: ChannelConfig,
-  last: LastListed,
-): { readonly writers: readonly Uint8Array[]; readonly note: string } {
+export function writersAfterAnyone(config: VerifiedConfig): {
+  readonly writers: readonly Uint8Array[];
+  readonly note: string;
+} {
   const identityOf = ({ mspId, identity }: ConsenterEntry) => serializedIdentity(mspId, identity);
+  const { consenters } = config;
+  const last = configsUpTo(config).findLast(({ settings }) => settings.writers === 'listed');
   const present = consenters.map(identityOf);
-  if (typeof last === 'object') {
+  if (last !== undefined) {
     const former = last.consenters.map(identityOf);
     const kept = last.writers.filter((each) => includes(present, each) || !includes(former, each));
     const joined = present.filter((each) => !includes(former, each) && !includes(kept, each));
     const note = `The writers are those of the last list (block ${last.block}), with the present orderers:`;
     return { writers: [...kept, ...joined], note };
   }
-  const cause =
-    last === 'none'
-      ? 'The channel had no list of writers before.'
-      : 'An earlier list of writers could not be verified, and was not restored.';
-  const note = `${cause} \`verbatim network writers add\` extends this one:`;
-  // If the last list is unknown, the client's key is left out: that list may have removed it.
-  const clientKey = last === 'none' ? findClientKey(networkHome()) : undefined;
+  const note =
+    'The channel had no list of writers before. `verbatim network writers add` extends this one:';
+  const clientKey = findClientKey(networkHome());
   return { writers: listedWriters(clientKey, consenters), note };
 }
 

@@ -1,25 +1,25 @@
 /** Reads and verifies a chain, from a folder or from orderers, for `verbatim verify chain`. */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { type ReadBlock, verifyChainStart } from '../../client/light/chain-start.ts';
-import { fetchStoredBlock, fetchStoredBlocks } from '../../client/stored-blocks.ts';
+import { isPruned } from '../../client/light/source.ts';
+import { isRestartInDoubt } from '../../client/light/witnesses.ts';
+import { reasonOf } from '../../client/request.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { auditNextBlock, type ChainHead, readGenesis } from '../../ledger/verify/audit.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import { Failure } from '../terminal/failure.ts';
-import { parseUrl, routeBases } from './connection.ts';
-import { OrdererBlocks } from './orderer-blocks.ts';
+import { type ChainSurvey, surveyChain } from './chain-survey.ts';
+import { ordererUrls, parseUrl } from './connection.ts';
 
-/** The blocks from `oldest` up to `head` are valid. `next` is the number of the block to read. */
-type Audit = {
-  readonly genesis: Uint8Array;
-  readonly onBlock: (bytes: Uint8Array, number: number) => void;
-  head: ChainHead;
-  oldest: number;
-  next: number;
-};
+/** The blocks from `oldest` up to `head` are valid. */
+type Audit = { readonly head: ChainHead; readonly oldest: number };
+type OnBlock = (bytes: Uint8Array, number: number) => void;
+
+/** How often the orderers may prune the next block of an audit. Faulty ones could claim that without end. */
+const skipsMax = 10;
+const tipTimeoutMs = 10_000;
 
 /**
  * `source`: a folder with one block per file, or an orderer's address. Default: the local network.
@@ -28,37 +28,29 @@ type Audit = {
 export async function verifyChain(
   source: string | undefined,
   genesis: Uint8Array,
-  onBlock: (bytes: Uint8Array, number: number) => void,
-): Promise<{ readonly head: ChainHead; readonly oldest: number } | string> {
-  const { head } = readGenesis(nodeCrypto, genesis);
-  const audit: Audit = { genesis, onBlock, head, oldest: 0, next: 0 };
-  return (await auditSource(audit, source)) ?? { head: audit.head, oldest: audit.oldest };
-}
-
-/** Advances the audit up to the first invalid block, and returns its error. */
-function advance(audit: Audit, blocks: Iterable<Uint8Array>): string | undefined {
-  for (const bytes of blocks) {
-    if (audit.next > 0 || !equalBytes(bytes, audit.genesis)) {
-      const audited = auditNextBlock(nodeCrypto, audit.head, bytes);
-      if (typeof audited === 'string') return audited;
-      audit.onBlock(bytes, audit.head.height);
-      audit.head = audited.head;
-    }
-    audit.next = audit.head.height;
-  }
-  return undefined;
-}
-
-async function auditSource(audit: Audit, source: string | undefined): Promise<string | undefined> {
-  if (source === undefined) return auditOrderers(audit, routeBases());
-  const stats = statSync(source, { throwIfNoEntry: false });
-  if (stats?.isDirectory()) return advance(audit, readFolder(source));
+  onBlock: OnBlock,
+): Promise<Audit | string> {
+  const stats = source === undefined ? undefined : statSync(source, { throwIfNoEntry: false });
+  if (stats?.isDirectory()) return auditFolder(source!, genesis, onBlock);
   if (stats)
     throw new Failure(
       'usage',
       `${source} is a file, not a folder. Use \`verbatim verify block\` for a single block.`,
     );
-  return auditOrderers(audit, routeBases([parseUrl(source)]));
+  const urls = ordererUrls(source === undefined ? undefined : [parseUrl(source)]);
+  return auditOrderers(urls, genesis, onBlock);
+}
+
+function auditFolder(folder: string, genesis: Uint8Array, onBlock: OnBlock): Audit | string {
+  let { head } = readGenesis(nodeCrypto, genesis);
+  for (const bytes of readFolder(folder)) {
+    if (head.height === 1 && equalBytes(bytes, genesis)) continue;
+    const audited = auditNextBlock(nodeCrypto, head, bytes);
+    if (typeof audited === 'string') return audited;
+    onBlock(bytes, head.height);
+    head = audited.head;
+  }
+  return { head, oldest: 0 };
 }
 
 function* readFolder(folder: string): Generator<Uint8Array> {
@@ -73,54 +65,59 @@ function* readFolder(folder: string): Generator<Uint8Array> {
   for (const { name } of files) yield readStoredFile(join(folder, name));
 }
 
-/** Continues at the other orderers after a fault of one, and returns all faults at the end. */
-async function auditOrderers(audit: Audit, urls: readonly string[]): Promise<string | undefined> {
-  const orderers = await OrdererBlocks.open(urls);
-  let provenTip = 0;
-  for (;;) {
-    const number = orderers.findNext(audit.next);
-    if (number === undefined) break;
-    if (number > audit.next) await skipPruned(audit, orderers, number);
-    else await readBlocks(audit, orderers);
-    // With a false height, an orderer could serve each new block of a growing chain without end.
-    const tip = orderers.findDoubtfulTip(number) ?? 0;
-    if (tip > Math.max(provenTip, audit.next) && (await verifyAhead(audit, orderers, tip)))
-      provenTip = tip;
+/** Continues at the other orderers after an invalid block of one, and names that one at the end. */
+async function auditOrderers(
+  urls: readonly string[],
+  genesis: Uint8Array,
+  onBlock: OnBlock,
+): Promise<Audit | string> {
+  let chain = await surveyForAudit(urls, genesis);
+  const { light, failures } = chain;
+  for (const [{ url }, error] of failures)
+    console.error(`${url} shows no valid chain, and may have newer blocks: ${reasonOf(error)}.`);
+  const listFaults = () => [...light.faults].map(([{ url }, why]) => `${url}: ${why}`);
+  let { head } = readGenesis(nodeCrypto, genesis);
+  for (let oldest = 0, skips = 0; ; skips++) {
+    try {
+      for await (const block of light.blocks(chain, Math.max(1, oldest))) {
+        onBlock(block.bytes, block.newBlock.number);
+        head = block.head;
+      }
+      for (const fault of listFaults())
+        console.error(`An orderer has sent an invalid block. ${fault}.`);
+      return { head, oldest };
+    } catch (error) {
+      const next = Math.max(oldest, head.height);
+      chain = await surveyForAudit(urls, genesis);
+      const starts = chain.answers.filter(({ height }) => height > next).map((each) => each.oldest);
+      const later = starts.filter((start) => start > next).sort((a, b) => a - b);
+      // The lowest start may be a lie, so each further attempt takes the next one.
+      oldest =
+        later
+          .filter((start) => start < chain.height)
+          .slice(0, skips + 1)
+          .at(-1) ?? 0;
+      const isGone = isPruned(error) || later.length === starts.length;
+      if (isGone && oldest > 0 && skips < skipsMax) continue;
+      if (light.faults.size === 0) throw error;
+      return listFaults().join('; ');
+    }
   }
-  if (orderers.faults.length === 0) return undefined;
-  return `${orderers.faults.join('; ')}; the chain is valid up to block ${audit.head.height - 1}`;
 }
 
-async function readBlocks(audit: Audit, orderers: OrdererBlocks): Promise<void> {
-  const response = await orderers.request(audit.next, (orderer, signal) =>
-    fetchStoredBlocks(orderer, audit.next, { countMax: 1000, signal }),
-  );
-  if (response === undefined) return;
-  const error = advance(audit, response.value);
-  if (error !== undefined) orderers.exclude(response.orderer, error);
-}
-
-async function skipPruned(audit: Audit, orderers: OrdererBlocks, oldest: number): Promise<void> {
-  const head = await verifyAhead(audit, orderers, oldest);
-  // The chain has reached `oldest`, so other orderers may have the missing blocks by now.
-  if (head && !(await orderers.refresh(audit.next)))
-    Object.assign(audit, { head, oldest, next: oldest });
-}
-
-/** Verifies a block that the audit has not reached. Returns the chain before it, if it is valid. */
-async function verifyAhead(
-  audit: Audit,
-  orderers: OrdererBlocks,
-  block: number,
-): Promise<ChainHead | undefined> {
-  const { config, height } = audit.head;
-  const response = await orderers.request(block, (orderer, signal) => {
-    const read: ReadBlock = (number) => fetchStoredBlock(orderer, number, signal);
-    return verifyChainStart({ crypto: nodeCrypto, config }, height, block, read);
-  });
-  if (typeof response?.value !== 'string') return response?.value.head;
-  orderers.exclude(response.orderer, response.value);
-  return undefined;
+/** Among fewer than 2b+1 answers, liars could hide blocks. Then the audit goes on to the highest block that is valid. */
+async function surveyForAudit(urls: readonly string[], genesis: Uint8Array): Promise<ChainSurvey> {
+  const chain = await surveyChain(urls, genesis);
+  const { answers, config, light } = chain;
+  if (isRestartInDoubt(chain)) throw verificationFailure(chain.doubt!);
+  if (chain.doubt === undefined && answers.length > 2 * config.faultModel.b) return chain;
+  for (const { height, config } of answers.toSorted((a, b) => b.height - a.height)) {
+    const longer = { ...chain, height, ...(chain.doubt && { config }) };
+    if (height <= chain.height) break;
+    if (await light.head(longer, AbortSignal.timeout(tipTimeoutMs)).catch(() => false))
+      return longer;
+  }
+  return chain;
 }
 
 export const verificationFailure = (why: string): Failure =>

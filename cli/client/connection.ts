@@ -5,10 +5,12 @@ import { existsSync } from 'node:fs';
 import { type CommandUnknownOpts, Option } from 'commander';
 import { attempt, succeeds } from '../../base/attempt.ts';
 import { AbandonedBlockError } from '../../client/abandoned-blocks.ts';
-import { channelBases } from '../../client/arguments.ts';
 import { Client } from '../../client/client.ts';
 import {
+  groupProblems,
   hasUnknownOutcome,
+  isRejection,
+  isRejectionStatus,
   isTlsFailure,
   ProblemError,
   ResponseError,
@@ -51,9 +53,9 @@ export function withChannelOption(command: CommandUnknownOpts): CommandUnknownOp
 }
 
 /** The base URLs of the selected channel. Earlier versions serve only the first channel. */
-export function ordererUrls(): string[] {
+export function ordererUrls(urls = networkUrls()): string[] {
   const isInUrls = selectedChannel === (channelInUrls() ?? readNetwork()?.channel);
-  return networkUrls().map((url) => channelUrl(url, isInUrls ? undefined : selectedChannel));
+  return urls.map((url) => channelUrl(url, isInUrls ? undefined : selectedChannel));
 }
 
 /** The URLs in `$VERBATIM_API`, separated by commas, else those of the network, else that of this machine. */
@@ -85,9 +87,6 @@ function channelToAppend(): string | undefined {
   return selectedChannel === channelInUrls() ? undefined : selectedChannel;
 }
 
-/** The URLs below which these orderers have the routes of the selected channel. */
-export const routeBases = (urls = networkUrls()): string[] => channelBases(urls, channelToAppend());
-
 /** `https` if the environment or the network has settings for TLS. */
 function defaultScheme(): string {
   const { VERBATIM_CA, VERBATIM_CERTIFICATE } = process.env;
@@ -110,7 +109,6 @@ export function parseUrl(text: string): string {
 }
 
 type ClientChoices = {
-  readonly isVerifying?: boolean;
   readonly genesis?: Uint8Array;
   readonly urls?: readonly string[];
 };
@@ -120,8 +118,8 @@ type ClientChoices = {
  * URL names another channel. It fails at once if no orderer is running, but waits for orderers that restart later.
  */
 export function createClient(options: ClientChoices = {}): Client {
-  const { isVerifying = true, urls = networkUrls() } = options;
-  const isLocal = isVerifying && channelInUrls() === undefined;
+  const { urls = networkUrls() } = options;
+  const isLocal = channelInUrls() === undefined;
   const genesis = options.genesis ?? (isLocal ? findLocalGenesis() : undefined);
   const channel = channelToAppend();
   return new Client({
@@ -185,10 +183,13 @@ export function requestFailure(error: unknown): unknown {
   );
 }
 
-/** The problem with which an orderer has answered a failed request, if one has. */
+/** The problem with which orderers have answered a failed request. A rejection does not count if all its senders may lie. */
 export function findProblem(error: unknown): ProblemError | undefined {
   const errors: unknown[] = error instanceof AggregateError ? error.errors : [error];
-  return errors.find((each) => each instanceof ProblemError);
+  const problems = errors.filter((each) => each instanceof ProblemError);
+  const [common] = groupProblems(problems);
+  if (common !== undefined && 2 * common.length >= errors.length) return common[0];
+  return problems.find(({ problem }) => !isRejectionStatus(problem.status));
 }
 
 function explainRequestError(error: unknown): unknown {
@@ -204,8 +205,14 @@ function explainRequestError(error: unknown): unknown {
     return new Failure(status === 404 ? 'failed' : 'rejected', `${detail} (${code})${hint}`);
   }
   if (error instanceof AggregateError) {
-    const inner = findProblem(error) ?? error.errors[0];
-    if (inner instanceof ProblemError) return explainRequestError(inner);
+    const problem = findProblem(error);
+    if (problem !== undefined) return explainRequestError(problem);
+    const inner = error.errors.find(isRejection) ?? error.errors[0];
+    if (inner instanceof ProblemError)
+      return new Failure(
+        'unreachable',
+        `Too few orderers confirm this answer of one: ${inner.message} (${inner.code}) ${startAdvice()}`,
+      );
     if (inner instanceof ResponseError) {
       return new Failure('unreachable', `No orderer returned a valid response: ${inner.message}.`);
     }

@@ -1,9 +1,9 @@
 /** The output of `verbatim status`: a table of the orderers, and sentences about what needs attention. */
-import { faultModelNames, faultModelOf } from '../../ledger/fault-model.ts';
-import type { OrdererStatus } from '../network/health.ts';
+
 import { describeProviders } from '../supervisor/orderer-state.ts';
 import { describeFaultModel } from '../terminal/output.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
+import type { NetworkStatus, OrdererStatus } from './orderer-states.ts';
 
 type Reachable = Extract<OrdererStatus, { readonly role: unknown }>;
 
@@ -13,9 +13,9 @@ const freeShareMin = 0.05;
 
 const isReachable = (state: OrdererStatus): state is Reachable => 'role' in state;
 
-/** One ready orderer is enough, because readiness includes a voting quorum. */
-export const isOrdering = (states: readonly OrdererStatus[]): boolean =>
-  states.some(({ readiness }) => readiness === 'ready');
+/** One correct orderer that is ready is enough, because readiness includes a voting quorum. */
+export const isOrdering = ({ states, witnessCount }: NetworkStatus): boolean =>
+  states.filter(({ readiness }) => readiness === 'ready').length >= witnessCount;
 
 export function statusRows(states: readonly OrdererStatus[]): object[] {
   const reachable = states.filter(isReachable);
@@ -43,18 +43,12 @@ export function statusRows(states: readonly OrdererStatus[]): object[] {
   });
 }
 
-/** The fault model in force, as the highest orderer reports it, and for `hybrid` the users of the counters. */
-export function faultModelNotes(states: readonly OrdererStatus[]): string[] {
-  const reachable = states.filter(isReachable);
-  const [highest] = reachable.toSorted((a, b) => Number(a.lag) - Number(b.lag));
-  if (highest === undefined) return [];
-  // Earlier versions know only this model, and do not report it.
-  const { name = 'byzantine', n = states.length } = highest.faultModel ?? {};
-  if (!faultModelNames.includes(name))
-    return ['Fault model: unknown to this version of the command.'];
-  const model = describeFaultModel(faultModelOf(name, Number(n)));
+/** The fault model in force, and for `hybrid` the users of the counters. */
+export function faultModelNotes({ states, config }: NetworkStatus): string[] {
+  if (config === undefined) return [];
+  const [model, reachable] = [describeFaultModel(config.faultModel), states.filter(isReachable)];
   const users = reachable.map(({ id, counter }) => ({ id, isSameUser: counter?.isSameUser }));
-  return name === 'hybrid' ? [model, ...describeCounterUsers(users)] : [model];
+  return config.faultModel.name === 'hybrid' ? [model, ...describeCounterUsers(users)] : [model];
 }
 
 /** A counter under the user of its orderer is no protection: that orderer can read its key. */
@@ -73,13 +67,18 @@ export function describeCounterUsers(
 }
 
 /** Empty if there is no problem, or the table shows it already. */
-export function statusNotes(states: readonly OrdererStatus[], nowMs: number): string[] {
+export function statusNotes(status: NetworkStatus, nowMs: number): string[] {
+  const { states, config, doubt } = status;
+  const few = states.some(({ readiness }) => readiness === 'ready')
+    ? 'too few orderers say that they are ready'
+    : 'no orderer that responds is ready';
   const reachable = states.filter(isReachable);
   const notAsked = states.filter(({ readiness }) => readiness === 'not asked').map(({ id }) => id);
   const notes = [
-    ...(isOrdering(states) ? [] : ['Ordering has stopped: no orderer that responds is ready.']),
+    ...(isOrdering(status) ? [] : [`Ordering has stopped: ${few}.`]),
+    ...(doubt ? [`The members and settings are not confirmed: ${doubt.replace(/\.$/, '')}.`] : []),
     ...reachable.flatMap((state) => notesOf(state, nowMs)),
-    ...describeRefusedVersions(reachable),
+    ...describeRefusedVersions(reachable, config),
     ...describeClientLists(reachable),
     ...(notAsked.length > 0
       ? [
@@ -108,9 +107,12 @@ function notesOf(state: Reachable, nowMs: number): string[] {
 }
 
 /** An earlier version does not report a later setting, and cannot report why the others refuse it. */
-function describeRefusedVersions(states: readonly Reachable[]): string[] {
-  const inForce = (['hardened', 'proofs', 'strictBlocks', 'fastPath'] as const).filter((name) =>
-    states.some((state) => state[name]),
+function describeRefusedVersions(
+  states: readonly Reachable[],
+  config: NetworkStatus['config'],
+): string[] {
+  const inForce = (['hardened', 'proofs', 'strictBlocks', 'fastPath'] as const).filter(
+    (name) => config?.settings[name],
   );
   return states.flatMap((state) => {
     const unknown = inForce.find((name) => state[name] === undefined);

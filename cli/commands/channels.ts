@@ -1,6 +1,7 @@
 /** `verbatim network channels add | list | remove`: further channels on the orderers of a network. */
 import { existsSync } from 'node:fs';
 import { Command } from 'commander';
+import { witnessedNumber } from '../../client/light/witnesses.ts';
 import { administer, openAdministration, surveyNetwork } from '../channel/administration.ts';
 import {
   addChannel,
@@ -43,7 +44,12 @@ const list = new Command('list')
       const file = index === 0 ? genesisFile(home) : channelFile(home, name);
       return {
         name,
-        height: String(Math.max(0, ...joined.map(({ height }) => Number(height) || 0))),
+        height: String(
+          witnessedNumber(
+            joined.map(({ height }) => Number(height)),
+            config.faultModel.b,
+          ),
+        ),
         ready,
         notReady: config.consenters.map(({ id }) => id).filter((id) => !ready.includes(id)),
         genesis: existsSync(file) ? file : null,

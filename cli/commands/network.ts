@@ -2,7 +2,9 @@
 import { existsSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import { fetchMembers } from '../channel/administration.ts';
-import { fetchInstallations, urlsOf } from '../client/installations.ts';
+import { fetchInstallations } from '../client/installations.ts';
+import { fetchNetworkStatus } from '../client/orderer-states.ts';
+import { urlsOf } from '../client/responders.ts';
 import { faultModelNotes } from '../client/status-report.ts';
 import { requireHosts, withoutBrackets } from '../machine/addresses.ts';
 import { faultModelIn } from '../machine/network-file.ts';
@@ -12,7 +14,6 @@ import { unitHome, unitName } from '../machine/unit.ts';
 import { readAccess, setAccess } from '../network/access-and-tls.ts';
 import { initNetwork, type NetworkOptions } from '../network/create-network.ts';
 import { prepareNetwork, runNetwork } from '../network/foreground.ts';
-import { fetchOrdererStates } from '../network/health.ts';
 import {
   apiUrl,
   findNetwork,
@@ -26,7 +27,7 @@ import {
 } from '../network/home.ts';
 import { fetchNetworkState, supervise } from '../network/orderers.ts';
 import { assignToThisMachine, describeInstallation } from '../network/other-machines.ts';
-import { missingSettingNotes, restRemedy } from '../network/recommended-settings.ts';
+import { describeMissingSettings, restRemedy } from '../network/recommended-settings.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import {
   describeFaultModel,
@@ -191,15 +192,16 @@ async function fetchRows() {
   return Promise.all((await findMembers(network)).map(fetchRow));
 }
 
-/** The fault model that the orderers report, or else the one that was last recorded here. */
+/** The fault model of the orderers' config, or else the one that was last recorded here. */
 async function fetchNotes(): Promise<string[]> {
   const network = openNetwork(networkHome());
   const urls = network.orderers.map((id) => apiUrl(network, id));
-  const states = await fetchOrdererStates(urls).catch(() => []);
-  const notes = faultModelNotes(states);
+  const status = await fetchNetworkStatus(urls).catch(() => undefined);
+  if (status?.config === undefined) return [describeFaultModel(faultModelIn(network))];
+  const { settings } = status.config;
   return [
-    ...missingSettingNotes(states, restRemedy()),
-    ...(notes.length > 0 ? notes : [describeFaultModel(faultModelIn(network))]),
+    ...(settings.hardened ? [] : [describeMissingSettings(settings, restRemedy())]),
+    ...faultModelNotes(status),
   ];
 }
 
@@ -212,7 +214,7 @@ async function findMembers(network: Network): Promise<{ id: number; url: string 
   const { config, responders } = members;
   return config.consenters.map((member) => {
     const found = [...responders, ...recorded].find(({ id }) => id === member.id);
-    return { id: member.id, url: found?.url ?? urlsOf(member, responders)[0] ?? '' };
+    return { id: member.id, url: found?.url ?? urlsOf(member, responders, config)[0] ?? '' };
   });
 }
 
@@ -233,7 +235,7 @@ const access = accessCommands({
   fetchAccess: async (network) =>
     network.hosts === undefined
       ? readAccess(network)
-      : fetchInstallations(network.orderers.map((id) => ({ url: apiUrl(network, id) }))),
+      : fetchInstallations(network.orderers.map((id) => ({ id, url: apiUrl(network, id) }))),
   elsewhere: {
     setting: (rule) =>
       rule ? `"access": "${rule}" under "api" in orderer.json` : 'api.access in orderer.json',

@@ -12,19 +12,22 @@ import { computeEnvelopeId, parseHeaders } from '../../ledger/envelope.ts';
 import { getBytes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
+import { openClient } from '../client/chain-survey.ts';
 import {
   channelOfUrl,
   createClient,
   ordererUrls,
   readTrustedGenesis,
-  routeBases,
   withChannelOption,
 } from '../client/connection.ts';
-import { fetchMedianHeight } from '../client/orderer-blocks.ts';
+import { fetchNetworkStatus } from '../client/orderer-states.ts';
 import { PositionFile } from '../client/position-file.ts';
 import { faultModelNotes, isOrdering, statusNotes, statusRows } from '../client/status-report.ts';
-import { fetchOrdererStates } from '../network/health.ts';
-import { fabricRemedy, missingSettingNotes, restRemedy } from '../network/recommended-settings.ts';
+import {
+  describeMissingSettings,
+  fabricRemedy,
+  restRemedy,
+} from '../network/recommended-settings.ts';
 import { exitCodes, Failure } from '../terminal/failure.ts';
 import { exampleHelp, integerParser, printJson, printTable } from '../terminal/output.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
@@ -46,15 +49,15 @@ const getBlock = new Command('block')
     ),
   )
   .action(async (name, { raw }) => {
-    if (raw) await printBytes(await createClient().blockBytes(name));
-    else printJson(await createClient().block(name));
+    if (raw) await printBytes(await (await openClient()).blockBytes(name));
+    else printJson(await (await openClient()).block(name));
   });
 
 const getHeader = new Command('header')
   .description('print the header and the certificate of a block')
   .argument('[name]', blockNames, 'latest')
   .addHelpText('after', exampleHelp('verbatim get header 1'))
-  .action(async (name) => printJson(await createClient().header(name)));
+  .action(async (name) => printJson(await (await openClient()).header(name)));
 
 const getTransactions = new Command('transactions')
   .description('print certified transactions as JSON')
@@ -80,7 +83,8 @@ const getTransactions = new Command('transactions')
     ),
   )
   .action(async (query) => {
-    for await (const transaction of createClient().transactions(query)) printJson(transaction);
+    for await (const transaction of (await openClient()).transactions(query))
+      printJson(transaction);
   });
 
 const getTransaction = new Command('tx')
@@ -98,9 +102,9 @@ const getTransaction = new Command('tx')
     exampleHelp('verbatim get tx 5f0c…', 'verbatim get tx 5f0c… --data > order.json'),
   )
   .action(async (id, { raw, data }) => {
-    if (raw) await printBytes(await createClient().envelope(id));
-    else if (data) await printData(dataOf(id, await createClient().envelope(id)));
-    else printJson(await createClient().transaction(id));
+    if (raw) await printBytes(await (await openClient()).envelope(id));
+    else if (data) await printData(dataOf(id, await (await openClient()).envelope(id)));
+    else printJson(await (await openClient()).transaction(id));
   });
 
 function dataOf(id: string, envelope: Uint8Array): Uint8Array {
@@ -189,11 +193,10 @@ const tail = new Command('tail')
     exampleHelp('verbatim tail --follow', 'verbatim tail --follow --json --position tail.position'),
   )
   .action(async ({ number, from, position, follow, json }) => {
-    // Signatures are not verified: VERBATIM_API may point to a network that has another block 0 than the local one.
-    const client = createClient({ isVerifying: false });
+    const client = await openClient();
     const file = position === undefined ? undefined : new PositionFile(position);
     let last = file?.read();
-    const height = await fetchMedianHeight(routeBases());
+    const height = 1 + Number((await client.header('latest')).number);
     const first = last ? last.number + 1 : (from ?? Math.max(0, height - number));
     if (first > height && !last)
       console.error(
@@ -231,23 +234,26 @@ const status = new Command('status')
   .option('--json', 'print JSON')
   .addHelpText(
     'after',
-    `\nThe exit code is 1 if no orderer is ready.\n${exampleHelp('verbatim status --watch')}`,
+    `\nEach row is what that orderer says of itself. The exit code is 1 unless more orderers are ready than may lie.\n${exampleHelp('verbatim status --watch')}`,
   )
   .action(async ({ watch, json }) => {
     do {
       const urls = ordererUrls();
-      const states = await fetchOrdererStates(urls, { withReasons: true });
+      const found = await fetchNetworkStatus(urls, { withReasons: true });
+      const { states, config } = found;
       if (watch && process.stdout.isTTY) console.clear();
       if (json) printJson(states);
       else printTable(statusRows(states));
       const remedy = `${restRemedy(channelOfUrl(urls[0]!))}, or for Fabric with ${fabricRemedy}`;
       const notes = [
-        ...statusNotes(states, Date.now()),
-        ...missingSettingNotes(states, remedy),
-        ...faultModelNotes(states),
+        ...statusNotes(found, Date.now()),
+        ...(config?.settings.hardened === false
+          ? [describeMissingSettings(config.settings, remedy)]
+          : []),
+        ...faultModelNotes(found),
       ];
       if (notes.length > 0 && !json) console.log(`\n${notes.join('\n')}`);
-      if (!watch && !isOrdering(states)) process.exitCode = exitCodes.failed;
+      if (!watch && !isOrdering(found)) process.exitCode = exitCodes.failed;
       if (watch) await sleep(1_000);
     } while (watch);
   });

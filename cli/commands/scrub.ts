@@ -114,7 +114,7 @@ function localTarget(network: Network, id: number): Target {
 
 /** The folders here are only templates, so each member is checked through its API. */
 async function remoteTargets(urls: readonly string[]): Promise<Target[]> {
-  const { config, responders } = await fetchMembers(urls);
+  const { config, responders } = await fetchMembers(urls, { acceptsDoubt: true });
   return config.consenters.map(({ id }) => ({
     id,
     async findParts() {

@@ -22,13 +22,15 @@ import {
   describeNewCounters,
 } from '../channel/fault-model.ts';
 import { counterSourceOf, nameCounters } from '../channel/rest-counters.ts';
-import { fetchLastListedConfig, writersAfterAnyone } from '../channel/writers.ts';
-import { findResponders } from '../client/installations.ts';
+import { writersAfterAnyone } from '../channel/writers.ts';
+import { findResponders } from '../client/responders.ts';
 import { recordMembers } from '../members/addresses.ts';
 import { unverifiedSettings } from '../network/create-network.ts';
 import {
   findUnconnected,
+  impliesSupport,
   type LaterSetting,
+  laterSettingsOf,
   requireVersions,
   withImpliedSettings,
 } from '../network/versions.ts';
@@ -112,13 +114,12 @@ async function changeSettings(
   const before = await fetchConfig(access.urls);
   const previous = before.settings;
   const { faultModel = previous.faultModel } = requested;
-  if (requested.pruning === 'allowed') await requirePruningSupport(access);
+  if (requested.pruning === 'allowed' && laterSettingsOf(previous).length === 0)
+    await requirePruningSupport(access);
   for (const name of ['hardened', 'proofs', 'strictBlocks', 'fastPath'] as const)
     if (requested[name] && !previous[name]) await requireSupport(access, name);
   if (faultModel !== 'byzantine' && previous.faultModel === 'byzantine')
     await requireSupport(access, 'faultModel');
-  const lastListed =
-    requested.writers === 'listed' ? await fetchLastListedConfig(access.urls) : undefined;
   let writersNote: string | undefined;
   await changeConfig(access, async (config): Promise<ConfigChange | undefined> => {
     const settings = withFittingBatches(requested, config.settings);
@@ -131,7 +132,7 @@ async function changeSettings(
       return isInForce && !consenters ? undefined : change;
     }
     if (settings.writers === 'anyone') return { ...change, writers: [] };
-    const { writers, note } = writersAfterAnyone(config, lastListed ?? 'unknown');
+    const { writers, note } = writersAfterAnyone(config);
     writersNote = note;
     return { ...change, writers };
   });
@@ -147,7 +148,7 @@ async function listCounters(
   // A wrong key must fail before a counter is created.
   findAdministrator(config, adminKey);
   const named = await nameCounters(local, config, typed);
-  const responders = await findResponders(urls, config.consenters);
+  const responders = await findResponders(urls, config);
   const orderers = responders.map((each) => ({ ...counterSourceOf(each), report: each.cluster }));
   const members = await checkMembersInModel(config.consenters, 'hybrid', named, orderers);
   return members.every((member, index) => member === config.consenters[index])
@@ -172,10 +173,10 @@ async function requirePruningSupport({ urls }: ChannelAccess): Promise<void> {
 /** The orderer that gets the update checks this too, unless it runs an earlier version. */
 async function requireSupport({ urls }: ChannelAccess, setting: LaterSetting): Promise<void> {
   const problem = await waitOut(connectionTimeoutMs, async () => {
-    const { responders } = await fetchMembers(urls);
+    const { config, responders } = await fetchMembers(urls);
     const reports = responders.map(({ cluster }) => cluster);
-    requireVersions(reports, setting);
-    const ids = findUnconnected(reports).join(', ');
+    if (!impliesSupport(config.settings, setting)) requireVersions(reports, setting);
+    const ids = findUnconnected(reports, config).join(', ');
     return ids === ''
       ? undefined
       : `${setting} is ${setting === 'faultModel' ? 'changed' : 'switched on'} only while all orderers are connected, so that their versions are known. Not connected: ${ids}. Nothing was changed.`;

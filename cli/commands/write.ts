@@ -2,7 +2,8 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { toBase64 } from '../../base/text.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
-import { channelOption, createClient } from '../client/connection.ts';
+import { openClient } from '../client/chain-survey.ts';
+import { channelOption } from '../client/connection.ts';
 import {
   createEnvelopeSigner,
   describeInput,
@@ -119,7 +120,12 @@ const submit = signingCommand('submit')
     const signEnvelope = await createSigner(flags);
     const inputs = readInputs(flags.file ?? [], flags);
     let repeated = 0;
-    for await (const [input, result] of submitInputs(createClient(), inputs, signEnvelope, flags)) {
+    for await (const [input, result] of submitInputs(
+      await openClient(),
+      inputs,
+      signEnvelope,
+      flags,
+    )) {
       printResult(input, result, flags);
       if (result.duplicate && flags.idempotencyKey !== undefined) repeated++;
       await flushOutput();

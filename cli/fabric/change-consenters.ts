@@ -23,6 +23,8 @@ import {
 
 /** Time for a config update to be ordered. */
 const updateTimeoutMs = 60_000;
+/** After this time, it is also given to the next orderer. */
+const resubmitMs = 10_000;
 
 /** Throws a Failure that names the folder if it has no identity with its key. */
 export function loadAdministrator(id: string, folder: string): LocalIdentity {
@@ -54,12 +56,24 @@ export async function changeConsenters(access: ChannelAccess, change: CreateChan
   const update = await checkChange(access, change);
   if (update === undefined) return;
   const { config, envelope, next } = update;
-  await broadcast(access, envelope);
-  const problem = await waitOut(updateTimeoutMs, async () =>
-    hasChanges(await fetchConfig(access), config, next)
-      ? undefined
-      : `The config update was accepted, and is not in force after ${updateTimeoutMs / 1000} s. Run the same command again to continue.`,
-  );
+  // A faulty orderer may reject the update, or accept and drop it. One of these is correct.
+  const { addresses = [], needed = 0 } = access.witnesses ?? {};
+  const errors: unknown[] = [];
+  let isAccepted = false;
+  const waitUntilInForce = (timeoutMs: number) =>
+    waitOut(timeoutMs, async () =>
+      hasChanges(await fetchConfig(access), config, next)
+        ? undefined
+        : `The config update was accepted, and is not in force after ${updateTimeoutMs / 1000} s. Run the same command again to continue.`,
+    );
+  for (const address of [access.address, ...addresses.slice(0, needed)]) {
+    const error = await broadcast({ ...access, address }, envelope).catch((error) => error);
+    isAccepted ||= error === undefined;
+    if (error !== undefined) errors.push(error);
+    else if ((await waitUntilInForce(resubmitMs)) === undefined) return;
+  }
+  if (!isAccepted) throw errors[0];
+  const problem = await waitUntilInForce(updateTimeoutMs - resubmitMs);
   if (problem !== undefined) throw new Failure('timeout', problem);
 }
 

@@ -5,8 +5,10 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
+import { setTimeout } from 'node:timers/promises';
 import { makeDurable } from '../../base/io/durable-folder.ts';
 import { toHex } from '../../base/text.ts';
+import { witnessedNumber } from '../../client/light/witnesses.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
@@ -202,7 +204,7 @@ async function admit(
 }
 
 /**
- * The channels of all orderers of the network, as its administrator sees them at an orderer other than
+ * The channels of all orderers of the network, as its administrator sees them at the orderers other than
  * `id`. Those with other orderer organisations or other consenters are left to `--admin`.
  */
 export async function openChannels(network: FabricNetwork, id = noOrderer): Promise<Channel[]> {
@@ -210,18 +212,47 @@ export async function openChannels(network: FabricNetwork, id = noOrderer): Prom
     network,
     network.orderers.filter((other) => other !== id),
   );
-  const client = participationClient(network, ready);
+  const lists = await askOthers(network, id, (other) => participationClient(network, other).list());
+  // A faulty orderer can invent a channel, or hide one in which another orderer would then keep its old place.
+  const isListed = (name: string) =>
+    2 * lists.filter((list) => list.includes(name)).length >= lists.length;
   const further: Channel[] = [];
-  for (const name of (await client.list()).filter((name) => name !== network.channel)) {
-    const config = fabricConfigOfBlock(nodeCrypto, await client.configBlock(name));
-    const isOwn =
-      config.ordererEndpoints.every(({ mspId }) => mspId === ordererMsp) &&
-      network.orderers.every((member) => findConsenterOf(network, member, config));
-    if (isOwn) further.push(openChannel(network, id, ready, name));
+  for (const name of [...new Set(lists.flat())].filter(
+    (name) => name !== network.channel && isListed(name),
+  )) {
+    const verdicts = await askOthers(network, id, async (other) => {
+      const config = fabricConfigOfBlock(
+        nodeCrypto,
+        await participationClient(network, other).configBlock(name),
+      );
+      return (
+        config.ordererEndpoints.every(({ mspId }) => mspId === ordererMsp) &&
+        network.orderers.every((member) => findConsenterOf(network, member, config))
+      );
+    });
+    if (2 * verdicts.filter(Boolean).length >= verdicts.length)
+      further.push(openChannel(network, id, ready, name));
     else
       console.error(`Channel "${name}" has other orderers than this network, and is not changed.`);
   }
   return [...further, openChannel(network, id, ready, undefined)];
+}
+
+/** After the first answer, the other orderers have this long. */
+const lateAnswerMs = 5_000;
+
+/** The answers of the orderers other than `id`. Throws the first error if there is none. */
+async function askOthers<T>(
+  network: FabricNetwork,
+  id: number,
+  ask: (other: number) => Promise<T>,
+): Promise<T[]> {
+  const requests = network.orderers.filter((other) => other !== id).map(ask);
+  const answers: T[] = [];
+  const all = Promise.allSettled(requests.map(async (request) => answers.push(await request)));
+  await Promise.any(requests).catch(({ errors }: AggregateError) => Promise.reject(errors[0]));
+  await Promise.race([all, setTimeout(lateAnswerMs, undefined, { ref: false })]);
+  return [...answers];
 }
 
 function openChannel(
@@ -249,14 +280,26 @@ function openChannel(
     const listed = { ...consenter, counter };
     return present ? replaceConsenter(config, present.id, listed) : addConsenter(config, listed);
   };
-  const [own, other] = [participationClient(network, id), participationClient(network, ready)];
+  const own = participationClient(network, id);
   return {
     name,
     access,
     check: (consenter) => checkChange(access, createChange(consenter)),
     change: (consenter) => changeConsenters(access, createChange(consenter)),
-    fetchHeight: async () => (await other.find(channel))?.height ?? 0,
-    fetchHashes: async (number) => [tipOf(await fetchBlock(access, number)).tip],
+    async fetchHeight() {
+      const found = await askOthers(network, id, (other) =>
+        participationClient(network, other).find(channel),
+      );
+      return witnessedNumber(
+        found.map((each) => each?.height ?? 0),
+        found.length >> 1,
+      );
+    },
+    fetchHashes: (number) =>
+      askOthers(network, id, async (other) => {
+        const address = ordererAddress(network, other);
+        return tipOf(await fetchBlock({ ...access, address }, number)).tip;
+      }),
     join: async () => (await own.find(channel)) ?? own.join(await fetchConfigBlock(access)),
   };
 }

@@ -1,5 +1,5 @@
 /** Builds the config updates that change the place of one orderer in the channels of a REST network. */
-import type { HeaderJson } from '../../api/json-types.ts';
+
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
@@ -9,8 +9,8 @@ import type { ConfigChange } from '../../ledger/updates/update.ts';
 import { accessTo, type Survey } from '../channel/administration.ts';
 import { type CreateChange, changeConfig, checkChange } from '../channel/config-change.ts';
 import { hasSameKey } from '../channel/counters.ts';
+import { confirmChain } from '../client/chain-survey.ts';
 import { requireRemovable } from '../machine/orderer-ids.ts';
-import { fetchHeight, fetchJson } from '../network/health.ts';
 import { Failure } from '../terminal/failure.ts';
 import type { MemberChannel } from './procedure.ts';
 
@@ -29,17 +29,14 @@ export function memberChannels(
       name,
       check: (entry) => checkChange(access, createChange(id, entry), isStopping ? id : undefined),
       change: (entry) => changeConfig(access, createChange(id, entry)),
-      async fetchHeight() {
-        const heights = await Promise.all(access.urls.map(fetchHeight));
-        return Math.max(...heights.map((height) => height ?? 0));
-      },
+      fetchHeight: () =>
+        confirmChain(access.urls).then(
+          ({ height }) => height,
+          () => 0,
+        ),
       async fetchHashes(number) {
-        const fetchHash = (url: string) =>
-          fetchJson<HeaderJson>(`${url}/v1/blocks/${number}/header`).then(
-            (header) => [String(header?.hash)],
-            () => [],
-          );
-        return (await Promise.all(access.urls.map(fetchHash))).flat();
+        const chain = await confirmChain(access.urls);
+        return [await chain.light.hashAt(chain, number)];
       },
     };
   });

@@ -7,14 +7,15 @@ import { createPublicKey } from 'node:crypto';
 import { renameSync, rmSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { syncEntry } from '../../base/io/durable-folder.ts';
-import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { accessTo, findConsenter, type Survey } from '../channel/administration.ts';
+import { fetchConfig } from '../channel/config-change.ts';
 import { fetchFurtherChannels } from '../channel/network-channels.ts';
 import { findVoters } from '../channel/rest-voters.ts';
-import { findResponders, requireKeyProof } from '../client/installations.ts';
+import { requireKeyProof } from '../client/installations.ts';
+import { findResponders } from '../client/responders.ts';
 import { makeKey, ordererKeyFile } from '../network/create-network.ts';
 import { type Network, ordererHome } from '../network/home.ts';
 import { supervise } from '../network/orderers.ts';
@@ -65,7 +66,7 @@ export async function rekeyOrderer(
       `The channel has the new key of orderer ${id}. Run this${place}, and start it:`,
       rename,
     );
-  await inEach(channels, ({ name }) => waitUntilVoting(accessTo(survey, name).urls, config, id));
+  await inEach(channels, ({ name }) => waitUntilVoting(accessTo(survey, name).urls, id));
   return step(`Orderer ${id} uses the new key. Now run${place}:`, rename);
 }
 
@@ -111,13 +112,10 @@ function readPublicKey(file: string): string {
   return key.export({ format: 'pem', type: 'spki' }).toString();
 }
 
-async function waitUntilVoting(
-  urls: readonly string[],
-  config: ChannelConfig,
-  id: number,
-): Promise<void> {
+async function waitUntilVoting(urls: readonly string[], id: number): Promise<void> {
+  const config = await fetchConfig(urls);
   const problem = await waitOut(readyTimeoutMs, async () =>
-    findVoters(await findResponders(urls, config.consenters), config).includes(id)
+    findVoters(await findResponders(urls, config), config).includes(id)
       ? undefined
       : `The channel has the new key of orderer ${id}, but the orderer does not use it. Check that key.pem.next in its folder has this key and belongs to the orderer's user, and restart it.`,
   );

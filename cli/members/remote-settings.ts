@@ -2,7 +2,6 @@
 
 import { existsSync } from 'node:fs';
 import type { ClusterJson, InstallationJson } from '../../api/json-types.ts';
-import { byFrequency } from '../client/installations.ts';
 import { listOrdererFolders } from '../machine/unit.ts';
 import { clientsFile, findNetwork, metricsAddress } from '../network/home.ts';
 import {
@@ -115,12 +114,16 @@ function findKnownAddresses(
   };
 }
 
-/** For each orderer the address that most lists have. One that fewer than half of them know is left out. */
+/** For each orderer the address that at least half of the lists have, if no other one is as frequent. */
 export function mostFrequent(lists: readonly PerConsenter[]): PerConsenter {
   const ids = new Set(lists.flatMap((list) => Object.keys(list)));
   const entries = [...ids].flatMap((id) => {
     const values = lists.flatMap((list) => list[id] ?? []);
-    return 2 * values.length < lists.length ? [] : [[id, byFrequency(values)[0]]];
+    const count = (value: string): number => values.filter((other) => other === value).length;
+    const common = values.find(
+      (each) => 2 * count(each) >= Math.max(lists.length, values.length + 1),
+    );
+    return common === undefined ? [] : [[id, common]];
   });
   return Object.fromEntries(entries);
 }

@@ -1,6 +1,7 @@
 /** Lists, joins and leaves the channels of one REST orderer. */
 
 import type { ChannelJson } from '../../api/json-types.ts';
+import { channels as channelsSchema } from '../../api/json-types.ts';
 import { defaultFetch, type FetchInit, readProblem } from '../../client/request.ts';
 import { channelNameError } from '../../ledger/fabric/config-map.ts';
 import { Failure } from '../terminal/failure.ts';
@@ -12,7 +13,7 @@ const changeTimeoutMs = 60_000;
 
 /** Throws if the orderer does not respond with such a list. Earlier versions have none. */
 export async function listChannels(url: string): Promise<readonly ChannelJson[]> {
-  const { channels } = await fetchJson<{ channels: ChannelJson[] }>(`${url}/v1/channels`);
+  const { channels } = await fetchJson(`${url}/v1/channels`, channelsSchema);
   // The names become parts of paths and URLs.
   return channels.filter(
     ({ name, notReady }) =>

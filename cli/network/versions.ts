@@ -1,5 +1,6 @@
 /** The channel settings that keep orderers of earlier versions out of a channel, and the checks for them. */
 import type { ClusterJson } from '../../api/json-types.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { type ChannelSettings, defaultSettings } from '../../ledger/config/settings.ts';
 import { Failure } from '../terminal/failure.ts';
 
@@ -56,8 +57,15 @@ export function requireVersions(reports: readonly VersionReport[], setting: Late
   );
 }
 
-/** The members to which one of the reporting orderers has no connection. Their versions are unknown. */
-export function findUnconnected(reports: readonly ClusterJson[]): number[] {
-  const members = reports.flatMap((report) => report.members);
-  return [...new Set(members.filter(({ connected }) => !connected).map(({ id }) => id))];
+/** The members to which a correct orderer has no connection, or all that report. Their versions are unknown. */
+export function findUnconnected(
+  reports: readonly ClusterJson[],
+  { consenters, faultModel }: ChannelConfig,
+): number[] {
+  const countReports = (id: number): number =>
+    reports.filter(({ members }) => members.some((each) => each.id === id && !each.connected))
+      .length;
+  return consenters
+    .map(({ id }) => id)
+    .filter((id) => countReports(id) >= Math.min(faultModel.b + 1, reports.length));
 }

@@ -1,11 +1,12 @@
 /** Finds the orderers that are left for a restart. Any of them may have the newest block. */
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { type Administration, findConsenter } from '../channel/administration.ts';
 import { fetchConfig, findAdministrator } from '../channel/config-change.ts';
 import { requestFailure } from '../client/connection.ts';
-import { findResponders, type Responder, urlsOf } from '../client/installations.ts';
+import { findResponders, type Responder, urlsOf } from '../client/responders.ts';
 import { listChannels } from '../network/channels.ts';
 import { apiUrl, type Network, ordererHome } from '../network/home.ts';
 import { supervise } from '../network/orderers.ts';
@@ -50,7 +51,7 @@ export async function findSurvivors(
   const progress = new Progress(startTimeoutMs);
   for (let previous = ''; ; await sleep(200)) {
     const isLate = progress.hasTimedOut;
-    const config = await fetchConfig(urls).catch((error) => {
+    const config = await fetchConfig(urls, { acceptsDoubt: true }).catch((error) => {
       if (isLate || !isUnreachable(error)) throw error;
     });
     let problem = 'No orderer responds.';
@@ -67,14 +68,19 @@ export async function findSurvivors(
         progress.advance();
         continue;
       }
-      const survivors = await findResponders(urls, left);
+      const survivors = (await findResponders(urls, config)).filter(({ id }) => !lost.includes(id));
       const silent = left.filter(({ id }) => !survivors.some((found) => found.id === id));
       if (silent.length === 0) return survivors;
-      if (await isStarting([...urls, ...silent.flatMap((member) => urlsOf(member, survivors))])) {
+      if (
+        await isStarting([
+          ...urls,
+          ...silent.flatMap((member) => urlsOf(member, survivors, config)),
+        ])
+      ) {
         progress.advance();
         continue;
       }
-      problem = silent.map((member) => describeSilent(member, survivors)).join(' ');
+      problem = silent.map((member) => describeSilent(member, survivors, config)).join(' ');
       const remedy = describeRemedy(local, lost, silent, survivors);
       if (isLate) throw new Failure('timeout', `${problem} ${remedy} Nothing was changed.`);
     }
@@ -124,7 +130,11 @@ export async function waitForChannels(
 const isUnreachable = (error: unknown): boolean =>
   (requestFailure(error) as Failure).exitCode === exitCodes.unreachable;
 
-function describeSilent(member: ConsenterEntry, others: readonly Responder[]): string {
-  const [url] = urlsOf(member, others);
+function describeSilent(
+  member: ConsenterEntry,
+  others: readonly Responder[],
+  config: ChannelConfig,
+): string {
+  const [url] = urlsOf(member, others, config);
   return `Orderer ${member.id} does not respond as a member${url ? ` at ${url}` : ''}.`;
 }

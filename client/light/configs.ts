@@ -50,9 +50,31 @@ export function configAt(newest: VerifiedConfig, block: number): VerifiedConfig 
 export const descendsFrom = (later: VerifiedConfig, earlier: VerifiedConfig): boolean =>
   configAt(later, earlier.block + 1).history === earlier.history;
 
-/** In Fabric's channels the consenters sign a restart, so any config may be one. */
-export const mayFollowRestore = ({ isRestart, kind }: VerifiedConfig): boolean =>
-  isRestart || kind === 'fabric';
+/**
+ * The config under which a block is signed, and the one that ends its epoch. `configs`: a result of `configsUpTo`.
+ *
+ * A restart keeps blocks from the journals, which reach at most two windows back. `mayBeReplaced` is true there:
+ * a restore may have abandoned another block with this number, whose signatures are just as valid.
+ */
+export function findEpoch(configs: readonly VerifiedConfig[], block: number) {
+  let row = 0;
+  for (let end = configs.length; end - row > 1; ) {
+    const middle = (row + end) >>> 1;
+    if (configs[middle]!.block < block) row = middle;
+    else end = middle;
+  }
+  const [config, next] = [configs[row]!, configs[row + 1]];
+  const reach = 2 * config.settings.window;
+  // The last block that a restart keeps may be a config. In Fabric's channels, any config may be a restart.
+  const mayBeReplaced = configs
+    .slice(row + 1, row + 3)
+    .some((later) => (later.isRestart || later.kind === 'fabric') && later.block - block <= reach);
+  return {
+    config,
+    next,
+    mayBeReplaced: mayBeReplaced && block !== next?.block && block > config.block,
+  };
+}
 
 /** The configs that sources have shown. They form a tree, because a restore abandons some. Each is verified once. */
 export class ConfigTree {

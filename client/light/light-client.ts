@@ -14,7 +14,7 @@ import {
   configAt,
   configsUpTo,
   descendsFrom,
-  mayFollowRestore,
+  findEpoch,
   readBlock,
   readLastConfig,
   type VerifiedConfig,
@@ -63,6 +63,8 @@ const rangeBlocksMax = 1_000;
 
 export class LightClient<S extends Source = Source> {
   readonly picker: SourcePicker<S>;
+  /** The last invalid block of each source that has sent one. */
+  readonly faults = new Map<S, string>();
   readonly #options: LightClientOptions<S>;
   readonly #configs: ConfigTree;
   /** The result of the last survey without doubt. */
@@ -213,15 +215,22 @@ export class LightClient<S extends Source = Source> {
    * source sends one of them. The error satisfies `isPruned` if a correct orderer has pruned it.
    */
   async *blocks(survey: Survey<S>, from: number, signal?: AbortSignal): AsyncGenerator<ChainBlock> {
-    const successors = new Map(
-      configsUpTo(survey.config).map((each) => [each.previous?.block, each]),
-    );
-    let head: ChainHead = { height: from, tip: empty, config: configAt(survey.config, from) };
+    const configs = configsUpTo(survey.config);
+    const config = configAt(survey.config, from);
+    let head: ChainHead = {
+      height: from,
+      tip: from === config.block + 1 ? config.hash : empty,
+      config,
+    };
     while (head.height < survey.height) {
-      const [before, next] = [head, successors.get(head.config.block)];
+      const before = head;
       const result = await this.picker.ask(
         survey.answers.map(({ source }) => source),
-        (source, signal) => this.#readRange(survey, source, before, next, signal),
+        (source, signal) =>
+          this.#readRange(survey, source, before, configs, signal).catch((error) => {
+            if (error instanceof VerificationError) this.faults.set(source, error.message);
+            throw error;
+          }),
         signal,
       );
       if (result instanceof Map)
@@ -231,14 +240,15 @@ export class LightClient<S extends Source = Source> {
     }
   }
 
-  /** Reads blocks of one epoch, which ends with the block of `next`. The first block has no link to check. */
+  /** Reads blocks of one epoch. After a gap, the first has no link to check. */
   async #readRange(
     survey: Survey<S>,
     source: S,
     head: ChainHead,
-    next: VerifiedConfig | undefined,
+    configs: readonly VerifiedConfig[],
     signal: AbortSignal,
   ): Promise<ChainBlock[]> {
+    const { next } = findEpoch(configs, head.height);
     const count = Math.min(rangeBlocksMax, (next ? next.block + 1 : survey.height) - head.height);
     const blocks: ChainBlock[] = [];
     for (const bytes of (await source.blocks(head.height, count, signal)).slice(0, count)) {
@@ -254,9 +264,8 @@ export class LightClient<S extends Source = Source> {
     }
     const last = head.height - 1;
     if (blocks.length === 0) throw new VerificationError(`block ${head.height} is missing`);
-    // A restart may have given the numbers before its block to other blocks. The abandoned ones still verify.
-    const mayBeAbandoned = next && mayFollowRestore(next) && last < next.block;
-    if (mayBeAbandoned && (await this.hashAt(survey, last, signal)) !== toHex(head.tip))
+    const { mayBeReplaced } = findEpoch(configs, last);
+    if (mayBeReplaced && (await this.hashAt(survey, last, signal)) !== toHex(head.tip))
       throw new VerificationError(`block ${last} is of an abandoned chain`);
     return blocks;
   }

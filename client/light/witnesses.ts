@@ -42,18 +42,27 @@ export function provenId(
   return consenter.key.verify(claimMessage(nonce, claim), signature) ? claim.id : undefined;
 }
 
+/** In no fault model are half of the orderers faulty. Two addresses may be a part of a larger network. */
+export const witnessesAmong = (sourceCount: number): number =>
+  sourceCount === 2 ? 2 : faultModelOf('hybrid', sourceCount).b + 1;
+
 /**
  * So many orderers include a correct one. The config alone must not decide that: a liar could show an old or a
- * forged one in which it is the only consenter. In no fault model are half of the orderers faulty.
+ * forged one in which it is the only consenter.
  */
 export const witnessCount = ({ faultModel }: ChannelConfig, sourceCount: number): number =>
-  1 + Math.max(faultModel.b, faultModelOf('hybrid', sourceCount).b, sourceCount === 2 ? 1 : 0);
+  Math.max(faultModel.b + 1, witnessesAmong(sourceCount));
+
+/** The highest of these numbers that a correct orderer has reached; the lowest if all may be lies, and 0 without any. */
+export const witnessedNumber = (numbers: readonly number[], liarsMax: number): number =>
+  numbers.map((each) => each || 0).sort((a, b) => b - a)[Math.min(liarsMax, numbers.length - 1)] ??
+  0;
 
 /** Orderers of version 0.4 prove nothing, and count by their addresses. A hardened channel has none of them. */
 function countOrderers(answers: readonly Answer[], config: ChannelConfig): number {
-  const names = answers.flatMap(({ source, idIn }) => {
-    const needsProof = config.settings.hardened && source.claim !== undefined;
-    return idIn(config) ?? (needsProof ? [] : source.url);
+  const names = answers.flatMap<unknown>(({ source, idIn }) => {
+    if (source.claim === undefined) return source;
+    return idIn(config) ?? (config.settings.hardened ? [] : source.url);
   });
   return new Set(names).size;
 }
@@ -104,6 +113,13 @@ export function judge(
   if (successor !== undefined && !isFinal) return doubtful(describe(successor));
   return { config, doubt: undefined, isFinal };
 }
+
+/** Without any restart, signatures suffice for a block. So blocks can be read while most orderers are down. */
+export const isRestartInDoubt = (
+  survey: Pick<Verdict, 'doubt'> & { readonly answers: readonly Answer[] },
+): boolean =>
+  survey.doubt !== undefined &&
+  survey.answers.some(({ config }) => configsUpTo(config).some(({ isRestart }) => isRestart));
 
 const findSuccessor = (config: VerifiedConfig, later: VerifiedConfig) =>
   configsUpTo(later).find(({ previous }) => previous?.history === config.history);

@@ -123,22 +123,6 @@ function statementFor(
   return encodeStatement(channel, purpose, sha256(headerHash(sha256, header), next));
 }
 
-/**
- * True if the update in this envelope names the header of `configBlock` as its predecessor. A reader
- * that trusts the newer config block can then trust the older one.
- */
-export function isUpdateOf(crypto: Crypto, configBlock: Uint8Array, envelope: Uint8Array): boolean {
-  const update = parseUpdate(envelope);
-  if (update === undefined) return false;
-  const config = configOf(crypto, configBlock);
-  return (['config', 'restart'] as const).some((purpose) =>
-    equalBytes(
-      update.approved.statement,
-      statementFor(purpose, crypto, configBlock, config, update.config),
-    ),
-  );
-}
-
 function checkApprovals(
   crypto: Crypto,
   { administrators }: ChannelConfig,

@@ -6,7 +6,9 @@ import { isRefusal, type LogReads } from '../../proofs/log-reads.ts';
 import { verifyProof } from '../../proofs/proof.ts';
 import { entriesOf } from '../proofs/model-log.ts';
 import { serveLog } from '../proofs/served-log.ts';
+import { members } from '../support/model-chain.ts';
 import { SignedChain } from '../support/signed-chain.ts';
+import { TwinChain } from '../support/twin-chain.ts';
 
 const names = (count: number, prefix: string) =>
   Array.from({ length: count }, (_, index) => `${prefix} ${index}`);
@@ -17,7 +19,7 @@ function createChain(): SignedChain {
   return chain;
 }
 
-const clientOf = ({ blocks }: SignedChain, orderers: readonly string[]) =>
+const clientOf = ({ blocks }: SignedChain | TwinChain, orderers: readonly string[]) =>
   new Client({ orderers, retryMs: 0, silenceMs: 20_000, trust: { crypto, genesis: blocks[0]! } });
 
 async function checkpointOf(t: Test, chain: SignedChain): Promise<string> {
@@ -164,5 +166,30 @@ t.test(
     t.match(await client.verifySince(forged), { isReplaced: false, why: /valid under no config/ });
     t.match(await client.verifySince('monday\n'), { isReplaced: false, why: /has no signatures/ });
     await t.rejects(new Client({ orderers: [liar!] }).policy(), /needs the option trust/);
+  },
+);
+
+t.test(
+  'client: after a restart, one orderer cannot pass off the lost history, or its own policy',
+  async (t) => {
+    const chain = new TwinChain().reconfigure({ settings: { proofs: true } });
+    const serve = ({ blocks, config }: TwinChain) => {
+      const signers = config.consenters.map(({ id }) => members[id - 1]!.signer);
+      return serveLog(t, Object.assign(new SignedChain(1), { blocks, config, signers }));
+    };
+    const lost = await serve(chain.fork().extend(5));
+    const { urls } = await serve(chain.restart().extend());
+    const forged = await serve(chain.fork().restart({ consenters: members.slice(3) }));
+    const [checkpoint, policy] = [
+      await clientOf(chain, urls).checkpoint(),
+      await clientOf(chain, urls).policy(),
+    ];
+    for (const liar of [lost, forged]) {
+      const client = () => clientOf(chain, [liar.urls[0]!, ...urls.slice(1)]);
+      t.equal(await client().policy(), policy);
+      t.match(await client().checkpoint(), '\n3\n');
+      t.match(await client().verifySince(checkpoint), { ok: true, size: 3 });
+      await t.rejects(client().proof(liar.ids.at(-1)![0]!), { code: 'no-such-transaction' });
+    }
   },
 );

@@ -28,18 +28,19 @@ t.test(
   },
 );
 
-/** Orderers that serve these chains, at the URLs of the channel `name`. */
+/** Orderers of version 0.4 that serve these chains, at the URLs of the channel `name`. */
 function mockOrderers(t: Test, chains: readonly TwinChain[], name?: string): string[] {
   t.intercept(globalThis, 'fetch', {
     value: async (target: URL | string, init?: RequestInit) => {
       const [, index, ...path] = new URL(target).pathname.split('/');
-      const { blocks, config, genesis } = chains[Number(index)]!;
+      const { blocks, genesis } = chains[Number(index)]!;
       if (path.at(-1) === 'chain') {
         const hash = toHex(channelConfig(nodeCrypto, genesis).hash);
-        return Response.json({ genesis: hash, lastConfigBlock: `${config.block}` });
+        return Response.json({ genesis: hash, height: `${blocks.length}` });
       }
       const block = blocks[Number(path[path.indexOf('blocks') + 1])];
-      if (block === undefined) return Response.json({ status: 404, code: 'no' }, { status: 404 });
+      if (block === undefined)
+        return Response.json({ status: 404, code: 'not-found' }, { status: 404 });
       const lastConfig = `${parseCertificate(parseBlock(block)!.metadata)?.lastConfig}`;
       if (path.at(-1) === 'header') return Response.json({ certificate: { lastConfig } });
       return new Response(block, {
@@ -74,7 +75,11 @@ t.test('config of a change: block 0 on this machine outweighs the orderers', asy
     });
   });
   writeFileSync(genesisFile(home), own.genesis);
-  t.match(await fetchConfig(mockOrderers(t, [other, other, own])), { hash: own.config.hash });
+  const urls = mockOrderers(t, [other, other, own]);
+  t.match(await fetchConfig(urls, { acceptsDoubt: true }), { hash: own.config.hash });
+  await t.rejects(fetchConfig(urls), {
+    message: /config in force is not known: 1 of the orderers/,
+  });
 });
 
 t.test('config of a change: a single orderer cannot answer for another channel', async (t) => {

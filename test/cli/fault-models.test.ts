@@ -89,7 +89,7 @@ t.test('channels add: needs the listed counters of a quorum, and not of all', as
 
 t.test('restart block: a refused announcement is repeated only for the given time', async (t) => {
   const posts: string[] = [];
-  const installation = { folder: '', addresses: [], fallback: [], keys: [], keyErrors: [] };
+  const installation = { folder: '', addresses: {}, fallback: {}, keys: [], keyErrors: [] };
   const server = createServer(({ method, url = '' }, response) => {
     if (method === 'POST' && posts.push(url.includes('approval') ? 'announce' : 'append') <= 2) {
       response.writeHead(400, { 'content-type': 'application/problem+json' });

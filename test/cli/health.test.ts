@@ -1,16 +1,19 @@
 import t from 'tap';
 import type { Check } from '../../api/port.ts';
+import { fetchNetworkStatus } from '../../cli/client/orderer-states.ts';
 import { statusNotes } from '../../cli/client/status-report.ts';
-import { findFreeBasePort } from '../../cli/machine/ports.ts';
-import { fetchHealth, fetchOrdererStates, notReadyReasons } from '../../cli/network/health.ts';
+import { fetchHealth, notReadyReasons } from '../../cli/network/health.ts';
+import { mockOrderers, urlOf } from '../client/mock-orderers.ts';
 import { startTestApi } from '../support/test-api.ts';
+import { TwinChain } from '../support/twin-chain.ts';
 
+const fetchOrdererStates = async (urls: string[]) => (await fetchNetworkStatus(urls)).states;
 const failingCheck = (name: string): Check => ({ name, pass: false, observed: 'bad' });
 
 t.test('status: queries every orderer of the channel, even if only one URL is given', async (t) => {
-  const orderers = await Promise.all([1, 2, 3].map(() => startTestApi(t)));
-  const urls = [...orderers.map(({ url }) => url), `http://127.0.0.1:${await findFreeBasePort(1)}`];
-  for (const [index, { port }] of orderers.entries()) {
+  const { ports } = await mockOrderers(t, Array(3).fill(new TwinChain()));
+  const urls = [1, 2, 3, 4].map(urlOf);
+  for (const [index, port] of ports.entries()) {
     const { members } = await port.main.cluster();
     port.main.clusterOverrides = {
       self: index + 1,
@@ -28,14 +31,14 @@ t.test('status: queries every orderer of the channel, even if only one URL is gi
       ];
   }
   const common = { view: '0', transactionsPerSecond: 0.5, version: '0.0.0-test', protocol: 1 };
-  const withoutProviders = (found: object[]) =>
+  const withoutProviders = (found: readonly object[]) =>
     found.map((state) =>
       Object.fromEntries(Object.entries(state).filter(([name]) => name !== 'providers')),
     );
   const states = [
     { ...common, id: 1, role: 'primary', height: '9', lag: '0', readiness: 'ready' },
-    { ...common, id: 2, role: 'backup', height: '8', lag: '1', readiness: 'catching up' },
-    { ...common, id: 3, role: 'backup', height: '7', lag: '2', readiness: 'recovering' },
+    { ...common, id: 2, role: 'backup', height: '8', lag: '0', readiness: 'catching up' },
+    { ...common, id: 3, role: 'backup', height: '7', lag: '1', readiness: 'recovering' },
     { id: 4, readiness: 'unreachable' },
   ];
   t.strictSame(withoutProviders(await fetchOrdererStates([urls[1]!])), states);
@@ -45,7 +48,7 @@ t.test('status: queries every orderer of the channel, even if only one URL is gi
     'an unreachable orderer is listed by the others',
   );
   // An orderer of version 0.1 lists no versions.
-  const [, { port: old }] = orderers as [unknown, (typeof orderers)[0]];
+  const old = ports[1]!;
   const members = (await old.main.cluster()).members.map(
     ({ version, protocol, ...others }) => others,
   );
@@ -72,7 +75,9 @@ t.test(
       states.map(({ readiness }) => readiness),
       ['ready', 'not asked', 'not asked', 'unreachable'],
     );
-    t.match(statusNotes(states, Date.now()), [/^The orderers 2, 3 were not asked.* VERBATIM_API/]);
+    t.match(statusNotes({ states, witnessCount: 1 }, Date.now()), [
+      /^The orderers 2, 3 were not asked.* VERBATIM_API/,
+    ]);
   },
 );
 
@@ -81,3 +86,25 @@ t.test('readiness: the reasons of an orderer have no control characters', async 
   port.failingChecks = [{ name: 'lag', pass: false, observed: 'bad\x1b[2J' }];
   t.match(notReadyReasons(await fetchHealth(url)), 'lag: bad?[2J');
 });
+
+t.test(
+  'status: one orderer decides neither the members, nor the lag, nor that the channel orders',
+  async (t) => {
+    const { ports, urls, lie } = await mockOrderers(t, Array(4).fill(new TwinChain()));
+    lie(1, /cluster/, () =>
+      Response.json({ self: 1, role: 'primary', members: [{ id: 1, height: '99' }, { id: 9 }] }),
+    );
+    for (const port of ports.slice(1)) port.failingChecks = [failingCheck('quorum')];
+    const status = await fetchNetworkStatus(urls);
+    t.match(
+      status.states,
+      [1, 2, 3, 4].map((id) => ({ id, lag: /^0$/ })),
+    );
+    t.match(statusNotes(status, 0), [/^Ordering has stopped: too few/]);
+    lie(1, /readyz/, () => Response.json({ status: 'fail', checks: null }));
+    t.match(await fetchOrdererStates(urls), [
+      { readiness: 'unreachable' },
+      { readiness: 'no quorum' },
+    ]);
+  },
+);

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import t, { type Test } from 'tap';
-import { fetchReport, findResponders, requireKeyProof } from '../../cli/client/installations.ts';
+import { fetchReport, requireKeyProof } from '../../cli/client/installations.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { keyProofMessage } from '../../ledger/key-proof.ts';
 
@@ -41,8 +41,6 @@ t.test(
   async (t) => {
     for (const changes of [{ addresses: null }, { folder: 7 }, { keys: {} }, { keyErrors: 'x' }])
       t.match(await fetchReport(await startOrderer(t, changes)), { kind: 'silent' });
-    for (const members of [null, [null], [{ notReady: [1] }], [{ notReadyCodes: 'lag' }]])
-      t.strictSame(await findResponders([await startOrderer(t, { members })], [member]), []);
     const report = await fetchReport(await startOrderer(t, { folder: '/f\x1b[2J' }));
     t.match(report, { installation: { folder: '/f?[2J' } });
   },

@@ -3,7 +3,7 @@ import t from 'tap';
 import type { ClusterJson, MemberJson } from '../../api/json-types.ts';
 import { requireQuorum } from '../../cli/channel/quorum-check.ts';
 import { findVoters as findVotersIn } from '../../cli/channel/rest-voters.ts';
-import type { Responder } from '../../cli/client/installations.ts';
+import type { Responder } from '../../cli/client/responders.ts';
 import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 
 /** Orderer `id` reports four members, which vote except for the changes. */

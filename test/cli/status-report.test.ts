@@ -1,10 +1,11 @@
 import t from 'tap';
+import type { OrdererStatus } from '../../cli/client/orderer-states.ts';
 import { faultModelNotes, statusNotes, statusRows } from '../../cli/client/status-report.ts';
-import type { OrdererStatus } from '../../cli/network/health.ts';
 import { missingSettingNotes, restRemedy } from '../../cli/network/recommended-settings.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
 import { verbatim } from '../support/command-line.ts';
 import { startTestApi } from '../support/test-api.ts';
+import { TwinChain } from '../support/twin-chain.ts';
 
 const nowMs = Date.parse('2030-01-01T00:00:00Z');
 const earlier = {
@@ -18,6 +19,12 @@ const earlier = {
   readiness: 'ready',
 } as const;
 const ready = { ...earlier, warnings: [], clientsDigest: 'a'.repeat(64) };
+const { config } = new TwinChain();
+const statusOf = (states: OrdererStatus[], settings = {}) => ({
+  states,
+  witnessCount: 2,
+  config: { ...config, settings: { ...config.settings, ...settings } },
+});
 
 t.test('status: says nothing more if all is well, also during an upgrade', async (t) => {
   const states: OrdererStatus[] = [
@@ -25,16 +32,19 @@ t.test('status: says nothing more if all is well, also during an upgrade', async
     { id: 2, ...earlier },
     { id: 3, readiness: 'unreachable' },
   ];
-  t.strictSame(statusNotes(states, nowMs), []);
+  t.strictSame(statusNotes(statusOf(states), nowMs), []);
 });
 
 t.test('status: names an earlier version that the fast path keeps out', async (t) => {
   const notes = (fastPath: boolean) =>
     statusNotes(
-      [
-        { id: 1, ...ready, fastPath },
-        { id: 2, ...earlier },
-      ],
+      statusOf(
+        [
+          { id: 1, ...ready, fastPath },
+          { id: 2, ...earlier },
+        ],
+        { fastPath },
+      ),
       nowMs,
     );
   t.strictSame(notes(false), []);
@@ -46,7 +56,9 @@ t.test('status: names an earlier version that strict blocks keep out', async (t)
     { id: 1, ...ready, fastPath: true, strictBlocks: true },
     { id: 2, ...ready, fastPath: true },
   ];
-  t.match(statusNotes(states, nowMs), [/^Orderer 2 runs an earlier version, .* strictBlocks/]);
+  t.match(statusNotes(statusOf(states, { strictBlocks: true }), nowMs), [
+    /^Orderer 2 runs an earlier version, .* strictBlocks/,
+  ]);
 });
 
 t.test('status: says how to switch on a setting that the newest config lacks', async (t) => {
@@ -73,7 +85,7 @@ t.test('status: names warnings, scarce space, a near expiry and different client
     { id: 2, ...ready, certificateExpires: '2030-01-06T00:00:00.000Z' },
     { id: 3, ...ready, clientsDigest: 'b'.repeat(64) },
   ];
-  t.match(statusNotes(states, nowMs), [
+  t.match(statusNotes(statusOf(states), nowMs), [
     /^Orderer 1: It is\\x1b\[2J bad\.$/,
     /^Orderer 1: Its disk has 1\.0 GB free, of 50\.0 GB/,
     /^Orderer 2: .* expires at 2030-01-06/,
@@ -108,23 +120,22 @@ t.test('status: fails, and says why, while no orderer is ready', async (t) => {
   t.match([code, JSON.parse(stdout)[0]], [1, { readiness: 'no quorum', why: /no connection/ }]);
 });
 
-t.test(
-  'status: names the fault model of the highest orderer, and the users of the counters',
-  async (t) => {
-    t.match(faultModelNotes([1, 2, 3, 4].map((id) => ({ id, ...earlier }))), [
-      /^Fault model: byzantine\. It tolerates 1 of 4 /,
-    ]);
-    const faultModel = { ...faultModelOf('hybrid', 3), tolerance: '' };
-    const notes = faultModelNotes([
+t.test('status: names the fault model of the config, and the users of the counters', async (t) => {
+  t.match(faultModelNotes(statusOf([])), [/^Fault model: byzantine\. It tolerates 1 of 4 /]);
+  const faultModel = { ...faultModelOf('hybrid', 3), tolerance: '' };
+  const notes = faultModelNotes({
+    witnessCount: 2,
+    config: { ...config, faultModel },
+    states: [
       { id: 1, ...earlier, lag: '2' },
-      { id: 2, ...ready, faultModel, counter: { isReachable: true, isSameUser: true } },
-      { id: 3, ...ready, faultModel, counter: { isReachable: true, isSameUser: false } },
-    ]);
-    t.match(notes, [
-      /^Fault model: hybrid\. .* not against root/,
-      /do not protect against it: 2\.$/,
-      /another user .*: 3\.$/,
-      /not known: 1\.$/,
-    ]);
-  },
-);
+      { id: 2, ...ready, counter: { isReachable: true, isSameUser: true } },
+      { id: 3, ...ready, counter: { isReachable: true, isSameUser: false } },
+    ],
+  });
+  t.match(notes, [
+    /^Fault model: hybrid\. .* not against root/,
+    /do not protect against it: 2\.$/,
+    /another user .*: 3\.$/,
+    /not known: 1\.$/,
+  ]);
+});

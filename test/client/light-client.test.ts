@@ -1,10 +1,12 @@
 /** The light client against orderers that lie, lag, hang, or run version 0.4. */
 import t from 'tap';
-import { configsUpTo, descendsFrom, rootOf } from '../../client/light/configs.ts';
+import { configsUpTo, descendsFrom, readConfigBlocks, rootOf } from '../../client/light/configs.ts';
 import { LightClient, type Survey } from '../../client/light/light-client.ts';
 import { isPruned, type Source } from '../../client/light/source.ts';
 import { encodeBlock, parseBlock } from '../../ledger/block.ts';
+import { certificateMetadata, metadataValue } from '../../ledger/certificate.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
+import { empty } from '../../ledger/protobuf.ts';
 import { certifiedBlock } from '../support/certified-block.ts';
 import { members } from '../support/model-chain.ts';
 import { TwinChain } from '../support/twin-chain.ts';
@@ -315,3 +317,36 @@ t.test('light client: a source that drips or hangs is asked once', async (t) => 
     t.ok(runtime.now() - startMs <= 2_000 + 21 * 10);
   }
 });
+
+t.test(
+  'light client: reads any number of listed configs, and leaves an endless search backwards',
+  async (t) => {
+    const { header } = parseBlock(hardened().genesis)!;
+    const configIn = (number: number) =>
+      encodeBlock({
+        header: { ...header, number, previousHash: header.dataHash },
+        data: [Uint8Array.of(1)],
+        metadata: certificateMetadata(metadataValue(number, empty), [], number),
+      });
+    const { signal } = new AbortController();
+    const listing = { blocks: never, configs: async (after: number) => [configIn(after + 1)] };
+    let count = 0;
+    for await (const _ of readConfigBlocks(listing, 0, 10_100, signal)) count++;
+    t.equal(count, 10_100);
+    const inventing = { blocks: never, lastConfigAt: async (number: number) => number };
+    await t.rejects(readConfigBlocks(inventing, 0, 1e15, signal).next(), {
+      message: /more than 10000/,
+    });
+  },
+);
+
+t.test(
+  'light client: reads no abandoned block before a config that a restart has kept',
+  async (t) => {
+    const chain = hardened();
+    const abandoned = chain.fork().extend();
+    chain.extend().reconfigure().restart();
+    const light = open(chain, [sourceOf(abandoned, 1), ...at(chain, 2, 3)]);
+    t.same(await readAll(light, await light.current(), 1), chain.blocks.slice(1));
+  },
+);

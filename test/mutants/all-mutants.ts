@@ -8,6 +8,7 @@ import { falseProofs } from './false-proofs.ts';
 import { fastPathBugs } from './fast-path.ts';
 import { gatewayTrust } from './gateway-trust.ts';
 import { knownBugs } from './known-bugs.ts';
+import { lightClientBugs } from './light-client.ts';
 import type { Mutant } from './mutant.ts';
 import { omittedGuards } from './omitted-guards.ts';
 import { omittedRules } from './omitted-rules.ts';
@@ -33,6 +34,7 @@ export const allMutants: readonly Mutant[] = [
   ...gatewayTrust,
   ...fabricRights,
   ...apiRights,
+  ...lightClientBugs,
   ...fastPathBugs,
   ...counterBugs,
   ...damageBugs,

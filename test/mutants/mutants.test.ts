@@ -39,7 +39,11 @@ t.test('mutants: each has checks, and `npm test` runs the tests that a mutant na
   );
 });
 
-t.test('mutants: a sample of eight has one of each area', async (t) => {
-  const sample = drawSample(allMutants, 8, new SeededRandom(1n, 'mutants'));
+t.test('mutants: a sample of as many as there are areas has one of each', async (t) => {
+  const sample = drawSample(
+    allMutants,
+    new Set(allMutants.map(areaOf)).size,
+    new SeededRandom(1n, 'mutants'),
+  );
   t.strictSame(new Set(sample.map(areaOf)), new Set(allMutants.map(areaOf)));
 });

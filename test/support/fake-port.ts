@@ -162,7 +162,8 @@ export class FakeChannel implements ChannelPort {
     const consenters = this.#consenters.map(({ publicKeyPem }, index) => ({
       id: index + 1,
       host: '127.0.0.1',
-      port: 8201 + index,
+      // `fetch` refuses these ports, so a command that asks the members opens no connection.
+      port: [1, 7, 9, 11][index]!,
       mspId: 'Orderers',
       identity: publicKeyPem,
     }));

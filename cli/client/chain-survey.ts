@@ -1,0 +1,163 @@
+/**
+ * The light client of the commands, and its root of trust. An update names the config block that it follows, and an
+ * administrator's key is often valid in several channels. So a faulty orderer that could pass off the config of
+ * another channel would get an update that it could submit there.
+ */
+import { attempt } from '../../base/attempt.ts';
+import { toHex } from '../../base/text.ts';
+import { sleep } from '../../base/waits.ts';
+import type { Client } from '../../client/client.ts';
+import { httpSource, systemRuntime } from '../../client/http-source.ts';
+import { readBlock, rootOf, type VerifiedConfig } from '../../client/light/configs.ts';
+import { LightClient, type Survey } from '../../client/light/light-client.ts';
+import { type Source, VerificationError } from '../../client/light/source.ts';
+import { SourcePicker } from '../../client/light/source-picker.ts';
+import { witnessesAmong } from '../../client/light/witnesses.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { readStoredFile } from '../../orderer/files/stored-file.ts';
+import { fetchChain } from '../network/health.ts';
+import { channelFile, genesisFile, networkHome } from '../network/home.ts';
+import { watchStarts } from '../network/starting-orderers.ts';
+import { Failure } from '../terminal/failure.ts';
+import { channelOfUrl, createClient, ordererUrls } from './connection.ts';
+import { findResponders } from './responders.ts';
+
+/**
+ * The root of trust for the channel at these URLs. The block 0 on this machine counts if one orderer has it; it may
+ * also be that of another network. Otherwise enough orderers must agree on one, or, without such a file, all that respond.
+ */
+export async function findRoot(urls: readonly string[]): Promise<VerifiedConfig> {
+  const [home, channel] = [networkHome(), channelOfUrl(urls[0]!)];
+  const files = [...(channel ? [channelFile(home, channel)] : []), genesisFile(home)];
+  const local = files
+    .map((file) => attempt(() => rootOf(nodeCrypto, readStoredFile(file))))
+    .find((root) => root && (channel ?? root.channel) === root.channel);
+  const distinct = [...new Set(urls)];
+  const needed = witnessesAmong(distinct.length);
+  const reported: string[] = [];
+  const findAgreed = (count: number) =>
+    reported.find((hash) => reported.filter((other) => other === hash).length >= count);
+  const ask = async (url: string): Promise<string> => {
+    const { genesis } = await fetchChain(url);
+    reported.push(genesis);
+    if (genesis === (local ? toHex(local.hash) : (findAgreed(needed) ?? null))) return genesis;
+    throw new VerificationError('block 0 is not confirmed');
+  };
+  const hash = await Promise.any(distinct.map(ask)).catch((error) => {
+    if (reported.length === 0) throw error;
+    return findAgreed(local ? needed : reported.length);
+  });
+  if (typeof hash !== 'string')
+    throw new Failure(
+      'unverified',
+      `Too few orderers agree on block 0 of the channel: ${needed} must. Start those that are down, or copy the right block 0 to ${files[0]}.`,
+    );
+  const root = local && hash === toHex(local.hash) ? local : await fetchRoot(distinct, hash);
+  if ((channel ?? root.channel) === root.channel) return root;
+  throw new Failure('unverified', `The blocks at ${urls[0]} are those of channel ${root.channel}.`);
+}
+
+async function fetchRoot(urls: readonly string[], hash: string): Promise<VerifiedConfig> {
+  const read = async (url: string, signal: AbortSignal): Promise<VerifiedConfig> => {
+    const bytes = await readBlock(httpSource(url), 0, signal);
+    const root = attempt(() => rootOf(nodeCrypto, bytes));
+    if (root !== undefined && toHex(root.hash) === hash) return root;
+    throw new VerificationError(`block 0 at ${url} does not match its header, or the hash ${hash}`);
+  };
+  const result = await new SourcePicker<string>(systemRuntime).ask(urls, read);
+  return result instanceof Map ? throwFailure(new AggregateError(result.values())) : result.value;
+}
+
+/** A client that verifies what it reads, also in a network whose block 0 is not on this machine. */
+export async function openClient(): Promise<Client> {
+  const root = await findRoot(ordererUrls()).catch((error) => {
+    // No orderer lets this client read. Its first request says why, unless that is a submission.
+    if (!(error instanceof AggregateError)) throw error;
+  });
+  return createClient(root ? { genesis: root.bytes } : {});
+}
+
+/** A command reads the config many times, and verifies each once. */
+const lightClients = new Map<string, LightClient>();
+
+export function openLightClient(urls: readonly string[], root: VerifiedConfig): LightClient {
+  const key = [root.history, ...urls].join(' ');
+  const sources: Source[] = [...new Set(urls)].map((url) => httpSource(url));
+  if (!lightClients.has(key))
+    lightClients.set(
+      key,
+      new LightClient({ crypto: nodeCrypto, root, sources, runtime: systemRuntime }),
+    );
+  return lightClients.get(key)!;
+}
+
+/** `urls`: those that were asked. */
+export type ChainSurvey = Survey & {
+  readonly light: LightClient;
+  readonly root: VerifiedConfig;
+  readonly urls: readonly string[];
+};
+
+export type SurveyOptions = {
+  /** The trusted block 0. Without it, `findRoot` chooses one. */
+  readonly genesis?: Uint8Array;
+  /** For commands that must work while too few orderers are left to confirm the config. */
+  readonly acceptsDoubt?: boolean;
+};
+
+/** Asks these orderers once. The caller decides what a doubt means. */
+export async function surveyChain(
+  urls: readonly string[],
+  genesis?: Uint8Array,
+): Promise<ChainSurvey> {
+  const root = genesis ? rootOf(nodeCrypto, genesis) : await findRoot(urls);
+  const light = openLightClient(urls, root);
+  return { ...(await light.survey().catch(throwFailure)), light, root, urls };
+}
+
+/** Throws a Failure unless enough orderers have the config. If these are too few for that, it asks the other members. */
+export async function confirmChain(
+  given: readonly string[],
+  { genesis, acceptsDoubt }: SurveyOptions = {},
+): Promise<ChainSurvey> {
+  const first = await whileStarting(given, () => surveyChain(given, genesis));
+  const { config, doubt, root } = first;
+  if (acceptsDoubt || (doubt === undefined && given.length > config.faultModel.b)) return first;
+  const asked = first.answers.map(({ id }) => id);
+  const others = (await findResponders(given, config)).filter(({ id }) => !asked.includes(id));
+  const urls = [...new Set([...given, ...others.map(({ url }) => url)])];
+  const light = openLightClient(urls, root);
+  return {
+    ...(await whileStarting(urls, () => light.current()).catch(throwFailure)),
+    light,
+    root,
+    urls,
+  };
+}
+
+/** Repeats the work while it fails and an orderer is opening the channel. */
+async function whileStarting<T>(urls: readonly string[], work: () => Promise<T>): Promise<T> {
+  for (const isStarting = watchStarts(); ; await sleep(200)) {
+    try {
+      return await work();
+    } catch (error) {
+      // The last orderer may have opened the channel since the failure.
+      if (!(await isStarting(urls)))
+        return error instanceof AggregateError ? work() : Promise.reject(error);
+    }
+  }
+}
+
+/** Errors of requests stay as they are, for `requestFailure`. */
+function throwFailure(error: unknown): never {
+  if (error instanceof VerificationError)
+    throw new Failure(
+      'failed',
+      `The config in force is not known: ${error.message}. Start the orderers that are down. If they are lost for good, \`verbatim network restart --replace\` continues without them.`,
+    );
+  const errors = error instanceof AggregateError ? error.errors : [];
+  const invalid = errors.find((each) => each instanceof VerificationError);
+  throw invalid
+    ? new Failure('unverified', `No orderer served a valid config: ${invalid.message}.`)
+    : error;
+}

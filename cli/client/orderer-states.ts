@@ -1,0 +1,159 @@
+/** The state of each orderer as it reports it itself, beside the config that the light client has found. */
+import type { ClusterJson, HealthJson, MemberJson } from '../../api/json-types.ts';
+import { witnessedNumber } from '../../client/light/witnesses.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { fetchCluster, fetchHealth, fetchJson, notReadyReasons } from '../network/health.ts';
+import { inChannelOf } from '../network/home.ts';
+import type { Providers } from '../supervisor/orderer-state.ts';
+import { surveyChain } from './chain-survey.ts';
+import { findResponders, type Responder, urlsOf } from './responders.ts';
+
+/** Readiness shown for a failed check of `/readyz`. The first failed one of this list counts. */
+const readinessByCheck = {
+  consenter: 'following',
+  counter: 'no counter',
+  recovering: 'recovering',
+  lag: 'catching up',
+  quorum: 'no quorum',
+  agreement: 'changing view',
+  disk: 'slow disk',
+  progress: 'stalled',
+} as const;
+
+/** What an orderer reports about its disk and its files. Earlier versions report none of it. */
+type LocalState = Pick<ClusterJson, 'disk' | 'certificateExpires' | 'clientsDigest' | 'warnings'>;
+
+type ReachableOrderer = Pick<
+  ClusterJson,
+  | 'role'
+  | 'view'
+  | 'transactionsPerSecond'
+  | 'fastPath'
+  | 'strictBlocks'
+  | 'hardened'
+  | 'proofs'
+  | 'faultModel'
+  | 'counter'
+> &
+  LocalState & {
+    /** The failed checks, if it is not ready. */
+    readonly why?: string;
+    readonly id: number;
+    /** Of its program, and of the protocol between orderers. */
+    readonly version: string;
+    readonly protocol: number;
+    readonly height: string;
+    readonly providers?: Providers;
+    readonly readiness:
+      | 'ready'
+      | 'not ready'
+      | (typeof readinessByCheck)[keyof typeof readinessByCheck];
+  };
+
+/**
+ * `lag`: number of blocks behind the height that b+1 orderers report. `not asked`: it is connected to
+ * the others, of which too few name its URL, as with Fabric.
+ */
+export type OrdererStatus =
+  | (ReachableOrderer & { readonly lag: string })
+  | { readonly id: number; readonly readiness: 'unreachable' | 'not asked' };
+
+export type NetworkStatus = {
+  readonly states: readonly OrdererStatus[];
+  /** Undefined if no orderer shows a valid one. */
+  readonly config?: ChannelConfig | undefined;
+  /** Why the members and the settings may be others. */
+  readonly doubt?: string | undefined;
+  /** So many orderers include a correct one, or are all that could be asked. */
+  readonly witnessCount: number;
+};
+
+/** Queries the orderers at these URLs, and the other members. Throws if none of them responds. */
+export async function fetchNetworkStatus(
+  urls: readonly string[],
+  { withReasons = false } = {},
+): Promise<NetworkStatus> {
+  await Promise.any(urls.map(fetchCluster));
+  // The status is needed most when something is broken, so it does without a config if it must.
+  const { config, doubt } = await surveyChain(urls).catch(({ message }: Error) => ({
+    config: undefined,
+    doubt: message,
+  }));
+  const askUnverified = (url: string) =>
+    fetchCluster(url).then(
+      (cluster) => ({ id: cluster.self, url, cluster }),
+      () => [],
+    );
+  // An orderer whose version is too old for a hardened channel is shown, too.
+  const responders = config
+    ? await findResponders(urls, config, false)
+    : (await Promise.all(urls.map(askUnverified))).flat();
+  const reports = await Promise.all(
+    responders.map((each) => fetchOrdererStatus(each, withReasons)),
+  );
+  const reachable = reports.filter((state) => !!state);
+  const witnessCount = Math.min(
+    1 + (config?.faultModel.b ?? 0),
+    Math.max(urls.length, reachable.length),
+  );
+  const height = witnessedNumber(
+    reachable.map((state) => Number(state.height)),
+    witnessCount - 1,
+  );
+  const states = (config?.consenters ?? responders).map(({ id }, row): OrdererStatus => {
+    const orderer = reachable.find((state) => state.id === id);
+    if (orderer) return { ...orderer, lag: String(Math.max(0, height - Number(orderer.height))) };
+    if (responders.some((each) => each.id === id)) return { id, readiness: 'unreachable' };
+    const asked = config ? urlsOf(config.consenters[row]!, responders, config) : [];
+    const elsewhere = responders.filter(({ cluster }) => {
+      const { connected, endpoint } = cluster.members.find((member) => member.id === id) ?? {};
+      return connected && !(endpoint && asked.includes(inChannelOf(urls[0]!, endpoint)));
+    });
+    return { id, readiness: elsewhere.length >= witnessCount ? 'not asked' : 'unreachable' };
+  });
+  return { states, config, doubt, witnessCount };
+}
+
+async function fetchOrdererStatus(
+  { id, url, cluster }: Responder,
+  withReasons: boolean,
+): Promise<ReachableOrderer | undefined> {
+  const health = await fetchHealth(url);
+  if (health === undefined) return undefined;
+  const { members, role, view, transactionsPerSecond } = cluster;
+  const own: Partial<MemberJson> = members.find((member) => member.id === id) ?? {};
+  // Version 0.1 does not list versions, and uses protocol 1.
+  const { height = '0', version = await fetchVersion(url), protocol = 1 } = own;
+  const readiness = readinessOf(health);
+  const { fastPath, strictBlocks, hardened, proofs, faultModel, counter } = cluster;
+  const { disk, certificateExpires, clientsDigest, warnings } = cluster;
+  const peers = members.filter((member) => member.connected && member.id !== id);
+  const providers = Object.fromEntries(peers.map((peer) => [peer.id, peer.provider]));
+  const why = withReasons && readiness !== 'ready' ? notReadyReasons(health) : '';
+  return {
+    ...{ id, role, view, height, transactionsPerSecond, version, protocol, readiness, providers },
+    ...(why && { why }),
+    ...(fastPath !== undefined && { fastPath }),
+    ...(strictBlocks !== undefined && { strictBlocks }),
+    ...(hardened !== undefined && { hardened }),
+    ...(proofs !== undefined && { proofs }),
+    ...(faultModel && { faultModel }),
+    ...(counter && { counter }),
+    ...(disk && { disk }),
+    ...(certificateExpires && { certificateExpires }),
+    ...(clientsDigest && { clientsDigest }),
+    ...(warnings && { warnings }),
+  };
+}
+
+/** Empty if the response does not contain it. */
+async function fetchVersion(url: string): Promise<string> {
+  const root = await fetchJson<{ readonly version?: unknown }>(`${url}/`).catch(() => undefined);
+  return typeof root?.version === 'string' ? root.version : '';
+}
+
+function readinessOf({ status, checks }: HealthJson): ReachableOrderer['readiness'] {
+  if (status === 'pass') return 'ready';
+  const failed = Object.entries(readinessByCheck).find(([name]) => checks[name]?.status === 'fail');
+  return failed?.[1] ?? 'not ready';
+}

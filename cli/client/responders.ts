@@ -1,0 +1,111 @@
+/**
+ * Finds the address of each member of a channel. Commands act on what these addresses answer, and send them their
+ * token. So a member must prove its number there, and no address is used that only one orderer has named.
+ */
+import type { ClusterJson } from '../../api/json-types.ts';
+import { attempt } from '../../base/attempt.ts';
+import { httpSource, systemRuntime } from '../../client/http-source.ts';
+import { isOwnAddress, provenId } from '../../client/light/witnesses.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import type { ConsenterEntry } from '../../ledger/config/membership.ts';
+import { formatAddress } from '../machine/addresses.ts';
+import { fetchCluster, requestTimeoutMs } from '../network/health.ts';
+import { apiUrl, findNetwork, inChannelOf, networkHome } from '../network/home.ts';
+
+/** An orderer that responds as a member of the channel. */
+export type Responder = {
+  readonly id: number;
+  readonly url: string;
+  readonly cluster: ClusterJson;
+};
+
+/** `isAtHome`: the member has signed that this is its address. */
+type Candidate = Responder & { readonly isProven: boolean; readonly isAtHome: boolean };
+
+/** The members that respond, at `urls` or at those of `urlsOf`. Orderers of version 0.4 have no proof. */
+export async function findResponders(
+  urls: readonly string[],
+  config: ChannelConfig,
+  needsProof = config.settings.hardened,
+): Promise<Responder[]> {
+  const asked = new Set<string>();
+  const candidates: Candidate[] = [];
+  let first: Candidate | undefined;
+  let found: Candidate[] = [];
+  for (let next = urls; next.length > 0; ) {
+    for (const url of next) asked.add(url);
+    const answers = await Promise.all(
+      [...new Set(next)].map((url) => identify(url, config).catch(() => [])),
+    );
+    candidates.push(...answers.flat().filter(({ isProven }) => isProven || !needsProof));
+    first ??= answers.flat()[0];
+    found = selectAddresses(candidates, config);
+    // A liar that passes on the proof of another member gives up its own number, so that one is missing.
+    if (found.length === config.consenters.length) break;
+    // An orderer that only follows the chain proves nothing, but its URL has the scheme and the channel of all.
+    const namers = candidates.length === 0 && first ? [first] : candidates;
+    next = config.consenters
+      .filter(({ id }) => !found.some((each) => each.id === id && each.isAtHome))
+      .flatMap((member) => urlsOf(member, namers, config))
+      .filter((url) => !asked.has(url));
+  }
+  // The only address may be that of a load balancer, which takes the proof from another orderer than the report.
+  if (found.length === 0 && urls.length === 1 && first) found = selectAddresses([first], config);
+  return found.map(({ id, url, cluster }) => ({ id, url, cluster }));
+}
+
+async function identify(url: string, config: ChannelConfig): Promise<Candidate> {
+  const nonce = systemRuntime.nonce();
+  const proving = httpSource(url).claim(nonce, AbortSignal.timeout(requestTimeoutMs));
+  const [cluster, claim] = await Promise.all([fetchCluster(url), proving.catch(() => undefined)]);
+  const id = cluster.self;
+  const isProven = Number.isInteger(id) && provenId(config, nonce, claim) === id;
+  return { id, url, cluster, isProven, isAtHome: isProven && isOwnAddress(url, claim) };
+}
+
+/**
+ * A proof can be passed on, by a proxy as by a liar. So it does not count at the address of another member, and of
+ * several addresses with one number, only one that is known to be the member's counts.
+ */
+function selectAddresses(candidates: readonly Candidate[], config: ChannelConfig): Candidate[] {
+  const listed = new Map(
+    config.consenters.map((each) => [each.id, urlsOf(each, candidates, config)]),
+  );
+  const allListed = [...listed.values()].flat();
+  return [...listed].flatMap(([id, urls]) => {
+    const rank = ({ isProven, isAtHome, url }: Candidate): number =>
+      4 * Number(isAtHome) + 2 * Number(isProven) + Number(urls.includes(url));
+    const [best, second] = candidates
+      .filter((each) => each.id === id)
+      .filter(({ url, isAtHome }) => isAtHome || urls.includes(url) || !allListed.includes(url))
+      .sort((a, b) => rank(b) - rank(a));
+    return best && (second === undefined || rank(best) > rank(second)) ? best : [];
+  });
+}
+
+/**
+ * The API URLs of a member: those that b+1 orderers name and at least two, or that one names and this machine knows.
+ * Otherwise its address in the config, which may be outdated.
+ */
+export function urlsOf(
+  { id, host, port }: ConsenterEntry,
+  others: readonly Responder[],
+  { faultModel, kind }: ChannelConfig,
+): string[] {
+  if (others[0] === undefined) return [];
+  const { url } = others[0];
+  const namers = new Map<string, Set<number>>();
+  for (const other of others) {
+    const endpoint = other.cluster.members.find((member) => member.id === id)?.endpoint;
+    if (endpoint) namers.set(endpoint, (namers.get(endpoint) ?? new Set()).add(other.id));
+  }
+  const recorded = attempt(() => apiUrl(findNetwork(networkHome())!, id));
+  const named = [...namers]
+    .filter(([endpoint, { size }]) => size > Math.max(1, faultModel.b) || endpoint === recorded)
+    .sort(([, a], [, b]) => b.size - a.size)
+    .map(([endpoint]) => endpoint);
+  // The config of a Fabric channel has the addresses for gRPC.
+  if (named.length === 0 && kind !== 'fabric')
+    named.push(`${new URL(url).protocol}//${formatAddress(host, port)}`);
+  return named.map((endpoint) => inChannelOf(url, endpoint));
+}

@@ -1,0 +1,176 @@
+/** The reads of a client with `trust`. A response that is false, or not the requested one, counts as none. */
+import type {
+  BlockJson,
+  HeaderJson,
+  ListedTransactionJson,
+  TransactionJson,
+} from '../api/json-types.ts';
+import { anySignal } from '../base/signals.ts';
+import { parseRawDataBlock } from '../ledger/block.ts';
+import { equalBytes } from '../ledger/protobuf.ts';
+import { type BlockName, encodeBlockName } from './arguments.ts';
+import { agreeOnItems } from './ask-all.ts';
+import type { StreamOptions } from './block-stream.ts';
+import type { VerifiedHeader } from './chain-verifier.ts';
+import type { CurrentChain } from './current-chain.ts';
+import { OrdererRanking } from './orderer-ranking.ts';
+import { parseJson, type ResponseContent, ResponseError } from './request.ts';
+import { withDetail } from './streams.ts';
+import type { TransactionQuery } from './transaction-pages.ts';
+import {
+  blockNumberOf,
+  checkFirstOfTime,
+  decodeEnvelope,
+  readEnvelope,
+  verifyHeader,
+} from './verified-reads.ts';
+
+/** Throws if the response is invalid. */
+export type Read<T> = (
+  response: ResponseContent,
+  orderer: string,
+  signal: AbortSignal,
+) => T | Promise<T>;
+
+type Transport = {
+  readonly ranking: OrdererRanking;
+  /** Asks one orderer after the other. */
+  request<T>(path: string, read: Read<T>, accept?: string): Promise<T>;
+  /** The same for a short time, and without an effect on the order in which they are asked later. */
+  tryEach<T>(path: string, read: Read<T>): Promise<T>;
+  list(
+    query: TransactionQuery,
+    ranking: OrdererRanking,
+  ): AsyncIterator<ListedTransactionJson, void>;
+  /** The number of that block, on which a single faulty orderer has no influence. */
+  askNumber(name: 'oldest' | 'latest'): Promise<number>;
+};
+
+const octetStreamType = 'application/octet-stream';
+
+export class VerifiedRequests {
+  readonly #chain: CurrentChain;
+  readonly #transport: Transport;
+
+  constructor(chain: CurrentChain, transport: Transport) {
+    this.#chain = chain;
+    this.#transport = transport;
+  }
+
+  /** Only the envelopes prove the ids and the count. */
+  block(name: BlockName, detail: StreamOptions['transactions']): Promise<BlockJson> {
+    return this.#readNamed(name, '?transactions=full', async ({ body }) => {
+      const block = parseJson<BlockJson>(body);
+      const verified = await this.#chain.verify(blockNumberOf(block), (each) =>
+        each.verifyBlock(block),
+      );
+      return [verified, withDetail(block, detail)];
+    });
+  }
+
+  header(name: BlockName): Promise<HeaderJson> {
+    return this.#readNamed(name, '/header', async ({ body }, orderer, signal) => {
+      const header = parseJson<HeaderJson>(body);
+      return [await verifyHeader(this.#chain, orderer, header, signal), header];
+    });
+  }
+
+  blockBytes(name: BlockName): Promise<Uint8Array> {
+    const read: Read<[VerifiedHeader, Uint8Array]> = async ({ body }) => {
+      const number = parseRawDataBlock(body)?.header.number ?? 0;
+      return [await this.#chain.verify(number, (each) => each.verifyBlock(body)), body];
+    };
+    return this.#readNamed(name, '', read, octetStreamType);
+  }
+
+  async #readNamed<T>(
+    name: BlockName,
+    suffix: string,
+    read: Read<[VerifiedHeader, T]>,
+    accept?: string,
+  ): Promise<T> {
+    const { ranking, askNumber } = this.#transport;
+    const isEnd = name === 'latest' || name === 'oldest';
+    const end = isEnd && ranking.orderers.length > 1 ? await askNumber(name) : undefined;
+    const isNamed = ({ number, hash }: VerifiedHeader): boolean => {
+      if (!isEnd) return name === hash || `${name}` === `${number}`;
+      return end === undefined || (name === 'latest' ? number >= end : number <= end);
+    };
+    const check: Read<T> = async (response, orderer, signal) => {
+      const [verified, value] = await read(response, orderer, signal);
+      if (`${name}`.includes(':'))
+        await checkFirstOfTime(this.#chain, orderer, verified, new Date(name), signal);
+      else if (!isNamed(verified))
+        throw new ResponseError(`block ${verified.number} is not block ${name}`);
+      return value;
+    };
+    return this.#transport.request(`blocks/${encodeBlockName(name)}${suffix}`, check, accept);
+  }
+
+  /**
+   * Nothing proves an earlier stage than `certified`, and only one orderer may know of it. So that answer counts
+   * only after the others were asked for a later one.
+   */
+  async transaction(
+    path: string,
+    id: string,
+    decode: TransactionQuery['decode'],
+  ): Promise<TransactionJson> {
+    const pending = new Set<string>();
+    let isFirst = true;
+    const read: Read<TransactionJson> = async ({ body }, orderer, signal) => {
+      const { status, block } = Object(parseJson(body)) as TransactionJson;
+      const answer = { id, status, ...(block && { block }) };
+      if (status === 'admitted' || status === 'decided') {
+        pending.add(orderer);
+        if (isFirst || pending.size >= this.#transport.ranking.witnessCount) return answer;
+        throw new ResponseError('the transaction is not certified');
+      }
+      const envelope = await readEnvelope(this.#chain, orderer, id, block, signal);
+      return {
+        ...answer,
+        status: 'certified',
+        ...(decode && decodeEnvelope(this.#chain, envelope, decode)),
+      };
+    };
+    const first = await this.#transport.request(path, read);
+    isFirst = false;
+    return first.status === 'certified'
+      ? first
+      : this.#transport.tryEach(path, read).catch(() => first);
+  }
+
+  /** The id covers only creator and nonce, so the block has to show the rest. */
+  envelope(id: string): Promise<Uint8Array> {
+    const path = `transactions/${id}`;
+    const read: Read<Uint8Array> = async ({ body }, orderer, signal) => {
+      const { block } = await this.transaction(path, id, undefined);
+      if (equalBytes(body, await readEnvelope(this.#chain, orderer, id, block, signal)))
+        return body;
+      throw new ResponseError('the envelope is not the one in the block');
+    };
+    return this.#transport.request(path, read, octetStreamType);
+  }
+
+  /** Both ends of the list are fixed first, because orderers differ in the blocks that they have. */
+  async *transactions(query: TransactionQuery): AsyncGenerator<ListedTransactionJson, void, void> {
+    const { ranking, askNumber, list } = this.#transport;
+    const [first, last] = query.order === 'desc' ? ['latest', 'oldest'] : ['oldest', 'latest'];
+    const [from, until] = await Promise.all(
+      [query.from ?? first, query.until ?? last].map((name) =>
+        name === 'latest' || name === 'oldest' ? askNumber(name) : name,
+      ),
+    );
+    const finished = new AbortController();
+    const fixed = { ...query, from, until, signal: anySignal(query.signal, finished.signal) };
+    const lists = ranking.orderers.map((orderer) =>
+      list(fixed, new OrdererRanking([orderer], ranking.defaultSilenceMs)),
+    );
+    try {
+      yield* agreeOnItems(lists, ranking.witnessCount);
+    } finally {
+      finished.abort();
+      query.signal?.throwIfAborted();
+    }
+  }
+}

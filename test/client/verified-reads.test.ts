@@ -1,0 +1,179 @@
+/** A client with `trust`, whose preferred orderer lies. */
+import t, { type Test } from 'tap';
+import { Client } from '../../client/client.ts';
+import { parseBlock } from '../../ledger/block.ts';
+import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
+import { transactionIdOf } from '../support/fake-port.ts';
+import { members } from '../support/model-chain.ts';
+import { TwinChain } from '../support/twin-chain.ts';
+import { mockOrderers, problemResponse } from './mock-orderers.ts';
+
+const envelopeAt = ({ blocks }: TwinChain, number: number) => parseBlock(blocks[number]!)!.data[0]!;
+const hardened = () => new TwinChain({ hardened: true }).extend();
+
+/** Each call of `client` gives one that begins with the liar. */
+async function start(t: Test, chain: TwinChain, ofLiar = chain) {
+  const chains = [ofLiar, chain, chain, chain];
+  const mock = await mockOrderers(t, chains);
+  for (const [row, { main }] of mock.ports.entries()) {
+    main.transaction = async (id) => {
+      const block = chains[row]!.blocks.findIndex(
+        (_, at) => transactionIdOf(envelopeAt(chains[row]!, at)) === id,
+      );
+      return block < 0 ? undefined : { status: 'certified', place: { block, index: 0 } };
+    };
+  }
+  const options = {
+    orderers: mock.urls,
+    trust: { crypto, genesis: chain.genesis },
+    retryMs: 0,
+    silenceMs: 60_000,
+  };
+  return { ...mock, client: () => new Client(options) };
+}
+
+async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const all: T[] = [];
+  for await (const item of items) all.push(item);
+  return all;
+}
+
+const forks: Record<string, (chain: TwinChain) => readonly [lie: TwinChain, truth: TwinChain]> = {
+  'abandoned blocks': (chain) => [chain.fork().extend(4), chain.extend().restart().extend()],
+  'a forged restart': (chain) => [
+    chain
+      .fork()
+      .restart({ consenters: members.slice(3) })
+      .extend(3),
+    chain.extend(3),
+  ],
+};
+for (const [title, fork] of Object.entries(forks)) {
+  t.test(`client: no read returns ${title} of one orderer`, async (t) => {
+    const [lie, chain] = fork(hardened());
+    const { client, urls, handlers } = await start(t, chain, lie);
+    const correct = new Client({ orderers: [urls[1]!] });
+    for (const name of [2, 3, 4, 'latest']) {
+      const { hash } = await correct.header(name);
+      t.match([await client().header(name), await client().block(name)], [{ hash }, { hash }]);
+      t.same(await client().blockBytes(name), await correct.blockBytes(name));
+    }
+    t.same(await client().storedBlocks(1), await correct.storedBlocks(1));
+    t.same(await collect(client().transactions()), await collect(correct.transactions()));
+    const range = { from: 1, until: 4 };
+    const hashesAt = async (each: Client) =>
+      (await collect(each.headers(range))).map(({ hash }) => hash);
+    t.same(await hashesAt(client()), await hashesAt(correct));
+    const id = transactionIdOf(envelopeAt(lie, 5));
+    for (const call of ['transaction', 'envelope', 'receipt'] as const)
+      await t.rejects<unknown>(client()[call](id), { code: 'no-such-transaction' }, call);
+    for (const url of urls.slice(2)) handlers.delete(url);
+    await t.rejects(client().receipt(id), AggregateError, 'one against one');
+  });
+}
+
+t.test('client: a valid block does not pass for another one', async (t) => {
+  const { client, lie, handlers, urls } = await start(t, hardened().extend(2));
+  lie(1, /blocks\/[^/]+\/header/, (truth) => truth('/v1/blocks/2/header'));
+  for (const [name, number] of [
+    [1, '1'],
+    ['latest', '3'],
+    ['oldest', '0'],
+    [new Date(1), '1'],
+  ] as const)
+    t.match(await client().header(name), { number });
+  for (const url of urls.slice(1)) handlers.delete(url);
+  t.match(
+    await client().header(2),
+    { number: '2' },
+    'one orderer suffices in a chain without a restart',
+  );
+});
+
+t.test(
+  'client: status, content and envelope of a transaction are those of its block',
+  async (t) => {
+    const chain = hardened().extend();
+    const { client, lie } = await start(t, chain);
+    const id = transactionIdOf(envelopeAt(chain, 1));
+    const truth = await client().transaction(id, 'base64');
+    const places = [
+      { number: '2', index: 0 },
+      { ...truth.block, hash: id },
+      { ...truth.block, time: '2000' },
+    ];
+    for (const change of [
+      { status: 'admitted' },
+      { data: 'AAAA', size: 1 },
+      ...places.map((block) => ({ block })),
+    ]) {
+      lie(1, /decode/, () => Response.json({ ...truth, ...change }));
+      t.same(await client().transaction(id, 'base64'), truth);
+    }
+    lie(1, /transactions\/\w+$/, (truth) =>
+      truth(`/v1/transactions/${transactionIdOf(envelopeAt(chain, 2))}`),
+    );
+    t.same(await client().envelope(id), new Uint8Array(envelopeAt(chain, 1)));
+    lie(1, /transactions\?/, () => Response.json([]));
+    t.equal((await collect(client().transactions())).length, 3);
+  },
+);
+
+t.test(
+  'client: a submission is certified only if its block or enough orderers show that',
+  async (t) => {
+    const chain = hardened().extend();
+    const { client, lie, urls, handlers } = await start(t, chain);
+    const envelope = envelopeAt(chain, 2);
+    const answer = (id: number, number: string, status: string | number) => {
+      const result = { id: transactionIdOf(envelope), status, block: { number, index: 0 } };
+      lie(id, /transactions\?wait/, () =>
+        Response.json(typeof status === 'number' ? [result] : result),
+      );
+    };
+    for (const [number, status] of [
+      ['1', 200],
+      ['9', 202],
+      ['1', 'certified'],
+      ['9', 'certified'],
+      ['9', 'decided'],
+    ] as const) {
+      const isList = typeof status === 'number';
+      answer(1, number, status);
+      answer(2, '2', isList ? 200 : 'certified');
+      const [result] = isList
+        ? await client().submitList([envelope])
+        : [await client().submit(envelope)];
+      t.match(result, { block: { number: '2' } });
+    }
+    const sameId = Uint8Array.from(envelope).fill(0, -8);
+    t.match(
+      await client()
+        .submit(sameId)
+        .catch((error) => error),
+      { outcome: 'unknown' },
+      'another envelope with that id',
+    );
+    answer(3, '2', 'certified');
+    for (const id of [2, 3]) lie(id, /blocks/, () => problemResponse(410, 'pruned'));
+    t.match(await client().submit(envelope), { block: { number: '2' } });
+    for (const url of urls.slice(1)) handlers.delete(url);
+    answer(1, '1', 200);
+    t.match(await client().submitList([envelope]), [
+      { status: 503, problem: { outcome: 'unknown' } },
+    ]);
+  },
+);
+
+t.test('client: one orderer does not choose the reason of a rejection', async (t) => {
+  const chain = hardened();
+  const { client, lie } = await start(t, chain);
+  const codes = ['not-a-writer', 'too-large', 'not-a-writer'];
+  for (const [row, code] of codes.entries()) lie(row + 1, /wait/, () => problemResponse(400, code));
+  await t.rejects(client().submit(envelopeAt(chain, 1)), { code: 'not-a-writer' });
+  for (const [row, code] of codes.entries())
+    lie(row + 1, /wait/, () => Response.json([{ status: 400, problem: { code } }]));
+  t.match(await client().submitList([envelopeAt(chain, 1)]), [
+    { problem: { code: 'not-a-writer' } },
+  ]);
+});
