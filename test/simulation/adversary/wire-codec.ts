@@ -25,6 +25,16 @@ export function wireKindsOf({ frameKinds, otherKinds }: SimulatedProtocol): stri
   return ['push', 'attest', ...otherKinds, ...Object.keys({ ...stageFrames, ...frameKinds })];
 }
 
+/** Undefined if a number does not fit into its field, or a list has an item of another shape. */
+export function unlessUnencodable<T>(encode: () => T): T | undefined {
+  try {
+    return encode();
+  } catch (error) {
+    if (error instanceof RangeError || error instanceof TypeError) return undefined;
+    throw error;
+  }
+}
+
 /** The codec of one Byzantine orderer in one epoch. */
 export class WireCodec {
   /** Its position among the consenters. */
@@ -113,14 +123,10 @@ export class WireCodec {
    * false to send the signatures that the fields have.
    */
   encode({ kind, fields }: Message, signsAgain: boolean): WireMessage | undefined {
-    try {
-      const wire = this.#encode(kind, signsAgain ? this.#sign(kind, fields) : fields);
-      return wire && this.decode(wire) && wire;
-    } catch (error) {
-      // A number does not fit into its field, or a list has an item of another shape.
-      if (error instanceof RangeError || error instanceof TypeError) return undefined;
-      throw error;
-    }
+    const wire = unlessUnencodable(() =>
+      this.#encode(kind, signsAgain ? this.#sign(kind, fields) : fields),
+    );
+    return wire && this.decode(wire) && wire;
   }
 
   /** If a proposal is replaced, the votes of the coalition for its receiver follow the forged one. */

@@ -8,6 +8,7 @@ import type {
   Vote,
 } from '../../../orderer/consensus/interface.ts';
 import { genesisCertificate } from '../../consensus/core-simulation/simulated-chain.ts';
+import { unlessUnencodable } from '../adversary/wire-codec.ts';
 import { Keyring } from '../keys.ts';
 import type { Forgery } from './lie.ts';
 
@@ -40,16 +41,11 @@ export class CoreWire {
 
   /** The message as its receiver decodes it. Undefined if it is malformed, or has an invalid signature. */
   transmit(from: number, { fields, signsAgain }: Forgery): Tagged | undefined {
-    let decode: () => Tagged | undefined;
-    try {
-      const message = fields as Tagged;
-      decode = this.#encode(signsAgain && 'proof' in fields ? this.sign(from, message) : message);
-    } catch (error) {
-      // A number does not fit into its field, or a list has an item of another shape.
-      if (error instanceof RangeError || error instanceof TypeError) return undefined;
-      throw error;
-    }
-    const decoded = decode();
+    const message = fields as Tagged;
+    const decode = unlessUnencodable(() =>
+      this.#encode(signsAgain && 'proof' in fields ? this.sign(from, message) : message),
+    );
+    const decoded = decode?.();
     return decoded && this.#authenticators[from]!.isAuthentic(from, decoded) ? decoded : undefined;
   }
 

@@ -21,6 +21,7 @@ import { startCore } from '../../consensus/two-phase/start.ts';
 import { counterCalls } from '../adversary/counter-calls.ts';
 import { type Fields, textOf } from '../adversary/fields.ts';
 import { RememberedMessage } from '../adversary/message-memory.ts';
+import { unlessUnencodable } from '../adversary/wire-codec.ts';
 import { protocolOf } from '../fault-models.ts';
 import { CoreWire } from './core-wire.ts';
 import { Liar, type LiarPlan } from './liar.ts';
@@ -172,9 +173,11 @@ export class CoreWorld implements World {
 
   #callCounter(call: Fields): Tagged | undefined {
     const { liar } = this.#scene;
-    const fields = this.#cluster.driver.callCounter!(liar, call as CounterCall);
     this.#forgeriesToIgnore = 0;
-    if (fields.kind !== 'report') return undefined;
+    const fields = unlessUnencodable(() =>
+      this.#cluster.driver.callCounter!(liar, call as CounterCall),
+    );
+    if (fields?.kind !== 'report') return undefined;
     return this.#wire.transmit(liar, { kind: 'report', fields, signsAgain: false });
   }
 

@@ -153,6 +153,21 @@ function prunedGap(liarBytes: number): Situation<OrdererWorld> {
   };
 }
 
+/** Default settings, so the bounds on the latency apply. The origin whose batches the liar verifies gets lists of this length. */
+function steadyLoad(count: number): Situation<OrdererWorld> {
+  return {
+    hasEvent: false,
+    profile: ({ faultModel, n, liar }) => ({
+      ...timedProfile(faultModel, n),
+      rate: 12 * n,
+      largeLists: { ordererId: (liar + n - 1) % n, count },
+    }),
+    async play({ cluster, scenario }) {
+      await runTimed(cluster, scenario.clients);
+    },
+  };
+}
+
 export const ordererSituations: Readonly<Record<string, Situation<OrdererWorld>>> = {
   'pruned-gap': prunedGap(2 ** 40),
   'pruned-by-all': prunedGap(0),
@@ -197,12 +212,6 @@ export const ordererSituations: Readonly<Record<string, Situation<OrdererWorld>>
       await world.restartByOperator();
     },
   },
-  /** Default settings and a steady load, so the bounds on the latency apply. */
-  load: {
-    hasEvent: false,
-    profile: ({ faultModel, n }) => ({ ...timedProfile(faultModel, n), rate: 12 * n }),
-    async play({ cluster, scenario }) {
-      await runTimed(cluster, scenario.clients);
-    },
-  },
+  load: steadyLoad(2),
+  'large-lists': steadyLoad(500),
 };
