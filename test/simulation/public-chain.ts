@@ -69,6 +69,14 @@ export function openPublicChain(
         Uint8Array.from(block),
       );
     },
+    async configs(after: number) {
+      const read = async (store: Store) => {
+        const next = source.epochs?.configs.upTo(store.height).find(({ block }) => block > after);
+        return next === undefined ? { blocks: [] } : readBlocks(store, next.block, 1);
+      };
+      const { blocks } = await request({ kind: 'servedBlocks', read });
+      return blocks.map((block) => Uint8Array.from(block));
+    },
     async summary(above: number, offset: number) {
       const read = async () => ({
         piece: source.epochs?.summaries.readPiece(above, offset) ?? new Uint8Array(0),
