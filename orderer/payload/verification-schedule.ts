@@ -20,6 +20,12 @@ const waitMs = { message: 4, envelopeMax: 0.5, max: 1000 } as const;
 const slownessMax = 6;
 
 /**
+ * A long verification is forgotten slowly, by this factor with each further one. If one that found the queue empty set
+ * the wait, correct verifiers under load would be passed over, and a tenth of all lists verified twice.
+ */
+const durationDecay = 15 / 16;
+
+/**
  * The longest wait of the primary once a replica has attested the batch. Faulty replicas may have given their
  * attestations to that replica only, which would then suspect the primary.
  */
@@ -53,7 +59,7 @@ export class VerificationSchedule {
   readonly #origins: readonly { envelopes: number; passedOver: Set<ReplicaId>; configMs: number }[];
   /** The verifications that are under way here, oldest first. */
   readonly #running = new Set<{ readonly sinceMs: number }>();
-  /** By size class: how long the last verification took here. A replica that knows none steps in early, once. */
+  /** By size class: the longest recent verification here. A replica that knows none steps in early, once. */
   readonly #durationsMs = new Float64Array(32);
 
   constructor(options: PayloadOptions, dependencies: PayloadDependencies) {
@@ -104,7 +110,8 @@ export class VerificationSchedule {
     const running = { sinceMs: timers.nowMs() };
     const end = (rows: Uint8Array): Uint8Array => {
       this.#running.delete(running);
-      this.#durationsMs[sizeClassOf(batch)] = timers.nowMs() - running.sinceMs;
+      const earlierMs = durationDecay * this.#durationsMs[sizeClassOf(batch)]!;
+      this.#durationsMs[sizeClassOf(batch)] = Math.max(earlierMs, timers.nowMs() - running.sinceMs);
       return rows;
     };
     const rows = verify();

@@ -116,3 +116,12 @@ t.test(
     t.equal(waitFor(200), 4, 'no batch of that size was verified here yet');
   },
 );
+
+t.test(
+  'verification schedule: one quick verification shortens the wait only a little',
+  async (t) => {
+    const { schedule, add, waitFor } = createSchedule({ verificationMs: 16 });
+    schedule.measure({ reference: { count: 500 } } as Batch, () => new Uint8Array(500));
+    t.equal(waitFor(add(500)), 4 + 6 * 15);
+  },
+);
