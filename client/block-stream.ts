@@ -7,7 +7,7 @@ import type { KnownBlock } from '../api/positions.ts';
 import { LastBlock } from './abandoned-blocks.ts';
 import { type BlockName, encodeBlockName, isBlockNumber } from './arguments.ts';
 import { readEvents } from './event-reader.ts';
-import { isBlockElsewhere } from './lag-check.ts';
+import { isBlockElsewhere, watchPace } from './lag-check.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
 import { type Fetch, ResponseError, request } from './request.ts';
 import { StallTimer } from './stall-timer.ts';
@@ -102,6 +102,8 @@ export async function* followChain<Event extends HeaderJson, Item>(
     };
     const firstByteMs = Math.min(stallMs, attempts.firstByteTimeoutMs);
     const timeouts = { firstByteMs, silenceMs: ranking.defaultSilenceMs, stallMs, pace };
+    const isTooSlow = watchPace(ranking, fetch, orderer);
+    let waitingSince = performance.now();
     try {
       const url = `${orderer}/${path}${range}`;
       for await (const event of readStream(fetch, url, timeouts, isBehind, signal)) {
@@ -118,6 +120,7 @@ export async function* followChain<Event extends HeaderJson, Item>(
           attempts.onResponse(orderer);
           await last.onIdle(orderer, signal);
         } else {
+          const waitMs = performance.now() - waitingSince;
           const following = followingNumber(event, next);
           last.checkLink(orderer, event);
           const item = await accept(event as Event, orderer);
@@ -126,6 +129,8 @@ export async function* followChain<Event extends HeaderJson, Item>(
           attempts.onResponse(orderer);
           yield item;
           if (next > until) return;
+          if (isTooSlow(next, waitMs)) break;
+          waitingSince = performance.now();
         }
       }
     } catch (error) {

@@ -23,6 +23,8 @@ import { pause, retryPauseMs } from './retry-pause.ts';
 const surveyAgeMsMax = 1_000;
 /** A block does not depend on later configs, so the wait for an orderer that could show one is short. */
 const objectionMs = 200;
+/** One orderer has a new config block a moment before enough of them do. */
+const newConfigPausesMs = [20, 100, 400];
 
 /** Verifies a block, with a verifier that has the config for it. */
 type Check<Verified> = (verifier: ChainVerifier) => ChainVerdict<Verified>;
@@ -106,7 +108,15 @@ export class CurrentChain {
     const recent = this.#recent(ageMsMax);
     // It fails also if the chain has got another config since.
     const verified = recent && (await this.#verifyIn(recent, number, check).catch(() => undefined));
-    return verified ?? this.#verifyIn(await this.#survey(), number, check);
+    if (verified !== undefined) return verified;
+    for (let round = 0; ; await pause(newConfigPausesMs[round++]!)) {
+      try {
+        return await this.#verifyIn(await this.#survey(), number, check);
+      } catch (error) {
+        const mayPass = error instanceof ResponseError && error.isTemporary;
+        if (!mayPass || round === newConfigPausesMs.length) throw error;
+      }
+    }
   }
 
   async #verifyIn<Verified extends VerifiedHeader>(

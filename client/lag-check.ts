@@ -1,8 +1,9 @@
-/** Detects an orderer that lags behind or is partitioned, by the heights of the others. */
+/** Detects an orderer that lags behind, is partitioned or drips its blocks, by the heights of the others. */
 import type { ChainJson } from '../api/json-types.ts';
+import { sleep } from '../base/waits.ts';
+import { isBlockNumber } from './arguments.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
 import { type Fetch, fetchSmallJson } from './request.ts';
-import { pause } from './retry-pause.ts';
 
 /**
  * True if another orderer has the block, and still is the only one after a moment. The first other
@@ -15,20 +16,45 @@ export async function isBlockElsewhere(
   block: number | Date | 'oldest',
   signal: AbortSignal,
 ): Promise<boolean> {
+  const chain = await askAnother(ranking, fetch, orderer, signal);
+  if (chain === undefined || !hasBlock(chain, block)) return false;
+  await sleep(ranking.shortSilenceMs, signal);
+  return !signal.aborted;
+}
+
+/**
+ * Returns a function for each block of one stream, which takes the time for which the client has waited for it. It is
+ * true if the stream has not reached, within two more times of silence, the height that another orderer has offered.
+ * So an orderer that sends each block just before a timeout gets only its share of the time.
+ */
+export function watchPace(ranking: OrdererRanking, fetch: Fetch, orderer: string) {
+  let [waitedMs, offeredHeight] = [0, 0];
+  return (height: number, waitMs: number): boolean => {
+    waitedMs += waitMs;
+    if (waitedMs < 2 * ranking.defaultSilenceMs) return false;
+    if (height < offeredHeight) return true;
+    waitedMs = 0;
+    void askAnother(ranking, fetch, orderer).then((chain) => {
+      offeredHeight = Number(chain?.height ?? 0);
+    });
+    return false;
+  };
+}
+
+async function askAnother(
+  ranking: OrdererRanking,
+  fetch: Fetch,
+  orderer: string,
+  signal?: AbortSignal,
+): Promise<ChainJson | undefined> {
   const others = ranking.orderers.filter((other) => other !== orderer);
-  while (others.length > 0) {
+  while (others.length > 0 && !signal?.aborted) {
     const [other] = others.splice(Math.floor(Math.random() * others.length), 1);
     const options = { fetch, timeoutMs: ranking.defaultSilenceMs, signal };
-    try {
-      if (!hasBlock(await fetchSmallJson<ChainJson>(`${other}/chain`, options), block))
-        return false;
-      await pause(ranking.shortSilenceMs, signal);
-      return true;
-    } catch {
-      if (signal.aborted) return false;
-    }
+    const chain = await fetchSmallJson<ChainJson>(`${other}/chain`, options).catch(() => undefined);
+    if (isBlockNumber(chain?.height) && typeof (chain?.time ?? '') === 'string') return chain;
   }
-  return false;
+  return undefined;
 }
 
 function hasBlock({ height, time }: ChainJson, block: number | Date | 'oldest'): boolean {

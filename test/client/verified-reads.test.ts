@@ -1,5 +1,6 @@
 /** A client with `trust`, whose preferred orderer lies. */
 import t, { type Test } from 'tap';
+import { sleep } from '../../base/waits.ts';
 import { Client } from '../../client/client.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
@@ -176,4 +177,40 @@ t.test('client: one orderer does not choose the reason of a rejection', async (t
   t.match(await client().submitList([envelopeAt(chain, 1)]), [
     { problem: { code: 'not-a-writer' } },
   ]);
+});
+
+t.test(
+  'client: a stream leaves an orderer that sends each block just before the timeout',
+  async (t) => {
+    const { urls, lie } = await start(t, hardened().extend(99));
+    let sent = 0;
+    lie(1, /stream/, async (truth) => {
+      const events = (await (await truth()).text()).split(/(?<=\n\n)/);
+      async function* drip() {
+        for (const event of events) {
+          sent++;
+          yield Buffer.from(event);
+          await sleep(100);
+        }
+      }
+      return new Response(ReadableStream.from(drip()), {
+        headers: { 'content-type': 'text/event-stream' },
+      });
+    });
+    const client = new Client({ orderers: urls, silenceMs: 500 });
+    t.equal((await collect(client.headers({ from: 1, until: 100 }))).length, 100);
+    t.ok(sent < 100);
+  },
+);
+
+t.test('client: waits a moment until enough orderers have a new config', async (t) => {
+  const chain = hardened();
+  const ahead = chain.fork().reconfigure();
+  const { client, lie } = await start(t, chain, ahead);
+  let surveys = 0;
+  lie(1, /claim/, (truth) => {
+    if (++surveys === 2) chain.blocks.push(ahead.configBlock);
+    return truth();
+  });
+  t.match(await client().block(2), { kind: 'config' });
 });
