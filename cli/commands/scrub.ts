@@ -158,11 +158,11 @@ export const scrubCommand = new Command('scrub')
         await scrub((message) =>
           console.error(`${subject}: ${escapeForTerminal(Buffer.from(message))}`),
         )
-          .then(({ blocks, damaged, omission }) => {
+          .then(({ blocks, damaged }) => {
             if (blocks === 0 && damaged === 0 && name === undefined && whyEmpty)
               throw new Error(whyEmpty);
             const counts = `${blocks === undefined ? '' : `${blocks} blocks, `}${damaged} damaged`;
-            console.log(`${subject}: ${counts}${omission === undefined ? '' : `; ${omission}`}`);
+            console.log(`${subject}: ${counts}`);
             if (damaged > 0) process.exitCode = exitCodes.unverified;
           })
           .catch(noteFailure(subject));

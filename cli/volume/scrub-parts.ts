@@ -14,7 +14,8 @@ import { checkOrdererKeys } from '../../orderer/files/identity.ts';
 import { explainStartError } from '../../orderer/files/start-error.ts';
 import { findChannelFolders, genesisFile } from '../../orderer/host/channels/channel-folders.ts';
 import { openOrdererFiles } from '../../orderer/host/rest/orderer.ts';
-import type { CheckedChannel } from '../../orderer/scrub/channel-files.ts';
+import { isCopiedFolder } from '../../orderer/recovery/incarnation.ts';
+import { type CheckedChannel, wasStarted } from '../../orderer/scrub/channel-files.ts';
 import { type StoppedChannel, withStoppedChannel } from '../../orderer/scrub/checked-channel.ts';
 import { type TakeStep, takeStep } from '../../orderer/scrub/steps.ts';
 import { furtherChannelsIn, settingsNames } from '../backup/location.ts';
@@ -84,6 +85,10 @@ function scrubStopped(
   const scrub = async (channel: CheckedChannel): Promise<ScrubResult> => {
     const result = await scrubChannel((step) => takeStep(channel, step), onMessage, 0);
     if (result.damaged > 0) onMessage(startRemedy);
+    if ((await wasStarted(channel.home)) && (await isCopiedFolder(channel.home)))
+      onMessage(
+        `${stopped.folder} or its file "boot" is a copy, so the next start distrusts the journal`,
+      );
     const damage = checkOwnFiles(channel);
     for (const each of damage) onMessage(describeDamage(each));
     return { ...result, damaged: result.damaged + damage.length };
@@ -193,9 +198,12 @@ async function scrubAt(url: string, onMessage: OnMessage): Promise<ScrubResult> 
   } catch (error) {
     const status = error instanceof ProblemError ? error.problem.status : 0;
     if (![401, 403, 404].includes(status)) throw error;
-    const why = status === 404 ? 'its version cannot check them' : 'that needs the role operator';
-    const result = await scrubRunning(await readBlocksInSteps(url), onMessage);
-    return { ...result, omission: `kept blocks and other files were not checked: ${why}` };
+    const why =
+      status === 404
+        ? 'its version cannot check them'
+        : 'set VERBATIM_TOKEN to a token with the role operator';
+    onMessage(`kept blocks and all other files are not checked: ${why}`);
+    return scrubRunning(await readBlocksInSteps(url), onMessage);
   }
 }
 

@@ -11,8 +11,6 @@ export type ScrubResult = {
   readonly blocks: number;
   /** Number of blocks and files that are still damaged at the end. */
   readonly damaged: number;
-  /** What was not checked, and why. */
-  readonly omission?: string;
 };
 
 export type OnMessage = (message: string) => void;

@@ -8,6 +8,8 @@ import type { ChainStore, ChainStoreDependencies } from './chain-store.ts';
 import type { BlockReader, BlockReadResult } from './store.ts';
 
 const blocksPerRead = 64;
+/** Each read waits for two turns of a busy channel, so one at a time would be slower than the chain grows. */
+const concurrentChecks = 16;
 
 export function createBlockReader(
   { crypto, chain, index, onNote, onFatal }: ChainStoreDependencies,
@@ -149,24 +151,25 @@ export function createBlockReader(
     countMax = Number.POSITIVE_INFINITY,
   ): Promise<{ blocks: number; damaged: number }> {
     await chain.closeReadFiles();
-    let [blocks, damaged] = [0, 0];
-    for (const number of storedNumbers(from)) {
-      if (blocks === countMax) break;
+    const kept = [...store.kept].filter((number) => number >= from).sort((a, b) => a - b);
+    const first = Math.max(from, store.oldest);
+    const blocks = Math.min(countMax, kept.length + Math.max(0, store.height - first));
+    let damaged = 0;
+    const check = async (row: number) => {
+      const number = kept[row] ?? first + row - kept.length;
       let damage: string | undefined;
-      if (!store.waiting.has(number)) {
-        const { kind } = await readFromDisk(number, (why) => (damage = why));
-        if (kind === 'damaged') damaged += 1;
-      }
-      blocks += 1;
-      progress(number, damage);
+      const found = store.waiting.has(number)
+        ? undefined
+        : await readFromDisk(number, (why) => (damage = why));
+      if (found?.kind === 'damaged') damaged += 1;
+      return { number, damage };
+    };
+    for (let row = 0; row < blocks; row += concurrentChecks) {
+      const length = Math.min(concurrentChecks, blocks - row);
+      const results = await Promise.all(Array.from({ length }, (_, i) => check(row + i)));
+      for (const { number, damage } of results) progress(number, damage);
     }
     return { blocks, damaged };
-  }
-
-  function* storedNumbers(from: BlockNumber): Generator<BlockNumber> {
-    const { kept, oldest, height } = store;
-    yield* [...kept].filter((number) => number >= from).sort((a, b) => a - b);
-    for (let number = Math.max(from, oldest); number < height; number += 1) yield number;
   }
 
   const peekBlock = (number: BlockNumber): Uint8Array | undefined =>

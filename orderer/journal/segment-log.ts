@@ -58,7 +58,7 @@ export class SegmentLog {
    * Segments that are no longer needed, but still named as needed (`oldestSegment`) by the last
    * durable group. They can be reused after the next write.
    */
-  #trimmed: number[] = [];
+  #trimmed: FullSegment[] = [];
   #active: ActiveSegment;
   /** When the writes to the active segment began. */
   #activeSinceMs: number;
@@ -88,7 +88,9 @@ export class SegmentLog {
   /** The files that a start needs now, by their serial numbers, each with the bytes of its durable groups. */
   async listFiles(): Promise<Map<number, number>> {
     const { serial, end } = this.#active;
-    const files = new Map(this.#full.map((full) => [full.serial, full.bytes]));
+    const files = new Map(
+      [...this.#trimmed, ...this.#full].map((full) => [full.serial, full.bytes]),
+    );
     files.set(serial, end).set(serial + 1, 0);
     if (await this.#next?.file.catch(() => undefined)) files.set(serial + 2, 0);
     return files;
@@ -153,7 +155,7 @@ export class SegmentLog {
   /** Releases the oldest segments whose records all have sequences ≤ `sequence`. */
   trim(sequence: number): void {
     while (this.#full.length > 0 && this.#full[0]!.sequenceMax <= sequence) {
-      this.#trimmed.push(this.#full.shift()!.serial);
+      this.#trimmed.push(this.#full.shift()!);
     }
   }
 
@@ -168,7 +170,7 @@ export class SegmentLog {
    * To be called when a durable group no longer names the first `count` trimmed segments as needed.
    */
   #recycle(count: number): void {
-    this.#spares.push(...this.#trimmed.splice(0, count));
+    this.#spares.push(...this.#trimmed.splice(0, count).map(({ serial }) => serial));
     while (this.#spares.length > sparesMax) {
       // If removing fails, the next start removes the file.
       this.#options.folder.remove(segmentName(this.#spares.pop()!)).catch(() => {});

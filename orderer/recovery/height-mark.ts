@@ -41,6 +41,7 @@ export class HeightMark {
   readonly #createdAt: bigint;
   readonly #onError: (error: Error) => void;
   #name = newName;
+  #hasFailed = false;
   #renames = Promise.resolve();
 
   private constructor(folder: Folder, createdAt: bigint, onError: (error: Error) => void) {
@@ -79,8 +80,12 @@ export class HeightMark {
       .then(async () => {
         await this.#folder.rename(this.#name, name);
         this.#name = name;
+        this.#hasFailed = false;
       })
-      .catch(this.#onError);
+      .catch((error) => {
+        if (!this.#hasFailed) this.#onError(error);
+        this.#hasFailed = true;
+      });
   }
 
   /** Resolves when the last rename is done. */

@@ -79,7 +79,11 @@ async function checkFolderCommands(t: Test, site: Site): Promise<void> {
   );
   t.match(await machine.run('verbatim status'), { code: 0, stdout: /^4 .* ready/m });
   const own = { code: 0, stdout: /^Orderer 2: 2 blocks, 0 damaged\n$/ };
-  t.match(await machine.run('verbatim scrub'), own, 'running');
+  t.match(
+    await machine.run('verbatim scrub'),
+    { ...own, stderr: /other files are not checked/ },
+    'running',
+  );
   await machine.run('systemctl stop verbatim-orderer@2');
   t.match(await machine.run('verbatim scrub'), own, 'stopped');
   t.match(await atAdministrator(site, 'scrub'), { code: 1, stderr: /^Orderer 2 was not checked/ });

@@ -14,8 +14,8 @@ export const damageBugs: readonly Mutant[] = [
     id: 'M521',
     bug: 'D1: scrub leaves out the kept blocks',
     file: 'ledger/store/block-reader',
-    was: 'yield* [...kept]',
-    becomes: 'yield* []',
+    was: '[...store.kept].filter',
+    becomes: '[].filter',
     tests: ['scrub/repairs'],
   },
   {

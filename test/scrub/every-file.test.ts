@@ -7,6 +7,8 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import pLimit from 'p-limit';
 import t from 'tap';
+import { attempt } from '../../base/attempt.ts';
+import { scanSegment } from '../../orderer/journal/scan.ts';
 import { filesIn, isChecked, uncheckedFilesIn } from '../recovery/file-damage.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { createClusters, type DiskCluster } from './disk-cluster.ts';
@@ -20,8 +22,20 @@ const [own, foreign] = await Promise.all([
 
 /** Numbers and random parts of names change with each start. */
 const kindOf = (file: string): string => file.replace(/[0-9a-f]{16,}|\d+/g, 'N');
-const filesLike = (file: string, home: string): string[] =>
-  filesIn(home).filter((each) => kindOf(each) === kindOf(file));
+
+/** Of the journal, only the files with records that a start needs. The others wait to be overwritten. */
+function filesLike(file: string, home: string): string[] {
+  const files = filesIn(home).filter((each) => kindOf(each) === kindOf(file));
+  if (!file.startsWith('journal/')) return files;
+  const serialOf = (name: string): number => Number(name.slice(-10));
+  const scan = (name: string) =>
+    scanSegment(
+      new Uint8Array(attempt(() => readFileSync(join(home, name))) ?? []),
+      serialOf(name),
+    );
+  const { oldestSegment, serial } = files.flatMap((name) => scan(name).groups).at(-1)!.header;
+  return files.filter((name) => oldestSegment <= serialOf(name) && serialOf(name) <= serial);
+}
 
 function readCounterpart(file: string, cluster: DiskCluster): Buffer | undefined {
   const home = cluster.homeOf();
@@ -56,13 +70,19 @@ const damages: Readonly<Record<string, Damage>> = {
 };
 
 /** A crash or an earlier version can leave the same, so it is repaired without a report (`docs/backup.md`). */
-const unreported = [/^stopped (tip|ledger\/merkle\/head) older/, /^stopped mark/];
+const unreported = [
+  /^stopped (tip|evidence|ledger\/merkle\/head) older/,
+  /^stopped (format|evidence|mark|ledger\/(index|merkle\/head)).* deleted/,
+  /^stopped ledger\/database\/N.log/,
+  // The command calls such a folder a copy, which all folders of this test are.
+  /^stopped boot (older|swapped)/,
+];
 
 /** Nothing tells which of two files is the right one, so the error must name the file and the remedy. */
 const leftToOperator: readonly (readonly [RegExp, RegExp])[] = [
   [/^stopped format /, /format .*copy it from another orderer/],
   [/genesis.block swapped/, /genesis.block.* another (chain|network).*copy the right file/],
-  [/^stopped tip swapped/, /delete (the file "tip"|this file)/],
+  [/ tip swapped/, /delete (the file "tip"|this file)/],
   [/journal\/segment.* swapped/, /journal is the journal of another channel/],
 ];
 
@@ -84,6 +104,8 @@ function casesOf(source: DiskCluster, earlier: DiskCluster, file: string, state:
       const cluster = source.copyTo(join(parent, `copy-${copyCount++}`));
       try {
         if (state === 'running') await cluster.start().then(() => cluster.order(1));
+        // A checkpoint that is still under way could trim the damaged file.
+        if (state === 'running' && file.startsWith('journal/')) await cluster.scrub();
         const { path, content } = change(cluster.homeOf()) ?? {};
         if (path === undefined || content === undefined) return;
         // LevelDB maps its tables into memory, so one that shrinks in place may end this process.
@@ -123,8 +145,10 @@ async function expectRepair(cluster: DiskCluster, name: string): Promise<void> {
 
 function selectCases(source: DiskCluster, earlier: DiskCluster): Case[] {
   const files = filesIn(source.homeOf()).filter(isChecked);
-  const selected = files.filter(
-    (file) => extent === 'all' || file === filesLike(file, source.homeOf())[0],
+  const selected = files.filter((file) =>
+    filesLike(file, source.homeOf())
+      .slice(0, extent === 'all' ? undefined : 1)
+      .includes(file),
   );
   return selected.flatMap((file, row) =>
     ['stopped', 'running'].flatMap((state, column) => {

@@ -140,8 +140,8 @@ t.test('scrub: a damaged journal is replaced only while the others are a quorum'
   damage(cluster, /^journal/, flipAt(50));
   t.match(await cluster.scrub(0), { damaged: 1, messages: [/which the quorum needs/] });
   await t.resolves(cluster.order(1), 'it goes on voting');
-  damage(cluster, /^journal/, flipAt(60));
   await cluster.start([liar]);
+  damage(cluster, /^journal/, flipAt(60));
   t.match(await cluster.scrub(), { damaged: 0, messages: [/journal/, /journal was repaired/] });
   t.equal(cluster.damaged.epochs.channel.consensus.recovering, false);
 });
