@@ -136,7 +136,10 @@ t.test('restored chain: it may part from the abandoned one before its restart', 
   await t.rejects(installing, /their chain is another one/);
   const added = keepGateway(t, chain, { ...options, orderers });
   const { gateways } = added;
-  await until(() => gateways.length > 3 || gateways.some(({ follower }) => follower.sequencer.confirmedAtMs > 0));
+  await until(
+    () =>
+      gateways.length > 3 || gateways.some(({ follower }) => follower.sequencer.confirmedAtMs > 0),
+  );
   t.ok(gateways.length <= 3, 'the liar leads it astray only once more');
   const reader = await connectClient(t, [await added.whenServing(1)]);
   t.equal(textOf(await reader.get('/counter')), '40');

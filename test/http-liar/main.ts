@@ -91,7 +91,7 @@ async function carryOut(situation: string, network: LiarNetwork, run: Run) {
   );
   const line = `${situation} | ${describe(run)} | ${Math.round(performance.now() - startMs)} ms`;
   counts[failure ? 'failed' : 'passed']++;
-  const why = failure?.message.replaceAll(/[\s\p{Cc}]+/gu, ' ');
+  const why = failure?.message.replaceAll(/[\s\p{Cc}]+/gu, ' ').slice(0, 500);
   if (failure) console.log(`BROKEN ${line} | ${why}`);
   else if (values.verbose) console.log(`ok ${line}`);
   if (failure && values.bail) {

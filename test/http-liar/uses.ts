@@ -1,6 +1,6 @@
 /**
  * What users do with a network that orders, each with what `docs/security.md` promises of it: it succeeds, and its
- * result is true. Where `docs/api.md` calls a result the word of one orderer, it must only end in an orderly way.
+ * result is true.
  */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
@@ -19,20 +19,23 @@ export type Use = (
 const askCorrect = (network: LiarNetwork, words: string): Promise<string> =>
   network.succeed(words, witnessIds.map(network.urlOf));
 
-const printsTheTruth =
-  (words: string): Use =>
-  async (network, underLie) => {
-    const printed = await underLie(() => network.succeed(words));
-    assert(
-      printed === (await askCorrect(network, words)),
-      'the correct orderers give another result',
+/** Certificates, and with them the sizes of blocks, differ between correct orderers. */
+const parseOutput = (output: string): unknown[] =>
+  output
+    .split('\n')
+    .map((line) =>
+      line.startsWith('{') ? { ...JSON.parse(line), certificate: 0, bytes: 0 } : line,
     );
-  };
 
-const endsInOrder =
-  (words: string): Use =>
-  async (network, underLie) =>
-    void (await underLie(() => network.run(words)));
+/** In the words, `<id>` and `<block>` stand for a new transaction. */
+const printsTheTruth =
+  (template: string): Use =>
+  async (network, underLie) => {
+    const { id, number } = template.includes('<') ? await network.extend() : { id: '', number: 0 };
+    const words = template.replace('<id>', id).replaceAll('<block>', `${number}`);
+    const printed = await underLie(() => network.succeed(words));
+    assert.deepEqual(parseOutput(printed), parseOutput(await askCorrect(network, words)));
+  };
 
 /** Reads the newest blocks, or all if there are few. */
 const streamsTheChain =
@@ -54,7 +57,20 @@ export const uses: Readonly<Record<string, Use>> = {
   'network writers': printsTheTruth('network writers'),
   'client.blocks': streamsTheChain('blocks'),
   'client.headers': streamsTheChain('headers'),
-  tail: endsInOrder('tail -n 3'),
+  'get block': printsTheTruth('get block <block>'),
+  'get header': printsTheTruth('get header <block>'),
+  'get tx': printsTheTruth('get tx <id> --data'),
+  'get transactions': printsTheTruth(
+    'get transactions --from <block> --until <block> --decode base64',
+  ),
+
+  async tail(network, underLie) {
+    const words = `tail --from ${(await network.extend()).number - 1}`;
+    const printed = await underLie(() => network.succeed(words));
+    const isTrue =
+      printed.split('\n').length > 2 && (await askCorrect(network, words)).startsWith(printed);
+    assert(isTrue, `it prints: ${printed}`);
+  },
 
   async 'network writers remove'(network, underLie) {
     const key = network.path('writer.pem');
@@ -108,13 +124,18 @@ export const uses: Readonly<Record<string, Use>> = {
     }
   },
 
-  /** The liar can report a success and drop the transaction. It cannot have a valid one rejected. */
+  /** The liar can drop the transaction. It cannot have a valid one rejected, or name a false place. */
   async submit(network, underLie) {
     const [file, key] = [network.path('data'), keyFile(network.home, 'client')];
     writeFileSync(file, 'data');
-    const { code, stderr } = await underLie(() =>
-      network.run(`submit --channel main --key ${key} --file ${file}`),
+    const { code, stdout, stderr } = await underLie(() =>
+      network.run(`submit --json --channel main --key ${key} --file ${file}`),
     );
     assert(code === 0 || code === 5, `it exits with ${code}: ${stderr}`);
+    if (code !== 0) return;
+    const { id, block } = JSON.parse(stdout);
+    // Readers ignore further members.
+    const { number, index, hash, time } = block;
+    assert.deepEqual({ number, index, hash, time }, (await network.truth.transaction(id)).block);
   },
 };
