@@ -407,15 +407,21 @@ export const installation = object(
   ['counter'],
 );
 
+const blockSignatures = arrayOf(object({ header: base64, signature: base64 }));
+
 /** The blocks that follow from the journal of an orderer, and that its ledger lacks. */
 export type VotedBlocksJson = ValueOf<typeof votedBlocks>;
 export const votedBlocks = object(
   {
     blocks: arrayOf(
-      object({
-        block: described(base64, 'Without signatures.'),
-        rank: described(uint, 'The view of its vote, or 2^32 if it is known to be decided.'),
-      }),
+      object(
+        {
+          block: described(base64, 'Without signatures.'),
+          rank: described(uint, 'The view of its vote, or 2^32 if it is known to be decided.'),
+          signatures: described(blockSignatures, 'If b+1 are valid, they prove the decision.'),
+        },
+        ['signatures'],
+      ),
     ),
     hasMore: described(bool, 'Further blocks may follow, when these are in the ledger.'),
     mayVote: described(bool, 'The orderer has not stopped voting, so further blocks may arise.'),
@@ -432,12 +438,45 @@ export const blockVerdict = object(
   {
     accepted: described(uint, 'The orderer would sign the first this many blocks.'),
     why: described(text, 'Why it refuses the next one.'),
+    isInvalid: described(bool, 'No correct orderer can have voted for that one.'),
     signatures: described(
-      arrayOf(object({ header: base64, signature: base64 })),
+      blockSignatures,
       'One for each block, if it was asked to sign and accepts all.',
     ),
   },
-  ['why'],
+  ['why', 'isInvalid'],
+);
+
+export type RestartStateJson = ValueOf<typeof restartState>;
+const restartState = object(
+  {
+    consenter: described(uint, 'The number of the orderer, or 0.'),
+    challenge: described(text, 'Names its process and its epoch.'),
+    serial: described(uint, 'That of the last order that it has taken.'),
+    height: uint,
+    tip: digest,
+    seenHeight: described(uint, 'It has read blocks up to here, and may not append them yet.'),
+    isConfigInForce: bool,
+    isRecovering: bool,
+    hasVotingQuorum: bool,
+    counter,
+  },
+  ['counter'],
+);
+
+/** The answer to one step of a restart. */
+export type RestartAnswerJson = ValueOf<typeof restartAnswer>;
+export const restartAnswer = object(
+  {
+    genesis: digest,
+    why: described(text, 'Why the orderer refuses the step.'),
+    state: restartState,
+    blocks: arrayOf(base64),
+    report: votedBlocks,
+    verdict: blockVerdict,
+    claim: described(claim, 'Its nonce covers the request and the other members.'),
+  },
+  ['genesis', 'why', 'state', 'blocks', 'report', 'verdict'],
 );
 
 /** How far a long task has come, such as a step of a start. It advances while `task` or `done` changes. */

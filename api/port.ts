@@ -17,6 +17,7 @@ import type {
   ClusterJson,
   InstallationJson,
   RejectionCode,
+  RestartAnswerJson,
   ScrubStepJson,
   TransactionStage,
   VotedBlocksJson,
@@ -232,6 +233,8 @@ export interface Administration {
    * Returns why not, if it is rejected.
    */
   restart(block: Uint8Array, approval: Uint8Array | undefined): Promise<string | undefined>;
+  /** Undefined if the request is malformed. */
+  takeRestartStep(request: Uint8Array): Promise<RestartAnswerJson | undefined>;
   reportVotedBlocks(): Promise<VotedBlocksJson>;
   /** With the approvals of the administrators, it also signs the blocks. */
   checkVotedBlocks(

@@ -130,6 +130,7 @@ const longTests = [
   'simulation/enumeration/part',
   'simulation/reconfigure',
   'simulation/regression-case',
+  'simulation/restart-lies',
   'simulation/restart-run',
   'simulation/simulate',
   'simulation/spare-copies',

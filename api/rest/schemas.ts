@@ -49,6 +49,7 @@ export const schemas = {
   VotedBlocks: json.votedBlocks,
   BlockVerdict: json.blockVerdict,
   ScrubStep: json.scrubStep,
+  RestartAnswer: json.restartAnswer,
   Health: json.health,
   Receipt: receipt,
   Evidence: evidence,

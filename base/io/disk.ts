@@ -68,6 +68,8 @@ export interface DiskFile {
    * rule it is done when the call returns; then the result is undefined, or the call throws.
    */
   writeUrgently?(at: number, bytes: Uint8Array): Promise<void> | undefined;
+  /** Overwrites a few bytes in the page cache before it returns, so that they outlive the process. */
+  writeToCache?(at: number, bytes: Uint8Array): void;
   sync(): Promise<void>;
   close(): Promise<void>;
 }
@@ -334,6 +336,10 @@ class NodeFile implements DiskFile {
     const urgentWrites = this.#syncsAfterWrite ? undefined : sharedUrgentWrites();
     if (urgentWrites === undefined) return this.write(at, bytes);
     return urgentWrites.write(this.#fd, at, bytes, () => this.write(at, bytes));
+  }
+
+  writeToCache(at: number, bytes: Uint8Array): void {
+    requireWritten(fs.writeSync(this.#fd, bytes, 0, bytes.length, at), bytes.length);
   }
 
   sync(): Promise<void> {

@@ -1,7 +1,12 @@
 /** A client of the participation API: finds and joins channels as `osnadmin` does, and restarts them. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { BlockVerdictJson, ScrubStepJson, VotedBlocksJson } from '../../api/json-types.ts';
+import type {
+  BlockVerdictJson,
+  RestartAnswerJson,
+  ScrubStepJson,
+  VotedBlocksJson,
+} from '../../api/json-types.ts';
 import type { Check } from '../../api/port.ts';
 import { attempt } from '../../base/attempt.ts';
 import type { RestartState } from '../../fabric/channels/restart-steps.ts';
@@ -128,6 +133,16 @@ export class ParticipationClient {
     const query = counters.length > 0 ? `?counters=${counters.map(formatCounter).join(',')}` : '';
     const upload = { name: 'block', file: block };
     return this.#bodyOf(await this.#send('POST', `/${channel}/restart${query}`, upload));
+  }
+
+  async block(channel: string, number: number): Promise<Uint8Array> {
+    return this.#bodyOf(await this.#send('GET', `/${channel}/blocks/${number}`));
+  }
+
+  /** Undefined if the orderer has not joined the channel, or has version 0.4 or earlier. */
+  async takeRestartStep(channel: string, file: Uint8Array): Promise<RestartAnswerJson | undefined> {
+    const response = await this.#send('POST', `/${channel}/restart/steps`, { name: 'step', file });
+    return response.status === 404 ? undefined : this.#parse(response);
   }
 
   /** The blocks that follow from the orderer's journal, and that its ledger lacks. */

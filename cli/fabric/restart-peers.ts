@@ -7,6 +7,7 @@ import { Progress } from '../terminal/progress.ts';
 import type { AdminTls, ParticipationClient } from './participation.ts';
 import { connectToPeer, type PeerAccess, readPeerBlocks } from './peer-blocks.ts';
 
+type Append = (blocks: readonly Uint8Array[]) => Promise<void>;
 type Peer = { readonly chain: DeliverClient; readonly height: number };
 
 export type PeerOptions = {
@@ -21,7 +22,8 @@ export type PeerOptions = {
 export async function connectToPeers(
   config: FabricConfig,
   height: number,
-  { orderers, tls, peers: wanted, isWithoutPeers }: PeerOptions,
+  { tls, peers: wanted, isWithoutPeers }: PeerOptions,
+  append: Append,
 ): Promise<PeerChains> {
   const { channel } = config;
   const { peers, silent } = await openPeers(wanted, config, tls);
@@ -34,7 +36,7 @@ export async function connectToPeers(
     ],
     problem: isWithoutPeers ? undefined : describeUnaskedPeers(channel, peers, silent),
     async copyBlocks() {
-      for (const peer of peers) await copyFromPeer(channel, orderers, peer, height);
+      for (const peer of peers) await copyFromPeer(channel, append, peer, height);
     },
     close() {
       for (const { chain } of peers) chain.close();
@@ -80,7 +82,7 @@ function describeUnaskedPeers(
 /** Gives every orderer the peer's blocks from `height` on. It begins one block earlier, so that a peer with another chain is rejected. */
 async function copyFromPeer(
   channel: string,
-  orderers: readonly ParticipationClient[],
+  append: Append,
   { chain, height: peerHeight }: Peer,
   height: number,
 ): Promise<void> {
@@ -90,7 +92,7 @@ async function copyFromPeer(
       const blocks = await readPeerBlocks(chain, next);
       // A peer that joined by a snapshot has no earlier blocks.
       if (blocks.length === 0 && next >= height) throw new Error(`it lacks block ${next}`);
-      await Promise.all(orderers.map((client) => client.append(channel, blocks)));
+      await append(blocks);
       next += Math.max(1, blocks.length);
     } catch (error) {
       const { message } = error as Error;

@@ -6,7 +6,6 @@
 import { toHex } from '../../base/text.ts';
 import { describeFailedChecks } from '../../fabric/operations/health.ts';
 import { parseBlock } from '../../ledger/block.ts';
-import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import type { CounterEntry } from '../../ledger/counters.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
@@ -16,36 +15,21 @@ import {
   signaturesIn,
   withoutSignatures,
 } from '../../orderer/restart/certify-blocks.ts';
-import { reachAll } from '../../orderer/restart/hand-over.ts';
-import type { RestartPeer } from '../../orderer/restart/restart-plan.ts';
-import {
-  isHybrid,
-  type NamedCounters,
-  withNamedCounters,
-  withRunningCounters,
-} from '../channel/counters.ts';
+import { refusalsMax } from '../../orderer/restart/restart-plan.ts';
+import type { NamedCounters } from '../channel/counters.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { waitForCommonChain } from '../restart/common-chain.ts';
-import {
-  type ChannelToRestart,
-  type RestartConsent,
-  refusalTimeoutMs,
-  restartChannels,
-  type Standstill,
-} from '../restart/procedure.ts';
+import { ChannelRestart, refusalTimeoutMs } from '../restart/channel-restart.ts';
+import type { CommonChain } from '../restart/common-chain.ts';
+import { refusalFailure } from '../restart/losses.ts';
+import { prepareChannels, type RestartConsent, withPresentCounters } from '../restart/procedure.ts';
 import type { LocalCopies } from '../restart/risks.ts';
+import type { Member } from '../restart/survey.ts';
 import { Failure } from '../terminal/failure.ts';
 import { repeatUntil, waitOut } from '../terminal/progress.ts';
-import {
-  type ChannelState,
-  counterSourceOf,
-  type ParticipationClient,
-  reachesUnusableCounter,
-} from './participation.ts';
 import { requireChosenKeys } from './restart-counters.ts';
-import { certifyInFile, heightInBlockFile, readBlockFile, readPassedOn } from './restart-file.ts';
+import { endInBlockFile, readBlockFile, votedBlocksIn } from './restart-file.ts';
+import { openSurveyor } from './restart-line.ts';
 import { connectToPeers, type PeerOptions } from './restart-peers.ts';
-import { isSameBlock } from './witnesses.ts';
 
 export type RestartOptions = RestartConsent &
   PeerOptions & {
@@ -63,213 +47,179 @@ export type RestartOptions = RestartConsent &
     readonly onSigned?: (configBlock: Uint8Array) => Promise<void>;
   };
 
-type Orderer = { readonly client: ParticipationClient; readonly state: ChannelState };
-
-/** Maximum time until an orderer has opened the channel, and until it is ready after the restart. */
+/** Maximum time until an orderer is ready after the restart. */
 const timeoutMs = 60_000;
 
 /** Returns a sentence about the result; undefined if the channel orders and needs no restart. */
-export const restartChannel = (options: RestartOptions): Promise<string | undefined> =>
-  restartChannels({
-    ...options,
-    lostOption: '--without',
-    print: console.log,
-    findStandstill: () => findStandstill(options),
+export async function restartChannel(options: RestartOptions): Promise<string | undefined> {
+  const { channel, blockFile, lostCount = 0 } = options;
+  const restart = new ChannelRestart(await openSurveyor(options), {
+    print: console.error,
+    absentMax: blockFile === undefined ? lostCount : Number.POSITIVE_INFINITY,
+    mayOthersVote: blockFile === undefined,
+    givenEnd: endInBlockFile(blockFile),
+    passedOn: blockFile === undefined ? undefined : votedBlocksIn(blockFile),
   });
+  const first = await restart.findChain();
+  if (first === undefined) return undefined;
+  await requireSigners(options, first);
+  const config = fabricConfigOfBlock(nodeCrypto, first.config.bytes);
+  const copies = options.findCopies?.(config) ?? { folders: [], lost: [] };
+  const peers = await connectToPeers(config, first.height, options, (blocks) =>
+    copy(options, first, blocks),
+  );
+  const prepared = await prepareChannels(
+    { ...options, lostOption: '--without', print: console.log, risks: listRisks(first), peers },
+    [{ restart, chain: first, ...copies }],
+  ).finally(peers.close);
+  if (typeof prepared === 'string') return prepared;
+  const { chain } = prepared[0]!;
+  if (chain === undefined) return undefined;
+  if (chain === 'passed on')
+    return `${blockFile} has the blocks of "${channel}" that only journals have, with too few signatures yet. The operator of the next orderer runs this command with that file, which comes back here for the restart block.`;
+  const { bytes, signers } = await repeatUntil(performance.now() + refusalTimeoutMs, () =>
+    signBlock(options, chain),
+  );
+  if (blockFile !== undefined) await writeDurably(blockFile, bytes);
+  await options.onSigned?.(chain.config.bytes);
+  const { quorum } = chain.config.faultModel;
+  if (signers.length < quorum)
+    return `${blockFile} has ${signers.length} of the ${quorum} signatures that "${channel}" needs. The operator of the next orderer runs this command with that file.`;
+  await restart.append(chain, [bytes]);
+  return waitUntilReady(options, chain);
+}
 
-async function findStandstill(options: RestartOptions): Promise<Standstill | undefined> {
-  const { channel, blockFile } = options;
-  const orderers = await waitForOrderers(options);
-  if (orderers === undefined) return undefined;
-  const { height, quorum } = orderers[0]!.state;
-  const consenters = consentersAmong(orderers);
-  if (consenters.length < quorum && blockFile === undefined) {
+/** Throws a Failure for what must stop the restart before it changes anything. */
+async function requireSigners(options: RestartOptions, chain: CommonChain): Promise<void> {
+  const { channel, blockFile, acceptedLosses } = options;
+  const { config, height, peers, laggards } = chain;
+  const [count, { n, quorum }] = [peers.length + laggards.length, config.faultModel];
+  if (count < quorum && blockFile === undefined) {
     throw new Failure(
       'failed',
-      `Channel "${channel}" needs the signatures of ${quorum} consenters, and ${consenters.length} were named. Restore the others, or collect the signatures of their operators with --block <file>.`,
+      `Channel "${channel}" needs the signatures of ${quorum} consenters, and ${count} were named. Restore the others, or collect the signatures of their operators with --block <file>.`,
     );
   }
-  const configBlock = await fetchCommonConfig(options);
-  const config = channelConfig(nodeCrypto, configBlock);
-  const fabricConfig = fabricConfigOfBlock(nodeCrypto, configBlock);
-  // A missing or wrong counter must stop the restart before it changes anything.
-  await chooseCounters(options, config, consenters);
-  const absentCount = config.consenters.length - consenters.length;
-  const copies = options.findCopies?.(fabricConfig) ?? { folders: [], lost: [] };
-  return {
-    channels: [toChannelToRestart(options, { config, height, ...copies }, consenters)],
-    risks: [
-      'A peer that has such a block cannot follow the channel any more without losing it (docs/backup.md). To keep its blocks, start it now, and name it with --peer.',
-      absentCount > 0
-        ? `${absentCount} of the ${config.consenters.length} consenters take no part in this command. If they have later blocks, or a quorum of the old orderers still runs, there will be two chains.`
-        : 'If the old orderers still run elsewhere, there will be two chains.',
-    ],
-    connectToPeers: () => connectToPeers(fabricConfig, height, options),
-    async appendRestartBlocks() {
-      const signed = await repeatUntil(performance.now() + refusalTimeoutMs, () =>
-        collectSignatures(options, config, consenters),
-      );
-      await options.onSigned?.(configBlock);
-      return appendSigned(options, orderers, signed);
-    },
-  };
-}
-
-function toChannelToRestart(
-  { channel, blockFile, lostCount = 0 }: RestartOptions,
-  chain: Omit<ChannelToRestart, 'peers'>,
-  consenters: readonly Orderer[],
-): ChannelToRestart {
-  const peers = consenters.map(
-    ({ client, state }): RestartPeer => ({
-      id: state.consenter,
-      report: () => client.votedBlocks(channel),
-      check: (blocks) => client.checkVotedBlocks(channel, blocks, false),
-      sign: (blocks) => client.checkVotedBlocks(channel, blocks, true),
-      append: (blocks) => client.append(channel, blocks),
-    }),
-  );
-  if (blockFile === undefined) {
-    const ids = chain.config.consenters.map(({ id }) => id);
-    const absent = ids.filter((id) => peers.every((peer) => peer.id !== id));
-    return { ...chain, peers, absent: absent.length > lostCount ? absent : [] };
+  const isBehind = peers.every(({ state }) => state.seenHeight > height);
+  const isFirst = blockFile !== undefined && endInBlockFile(blockFile) === undefined;
+  if (isFirst && count < n && isBehind && acceptedLosses !== 'all') {
+    throw new Failure(
+      'unverified',
+      `An orderer of another operator has certified blocks of "${channel}" after block ${height - 1}. Nothing was changed. Let that operator begin, or give the blocks up with --accept-loss.`,
+    );
   }
-  const passedOn = readPassedOn(blockFile, chain.height).map((block) => withoutSignatures(block)!);
-  const stopped = { ...chain, peers, passedOn };
-  return { ...stopped, certifyInTurns: (kept) => certifyInFile(stopped, kept, blockFile) };
+  await chooseCounters(options, chain);
 }
 
-const consentersAmong = (orderers: readonly Orderer[]): Orderer[] =>
-  orderers.filter(({ state }) => state.consenter > 0);
-
-async function fetchStates({ channel, orderers }: RestartOptions): Promise<Orderer[]> {
-  return Promise.all(
-    orderers.map(async (client) => {
-      // An orderer refuses while it opens the channel.
-      const state = await repeatUntil(performance.now() + timeoutMs, () => client.state(channel));
-      if (state !== undefined) return { client, state };
-      throw new Failure(
-        'failed',
-        `The orderer at ${client.address} has not joined "${channel}", or its version cannot restart a channel.`,
-      );
-    }),
-  );
+function listRisks({ config: { consenters }, peers, laggards }: CommonChain): string[] {
+  const absentCount = consenters.length - peers.length - laggards.length;
+  return [
+    'A peer that has such a block cannot follow the channel any more without losing it (docs/backup.md). To keep its blocks, start it now, and name it with --peer.',
+    absentCount > 0
+      ? `${absentCount} of the ${consenters.length} consenters take no part in this command. If they have later blocks, or a quorum of the old orderers still runs, there will be two chains.`
+      : 'If the old orderers still run elsewhere, there will be two chains.',
+  ];
 }
-
-/** The orderers when they have the same chain; undefined if a quorum of them votes. */
-function waitForOrderers(options: RestartOptions): Promise<readonly Orderer[] | undefined> {
-  // Another operator may have added blocks, which these orderers are still fetching.
-  const heightMin = heightInBlockFile(options.blockFile);
-  const hasLostVotes = (state: ChannelState) => state.isRecovering || reachesUnusableCounter(state);
-  return waitForCommonChain(async () => {
-    const orderers = await fetchStates(options);
-    return {
-      quorum: orderers[0]!.state.quorum,
-      // If none of these has lost votes, they may only be disconnected from the others.
-      mayOthersVote:
-        options.blockFile === undefined && !orderers.some(({ state }) => hasLostVotes(state)),
-      orderers: orderers.map(({ client, state }) => ({
-        client,
-        state,
-        tip: state.isConfigInForce && state.height >= heightMin ? state.tip : undefined,
-        height: state.height,
-        mayVote: state.consenter > 0 && !hasLostVotes(state),
-        seesQuorum: state.hasVotingQuorum,
-        isOrdering: state.hasVotingQuorum && !describeFailedChecks(state),
-        description: describe({ client, state }),
-      })),
-    };
-  });
-}
-
-const describe = ({ client, state }: Orderer): string =>
-  `  ${client.address}: ${state.height} blocks; ${describeFailedChecks(state) || 'ready'}`;
 
 /** The counters for the restart block, one for each consenter. Empty unless the fault model is `hybrid`. */
 async function chooseCounters(
-  { channel, counters }: RestartOptions,
-  config: ChannelConfig,
-  consenters: readonly Orderer[],
-): Promise<CounterEntry[]> {
-  if (!isHybrid(config)) return [];
-  const sources = consenters.map(({ client, state }) =>
-    counterSourceOf(client, channel, state.consenter),
-  );
-  const members = await withRunningCounters(
-    withNamedCounters(config.consenters, counters),
-    sources,
-  );
+  { counters, acceptedLosses }: RestartOptions,
+  { config, peers }: CommonChain,
+) {
+  if (config.faultModel.name !== 'hybrid') return [];
+  const members = await withPresentCounters(config.consenters, counters, peers, acceptedLosses);
   return members.map(({ counter }) => counter!);
 }
 
-/** The config block on which all orderers agree. A single one could forge it, and list its own key as that of its counter. */
-async function fetchCommonConfig({ channel, orderers }: RestartOptions): Promise<Uint8Array> {
-  const [first = empty, ...others] = await Promise.all(
-    orderers.map((client) => client.configBlock(channel)),
+const clientOf = ({ orderers }: RestartOptions, member: Member) =>
+  orderers.find(({ address }) => address === member.address)!;
+
+/** These blocks may change the consenters and their keys, so the next survey shows who has taken them. */
+async function copy(
+  { channel, orderers }: RestartOptions,
+  { config }: CommonChain,
+  blocks: readonly Uint8Array[],
+) {
+  const results = await Promise.allSettled(
+    orderers.map((client) => client.append(channel, blocks)),
   );
-  const differing = orderers.slice(1).filter((_, index) => !isSameBlock(first, others[index]!));
-  if (differing.length === 0) return first;
-  throw new Failure(
-    'unverified',
-    `The orderer at ${orderers[0]!.address} has another config of "${channel}" than ${differing.map(({ address }) => address).join(', ')}. Restart the channel without the faulty orderer.`,
-  );
+  const errors = results.flatMap((result) => (result.status === 'rejected' ? result.reason : []));
+  if (errors.length > refusalsMax(config, orderers.length)) throw errors[0];
+}
+
+/** A consenter creates the block, unless the file has one. If it is a liar, the next one does. */
+async function signBlock(options: RestartOptions, chain: CommonChain) {
+  const counters = await chooseCounters(options, chain);
+  const { restartBlock } = readBlockFile(options.blockFile);
+  if (restartBlock.length > 0) return collectSignatures(options, chain, restartBlock, counters);
+  let failure: unknown;
+  for (const creator of chain.peers) {
+    try {
+      const block = await clientOf(options, creator).signRestart(options.channel, empty, counters);
+      return await collectSignatures(options, chain, block, counters);
+    } catch (error) {
+      failure = error;
+    }
+  }
+  throw failure;
 }
 
 async function collectSignatures(
   options: RestartOptions,
-  config: ChannelConfig,
-  consenters: readonly Orderer[],
+  { config, height, tip, peers }: CommonChain,
+  proposed: Uint8Array,
+  counters: readonly CounterEntry[],
 ) {
   const { channel, blockFile } = options;
-  const { quorum } = config.faultModel;
-  const counters = await chooseCounters(options, config, consenters);
-  let block: Uint8Array = readBlockFile(blockFile).restartBlock;
-  let count = 0;
   // Each consenter gets the block without signatures. With those of the others, a liar could complete it in secret.
-  for (const { client, state } of consenters) {
-    if (block.length > 0) requireChosenKeys(block, counters);
-    const signed = await client.signRestart(channel, withoutSignatures(block) ?? empty, counters);
-    const unsigned = parseBlock(withoutSignatures(block.length > 0 ? block : signed) ?? empty);
-    // The plan holds only for this tip. After a later block, the journals may have further blocks to keep.
-    if (unsigned === undefined || toHex(unsigned.header.previousHash) !== state.tip)
-      throw new Failure(
-        'unverified',
-        `The orderer at ${client.address} returned no restart block that follows block ${state.height - 1}. Run the same command again.`,
+  const unsigned = withoutSignatures(proposed) ?? empty;
+  const block = parseBlock(unsigned);
+  // The plan holds only for this tip. After a later block, the journals may have further blocks to keep.
+  if (block === undefined || toHex(block.header.previousHash) !== tip)
+    throw new Failure('rejected', `The restart block does not follow block ${height - 1}.`);
+  requireChosenKeys(proposed, counters);
+  let signed = addSignatures(config, block, signaturesIn(proposed));
+  const refusals: { id: number; why: string }[] = [];
+  for (const peer of peers) {
+    try {
+      const own = signaturesIn(
+        await clientOf(options, peer).signRestart(channel, unsigned, counters),
       );
-    // Invalid signatures are dropped: with one of them, only the liar that made it could turn the block into a valid one.
-    const candidates = [...signaturesIn(block), ...signaturesIn(signed)];
-    ({ bytes: block, count } = addSignatures(config, unsigned, candidates));
+      signed = addSignatures(config, block, [...signaturesIn(signed.bytes), ...own]);
+      if (!signed.signers.includes(peer.id)) throw new Error('its signature is invalid');
+    } catch (error) {
+      refusals.push({ id: peer.id, why: (error as Error).message });
+    }
   }
-  if (blockFile !== undefined) await writeDurably(blockFile, block);
-  else if (count < quorum)
-    throw new Failure(
-      'unverified',
-      `The restart block of "${channel}" has ${count} valid signatures, and needs ${quorum}. Restart the channel without the faulty orderer.`,
-    );
-  return { block, count };
+  const isEnough = blockFile !== undefined || signed.signers.length >= config.faultModel.quorum;
+  if (isEnough && refusals.length <= refusalsMax(config, peers.length)) return signed;
+  throw refusalFailure(channel, 'signed the restart block', refusals);
 }
 
-/** Returns a sentence about the result, or about the next step if the block lacks signatures. */
-async function appendSigned(
-  options: RestartOptions,
-  orderers: readonly Orderer[],
-  { block, count }: { readonly block: Uint8Array; readonly count: number },
-): Promise<string> {
-  const { channel, blockFile } = options;
-  const { height: number, quorum } = orderers[0]!.state;
-  if (count < quorum)
-    return `${blockFile} has ${count} of the ${quorum} signatures that "${channel}" needs. The operator of the next orderer runs this command with that file.`;
-  await reachAll(orderers.map(({ client }) => client.append(channel, [block])));
-  const problem = await waitOut(timeoutMs, async () => {
-    const now = consentersAmong(await fetchStates(options));
-    const isReady = ({ state }: Orderer): boolean =>
-      state.isConfigInForce && !state.isRecovering && !describeFailedChecks(state);
-    return now.every(isReady) ? undefined : now.map(describe).join('\n');
+async function waitUntilReady(options: RestartOptions, { config, height, peers }: CommonChain) {
+  const { channel } = options;
+  const findProblem = async (peer: Member): Promise<string> => {
+    const state = (await clientOf(options, peer).state(channel))!;
+    const isVoting = state.isConfigInForce && !state.isRecovering;
+    return describeFailedChecks(state) || (isVoting ? '' : 'it does not vote');
+  };
+  let problems: string[] = [];
+  await waitOut(timeoutMs, async () => {
+    const found = await Promise.all(
+      peers.map((peer) => findProblem(peer).catch(() => 'no answer')),
+    );
+    problems = peers.flatMap(({ address }, index) =>
+      found[index] ? `  ${address}: ${found[index]}` : [],
+    );
+    return problems[0];
   });
-  if (problem === undefined)
-    return `Channel "${channel}" orders again, after the config block ${number}.`;
+  if (problems.length <= refusalsMax(config, peers.length))
+    return [
+      `Channel "${channel}" orders again, after the config block ${height}.`,
+      ...problems,
+    ].join('\n');
   throw new Failure(
     'timeout',
-    `Block ${number} is stored, but "${channel}" is not ready:\n${problem}`,
+    `Block ${height} is stored, but "${channel}" is not ready:\n${problems.join('\n')}`,
   );
 }

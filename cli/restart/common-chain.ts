@@ -1,59 +1,166 @@
 /** The wait before each step of a restart: until the remaining orderers of a channel have the same newest block. */
-import { setTimeout as sleep } from 'node:timers/promises';
+import { toUtf8 } from '../../ledger/protobuf.ts';
+import { isLossAccepted } from '../../orderer/restart/choose-blocks.ts';
+import {
+  dissentersMax,
+  refusalsMax,
+  type StoppedChannel,
+} from '../../orderer/restart/restart-plan.ts';
+import { isHybrid } from '../channel/counters.ts';
+import { isUnusableCounter } from '../supervisor/orderer-state.ts';
 import { Failure } from '../terminal/failure.ts';
-import { Progress } from '../terminal/progress.ts';
+import { escapeForTerminal } from '../terminal/terminal-text.ts';
+import { pause } from './contact.ts';
+import type { ChainEnd, ChannelSurvey, Member, Surveyor } from './survey.ts';
 
-/** Maximum time without a new block until all orderers have the newest one. */
+/** Maximum time without progress. */
 const timeoutMs = 60_000;
+/** When a quorum has the newest block, the rest has this long. A liar may never say that it has it. */
+const laggardMs = 5_000;
+const reportIntervalMs = 10_000;
 
-/** What one orderer reports about a channel. */
-export type ChainReport = {
-  /** The hash of its newest block; undefined if it does not respond, or is known to lack blocks. */
-  readonly tip: string | undefined;
-  readonly height: number;
-  /** True unless it is known that it cannot vote before the next config. */
-  readonly mayVote: boolean;
-  /** True if it sees a quorum of voting orderers. */
-  readonly seesQuorum: boolean;
-  /** True if it reports that the channel orders transactions. */
-  readonly isOrdering: boolean;
-  /** A line about it for the operator. */
-  readonly description: string;
+const lackBlocks =
+  'The orderers are not voting, and did not reach the same newest block. Check that they reach each other, or restore them from a new backup of the one with the most blocks.';
+const hasVotes =
+  'No quorum is voting, but enough orderers still have their votes, so a restart would not help. Their status shows why they do not vote.';
+
+export type CommonChain = Omit<StoppedChannel, 'peers'> &
+  ChannelSurvey & { readonly peers: readonly Member[] };
+
+export type WaitOptions = {
+  print(text: string): void;
+  /** So many consenters take no part as the operator intends, without being named by their numbers. */
+  readonly absentMax?: number;
+  /** True if those may be running, and may have kept their votes. */
+  readonly mayOthersVote?: boolean;
+  /** Another operator has restarted its orderers after this block. */
+  readonly givenEnd?: Pick<ChainEnd, 'height' | 'tip'> | undefined;
 };
 
-export type ChannelReports<Report> = {
-  readonly orderers: readonly Report[];
-  readonly quorum: number;
-  /** True if the consenters that are not among `orderers` may be running, and may have kept their votes. */
-  readonly mayOthersVote: boolean;
-};
+export class ChainWait {
+  readonly #surveyor: Surveyor;
+  readonly #options: WaitOptions;
+  /** True once a quorum that says it votes has ordered nothing for the whole timeout. */
+  #isQuorumPretended = false;
+  /** By consenter: since when it has lacked blocks that a quorum has. */
+  readonly #laggingSinceMs = new Map<number, number>();
 
-/** Returns the reports of the orderers once they agree, or undefined if the channel is ordering. */
-export async function waitForCommonChain<Report extends ChainReport>(
-  fetchReports: () => Promise<ChannelReports<Report>>,
-): Promise<readonly Report[] | undefined> {
-  // Orderers fetch blocks from each other even while they do not vote.
-  for (const progress = new Progress(timeoutMs); ; await sleep(100)) {
-    const { orderers, quorum, mayOthersVote } = await fetchReports();
-    if (orderers.some(({ isOrdering }) => isOrdering)) return undefined;
-    // A quorum that is only disconnected continues by itself, and may have decided blocks that a restart would lose.
-    const isStopped =
-      !mayOthersVote &&
-      orderers.filter(({ mayVote }) => mayVote).length < quorum &&
-      !orderers.some(({ seesQuorum }) => seesQuorum);
-    const isCommon = orderers.every(({ tip }) => tip !== undefined && tip === orderers[0]!.tip);
-    if (isStopped && isCommon) return orderers;
-    const blocks = orderers.reduce((sum, { height }) => sum + height, 0);
-    progress.update(
-      blocks,
-      `Waiting until all orderers have the newest block: ${blocks} blocks in all ledgers together`,
-    );
-    const descriptions = orderers.map(({ description }) => description).join('\n');
-    progress.showStandstill(descriptions);
-    if (!progress.hasTimedOut) continue;
-    const problem = isStopped
-      ? 'The orderers are not voting, and did not reach the same newest block. Check that they reach each other.'
-      : 'No quorum is voting, but enough orderers still have their votes, so a restart would not help. Their status shows why they do not vote.';
-    throw new Failure('timeout', `${problem}\n${descriptions}`);
+  constructor(surveyor: Surveyor, options: WaitOptions) {
+    this.#surveyor = surveyor;
+    this.#options = options;
+  }
+
+  /** Undefined if the channel is ordering. */
+  async wait(): Promise<CommonChain | undefined> {
+    const { runtime } = this.#surveyor.options;
+    const { print, mayOthersVote = false } = this.#options;
+    let [progress, progressMs, reportMs] = [0, runtime.now(), runtime.now()];
+    for (let firstHeight: number | undefined; ; ) {
+      const chain = this.#toChain(await this.#surveyor.survey());
+      const blocks = chain.members.reduce((sum, each) => sum + countBlocks(each, chain.height), 0);
+      if (blocks > progress) [progress, progressMs] = [blocks, runtime.now()];
+      const idleMs = runtime.now() - progressMs;
+      const voting = judgeVoting(chain, mayOthersVote);
+      const isStopped = voting === 'stopped' || (voting === 'claimed' && this.#isQuorumPretended);
+      firstHeight ??= chain.height;
+      if (voting === 'ordering' || (voting === 'claimed' && chain.height > firstHeight))
+        return undefined;
+      if (isStopped && (await this.#bringTogether(chain, idleMs))) return chain;
+      if (idleMs >= timeoutMs) {
+        if (isStopped) this.#giveUpNewestBlocks(chain);
+        else if (voting === 'claimed') this.#isQuorumPretended = true;
+        else throw new Failure('timeout', `${hasVotes}\n${describe(chain)}`);
+        [progress, progressMs] = [0, runtime.now()];
+      } else if (runtime.now() - reportMs >= reportIntervalMs) {
+        print(`Waiting until the orderers vote, or all have the newest block:\n${describe(chain)}`);
+        reportMs = runtime.now();
+      }
+      await pause(runtime, idleMs < laggardMs ? 100 : 1_000);
+    }
+  }
+
+  #toChain(survey: ChannelSurvey): CommonChain {
+    const { absentMax = 0, givenEnd } = this.#options;
+    const { members, missing, problems } = survey;
+    const { height, tip } = givenEnd && givenEnd.height > survey.height ? givenEnd : survey;
+    const peers = members.filter(({ end, state }) => end?.tip === tip && state.isConfigInForce);
+    const laggards = members.filter((member) => !peers.includes(member));
+    const absent = missing.length > absentMax || problems.length > 0 ? missing : [];
+    return { ...survey, height, tip, peers, laggards, absent };
+  }
+
+  /** Tells the laggards where the chain ends. True if there is nobody left to wait for. */
+  async #bringTogether(chain: CommonChain, idleMs: number): Promise<boolean> {
+    const { config, height, tip, members, peers, laggards, followers, absent, problems } = chain;
+    const { runtime, acceptedLosses } = this.#surveyor.options;
+    const needed = absent.filter((id) => !isLossAccepted(acceptedLosses, id));
+    const mayAnswer = absent.length > 0 && problems.length + followers.length > 0;
+    const isAwaited = mayAnswer && idleMs < (needed.length > 0 ? timeoutMs : laggardMs);
+    // An absent one may be the only one to show that the longest chain was abandoned. The plan stops at its absence.
+    if (needed.length > (this.#options.absentMax ?? 0) + followers.length) return !isAwaited;
+    const step = { kind: 'follow', number: height - 1, tip } as const;
+    await Promise.allSettled([...laggards, ...followers].map((each) => each.ask(step)));
+    if (isAwaited || peers.length === 0) return false;
+    const since = this.#laggingSinceMs;
+    for (const { id } of peers) since.delete(id);
+    if (laggards.length === 0) return true;
+    if (laggards.length > refusalsMax(config, members.length)) return false;
+    if (peers.length < config.faultModel.quorum) return idleMs >= timeoutMs;
+    for (const { id } of laggards) since.set(id, since.get(id) ?? runtime.now());
+    return laggards.every(({ id }) => runtime.now() - since.get(id)! >= laggardMs);
+  }
+
+  /** Throws a Failure, unless only liars may have the newest block and the operator has accepted their loss. */
+  #giveUpNewestBlocks(chain: CommonChain): void {
+    const { givenUp, options } = this.#surveyor;
+    const holders = chain.peers.map(({ id }) => id);
+    const mayBeLiars =
+      holders.some((id) => !givenUp.has(id)) &&
+      holders.length <= dissentersMax(chain.config, chain.members.length);
+    if (!mayBeLiars || !holders.every((id) => isLossAccepted(options.acceptedLosses, id))) {
+      const advice = ` If it withholds them, give them up with --accept-loss ${holders.join(' ')}.`;
+      throw new Failure('timeout', `${lackBlocks}${mayBeLiars ? advice : ''}\n${describe(chain)}`);
+    }
+    this.#options.print(`The later blocks of consenter ${holders.join(', ')} are given up.`);
+    for (const id of holders) givenUp.add(id);
   }
 }
+
+/** An orderer may have to read the chain twice (`anchor-search.ts`). */
+const countBlocks = ({ state, end }: Member, height: number): number =>
+  (end?.height ?? 0) + Math.min(state.seenHeight, height);
+
+/**
+ * `disconnected`: a quorum has its votes, and continues by itself. `claimed`: a quorum says that it votes, but has not
+ * given a recovering orderer its new epoch yet. If it never does, a liar in it only pretends.
+ */
+function judgeVoting({ config, members, problems }: ChannelSurvey, mayOthersVote: boolean) {
+  const { n, b, quorum } = config.faultModel;
+  const states = members.map(({ state }) => state);
+  const voters = states.filter(
+    (each) => !each.isRecovering && !(isHybrid(config) && isUnusableCounter(each.counter)),
+  ).length;
+  const witnesses = states.filter(({ hasVotingQuorum }) => hasVotingQuorum).length;
+  const isWitnessed =
+    witnesses > Math.min(b, members.length + problems.length - 1) && witnesses > 0;
+  if (isWitnessed && voters + n - members.length >= quorum) {
+    const needsLiar = voters >= quorum && voters - dissentersMax(config, n) < quorum;
+    return needsLiar && voters < members.length ? 'claimed' : 'ordering';
+  }
+  return voters >= quorum || (mayOthersVote && voters === members.length)
+    ? 'disconnected'
+    : 'stopped';
+}
+
+const describe = ({ members, problems }: ChannelSurvey): string =>
+  [
+    ...members.map(({ id, address, end }) => {
+      const chain = end
+        ? `has ${end.height} blocks, the newest with the hash ${end.tip}`
+        : 'shows no valid chain';
+      return `Orderer ${id} at ${address} ${chain}.`;
+    }),
+    ...problems,
+  ]
+    .map((line) => escapeForTerminal(toUtf8(line)))
+    .join('\n');

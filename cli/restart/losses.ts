@@ -5,7 +5,8 @@ import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { toUtf8 } from '../../ledger/protobuf.ts';
-import type { AcceptedLosses, Loss, RestartPlan } from '../../orderer/restart/restart-plan.ts';
+import type { AcceptedLosses, Loss } from '../../orderer/restart/choose-blocks.ts';
+import type { RestartPlan } from '../../orderer/restart/restart-plan.ts';
 import { Failure } from '../terminal/failure.ts';
 import { parseOrdererId } from '../terminal/output.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
@@ -28,7 +29,7 @@ export const toAcceptedLosses = (flag: true | readonly number[] = []): AcceptedL
 /** One line for the kept blocks, and some for each loss. Empty if the journals have nothing to add. */
 export function describePlan(
   channel: string,
-  { kept, losses }: RestartPlan,
+  { kept, losses, disregarded }: RestartPlan,
   isDryRun: boolean,
 ): string[] {
   const [first, last] = [kept[0], kept.at(-1)].map(
@@ -36,11 +37,12 @@ export function describePlan(
   );
   const blocks = first === last ? `block ${first}` : `the blocks ${first} to ${last}`;
   const keptLine = `Channel "${channel}": the restart keeps ${blocks}, which only journals have.`;
-  const lossLines = losses.flatMap((loss) => {
+  const lossLines = [...losses, ...disregarded].flatMap((loss) => {
     const [heading, ...lines] = describeLoss(channel, loss);
+    const note = losses.includes(loss) ? '' : ' Nothing proves this claim, so the restart goes on.';
     const omitted = isDryRun ? 0 : Math.max(0, lines.length - linesMax);
     const rest = omitted > 0 ? [`  … and ${omitted} more lines, which --dry-run shows`] : [];
-    return [heading!, ...lines.slice(0, lines.length - omitted), ...rest];
+    return [heading + note, ...lines.slice(0, lines.length - omitted), ...rest];
   });
   // Most of the text comes from orderers, so it may contain control characters.
   return [
@@ -73,11 +75,17 @@ function describeBlock(bytes: Uint8Array): string[] {
   ];
 }
 
-/** `refusals`: why orderers have not stopped voting, or have not signed the voted blocks. */
-export function refusalFailure(channel: string, refusals: readonly string[], advice: string) {
-  const problem = `The voted blocks of "${channel}" were not certified. ${advice}`;
+/** `result`: what the orderers have not done, such as "stopped voting". */
+export function refusalFailure(
+  channel: string,
+  result: string,
+  refusals: readonly { readonly id: number; readonly why: string }[],
+): Failure {
+  const problem = `The restart of "${channel}" is unfinished: run the same command again. If an orderer keeps failing, stop it and name it as lost, which gives up the blocks that only it has.`;
   // The reasons come from orderers, so they may contain control characters.
-  const lines = refusals.map((refusal) => escapeForTerminal(toUtf8(refusal)));
+  const lines = refusals.map(({ id, why }) =>
+    escapeForTerminal(toUtf8(`Consenter ${id} has not ${result}: ${why}.`)),
+  );
   return new Failure('rejected', [problem, ...lines].join('\n'));
 }
 

@@ -6,22 +6,14 @@ import { readdirSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import {
-  type Administration,
-  findConsenter,
-  type Survey,
-  surveyNetwork,
-} from '../channel/administration.ts';
-import { fetchConfig, findAdministrator } from '../channel/config-change.ts';
-import {
-  isHybrid,
-  type NamedCounters,
-  withNamedCounters,
-  withRunningCounters,
-} from '../channel/counters.ts';
-import { fetchConfigs, fetchFurtherChannels } from '../channel/network-channels.ts';
-import { counterSourceOf, nameCounters } from '../channel/rest-counters.ts';
-import { describeMissingKey, holdsKey } from '../client/installations.ts';
+import { haveSameConfig } from '../../ledger/config/operator-restart.ts';
+import { refusalsMax } from '../../orderer/restart/restart-plan.ts';
+import type { Administration, Survey } from '../channel/administration.ts';
+import { isHybrid, type NamedCounters } from '../channel/counters.ts';
+import { fetchFurtherChannels } from '../channel/network-channels.ts';
+import { nameCounters } from '../channel/rest-counters.ts';
+import { describeMissingKey, fetchInstallations, holdsKey } from '../client/installations.ts';
+import { findResponders } from '../client/responders.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { unitHome, unitName } from '../machine/unit.ts';
 import { recordAddresses, recordMembers } from '../members/addresses.ts';
@@ -40,23 +32,18 @@ import { readNewestConfig } from '../network/newest-config.ts';
 import { fetchChannelState, supervise } from '../network/orderers.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
 import { Failure } from '../terminal/failure.ts';
+import type { CommonChain } from './common-chain.ts';
 import {
   type ChannelToRestart,
+  type PreparedChannel,
+  prepareChannels,
   type RestartConsent,
-  refusalTimeoutMs,
-  restartChannels,
-  type Standstill,
+  withPresentCounters,
 } from './procedure.ts';
-import {
-  type ChainEnd,
-  createRestartBlock,
-  findChainEnd,
-  handOver,
-  preferSigned,
-  type Survivor,
-} from './rest-block.ts';
-import { restartPeerOf } from './rest-journals.ts';
+import { createRestartBlock, openChannelRestart, takesOnlyFiles } from './rest-block.ts';
+import type { LocalCopies } from './risks.ts';
 import { SignedRestart } from './signed-restart.ts';
+import type { Member } from './survey.ts';
 import { findSurvivors, waitForChannels } from './survivors.ts';
 
 /** An orderer reads this file in its folder when it starts. */
@@ -70,9 +57,9 @@ export type RestartOptions = RestartConsent & {
 };
 
 /** `name`: undefined for the first channel. */
-type StoppedChannel = ChainEnd & {
+type StoppedChannel = PreparedChannel & {
   readonly name: string | undefined;
-  readonly survivors: Survivor[];
+  readonly chain: CommonChain;
 };
 
 type StoppedNetwork = {
@@ -80,69 +67,84 @@ type StoppedNetwork = {
   /** The names of all channels beside the first. */
   readonly further: readonly string[];
   readonly stopped: readonly StoppedChannel[];
-  readonly named: NamedCounters;
+  readonly named: NamedCounters | undefined;
 };
 
 export async function restartNetwork(
   administration: Administration,
   options: RestartOptions,
 ): Promise<string> {
-  const result = await restartChannels({
-    ...options,
-    lostOption: '--replace',
-    print: console.error,
-    findStandstill: () => findStandstill(administration, options),
-  });
-  if (result !== undefined) return result;
-  throw new Failure(
+  const { lost, counters, acceptedLosses } = options;
+  const first = await findSurvivors(administration, options);
+  const left = { ...administration, urls: first.survivors.map(({ url }) => url) };
+  const earlier = await surveyUnder(left, first.config);
+  const further = await fetchFurtherChannels(earlier);
+  await waitForChannels(first.survivors, further);
+  const channels: (ChannelToRestart & Pick<StoppedChannel, 'name'>)[] = [];
+  let named: NamedCounters | undefined;
+  // The first channel comes last, as in each change of the members.
+  await inEach(
+    [...further, undefined].map((name) => ({ name })),
+    async ({ name }) => {
+      const access = { ...left, urls: left.urls.map((url) => channelUrl(url, name)) };
+      const restart =
+        name === undefined ? first.restart : await openChannelRestart(access, name, options);
+      const { config, members } = await restart.surveyor.survey();
+      if (isHybrid(config)) {
+        // Without its counter, an orderer cannot find out whether it has lost votes.
+        named = await nameCounters(administration.local, config, counters);
+        await withPresentCounters(config.consenters, named, members, acceptedLosses);
+      }
+      const chain = await restart.findChain();
+      if (chain)
+        channels.push({ name, restart, chain, ...findCopies(left, name, chain.config, lost) });
+    },
+  );
+  if (counters !== undefined && named === undefined)
+    throw new Failure('usage', '--counter is for the fault model hybrid, which no channel has.');
+  if (channels.length === 0) throw nothingToRestart();
+  requireKeys(earlier, options);
+  const risks = describeLostOrderers(earlier, lost, named);
+  const prepared = await prepareChannels(
+    { ...options, lostOption: '--replace', print: console.error, risks },
+    channels,
+  );
+  if (typeof prepared === 'string') return prepared;
+  const stopped = prepared.flatMap(({ chain, ...rest }, index) =>
+    typeof chain === 'object' ? { ...rest, chain, name: channels[index]!.name } : [],
+  );
+  if (stopped.length === 0) throw nothingToRestart();
+  // A kept block may have changed the members.
+  const survey = await surveyUnder(
+    left,
+    stopped.find(({ name }) => !name)?.chain.config ?? first.config,
+  );
+  return appendRestartBlocks({ survey, further, stopped, named }, options);
+}
+
+const nothingToRestart = () =>
+  new Failure(
     'failed',
     'A quorum of the orderers is voting: there is nothing to restart. `verbatim network replace` replaces an orderer.',
   );
+
+/** As `surveyNetwork`, but under a config that a single survivor may have. */
+async function surveyUnder(left: Administration, config: ChannelConfig): Promise<Survey> {
+  const responders = await findResponders(left.urls, config);
+  return { ...left, config, responders, installations: await fetchInstallations(responders) };
 }
 
-async function findStandstill(
-  administration: Administration,
-  options: RestartOptions,
-): Promise<Standstill | undefined> {
-  const { lost, counters } = options;
-  const survivors = await findSurvivors(administration, lost);
-  const left = { ...administration, urls: survivors.map(({ url }) => url) };
-  const earlier = await surveyNetwork(left);
-  const further = await fetchFurtherChannels(earlier);
-  await waitForChannels(survivors, further);
-  const configs = await fetchConfigs(earlier, further);
-  const named = await requireCounters(administration.local, configs, survivors, counters);
-  const stopped = await findStoppedChannels(configs, survivors);
-  if (stopped.length === 0) return undefined;
-  // The survivors may have fetched a newer config during that wait.
-  const survey = await surveyNetwork(left);
-  requireKeys(survey, survivors);
-  return {
-    channels: await Promise.all(
-      stopped.map((channel) => toChannelToRestart(survey, channel, lost)),
-    ),
-    risks: describeLostOrderers(survey, lost, configs.some(isHybrid) ? named : undefined),
-    appendRestartBlocks: () => appendRestartBlocks({ survey, further, stopped, named }, options),
-  };
-}
-
-async function toChannelToRestart(
-  { home, local, adminKey }: Survey,
-  { name, number, tip, survivors }: StoppedChannel,
+function findCopies(
+  { home, local }: Administration,
+  name: string | undefined,
+  config: ChannelConfig,
   lost: readonly number[],
-): Promise<ChannelToRestart> {
-  const config = await fetchConfig(survivors.map(({ url }) => url));
-  const { signer } = findAdministrator(config, adminKey);
-  // If an interrupted command has signed the restart block, no voted block may be kept in its place.
-  const isSigned = new SignedRestart(home, name).find(tip) !== undefined;
+): LocalCopies {
   const inChannel = (folder: string) => (name ? join(folder, 'channels', name) : folder);
   const ordererFolders = (local ? readdirSync(home) : []).filter((each) =>
     /^orderer\d+((\.\d+)?\.old)?$/.test(each),
   );
   return {
-    config,
-    height: number,
-    peers: isSigned ? [] : survivors.map((each) => restartPeerOf(each, signer, config.hash)),
     folders: ordererFolders.map((each) => inChannel(join(home, each))),
     lost: (local ? lost : []).map((id) => ({
       id,
@@ -178,12 +180,12 @@ async function appendRestartBlocks(
   { survey, further, stopped, named }: StoppedNetwork,
   { lost, counters }: RestartOptions,
 ): Promise<string> {
-  const { home, local, adminKey } = survey;
+  const { home, local } = survey;
   // A restore may have undone changes of the members, or of the fault model.
   await recordMembers(survey);
   const joining: JoiningOrderer[] = [];
   for (const id of lost) joining.push(await prepareReplacement(survey, id, stopped));
-  const members = joining.map(({ member }) => ({ ...member, counter: named.get(member.id) }));
+  const members = joining.map(({ member }) => ({ ...member, counter: named?.get(member.id) }));
   for (const member of members) {
     const channels = memberChannels(survey, further, member.id, true);
     const ordering = channels.filter(
@@ -191,25 +193,20 @@ async function appendRestartBlocks(
     );
     await changeEntry(ordering, member);
   }
-  const { signer } = findAdministrator(survey.config, adminKey);
-  const steps: string[] = [];
-  await inEach(stopped, async ({ name, survivors, ...end }) => {
-    const record = new SignedRestart(home, name);
-    const wanted = await createRestartBlock(survey, survivors, end, members, counters);
-    const block = await preferSigned(survivors, end, record, wanted);
-    if (await handOver(survivors, signer, block, record, refusalTimeoutMs)) return;
-    if (name !== undefined)
+  const [steps, blocks]: [string[], string[]] = [[], []];
+  await inEach(stopped, async ({ name, restart, chain, checkPlan }) => {
+    const create = (end: CommonChain) =>
+      createRestartBlock(survey, restart, end, members, counters);
+    const isByFile = takesOnlyFiles(chain);
+    if (isByFile && name !== undefined)
       throw new Failure(
         'failed',
         'An orderer does not accept the block: this command needs the role operator.',
       );
-    await record.remember(block);
-    steps.push(...(await handOverAsFile(survey, survivors, block)));
+    if (isByFile) steps.push(...(await handOverAsFile(survey, chain, await create(chain))));
+    const number = isByFile ? chain.height : await restart.finish(chain, checkPlan, create);
+    blocks.push(name ? `block ${number} of channel "${name}"` : `block ${number}`);
   });
-
-  const blocks = stopped.map(({ name, number }) =>
-    name ? `block ${number} of channel "${name}"` : `block ${number}`,
-  );
   const result = `Ordering continues with ${blocks.join(', ')}`;
   if (local !== undefined) {
     joining.forEach(endJoining);
@@ -229,9 +226,20 @@ async function appendRestartBlocks(
     const list = listSteps(steps, layoutOf(survey.installations));
     return `${result}, which the administrator has signed, after these steps:\n${list}`;
   }
-  for (const { id, url } of stopped.flatMap(({ survivors }) => survivors))
-    await waitForState(id, () => fetchChannelState(url, id));
-  return `${result}, which the administrator has signed. All orderers are ready.`;
+  const problems: string[] = [];
+  for (const { chain } of stopped) problems.push(...(await waitUntilReady(chain)));
+  return `${result}, which the administrator has signed. ${problems.join('\n') || 'All orderers are ready.'}`;
+}
+
+/** Returns why some are not ready. Throws a Failure if they are more than may lie. */
+async function waitUntilReady({ config, members }: CommonChain): Promise<string[]> {
+  const wait = ({ id, address }: Member) => waitForState(id, () => fetchChannelState(address, id));
+  const results = await Promise.allSettled(members.map(wait));
+  const failures: Error[] = results.flatMap((each) =>
+    each.status === 'rejected' ? each.reason : [],
+  );
+  if (failures.length > refusalsMax(config, members.length)) throw failures[0];
+  return failures.map(({ message }) => message);
 }
 
 /** Starts the members, and waits until they are ready. Stops those that a restore has taken out of the config. */
@@ -243,59 +251,17 @@ async function runMembers(survey: Survey, local: Network): Promise<void> {
   for (const id of ids) await waitForState(id, () => supervisor.state(id));
 }
 
-/**
- * Throws a Failure unless each survivor reaches the counter that is named or listed for it. Without its
- * counter, an orderer cannot find out whether it has lost votes. Returns the named counters.
- */
-async function requireCounters(
-  local: Network | undefined,
-  configs: readonly ChannelConfig[],
-  survivors: readonly Survivor[],
-  typed: NamedCounters | undefined,
-): Promise<NamedCounters> {
-  const hybrid = configs.find(isHybrid);
-  if (hybrid === undefined) {
-    if (typed === undefined) return new Map();
-    throw new Failure('usage', '--counter is for the fault model hybrid, which no channel has.');
-  }
-  const named = await nameCounters(local, hybrid, typed);
-  await withRunningCounters(
-    withNamedCounters(hybrid.consenters, named),
-    survivors.map(counterSourceOf),
-  );
-  return named;
-}
-
-/** The first channel comes last, as in each change of the members. */
-async function findStoppedChannels(
-  [first, ...further]: readonly ChannelConfig[],
-  orderers: readonly Survivor[],
-): Promise<StoppedChannel[]> {
-  const stopped: StoppedChannel[] = [];
-  await inEach(
-    [
-      ...further.map(({ channel, faultModel }) => ({ name: channel, faultModel })),
-      { name: undefined, faultModel: first!.faultModel },
-    ],
-    async ({ name, faultModel }) => {
-      const survivors = orderers.map(({ id, url }) => ({ id, url: channelUrl(url, name) }));
-      const end = await findChainEnd(survivors, faultModel.quorum);
-      if (end !== undefined) stopped.push({ name, survivors, ...end });
-    },
-  );
-  return stopped;
-}
-
-/** An orderer reads its key again when the restart block begins an epoch. */
-function requireKeys({ config, installations }: Survey, survivors: readonly Survivor[]): void {
-  for (const { id } of survivors) {
-    const installation = installations.find((found) => found.id === id);
-    if (installation === undefined || holdsKey(installation, findConsenter(config, id))) continue;
-    throw new Failure(
-      'failed',
-      `Orderer ${id} lacks its key: ${describeMissingKey(installation)}. Nothing was changed.`,
-    );
-  }
+/** An orderer reads its key again when the restart block begins an epoch. So many as may lie do not stop the restart. */
+function requireKeys({ config, installations }: Survey, { lost }: RestartOptions): void {
+  const left = config.consenters.filter(({ id }) => !lost.includes(id));
+  const problems = left.flatMap((member) => {
+    const own = installations.filter(({ id }) => id === member.id);
+    if (own[0] === undefined || own.some((each) => holdsKey(each, member))) return [];
+    return `Orderer ${member.id} lacks its key: ${describeMissingKey(own[0])}.`;
+  });
+  if (problems.length > refusalsMax(config, left.length))
+    throw new Failure('failed', `${problems.join(' ')} Nothing was changed.`);
+  for (const problem of problems) console.error(problem);
 }
 
 /** The new orderer in place of a lost one. */
@@ -307,7 +273,9 @@ async function prepareReplacement(
   const { home, config } = survey;
   const earlier = readJoining(ordererHome(home, id), id);
   // An earlier command may have created it. If that one is a member and later blocks exist, it is itself the lost orderer.
-  const isNewestBlock = stopped.some(({ name, number }) => !name && config.block === number - 1);
+  const isNewestBlock = stopped.some(
+    ({ name, chain }) => !name && config.block === chain.height - 1,
+  );
   if (earlier && (!isListed(config, earlier.member) || isNewestBlock)) return earlier;
   return createJoiningFolder(survey, id, { command: 'restart' });
 }
@@ -318,9 +286,19 @@ async function prepareReplacement(
  */
 async function handOverAsFile(
   { home, local, installations }: Survey,
-  survivors: readonly Survivor[],
-  block: Uint8Array,
+  { config, tip, peers: survivors }: CommonChain,
+  wanted: Uint8Array,
 ): Promise<string[]> {
+  const record = new SignedRestart(home, undefined);
+  // With `hardened`, no orderer takes an earlier block from a liar, and that one may have been used.
+  const signed = config.settings.hardened ? undefined : record.find(tip);
+  if (signed !== undefined && !haveSameConfig(signed, wanted))
+    throw new Failure(
+      'failed',
+      'An interrupted command has signed a restart block with other members or counters. Repeat that command first.',
+    );
+  const block = signed ?? wanted;
+  await record.remember(block);
   if (local !== undefined) {
     await supervise(local).stop();
     for (const { id } of survivors)

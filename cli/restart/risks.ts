@@ -1,6 +1,6 @@
 /** Tells the operator what the restart of a channel gives up, as far as the files on this machine show it. */
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import { type AcceptedLosses, isLossAccepted } from '../../orderer/restart/restart-plan.ts';
+import { type AcceptedLosses, isLossAccepted } from '../../orderer/restart/choose-blocks.ts';
 import { findLaterLedger, type RestartPoint, withReplacedLedgers } from './later-ledgers.ts';
 import { describeUndoneChanges } from './undone-changes.ts';
 

@@ -1,12 +1,12 @@
 /** Finds the orderers that are left for a restart. Any of them may have the newest block. */
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
+import { toUtf8 } from '../../ledger/protobuf.ts';
 import { type Administration, findConsenter } from '../channel/administration.ts';
-import { fetchConfig, findAdministrator } from '../channel/config-change.ts';
+import { findAdministrator } from '../channel/config-change.ts';
 import { requestFailure } from '../client/connection.ts';
-import { findResponders, type Responder, urlsOf } from '../client/responders.ts';
+import { findResponders, urlsOf } from '../client/responders.ts';
 import { listChannels } from '../network/channels.ts';
 import { apiUrl, type Network, ordererHome } from '../network/home.ts';
 import { supervise } from '../network/orderers.ts';
@@ -14,7 +14,8 @@ import { fetchOpening, watchStarts } from '../network/starting-orderers.ts';
 import { type OrdererState, waitForState } from '../supervisor/orderer-state.ts';
 import { exitCodes, Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
-import type { Survivor } from './rest-block.ts';
+import { escapeForTerminal } from '../terminal/terminal-text.ts';
+import { type Exclusions, openChannelRestart, type Survivor } from './rest-block.ts';
 
 /** Time for orderers that were started just now to respond. */
 const startTimeoutMs = 20_000;
@@ -38,51 +39,63 @@ async function startSurvivors(
   return left.map((id) => apiUrl(network, id));
 }
 
-/** Waits until all members respond that are not lost. */
-export async function findSurvivors(
-  { local, adminKey, urls: knownUrls }: Administration,
-  lost: readonly number[],
-): Promise<readonly Survivor[]> {
+/** Waits until all members that are not lost have proved their numbers. Returns the first channel. */
+export async function findSurvivors(administration: Administration, exclusions: Exclusions) {
+  const [{ local, adminKey, urls: knownUrls }, { lost }] = [administration, exclusions];
   const noneLeft = new Failure('usage', 'At least one orderer must be left: it has the chain.');
   if (local?.orderers.every((id) => lost.includes(id))) throw noneLeft;
   const urls = local ? await startSurvivors(local, local.orderers, lost) : [...knownUrls];
   const isStarting = watchStarts();
   const launched = new Set(local?.orderers);
+  let reported: string[] = [];
   const progress = new Progress(startTimeoutMs);
   for (let previous = ''; ; await sleep(200)) {
     const isLate = progress.hasTimedOut;
-    const config = await fetchConfig(urls, { acceptsDoubt: true }).catch((error) => {
+    const access = { ...administration, urls: [...new Set([...urls, ...reported])] };
+    const restart = await openChannelRestart(access, undefined, exclusions).catch((error) => {
       if (isLate || !isUnreachable(error)) throw error;
     });
     let problem = 'No orderer responds.';
-    if (config !== undefined) {
-      findAdministrator(config, adminKey);
-      for (const id of lost) findConsenter(config, id);
+    if (restart !== undefined) {
+      const { config, members, problems } = await restart.surveyor.survey();
       const left = config.consenters.filter(({ id }) => !lost.includes(id));
       if (left.length === 0) throw noneLeft;
       // After a restore, the config may list an orderer that was removed since.
       const returning = left.map(({ id }) => id).filter((id) => !launched.has(id));
-      if (local && returning.length > 0) {
+      if (local && returning.length > 0 && members.length > 0) {
         urls.push(...(await startSurvivors(local, returning, lost)));
         for (const id of returning) launched.add(id);
         progress.advance();
         continue;
       }
-      const survivors = (await findResponders(urls, config)).filter(({ id }) => !lost.includes(id));
-      const silent = left.filter(({ id }) => !survivors.some((found) => found.id === id));
-      if (silent.length === 0) return survivors;
-      if (
-        await isStarting([
-          ...urls,
-          ...silent.flatMap((member) => urlsOf(member, survivors, config)),
-        ])
-      ) {
+      const survivors = members.map(({ id, address }) => ({ id, url: address }));
+      const silent = left.filter(({ id }) => !members.some((found) => found.id === id));
+      // Before that, the newest config may be missing.
+      if (silent.length === 0 || members.length > config.faultModel.b) {
+        findAdministrator(config, adminKey);
+        for (const id of lost) findConsenter(config, id);
+      }
+      if (silent.length === 0) return { restart, config, survivors };
+      const responders = await findResponders(urls, config);
+      const isFirst = reported.length === 0;
+      reported = [
+        ...new Set([
+          ...reported,
+          ...silent.flatMap((member) => urlsOf(member, responders, config)),
+        ]),
+      ];
+      if (isFirst && reported.length > 0) continue;
+      if (await isStarting(access.urls)) {
         progress.advance();
         continue;
       }
-      problem = silent.map((member) => describeSilent(member, survivors, config)).join(' ');
+      problem = silent
+        .map((member) => describeSilent(member, urlsOf(member, responders, config)))
+        .join(' ');
       const remedy = describeRemedy(local, lost, silent, survivors);
-      if (isLate) throw new Failure('timeout', `${problem} ${remedy} Nothing was changed.`);
+      const details = problems.map((line) => `\n  ${escapeForTerminal(toUtf8(line))}`).join('');
+      if (isLate)
+        throw new Failure('timeout', `${problem} ${remedy} Nothing was changed.${details}`);
     }
     if (problem !== previous) console.error(`${problem} Waiting up to ${startTimeoutMs / 1000} s.`);
     previous = problem;
@@ -122,19 +135,14 @@ export async function waitForChannels(
     await waitForState(id, fetchState, {
       name: 'running all channels',
       isReached: ({ isOpening }) => isOpening === false,
-      advice: 'Nothing was changed. Run the same command again.',
-    });
+      // A liar may never say so. The survey of each channel names an orderer that does not answer for it.
+    }).catch(() => {});
   }
 }
 
 const isUnreachable = (error: unknown): boolean =>
   (requestFailure(error) as Failure).exitCode === exitCodes.unreachable;
 
-function describeSilent(
-  member: ConsenterEntry,
-  others: readonly Responder[],
-  config: ChannelConfig,
-): string {
-  const [url] = urlsOf(member, others, config);
+function describeSilent(member: ConsenterEntry, [url]: readonly string[]): string {
   return `Orderer ${member.id} does not respond as a member${url ? ` at ${url}` : ''}.`;
 }

@@ -8,7 +8,9 @@ import type { CounterEntry } from '../../ledger/counters.ts';
 import type { FaultModel } from '../../ledger/fault-model.ts';
 import { counterStatus, hasCounter } from '../../orderer/api-adapter/counter-status.ts';
 import type { ApiDependencies } from '../../orderer/api-adapter/dependencies.ts';
+import { createStepHandler } from '../../orderer/api-adapter/restart-steps.ts';
 import { hasVotingQuorum } from '../../orderer/reconfiguration/observer-mode.ts';
+import { signRestart } from './restart-block.ts';
 
 /** What the operator needs to know of one orderer. */
 export type RestartState = {
@@ -41,12 +43,13 @@ export type RestartSteps = ReturnType<typeof createRestartSteps>;
 /** A step that returns a text is refused for that reason. */
 export const createRestartSteps = ({ epochs, store }: Dependencies) => ({
   restartState: async () => describe({ epochs, store }),
+  takeOperatorStep: createStepHandler(epochs, { isOperatorProved: true }),
   reportVotedBlocks: () => epochs.restart.keeper.report(),
   checkVotedBlocks: (blocks: readonly Uint8Array[], signs: boolean) =>
     signs ? epochs.restart.keeper.sign(blocks) : epochs.restart.keeper.check(blocks),
   /** Signs this restart block; a new one if it is empty, which lists `counters` in the fault model `hybrid`. */
   signRestart: (block: Uint8Array, counters?: readonly CounterEntry[]) =>
-    epochs.restart.sign(block.length > 0 ? block : undefined, counters),
+    signRestart(epochs, block, counters),
   /** Appends certified blocks: those that only peers or journals have kept, or the restart block. */
   async appendBlocks(blocks: readonly Uint8Array[]) {
     return (await epochs.restart.append(blocks)) ?? describe({ epochs, store });

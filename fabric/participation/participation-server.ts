@@ -39,7 +39,7 @@ type Methods = Readonly<Record<string, (request: IncomingMessage) => Answer | Pr
 
 const basePattern = /^\/participation\/v1(\/|$)/;
 const channelsPattern = /^\/participation\/v1\/channels(?:\/([^/]+)(?:\/blocks\/([^/]+))?)?$/;
-const restartPattern = /^\/participation\/v1\/channels\/([^/]+)\/restart(\/blocks)?$/;
+const restartPattern = /^\/participation\/v1\/channels\/([^/]+)\/restart(\/blocks|\/steps)?$/;
 
 /** The caller calls `listen`. */
 export function createParticipationServer(options: ParticipationOptions): Server {
@@ -68,9 +68,8 @@ function findMethods(context: ParticipationContext, path: string): Methods | und
     const headers = { Location: '/participation/v1/channels' };
     return { GET: () => ({ status: 302, headers }) };
   }
-  const [, restarted, blocks] = restartPattern.exec(path) ?? [];
-  if (restarted !== undefined)
-    return restartMethods(context, decodeText(restarted), blocks !== undefined);
+  const [, restarted, part] = restartPattern.exec(path) ?? [];
+  if (restarted !== undefined) return restartMethods(context, decodeText(restarted), part);
   const match = channelsPattern.exec(path);
   if (match === null) return undefined;
   const [name, block] = match.slice(1).map((text) => text && decodeText(text));

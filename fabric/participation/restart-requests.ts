@@ -11,11 +11,13 @@
  *
  *     GET    the blocks that follow from the journal of this orderer, and that its ledger lacks
  *     POST   checks such blocks in the file `blocks`. With `?sign=true` it signs them, too
+ *
+ * and `…/restart/steps`, which answers a POST with the file `step` as `/v1/restart/steps` does.
  */
 import type { IncomingMessage } from 'node:http';
 import { type CounterEntry, parseCounters } from '../../ledger/counters.ts';
 import { splitList } from '../../ledger/envelope.ts';
-import { reportMax } from '../../orderer/restart/voted-blocks.ts';
+import { reportMax } from '../../orderer/restart/steps.ts';
 import type { RestartSteps } from '../channels/restart-steps.ts';
 import { ApiError } from './api-error.ts';
 import {
@@ -49,14 +51,18 @@ function readCounters(request: IncomingMessage): CounterEntry[] | undefined {
   throw new ApiError(400, 'counters must be a list of <key>:<instance>, separated by commas');
 }
 
-/** `isBlocks`: true for `…/restart/blocks`. */
-export function restartMethods(context: ParticipationContext, name: string, isBlocks: boolean) {
+/** `part`: what follows `…/restart`. */
+export function restartMethods(
+  context: ParticipationContext,
+  name: string,
+  part: string | undefined,
+) {
   const take = async (step: Step): Promise<Answer> => {
     const channel = findChannel(context, name);
     const run = async () => step(channel.calls);
     const result = await run().catch(({ message }: Error) => message);
     if (typeof result === 'string') throw new ApiError(409, result);
-    const isState = !isBlocks && !(result instanceof Uint8Array);
+    const isState = part === undefined && !(result instanceof Uint8Array);
     const body = isState ? { ...result, checks: channel.health.checks } : result;
     return { status: 200, headers: { 'Cache-Control': 'no-store' }, body };
   };
@@ -74,7 +80,14 @@ export function restartMethods(context: ParticipationContext, name: string, isBl
       uploading.delete(context);
     }
   };
-  if (isBlocks) {
+  if (part === '/steps') {
+    const toStep =
+      (bytes: Uint8Array): Step =>
+      async (steps) =>
+        (await steps.takeOperatorStep(bytes)) ?? 'the file is not a step of a restart';
+    return { POST: (request: IncomingMessage) => takeUpload(request, 'step', toStep) };
+  }
+  if (part === '/blocks') {
     return {
       GET: () => take((steps) => steps.reportVotedBlocks()),
       POST: (request: IncomingMessage) =>

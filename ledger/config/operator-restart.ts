@@ -108,6 +108,18 @@ export function restartSignerSet(crypto: Crypto, { administrators }: ChannelConf
   return { members, quorum: Math.floor(administrators.length / 2) + 1 };
 }
 
+/** How many administrators have signed these bytes, and how many a restart needs. */
+export function countApprovers(
+  crypto: Crypto,
+  config: ChannelConfig,
+  bytes: Uint8Array,
+  approvals: readonly Uint8Array[],
+) {
+  const { members, quorum } = restartSignerSet(crypto, config);
+  const approvers = members.filter(({ key }) => approvals.some((each) => key.verify(bytes, each)));
+  return { count: approvers.length, quorum };
+}
+
 /**
  * Creates the block that follows `lastBlock`, under the config in force there, with a change of the
  * consenters if some are lost. Equal arguments give the same header, whenever it is created.

@@ -6,6 +6,7 @@ import { keyProofMessage } from '../../ledger/key-proof.ts';
 import { toHex } from '../encoding/bytes.ts';
 import type { EpochManager } from '../reconfiguration/epoch-manager.ts';
 import { counterStatus } from './counter-status.ts';
+import { createStepHandler } from './restart-steps.ts';
 
 /** Within this time an orderer connects to a counter that has just been started. */
 const counterWaitMs = 1_200;
@@ -47,8 +48,15 @@ export function createAdministration(
     },
     restart: (block, approval) =>
       approval === undefined
-        ? epochs.restart.append([block])
+        ? epochs.restart.appendIfPromised(block)
         : epochs.restart.announce(block, approval),
+    takeRestartStep: createStepHandler(epochs, {
+      isOperatorProved: false,
+      readOwnKey() {
+        const signer = readKeys().find((key): key is Signer => !(key instanceof Error));
+        return signer && { id: getSettings().id, signer };
+      },
+    }),
     reportVotedBlocks: () => epochs.restart.keeper.report(),
     checkVotedBlocks: (blocks, approvals) =>
       approvals.length === 0

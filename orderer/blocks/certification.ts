@@ -23,7 +23,7 @@ export type CertificationOptions = CertifierOptions & SigningPaceOptions & { rea
 
 export type CertificationDependencies = Pick<
   CertifierDependencies,
-  'signatories' | 'epoch' | 'equivocationDetector' | 'trace' | 'verifyAll'
+  'signatories' | 'epoch' | 'equivocationDetector' | 'trace' | 'verifyAll' | 'signatureFile'
 > &
   Pick<Services, 'store' | 'signer' | 'bufferPool'> & {
     readonly port: CertificationPort;
@@ -151,6 +151,7 @@ export class Certification {
     for (let next = this.#awaited[0]; next !== undefined; next = this.#awaited[0]) {
       if (!this.#certifier.tryCertify(next.height - 1)) return;
       this.#awaited.shift();
+      this.#dependencies.signatureFile?.flush();
       this.#answeredHeight = next.height;
       this.#dependencies.port.onCertified(next);
     }
@@ -168,6 +169,7 @@ export class Certification {
       store.append({ number, headerHash, envelopeIds, parts });
       if (block.buffer !== undefined) bufferPool.release(block.buffer);
     }
+    this.#dependencies.signatureFile?.flush();
     while (this.#uncertified[0] !== undefined && this.#uncertified[0].height <= store.height) {
       const certified = this.#uncertified.shift() as Assembly;
       this.#undurable.push(certified);

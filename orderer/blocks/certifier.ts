@@ -24,7 +24,7 @@ import {
 
 export type Signatory = SignerName & { readonly key: PublicKey };
 
-export type CertifierDependencies = Pick<Services, 'trace' | 'verifyAll'> & {
+export type CertifierDependencies = Pick<Services, 'trace' | 'verifyAll' | 'signatureFile'> & {
   readonly signatories: readonly Signatory[];
   readonly epoch: { readonly id: Uint8Array };
   readonly equivocationDetector: EquivocationDetector;
@@ -45,7 +45,7 @@ type ReceivedSignature = { readonly replica: ReplicaId; readonly frame: Signatur
 
 type UncertifiedBlock = {
   readonly block: DecidedBlock;
-  /** The valid signatures, sorted by consenter id, and the replicas that made them. */
+  /** The valid signatures, and the replicas that made them. */
   readonly signatures: BlockSignature[];
   readonly signers: ReplicaId[];
   /** Undefined if this replica does not sign the block. */
@@ -77,12 +77,6 @@ export type AddressedFrame = {
 /** The bytes that the sender of a frame claims were signed. */
 function signedIn({ metadataValue, identifierHeader, headerDer }: SignatureFrame): Uint8Array {
   return signedBytes(metadataValue, identifierHeader, headerDer, joinBytes);
-}
-
-function countSignature(block: UncertifiedBlock, signer: ReplicaId, added: BlockSignature): void {
-  block.signatures.push(added);
-  block.signatures.sort((a, b) => a.consenter - b.consenter);
-  block.signers.push(signer);
 }
 
 export class Certifier {
@@ -221,11 +215,21 @@ export class Certifier {
       this.#dependencies.onInvalidSignature(replica);
   }
 
+  #count(
+    { block, signers, signatures }: UncertifiedBlock,
+    signer: ReplicaId,
+    added: BlockSignature,
+  ) {
+    signers.push(signer);
+    signatures.push(added);
+    this.#dependencies.signatureFile?.add(block.number, signers, signatures);
+  }
+
   #addOwnSignature(uncertified: UncertifiedBlock): void {
     const { own, signers } = uncertified;
     const { self } = this.#options;
     if (own === undefined || signers.includes(self) || this.#isComplete(uncertified)) return;
-    countSignature(uncertified, self, this.#dependencies.blockSigner.sign(own));
+    this.#count(uncertified, self, this.#dependencies.blockSigner.sign(own));
   }
 
   /** True if the block needs this signature, provided that it is valid. */
@@ -262,7 +266,7 @@ export class Certifier {
       const { id, creator } = signatories[replica] as Signatory;
       const consenter = creator === undefined ? id : 0;
       if (validity[row] === 1)
-        countSignature(uncertified, replica, { consenter, identifierHeader, signature });
+        this.#count(uncertified, replica, { consenter, identifierHeader, signature });
       else {
         this.#explain('invalid signature', replica, number);
         invalid.push(replica);
@@ -291,6 +295,7 @@ export class Certifier {
     this.#uncertified.shift();
     this.#unverified.shift();
     this.#nextNumber++;
+    uncertified.signatures.sort((a, b) => a.consenter - b.consenter);
     return uncertified;
   }
 
@@ -316,6 +321,8 @@ export class Certifier {
       uncertified.ageTicks++;
       if (uncertified.ageTicks % resendTicks > 0) continue;
       const { block, own } = uncertified;
+      // If the channel has stopped, a restart needs the signatures that have arrived.
+      this.tryCertify(block.number);
       const signatures = uncertified.signatures.length;
       const reason = 'too few signatures';
       this.#dependencies.trace?.('block not certified', {

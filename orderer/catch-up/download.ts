@@ -9,6 +9,7 @@
  * from other sources.
  */
 
+import { parseBlockHeader } from '../../ledger/block.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import type { VerifiedBlocks } from '../../ledger/verify/verify-blocks.ts';
 
@@ -35,6 +36,8 @@ export interface DownloadPort<S extends BlockSource> {
    * a config that is not in force yet. Required if other components append to the ledger, too.
    */
   configBlockAt?(from: number): number | undefined;
+  /** How many of these valid blocks may be appended. By default, all. */
+  readonly confirm?: ((run: VerifiedBlocks) => Promise<number>) | undefined;
   /** Appends the valid blocks that the ledger lacks. Returns why the next one is invalid, if any. */
   append(run: VerifiedBlocks): string | undefined;
   onInvalidBlocks(source: S, reason: string): void;
@@ -353,7 +356,19 @@ export class Download<S extends BlockSource> {
     const configBlock = this.#port.configBlockAt?.(piece.from);
     const response: PieceResponse<S> = { holder, configBlock, run: undefined };
     piece.response = response;
-    response.run = await this.#port.verify(piece.from, blocks);
+    const run = await this.#port.verify(piece.from, blocks);
+    const count = this.#port.confirm ? await this.#port.confirm(run) : run.blocks.length;
+    if (count === run.blocks.length) response.run = run;
+    else if (count > 0 && piece.response === response && this.#pieces.includes(piece)) {
+      this.#split(piece, piece.from + count);
+      const configBlocks = run.configBlocks.filter(
+        (each) => parseBlockHeader(each)!.number < piece.to,
+      );
+      response.run = { ...run, blocks: run.blocks.slice(0, count), configBlocks, error: undefined };
+    } else {
+      this.#discardResponses((other) => other === response);
+      this.#backOff(holder, 'failed');
+    }
     this.#advance();
   }
 

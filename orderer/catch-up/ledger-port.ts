@@ -10,8 +10,8 @@ export type BlockTarget = {
   readonly append: (block: NewBlock) => void;
   /** The ledger has another certified block with this number than the others. */
   readonly onConflict: (block: BlockNumber) => void;
-  /** True if the ledger has a config that was decided here, and that `configs` still lacks. */
-  readonly isConfigPending?: () => boolean;
+  /** True while nothing may be appended, as when `configs` still lacks a config that was decided here. */
+  readonly mustWait?: () => boolean;
 };
 
 export type FetchListener = {
@@ -21,14 +21,14 @@ export type FetchListener = {
 
 export function ledgerPort(
   services: Pick<Services, 'crypto' | 'configs' | 'store' | 'blockVerifier'> & FetchListener,
-  { append, onConflict, isConfigPending }: BlockTarget,
+  { append, onConflict, mustWait }: BlockTarget,
 ): Omit<DownloadPort<BlockSource>, 'onInvalidBlocks' | 'onUnusedResponse'> {
   const { configs, store, blockVerifier, onFetchedBlock } = services;
   return {
     store,
     blockBytesMax: () => configs.at(store.height).settings.blockBytesMax,
     verify: (from, blocks) => blockVerifier.verify(configs.at(from), from, blocks),
-    configBlockAt: (from) => (isConfigPending?.() ? undefined : configs.at(from).block),
+    configBlockAt: (from) => (mustWait?.() ? undefined : configs.at(from).block),
     append(run) {
       const from = store.height;
       const why = appendRun(run, services, store, append, onConflict);

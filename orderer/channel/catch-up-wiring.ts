@@ -58,6 +58,7 @@ export function createCatchUp(
     port: {
       stateAt: (sequence) => blocks.stateAt(sequence),
       append: (block) => stages.append(block),
+      mustWait: dependencies.isEpochInDoubt,
       onInvalidBlocks: (peer) => {
         if (conflict.number === undefined) peers.ban(peer, 'wrong-blocks');
       },

@@ -87,7 +87,7 @@ export class Channel implements Receiver {
     if (this.#isClosed) return;
     try {
       // Advance: decisions become blocks, blocks get their certificates, and peers get the batches that they asked for.
-      blocks.advance();
+      if (!this.#dependencies.isEpochInDoubt()) blocks.advance();
       payload.server.sendWaiting();
 
       // Seal. This follows the decisions, because the open batch may wait for that of the previous batch.

@@ -46,6 +46,8 @@ export type ChannelDependencies = Services &
     readonly counter: ReplicaCounter | undefined;
     /** Why this orderer could not vote with the counter that this config would list for it. */
     readonly findCounterMismatch: (next: NextConfig) => string | undefined;
+    /** See `FetchGuard`. */
+    readonly isEpochInDoubt: () => boolean;
     /** Called after every turn. */
     readonly onTurnEnd: () => void;
     /**

@@ -21,7 +21,7 @@ import { restartRequest } from '../../ledger/updates/update.ts';
 import type { Channel } from '../channel/channel.ts';
 import type { Services } from '../services/services.ts';
 import type { EpochCounter } from './epoch-counter.ts';
-import { isVoter } from './observer-mode.ts';
+import { countReportedVoters } from './observer-mode.ts';
 import type { OwnCounter } from './own-counter.ts';
 
 /** Retry interval: a request can be lost, outdated by another config, or too early. */
@@ -126,9 +126,5 @@ export class AmnesiaRecovery {
 
 /** True if a quorum of other orderers has reported that it votes. */
 export function hasReportedQuorum(channel: Channel): boolean {
-  const voters = channel.consensus.peers.filter((_, peer) => {
-    const status = peer === channel.consensus.self ? undefined : channel.currentStatusOf(peer);
-    return status !== undefined && isVoter(status);
-  });
-  return voters.length >= channel.config.faultModel.quorum;
+  return countReportedVoters(channel) >= channel.config.faultModel.quorum;
 }

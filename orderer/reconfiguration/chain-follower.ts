@@ -4,7 +4,7 @@
  * has an empty ledger. Each block is verified under the config in force at its number. A new config
  * can bring new addresses.
  */
-import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { repairFrom } from '../catch-up/block-repair.ts';
 import { Download } from '../catch-up/download.ts';
@@ -34,7 +34,9 @@ export type RemoteChains = {
 
 export type ChainFollowerDependencies = PrunedGapDependencies &
   FetchListener &
-  Pick<Services, 'genesis' | 'blockVerifier'> & { readonly port: RemoteChains & BlockTarget };
+  Pick<Services, 'genesis' | 'blockVerifier'> & {
+    readonly port: RemoteChains & BlockTarget;
+  };
 
 /** Ticks between two polls of one orderer, at the long tick interval. Doubled by each failure. */
 const pollTicks = 4;
@@ -61,10 +63,17 @@ export class ChainFollower {
   /** Starts at the ledger's height. */
   constructor(dependencies: ChainFollowerDependencies) {
     this.#dependencies = dependencies;
-    const { port, log } = dependencies;
+    const { port, log, crypto, confirm } = dependencies;
     const ledger = ledgerPort(dependencies, port);
     this.#download = new Download<RemoteChain>({
       ...ledger,
+      confirm:
+        confirm &&
+        (({ blocks, configBlocks }) =>
+          confirm(
+            blocks,
+            configBlocks.map((block) => channelConfig(crypto, block)),
+          )),
       append: (run) => {
         const { config } = this;
         const fault = ledger.append(run);

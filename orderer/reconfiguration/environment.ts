@@ -28,6 +28,7 @@ export type Environment = Omit<
   | 'onLogFrame'
   | 'onSummaryFrame'
   | 'summaries'
+  | 'isEpochInDoubt'
   | 'signer'
   | 'scanner'
   | 'transport'

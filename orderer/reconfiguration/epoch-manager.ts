@@ -18,11 +18,13 @@ import { codecContext, type Epoch, epochFromBlock } from '../epoch/epoch.ts';
 import type { JournalState } from '../journal/journal.ts';
 import { Summaries } from '../pruning/summaries.ts';
 import type { JournalReplay, RecoveredState, ReplayedState } from '../recovery/journal-replay.ts';
+import { SignatureFile } from '../recovery/signature-file.ts';
 import { guardReceiver } from '../transport/guarded-receiver.ts';
 import { AmnesiaRecovery } from './amnesia-recovery.ts';
 import { Backlog } from './backlog.ts';
 import { createEpochParts, type Environment } from './environment.ts';
 import { EpochCounter } from './epoch-counter.ts';
+import { FetchGuard } from './fetch-guard.ts';
 import { membershipOf } from './log-membership.ts';
 import { ObserverMode } from './observer-mode.ts';
 import { OperatorRestart } from './operator-restart.ts';
@@ -39,6 +41,8 @@ export class EpochManager {
   readonly #observerMode: ObserverMode;
   /** Continues the channel when too many orderers have lost their votes. */
   readonly restart: OperatorRestart;
+  readonly fetchGuard: FetchGuard;
+  readonly #signatureFile: SignatureFile;
   readonly backlog: Backlog;
   readonly counter: OwnCounter;
   readonly transparencyLog: TransparencyLog;
@@ -82,12 +86,20 @@ export class EpochManager {
         this.channel.endHistoryCheck(isOldCopy);
       },
     });
+    this.#signatureFile = new SignatureFile(environment);
+    this.fetchGuard = new FetchGuard({
+      ...environment,
+      configs: this.configs,
+      channel: () => this.channel,
+      promisedHash: (number) => this.restart.promisedHash(number),
+      onRevoked: () => this.#observerMode.close(),
+    });
     const { onFetchedBlock } = this.#rollbackGuard;
     const port = {
       ...environment.remoteChains,
       append: (block: NewBlock) => this.channel.append(block),
       onConflict: (block: BlockNumber) => this.channel.onConflict(block),
-      isConfigPending: () => {
+      mustWait: () => {
         const { lastConfigBlock } = this.channel.state.chain;
         return (
           this.configs.newest.block < lastConfigBlock && lastConfigBlock < environment.store.height
@@ -101,6 +113,7 @@ export class EpochManager {
       summaries: this.summaries,
       port,
       onFetchedBlock,
+      confirm: this.fetchGuard.confirm,
     });
     this.backlog = new Backlog({ ...environment, channel: () => this.channel });
     this.restart = new OperatorRestart({
@@ -112,6 +125,7 @@ export class EpochManager {
         // It could take this orderer's signature in the restart block for a forgotten one.
         this.#rollbackGuard.endCheck();
         this.channel.abstain();
+        this.fetchGuard.onRestart();
       },
     });
   }
@@ -150,6 +164,7 @@ export class EpochManager {
     // The config block may be damaged in the ledger.
     this.configs.markRepaired(epoch.config.block, epoch.config);
     await this.#rollbackGuard.examineLedger(epoch.config);
+    await this.#signatureFile.open(epoch.config);
     const standbyCause = await this.#environment.findStandbyCause?.(epoch, store);
     if (this.#isClosed) return;
     if (isJournalOutdated) this.#journalEpochStart(epoch, journalEpoch);
@@ -188,6 +203,7 @@ export class EpochManager {
     recovered: RecoveredState,
     previous?: Channel,
   ): Promise<void> {
+    this.fetchGuard.onEpoch();
     const channel = this.#createChannel(epoch, recovered, previous, standbyCause);
     this.#channel = channel;
     this.#rollbackGuard.onEpoch();
@@ -218,6 +234,7 @@ export class EpochManager {
     this.#epochCounter?.close();
     await channel.transport.close();
     if (this.#isClosed) return;
+    await this.#signatureFile.open(epoch.config);
     const standbyCause = await this.#environment.findStandbyCause?.(epoch, store);
     if (this.#isClosed) return;
     log({ level: 'info', message: 'another config is in force', block: configBlock });
@@ -259,6 +276,8 @@ export class EpochManager {
         onSummaryFrame: (peer, bytes) => this.summaries.onFrame(peer, bytes),
         summaries: this.summaries,
         counter: this.#epochCounter,
+        signatureFile: this.#signatureFile,
+        isEpochInDoubt: () => this.fetchGuard.isEpochInDoubt,
         findCounterMismatch: (next) => this.counter.findMismatch(next, config),
       },
       recovered,
@@ -343,6 +362,7 @@ export class EpochManager {
     this.#isClosed = true;
     this.#rollbackGuard.endCheck();
     this.#observerMode.close();
+    this.fetchGuard.close();
     this.#epochCounter?.close();
     this.#channel?.close();
   }
@@ -353,6 +373,7 @@ export class EpochManager {
       this.#channel?.transport.close(),
       this.transparencyLog.close(),
       this.summaries.close(),
+      this.#signatureFile.close(),
     ]);
   }
 }

@@ -31,6 +31,13 @@ export function hasVotingQuorum({ consensus, config }: Channel): boolean {
   return voters >= Math.max(1, config.faultModel.quorum);
 }
 
+/** The number of other consenters that have reported on their present connection that they vote. */
+export const countReportedVoters = (channel: Channel): number =>
+  channel.consensus.peers.filter((_, peer) => {
+    const status = peer === channel.consensus.self ? undefined : channel.currentStatusOf(peer);
+    return status !== undefined && isVoter(status);
+  }).length;
+
 export class ObserverMode {
   readonly #dependencies: ChainFollowerDependencies;
   #follower: ChainFollower | undefined;

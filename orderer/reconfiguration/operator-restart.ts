@@ -4,37 +4,26 @@
  * from an operator while its ledger still lacks it, since then it cannot have voted there.
  *
  * Before that, the blocks that only journals have are certified (`restart/restart-plan.ts`).
- * Then running orderers are restarted in two rounds. First each one is told of the block (`announce`, or
- * `sign` under Fabric's rules), and votes no more in the old epoch. Then the block is appended, by
+ * Then running orderers are restarted in two rounds. First each one is told of the block (`expect`, or
+ * `fabric/channels/restart-block.ts`), and votes no more in the old epoch. Then the block is appended, by
  * `append` or as a copy from another orderer.
  */
 import {
   type Block,
-  encodeBlock,
   hashData,
   headerHash,
   parseBlock,
   parseRawDataBlock,
 } from '../../ledger/block.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
-import type { Consenter } from '../../ledger/config/membership.ts';
 import {
   isOperatorRestart,
   isRestartApproved,
   restartSignerSet,
 } from '../../ledger/config/operator-restart.ts';
-import type { CounterEntry } from '../../ledger/counters.ts';
-import { countersOf } from '../../ledger/fabric/counters-in-force.ts';
-import {
-  isSameRestart,
-  restartBlockError,
-  signRestartBlock,
-  unsignedRestartBlock,
-} from '../../ledger/fabric/updates/restart-block.ts';
-import { equalBytes } from '../../ledger/protobuf.ts';
+import { empty, equalBytes } from '../../ledger/protobuf.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';
-import { restartRequest } from '../../ledger/updates/update.ts';
 import { verifyBlocks } from '../../ledger/verify/verify-blocks.ts';
 import type { Channel } from '../channel/channel.ts';
 import type { Epoch } from '../epoch/epoch.ts';
@@ -46,7 +35,7 @@ import type { OwnCounter } from './own-counter.ts';
 
 export type OperatorRestartDependencies = Pick<
   Services,
-  'crypto' | 'configs' | 'store' | 'log' | 'random' | 'clock' | 'writer'
+  'crypto' | 'configs' | 'store' | 'log' | 'random' | 'clock'
 > & {
   readonly counter: OwnCounter;
   /** The channel in the running epoch. */
@@ -61,19 +50,21 @@ const notARestart = 'the block is not a restart of this chain under its current 
 export class OperatorRestart {
   readonly #dependencies: OperatorRestartDependencies;
   readonly keeper: BlockKeeper;
+  readonly startedAtMs: number;
   #challenge: Uint8Array | undefined;
   /** The restart block of the first round. */
-  #announced: Block | undefined;
+  announced: Block | undefined;
 
   constructor(dependencies: OperatorRestartDependencies) {
     this.#dependencies = dependencies;
+    this.startedAtMs = dependencies.clock();
     this.keeper = new BlockKeeper({
       ...dependencies,
       challenge: () => this.challenge,
-      findObstacle: () =>
+      findObstacle: (hasQuorum) =>
         this.isAnnounced
           ? 'this orderer expects a restart block in its place. If that will never be used, stop the orderer and start it again'
-          : this.#findObstacle(),
+          : this.findObstacle(hasQuorum),
     });
   }
 
@@ -89,74 +80,49 @@ export class OperatorRestart {
    */
   get isAnnounced(): boolean {
     const { configs, store } = this.#dependencies;
-    const number = this.#announced?.header.number ?? 0;
+    const number = this.announced?.header.number ?? 0;
     const isAbandoned = store.height > number && configs.newest.block < number;
     return !isAbandoned && number > this.#dependencies.channel().config.block;
   }
 
-  /** The first round, for a block that an administrator has approved. Returns why it is refused. */
+  /** The hash of the block with this number that this orderer has signed or expects in a restart. */
+  promisedHash(number: number): Uint8Array | undefined {
+    const { announced, keeper } = this;
+    const header =
+      announced?.header.number === number ? announced.header : keeper.signedHeader(number);
+    return header && headerHash(this.#dependencies.crypto.sha256, header);
+  }
+
+  /** As `expect`, with the approval of one administrator. */
   async announce(bytes: Uint8Array, approval: Uint8Array): Promise<string | undefined> {
-    const { crypto, configs, store, counter } = this.#dependencies;
+    const { crypto, configs, store } = this.#dependencies;
     const config = configs.newest;
     const block = parseBlock(bytes);
     if (block === undefined) return notARestart;
     if (!isRestartApproved(crypto, config, block, this.challenge, approval))
       return 'no administrator has approved the block for this start of the orderer';
-    if (!isOperatorRestart(crypto, config, block)) return notARestart;
+    // One approval proves a majority only of one.
+    const isMajority = restartSignerSet(crypto, config).quorum === 1;
+    const run = isMajority ? undefined : verifyBlocks({ crypto, config }, store.height, [bytes]);
+    return run?.error ?? this.expect(bytes);
+  }
+
+  /** The first round, for a block that the administrators have approved. Returns why it is refused. */
+  async expect(bytes: Uint8Array): Promise<string | undefined> {
+    const { crypto, configs, store, counter } = this.#dependencies;
+    const block = parseBlock(bytes);
+    if (block === undefined || !isOperatorRestart(crypto, configs.newest, block))
+      return notARestart;
     const { number, previousHash, dataHash } = block.header;
     if (number !== store.height) return `expected block ${store.height}, got block ${number}`;
     if (!equalBytes(previousHash, store.tip)) return 'the block follows another chain';
     if (!equalBytes(dataHash, hashData(crypto.sha256, block.data))) return notARestart;
-    // The signatures follow in the second round (`restart/hand-over.ts`). One approval proves a majority only of one.
-    if (restartSignerSet(crypto, config).quorum > 1) {
-      const { error } = verifyBlocks({ crypto, config }, store.height, [bytes]);
-      if (error !== undefined) return error;
-    }
     // An orderer whose counter is unreachable must not keep the others from a restart.
     const isCounterKnown = counter.status.kind === 'reachable';
     const obstacle =
-      this.#findObstacle() ??
+      this.findObstacle() ??
       (isCounterKnown ? counter.findMismatch(channelConfig(crypto, bytes)) : undefined);
-    if (obstacle === undefined) await this.#expect(block);
-    return obstacle;
-  }
-
-  /**
-   * The first round under Fabric's rules: adds this consenter's signature to `proposed`, or to a new
-   * restart block. Returns the block, or why it is refused. The caller has authenticated the operator.
-   * `counters`: those that a new block lists in the fault model `hybrid`; by default the ones in force.
-   */
-  async sign(
-    proposed?: Uint8Array,
-    counters?: readonly CounterEntry[],
-  ): Promise<Uint8Array | string> {
-    const { crypto, store, clock, counter } = this.#dependencies;
-    const { height } = store;
-    const found = await store.block(height - 1);
-    if (found.kind !== 'block') return `block ${height - 1} is damaged`;
-    if (store.height !== height) return 'this orderer is still copying blocks';
-    const channel = this.#dependencies.channel();
-    const own = channel.config.consenters[channel.consensus.self];
-    if (own === undefined) return 'this orderer is not a consenter';
-    const obstacle = this.#findObstacle();
-    if (obstacle !== undefined) return obstacle;
-    const end = { newestBlock: parseBlock(found.bytes)!, configBlock: channel.epoch.configBlock };
-    const earlier = this.#announced?.header.number === height ? this.#announced : undefined;
-    const block =
-      proposed === undefined
-        ? (earlier ??
-          unsignedRestartBlock(crypto, end, this.#createEmptyUpdate(own, counters), clock()))
-        : parseBlock(proposed);
-    if (block === undefined) return notARestart;
-    // Two restart blocks with one number and a quorum of signatures each would be two chains.
-    if (earlier !== undefined && !isSameRestart(earlier, block))
-      return `this orderer has signed another restart block ${height}. If that one will never be used, stop the orderer and start it again`;
-    const error =
-      restartBlockError(crypto, end, block, clock()) ??
-      counter.findMismatch(channelConfig(crypto, encodeBlock(block)));
-    if (error !== undefined) return error;
-    await this.#expect(block);
-    return signRestartBlock(block, { ...own, signer: channel.signer }, channel.epoch.id);
+    return obstacle ?? this.abstain(block);
   }
 
   /**
@@ -168,6 +134,18 @@ export class OperatorRestart {
     const error = this.#appendAll(blocks);
     await whenDurable(this.#dependencies.store);
     return error;
+  }
+
+  /** As `append`, for a caller that has only shown a token. A liar may have that token, and abandoned blocks. */
+  async appendIfPromised(bytes: Uint8Array): Promise<string | undefined> {
+    const { crypto, configs, store } = this.#dependencies;
+    const header = parseRawDataBlock(bytes)?.header;
+    if (configs.newest.settings.hardened && header?.number === store.height) {
+      const promised = this.promisedHash(header.number) ?? empty;
+      if (!equalBytes(promised, headerHash(crypto.sha256, header)))
+        return 'this orderer has not signed the block, and it was not announced';
+    }
+    return this.append([bytes]);
   }
 
   #appendAll(blocks: readonly Uint8Array[]): string | undefined {
@@ -191,9 +169,9 @@ export class OperatorRestart {
   onEpoch({ id, config }: Epoch): boolean {
     const { crypto, log } = this.#dependencies;
     this.keeper.onEpoch([]);
-    const header = this.#announced?.header;
+    const header = this.announced?.header;
     if (header === undefined || !equalBytes(id, headerHash(crypto.sha256, header))) return false;
-    this.#announced = undefined;
+    this.announced = undefined;
     const height = config.block + 1;
     log({ level: 'warn', message: 'channel restarted by the administrators', height });
     return true;
@@ -227,35 +205,33 @@ export class OperatorRestart {
     return appendRun(run, { crypto, configs }, store, append);
   }
 
-  #findObstacle(): string | undefined {
+  get hasVotingQuorum(): boolean {
+    return hasVotingQuorum(this.#dependencies.channel());
+  }
+
+  /** Why this orderer signs and expects no block now. `hasQuorum` is false for a check before the voting has ended. */
+  findObstacle(hasQuorum = this.hasVotingQuorum): string | undefined {
     const { configs } = this.#dependencies;
     const channel = this.#dependencies.channel();
     if (channel.conflict !== undefined)
       return `this orderer has another block ${channel.conflict} than the others`;
     if (configs.newest.block !== channel.config.block)
       return 'this orderer is about to begin a new epoch';
-    return hasVotingQuorum(channel)
+    return hasQuorum
       ? 'a quorum of the orderers is voting, so there is nothing to restart'
       : undefined;
   }
 
-  /** Resolves when the journal has that this orderer votes no more. */
-  #expect(block: Block): Promise<void> {
+  /**
+   * Resolves when the journal has that this orderer votes no more in this epoch. It does so also while it sees a
+   * quorum, which may include a liar that only pretends to vote. `block`: the restart block, once that is known.
+   */
+  async abstain(block?: Block): Promise<undefined> {
     const { log, abstain, channel } = this.#dependencies;
-    this.#announced = block;
+    this.announced = block ?? this.announced;
     abstain();
-    const message = 'restart announced: this orderer votes no more in this epoch';
-    log({ level: 'warn', message, block: block.header.number });
-    return new Promise((resolve) => channel().services.journal.whenDurable(resolve));
-  }
-
-  /** A config envelope that changes nothing, as in `amnesia-recovery.ts`. */
-  #createEmptyUpdate({ id }: Consenter, present: readonly CounterEntry[] | undefined): Uint8Array {
-    const { crypto, clock, random, writer } = this.#dependencies;
-    const { signer, epoch } = this.#dependencies.channel();
-    const counters = present ?? countersOf(epoch.config);
-    const restart = { id, nonce: random(nonceBytes), signer, writer: writer?.(), counters };
-    const options = { timestampMs: clock(), nonce: random(nonceBytes) };
-    return restartRequest(crypto, epoch.configBlock, restart, options);
+    const message = `restart ${block ? 'announced' : 'begun'}: this orderer votes no more in this epoch`;
+    log({ level: 'warn', message, ...(block && { block: block.header.number }) });
+    await new Promise<void>((resolve) => channel().services.journal.whenDurable(resolve));
   }
 }

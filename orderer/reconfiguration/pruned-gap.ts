@@ -7,7 +7,11 @@
  * only if the others do not close the gap in time. Each source has its own attempt, so a slow one delays no other.
  */
 
+import type { VerifiedChainStart } from '../../client/light/chain-start.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import type { NewBlock } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import {
   fetchSummaryFor,
@@ -17,10 +21,16 @@ import {
 } from '../pruning/proven-start.ts';
 import type { Summaries } from '../pruning/summaries.ts';
 import type { Services } from '../services/services.ts';
+import { readHeaders } from './anchor-search.ts';
 
 export type PrunedGapDependencies = Pick<Services, 'crypto' | 'configs' | 'store' | 'log'> & {
   readonly summaries: Pick<Summaries, 'keep' | 'want'>;
   readonly port: { addressesOf(consenter: Consenter): readonly string[] };
+  /** See `FetchGuard`. */
+  readonly confirm?: (
+    blocks: readonly Pick<NewBlock, 'number' | 'headerHash'>[],
+    configs: readonly ChannelConfig[],
+  ) => Promise<number>;
   /** False for an orderer that keeps the whole chain: it waits for a source that has it. */
   readonly mayPrune?: boolean | undefined;
 };
@@ -142,6 +152,18 @@ export class PrunedGap {
     this.#dependencies.log({ level: 'warn', message, from: chain.name, why });
   }
 
+  /** False if a restart may have abandoned the chain that begins there. */
+  async #isCurrent(
+    source: PrunedSource,
+    { oldest, previousHash, configs }: VerifiedChainStart,
+  ): Promise<boolean> {
+    const { crypto, confirm } = this.#dependencies;
+    if (confirm === undefined) return true;
+    const [first] = await readHeaders(crypto, source, oldest, 1);
+    if (first === undefined || !equalBytes(first.previousHash, previousHash)) return false;
+    return (await confirm([{ number: oldest, headerHash: first.hash }], configs)) > 0;
+  }
+
   /** Returns why the source could not be used. */
   async #skip(
     source: PrunedSource,
@@ -158,6 +180,7 @@ export class PrunedGap {
       oldest,
     );
     if (typeof start === 'string') return start;
+    if (!(await this.#isCurrent(source, start))) return `too few orderers confirm block ${oldest}`;
     const summary = await fetchSummaryFor(crypto, source, start);
     const hasSummary = typeof summary !== 'string';
     const doubt = isConfirmed

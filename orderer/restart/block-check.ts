@@ -22,9 +22,14 @@ const clockAheadMsMax = 2_000;
 const sequenceStepMax = 2 ** 24;
 /** The queue for signatures is full only while clients are being served. */
 const verification = { attemptsMax: 100, pauseMs: 10 } as const;
+const queueIsFull = 'the queue for signatures stays full';
 
-/** The first `accepted` blocks are valid, and `why` says what is wrong with the next one. */
-export type Verdict = { readonly accepted: number; readonly why?: string };
+/** The first `accepted` blocks are valid, and `why` says what is wrong with the next one. `isInvalid`: the fault is in that block, not here. */
+export type Verdict = {
+  readonly accepted: number;
+  readonly why?: string;
+  readonly isInvalid?: boolean;
+};
 
 export async function checkBlocks(
   channel: Channel,
@@ -42,14 +47,15 @@ export async function checkBlocks(
   const findRepeated = createRepetitionCheck(channel, duplicates);
   for (const [accepted, bytes] of blocks.entries()) {
     const block = parseBlock(bytes);
-    if (block === undefined) return { accepted, why: 'it is not canonically encoded' };
+    if (block === undefined)
+      return { accepted, why: 'it is not canonically encoded', isInvalid: true };
     if (accepted > 0 && isConfigBlock(previous))
-      return { accepted, why: 'it follows a config block' };
+      return { accepted, why: 'it follows a config block', isInvalid: true };
     const why =
       checkPlace(channel, previous, block, bytes) ??
       (await checkContent(channel, block)) ??
       (await findRepeated(block));
-    if (why !== undefined) return { accepted, why };
+    if (why !== undefined) return { accepted, why, isInvalid: why !== queueIsFull };
     previous = block;
   }
   return { accepted: blocks.length };
@@ -111,7 +117,7 @@ async function checkSignatures(channel: Channel, list: Uint8Array, count: number
     if (validity !== undefined) return 'it has an envelope with an invalid signature';
     await new Promise<void>((resolve) => timers.after(verification.pauseMs, resolve));
   }
-  return 'the queue for signatures stays full';
+  return queueIsFull;
 }
 
 /**

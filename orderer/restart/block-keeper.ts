@@ -9,7 +9,7 @@ import type { BlockVerdictJson, VotedBlocksJson } from '../../api/json-types.ts'
 import { toBase64 } from '../../base/text.ts';
 import { headerDer, parseBlock, parseBlockHeader } from '../../ledger/block.ts';
 import { parseCertificate, signBlock } from '../../ledger/certificate.ts';
-import { restartSignerSet } from '../../ledger/config/operator-restart.ts';
+import { countApprovers } from '../../ledger/config/operator-restart.ts';
 import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { epochNonce } from '../../ledger/epoch-nonce.ts';
@@ -17,13 +17,14 @@ import { concat, equalBytes, toUtf8 } from '../../ledger/protobuf.ts';
 import type { Channel } from '../channel/channel.ts';
 import { recordKinds } from '../encoding/record-kinds.ts';
 import { checkBlocks } from './block-check.ts';
-import { decidedRank, reportVotedBlocks } from './voted-blocks.ts';
+import { decidedRank } from './steps.ts';
+import { reportVotedBlocks } from './voted-blocks.ts';
 
 export type BlockKeeperDependencies = {
   /** The channel in the running epoch. */
   channel(): Channel;
   /** Why this orderer takes no part in a restart now. */
-  findObstacle(): string | undefined;
+  findObstacle(hasQuorum?: boolean): string | undefined;
   /** Ends the votes of this orderer in the running epoch. */
   abstain(): void;
   /** Chosen by this process. */
@@ -68,6 +69,11 @@ export class BlockKeeper {
     for (const block of signed) this.#signed.set(numberOf(block), block);
   }
 
+  signedHeader(number: number) {
+    const block = this.#signed.get(number);
+    return block && parseBlockHeader(block);
+  }
+
   async report(): Promise<VotedBlocksJson> {
     const channel = this.#dependencies.channel();
     const { configs, journal } = channel.services;
@@ -93,7 +99,7 @@ export class BlockKeeper {
     const channel = this.#dependencies.channel();
     const verdict = await checkBlocks(channel, blocks);
     return {
-      ...(this.#findRefusal(channel, blocks.slice(0, verdict.accepted)) ?? verdict),
+      ...(this.#findRefusal(channel, blocks.slice(0, verdict.accepted), false) ?? verdict),
       signatures: [],
     };
   }
@@ -124,23 +130,20 @@ export class BlockKeeper {
     const { services, config } = this.#dependencies.channel();
     const scope = { epoch: config.hash, challenge: this.#dependencies.challenge() };
     const bytes = approvedBytes(services.crypto, blocks, scope);
-    const { members, quorum } = restartSignerSet(services.crypto, config);
-    const approvers = members.filter(({ key }) =>
-      approvals.some((each) => key.verify(bytes, each)),
-    );
-    if (approvers.length >= quorum) return this.sign(blocks);
-    const why = `${approvers.length} administrators have approved it for this epoch and this start of the orderer, and ${quorum} must`;
+    const { count, quorum } = countApprovers(services.crypto, config, bytes, approvals);
+    if (count >= quorum) return this.sign(blocks);
+    const why = `${count} administrators have approved it for this epoch and this start of the orderer, and ${quorum} must`;
     return { accepted: 0, why, signatures: [] };
   }
 
   /** Why this orderer must not sign these blocks, although they are valid under the config of `channel`. */
-  #findRefusal(channel: Channel, valid: readonly Uint8Array[]) {
+  #findRefusal(channel: Channel, valid: readonly Uint8Array[], hasQuorum?: boolean) {
     if (channel !== this.#dependencies.channel())
       return { accepted: 0, why: 'a new epoch has begun' };
     const obstacle =
       channel.consensus.self < 0
         ? 'this orderer is not a consenter'
-        : this.#dependencies.findObstacle();
+        : this.#dependencies.findObstacle(hasQuorum);
     if (obstacle !== undefined) return { accepted: 0, why: obstacle };
     const accepted = valid.findIndex(
       (block) => !equalBytes(block, this.#signed.get(numberOf(block)) ?? block),

@@ -1,11 +1,6 @@
-/**
- * Carries out a plan of `restart-plan.ts`: collects the signatures of the kept blocks, and gives the orderers the
- * certified blocks. It has no I/O.
- *
- * No orderer sees a signature of another one before all have signed. A quorum would not do: it may consist of a liar
- * and of orderers that have lost their disks, while the one that refuses has another block, or still votes for one.
- */
-
+/** Verifies and collects the signatures that orderers give in a restart. */
+import type { BlockVerdictJson } from '../../api/json-types.ts';
+import { attempt } from '../../base/attempt.ts';
 import { fromBase64 } from '../../base/text.ts';
 import { type Block, encodeBlock, headerDer, parseBlock } from '../../ledger/block.ts';
 import {
@@ -18,88 +13,59 @@ import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { epochNamedBy } from '../../ledger/epoch-nonce.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import type { BlockSignature } from '../../ledger/types.ts';
-import { type RestartPeer, refusalOf, type StoppedChannel } from './restart-plan.ts';
 
-export type SignedBlocks = {
-  /** The kept blocks, each with its valid signatures, and at most with a quorum of them. After a refusal, the earlier ones. */
-  readonly blocks: readonly Uint8Array[];
-  /** The first this many have a certificate, and are in the ledgers. */
-  readonly certified: number;
-  /** Why orderers have not signed. */
-  readonly refusals: readonly string[];
-};
-
-/** `earlier`: the same blocks with the signatures that other operators have collected. */
-export async function certifyBlocks(
-  { config, peers }: StoppedChannel,
-  kept: readonly Uint8Array[],
-  earlier: readonly Uint8Array[] = [],
-): Promise<SignedBlocks> {
-  const refusals: string[] = [];
-  const fetchSignatures = async (peer: RestartPeer): Promise<BlockSignature[]> => {
-    const { why, signatures } = await peer.sign(kept);
-    if (why !== undefined) throw new Error(why);
-    return signatures.map(({ header, signature }) => ({
-      consenter: peer.id,
+/** Empty if the JSON has another form. */
+export const decodeSignatures = (json: BlockVerdictJson['signatures'] = []): BlockSignature[] =>
+  attempt(() =>
+    json.map(({ header, signature }) => ({
+      consenter: 0,
       identifierHeader: fromBase64(header) ?? empty,
       signature: fromBase64(signature) ?? empty,
-    }));
-  };
-  const answers = await Promise.all(
-    peers.map((peer) =>
-      fetchSignatures(peer).catch((error) => {
-        refusals.push(`Consenter ${peer.id} has not signed: ${refusalOf(error).why}.`);
-        return [];
-      }),
-    ),
-  );
-  if (refusals.length > 0) return { blocks: earlier, certified: 0, refusals };
-  const signed = kept.map((bytes, index) => {
-    const candidates = [
-      ...signaturesIn(earlier[index] ?? empty),
-      ...answers.flatMap((each) => each[index] ?? []),
-    ];
-    return addSignatures(config, parseBlock(bytes)!, candidates);
-  });
-  const blocks = signed.map(({ bytes }) => bytes);
-  const firstUncertified = signed.findIndex(({ count }) => count < config.faultModel.quorum);
-  const certified = firstUncertified < 0 ? blocks.length : firstUncertified;
-  // An orderer that misses them fetches them from the others.
-  if (certified > 0)
-    await Promise.allSettled(peers.map((peer) => peer.append(blocks.slice(0, certified))));
-  return { blocks, certified, refusals };
+    })),
+  ) ?? [];
+
+/** Those of the candidates that are valid for this block, by the number of the consenter. */
+export function validSignatures(
+  config: ChannelConfig,
+  block: Block,
+  candidates: readonly BlockSignature[],
+): Map<number, BlockSignature> {
+  const { value, lastConfig } = parseCertificate(block.metadata)!;
+  const der = headerDer(block.header);
+  // Orderers of earlier versions name no epoch.
+  const epochs = config.settings.strictBlocks ? ['this'] : ['this', 'none'];
+  const valid = new Map<number, BlockSignature>();
+  // Each consenter has signed at most here and for an earlier operator.
+  const considered = candidates.slice(0, 2 * config.consenters.length);
+  for (const consenter of config.consenters) {
+    const found = considered
+      .filter(({ identifierHeader }) => isSignerHeader(consenter, identifierHeader))
+      .map((candidate) => ({ ...candidate, consenter: consenter.creator ? 0 : consenter.id }))
+      .find(
+        (candidate) =>
+          epochs.includes(epochNamedBy(candidate.identifierHeader, config.hash)) &&
+          parseCertificate(certificateMetadata(value, [candidate], lastConfig)) !== undefined &&
+          consenter.key.verify(
+            signedBytes(value, candidate.identifierHeader, der),
+            candidate.signature,
+          ),
+      );
+    if (found !== undefined) valid.set(consenter.id, found);
+  }
+  return valid;
 }
 
-/** The block with those of the signatures that are valid. One invalid signature of a liar would spoil the certificate. */
+/** The block with at most a quorum of valid signatures. One invalid signature of a liar would spoil the certificate. */
 export function addSignatures(
   config: ChannelConfig,
   block: Block,
   candidates: readonly BlockSignature[],
 ) {
   const { value, lastConfig } = parseCertificate(block.metadata)!;
-  const encode = (signatures: readonly BlockSignature[]) =>
-    certificateMetadata(value, signatures, lastConfig);
-  const der = headerDer(block.header);
-  // Orderers of earlier versions name no epoch.
-  const epochs = config.settings.strictBlocks ? ['this'] : ['this', 'none'];
-  const valid = config.consenters.flatMap(
-    (consenter) =>
-      candidates.find(
-        (candidate) =>
-          isSignerHeader(consenter, candidate.identifierHeader) &&
-          epochs.includes(epochNamedBy(candidate.identifierHeader, config.hash)) &&
-          parseCertificate(encode([candidate])) !== undefined &&
-          consenter.key.verify(
-            signedBytes(value, candidate.identifierHeader, der),
-            candidate.signature,
-          ),
-      ) ?? [],
-  );
-  const signatures = valid.slice(0, config.faultModel.quorum);
-  return {
-    bytes: encodeBlock({ ...block, metadata: encode(signatures) }),
-    count: signatures.length,
-  };
+  const valid = validSignatures(config, block, candidates);
+  const signatures = [...valid.values()].slice(0, config.faultModel.quorum);
+  const metadata = certificateMetadata(value, signatures, lastConfig);
+  return { bytes: encodeBlock({ ...block, metadata }), signers: [...valid.keys()] };
 }
 
 /** They are not verified. Empty if the block is malformed. */

@@ -1,40 +1,41 @@
 /**
  * Decides what the restart of a stopped channel does with the voted blocks of the orderers that are left
- * (protocol.md §9). The commands for REST and for Fabric and the simulator all run this. It has no I/O.
+ * (protocol.md §9). It reads and checks their reports, and `choose-blocks.ts` weighs them. It has no I/O.
  *
- * Each block that an orderer has answered is in its ledger, or among its voted blocks. A voted block need not
- * have been decided, but to keep such a block harms nobody: its transactions were submitted and never rejected.
- * So a block is kept if a quorum finds it valid, and no orderer reports another valid one with its number.
- * Where one does, either of them may lie, and nothing shows which block was answered. Only in `crash` is a rank
- * believed: the block of a later view contains whatever was decided before.
- *
- * A report is final only if its orderer has stopped voting: a liar can complete a quorum at any moment, and a block
- * that is decided after the report would be displaced. So the first plan only has the orderers abstain.
- *
- * All that is reported and not kept is a *loss*, and so is a journal that cannot be read. The restart goes on
- * after a loss only if the operator accepts it.
+ * What is reported and not kept is a *loss*, which stops the restart unless the operator accepts it. But what a liar
+ * could say without any evidence, such as that its journal has a gap, counts only if more orderers say such things
+ * than may lie. Silence is always a loss: the silent orderer may be the only intact one.
  */
-import type { BlockVerdictJson, VotedBlocksJson } from '../../api/json-types.ts';
+import type { VotedBlocksJson } from '../../api/json-types.ts';
+import { attempt } from '../../base/attempt.ts';
 import { fromBase64 } from '../../base/text.ts';
+import { parseBlockHeader } from '../../ledger/block.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import { equalBytes } from '../../ledger/protobuf.ts';
+import { empty } from '../../ledger/protobuf.ts';
+import { decodeSignatures } from './certify-blocks.ts';
+import {
+  type AcceptedLosses,
+  type CheckedReport,
+  chooseBlocks,
+  isLossAccepted,
+  type Loss,
+  lossOf,
+  type Report,
+} from './choose-blocks.ts';
+import { type Answer, reportMax, type Step } from './steps.ts';
 
-/** An orderer that is left, as `BlockKeeper` and `OperatorRestart` answer. It may lie in all its answers. */
-export type RestartPeer = {
-  /** The number of the consenter. */
-  readonly id: number;
-  report(): Promise<VotedBlocksJson>;
-  check(blocks: readonly Uint8Array[]): Promise<BlockVerdictJson>;
-  sign(blocks: readonly Uint8Array[]): Promise<BlockVerdictJson>;
-  append(blocks: readonly Uint8Array[]): Promise<void>;
-};
+/** A consenter that is left. It may lie, but `ask` rejects unless the answer is its own. */
+export type RestartPeer = { readonly id: number; ask(step: Step): Promise<Answer> };
 
 export type StoppedChannel = {
   readonly config: ChannelConfig;
-  /** All have the same ledger. */
+  readonly height: number;
+  /** These have the `height` blocks of the chain. */
   readonly peers: readonly RestartPeer[];
+  /** These have not reached its end, or say so. Their journals count, too. */
+  readonly laggards: readonly RestartPeer[];
   /** Consenters that take no part, although the operator has not named them as lost. */
-  readonly absent?: readonly number[];
+  readonly absent: readonly number[];
   /**
    * Only if the operators of further consenters will sign, too: the blocks that earlier operators have signed.
    * They count like a report.
@@ -42,171 +43,128 @@ export type StoppedChannel = {
   readonly passedOn?: readonly Uint8Array[] | undefined;
 };
 
-export type Loss = {
-  /** The consenter that reports it; undefined for blocks that were passed on. */
-  readonly id: number | undefined;
-  readonly why: string;
-  /** Voted blocks without signatures, which the orderer may have answered. */
-  readonly blocks: readonly Uint8Array[];
-  /** The IDs of further transactions that it has voted for, and whose places it does not know. */
-  readonly transactions: readonly string[];
-};
-
 export type RestartPlan = {
-  /**
-   * `stop`: nothing may be changed. `abstain`: end the votes of `voters`, and plan again. `keep`: certify `kept`, and
-   * plan again, since that may end the epoch or make room for further reports. `restart`: nothing is left to keep,
-   * and the restart block may follow.
-   */
-  readonly next: 'stop' | 'abstain' | 'keep' | 'restart';
-  readonly voters: readonly RestartPeer[];
   readonly kept: readonly Uint8Array[];
+  /** True if the journals may have further blocks, which they report when `kept` is in the ledgers. */
+  readonly hasMore: boolean;
   readonly losses: readonly Loss[];
+  /** True if the operator has accepted all `losses`. */
+  readonly mayGoOn: boolean;
+  /** What orderers say without evidence. It is only shown to the operator. */
+  readonly disregarded: readonly Loss[];
 };
+
+/** For how many rounds an orderer is believed that it has more blocks, after a small and after a large report. */
+const roundsMax = { small: 4, large: 64 } as const;
 
 /**
- * The consenters whose losses the operator accepts. A liar may report something else in each run, and so make a
- * loss of what a correct orderer has. With a list, the restart then stops again.
+ * So many of these orderers may fail a step without stopping the restart. Without `hardened`, one that refuses
+ * may be correct, and may have got another block from a liar meanwhile.
  */
-export type AcceptedLosses = 'all' | readonly number[];
+export const dissentersMax = ({ settings, faultModel }: ChannelConfig, count: number): number =>
+  settings.hardened ? Math.max(0, Math.min(faultModel.b, count - 1)) : 0;
 
-export type PlanOptions = {
-  readonly acceptedLosses: AcceptedLosses;
-  /** The number of earlier plans of this restart. */
-  readonly round: number;
-};
+/** The same for a step that at least one correct orderer must take. */
+export const refusalsMax = (config: ChannelConfig, count: number): number =>
+  dissentersMax(config, count - config.faultModel.b);
 
-/**
- * The rounds from which an orderer is no longer believed. A liar can use up rounds without a result by saying that it
- * still votes, or that it has more blocks, and it can make blocks up for ever. Each limit ends one of these, and
- * leaves correct orderers enough rounds until the next.
- */
-const roundsMax = { voting: 8, hasMore: 16, blocks: 24 } as const;
-
-type Report = {
-  readonly id: number | undefined;
-  readonly blocks: readonly { readonly bytes: Uint8Array; readonly rank: number }[];
-  readonly hasMore?: boolean;
-  readonly mayVote?: boolean;
-  readonly doubt?: { readonly why: string; readonly transactions: readonly string[] } | undefined;
-};
-
-/** `why`: the reason against the block after the first `valid` ones. */
-type CheckedReport = Report & { readonly valid: number; readonly why: string };
-
+/** `round`: how often this restart has kept blocks before. */
 export async function planRestart(
   channel: StoppedChannel,
-  { acceptedLosses, round }: PlanOptions,
+  acceptedLosses: AcceptedLosses,
+  round = 0,
 ): Promise<RestartPlan> {
-  const { config, peers, absent = [], passedOn = [] } = channel;
-  const reports = await Promise.all(peers.map(fetchReport));
-  reports.push({ id: undefined, blocks: passedOn.map((bytes) => ({ bytes, rank: 0 })) });
-  const checked: CheckedReport[] = [];
-  for (const report of reports)
-    checked.push({ ...report, ...(await check(channel, report, round)) });
-  const { kept, losses } = chooseBlocks(checked, config.faultModel.name === 'crash');
-  for (const { id, doubt } of reports) if (doubt) losses.push({ id, blocks: [], ...doubt });
-  for (const id of absent)
-    losses.push({ id, why: 'it takes no part in the restart', blocks: [], transactions: [] });
-  const voters = peers.filter((_, index) => reports[index]!.mayVote);
-  for (const { id } of round >= roundsMax.voting ? voters.splice(0) : [])
-    losses.push({ id, why: 'it does not stop voting', blocks: [], transactions: [] });
-  const plan = { voters, kept, losses };
-  if (!losses.every(({ id }) => isLossAccepted(acceptedLosses, id)))
-    return { next: 'stop', ...plan };
-  if (voters.length > 0) return { next: 'abstain', ...plan };
-  return { next: kept.length > 0 ? 'keep' : 'restart', ...plan };
-}
-
-export const isLossAccepted = (accepted: AcceptedLosses, id: Loss['id']): boolean =>
-  accepted === 'all' || (id !== undefined && accepted.includes(id));
-
-/** Carries out the plan `abstain`. Returns why orderers have not done so. */
-export async function endVotes({ voters }: Pick<RestartPlan, 'voters'>): Promise<string[]> {
-  const verdicts = await Promise.all(voters.map((peer) => peer.sign([]).catch(refusalOf)));
-  return verdicts.flatMap(({ why }, index) =>
-    why === undefined ? [] : [`Consenter ${voters[index]!.id} has not stopped voting: ${why}.`],
-  );
-}
-
-async function fetchReport(peer: RestartPeer): Promise<Report> {
-  const { id } = peer;
-  try {
-    const { blocks, hasMore, mayVote, doubt } = await peer.report();
-    return {
-      id,
-      hasMore: hasMore === true,
-      mayVote: mayVote === true,
-      blocks: blocks.map(({ block, rank }) => ({
-        bytes: fromBase64(block) ?? new Uint8Array(0),
-        rank,
-      })),
-      doubt: doubt && { why: String(doubt.why), transactions: doubt.transactions.map(String) },
-    };
-  } catch (error) {
-    const why = `its journal cannot be read (${(error as Error).message})`;
-    return { id, blocks: [], doubt: { why, transactions: [] } };
+  const { config, height, absent, passedOn = [] } = channel;
+  const all = [...channel.peers, ...channel.laggards];
+  const losses = absent.map((id) => lossOf(id, 'it takes no part in the restart'));
+  const [claims, invalid, disregarded]: [Loss[], Loss[], Loss[]] = [[], [], []];
+  const blocks = passedOn.map((bytes) => ({ bytes, rank: 0, signatures: [] }));
+  const reports: Report[] = [{ id: undefined, blocks, hasMore: false }];
+  for (const { id, ask } of all) {
+    const answer = await ask({ kind: 'report' }).catch(({ message }: Error) => {
+      losses.push(lossOf(id, `its journal cannot be read (${message})`));
+    });
+    if (!answer) continue;
+    const report = attempt(() => readReport(id, answer.report!, { height, round }, claims));
+    if (report === undefined) claims.push(lossOf(id, 'its report is malformed'));
+    else reports.push(report);
   }
+  const checked: CheckedReport[] = [];
+  for (const report of reports) checked.push(await check(channel, report, invalid));
+  const choice = chooseBlocks(config, checked, acceptedLosses);
+  losses.push(...choice.losses);
+  for (const ofOneKind of [claims, invalid]) {
+    const isOneTrue =
+      new Set(ofOneKind.map(({ id }) => id)).size > dissentersMax(config, all.length);
+    (isOneTrue ? losses : disregarded).push(...ofOneKind);
+  }
+  const mayGoOn = losses.every(({ id }) => isLossAccepted(acceptedLosses, id));
+  return { ...choice, losses, mayGoOn, disregarded };
 }
 
-/** How many blocks of the report enough orderers would sign. */
-async function check({ config, peers, passedOn }: StoppedChannel, report: Report, round: number) {
-  const { quorum } = config.faultModel;
-  const needed = passedOn === undefined ? quorum : Math.min(quorum, peers.length);
+/** Throws if the JSON has another form. Adds to `claims`. */
+function readReport(
+  id: number,
+  json: VotedBlocksJson,
+  { height, round }: { readonly height: number; readonly round: number },
+  claims: Loss[],
+): Report {
+  const blocks = json.blocks
+    .slice(0, reportMax.blocks)
+    .map(({ block, rank, signatures }) => ({
+      bytes: fromBase64(block) ?? empty,
+      rank: Number(rank),
+      signatures: decodeSignatures(signatures),
+    }))
+    .filter(({ bytes }) => (parseBlockHeader(bytes)?.number ?? height) >= height);
+  const size = blocks.reduce((sum, { bytes }) => sum + bytes.length, 0);
+  if (size > reportMax.bytes && blocks.length > 1) throw new Error('the report is too large');
+  const isLarge = blocks.length === reportMax.blocks || size > reportMax.bytes / 8;
+  const isBelieved = blocks.length > 0 && round < roundsMax[isLarge ? 'large' : 'small'];
+  if (json.hasMore && !isBelieved) claims.push(lossOf(id, 'it has more blocks than it reports'));
+  const { why, transactions } = json.doubt ?? {};
+  if (json.doubt)
+    claims.push({ ...lossOf(id, String(why)), transactions: transactions!.map(String) });
+  return { id, blocks, hasMore: json.hasMore === true && isBelieved };
+}
+
+/** Finds out how many blocks of the report enough orderers would sign. Moves invalid ones to `claims`. */
+async function check(
+  { config, peers, passedOn }: StoppedChannel,
+  report: Report,
+  claims: Loss[],
+): Promise<CheckedReport> {
+  const { quorum, b } = config.faultModel;
   const blocks = report.blocks.map(({ bytes }) => bytes);
-  if (blocks.length === 0) return { valid: 0, why: '' };
-  if (round >= (report.hasMore ? roundsMax.hasMore : roundsMax.blocks))
-    return { valid: 0, why: 'it reports more blocks again and again' };
-  if (peers.length < needed)
-    return {
-      valid: 0,
-      why: `a block needs the signatures of ${quorum} consenters, and ${peers.length} are left`,
-    };
+  if (blocks.length === 0) return { ...report, signable: 0, why: '' };
   const verdicts = await Promise.all(
-    peers.map(async (peer) => {
-      const { accepted, why } = await peer.check(blocks).catch(refusalOf);
-      const valid = Number.isSafeInteger(accepted) && accepted > 0 ? accepted : 0;
-      return { valid, why: `consenter ${peer.id} refuses the first of them: ${why}` };
+    peers.map(async ({ id, ask }) => {
+      // Otherwise a liar could make a loss of a block that it has made up, by refusing that itself.
+      if (id === report.id && dissentersMax(config, peers.length) > 0)
+        return { signable: blocks.length, why: '', isInvalid: false };
+      const answer = await ask({ kind: 'check', blocks }).catch(refusalOf);
+      const { accepted = 0, why = answer.why, isInvalid } = answer.verdict ?? {};
+      return {
+        signable: Number.isSafeInteger(accepted) && accepted > 0 ? accepted : 0,
+        why: `consenter ${id} refuses the first of them: ${textOf(why)}`,
+        isInvalid: isInvalid === true,
+      };
     }),
   );
-  return verdicts.sort((a, b) => b.valid - a.valid)[needed - 1]!;
+  verdicts.sort((one, other) => one.signable - other.signable);
+  const needed = passedOn === undefined ? quorum : Math.min(quorum, peers.length);
+  const tooFew = `a block needs the signatures of ${quorum} consenters, and ${peers.length} are left`;
+  const { signable, why } = verdicts.at(-needed) ?? { signable: 0, why: tooFew };
+  // One of b+1 orderers is correct, so the blocks from here on were never answered.
+  const invalid = verdicts.filter(({ isInvalid }) => isInvalid)[b];
+  if (invalid === undefined || report.id === undefined) return { ...report, signable, why };
+  claims.push({ ...lossOf(report.id, invalid.why), blocks: blocks.slice(invalid.signable) });
+  const valid = report.blocks.slice(0, invalid.signable);
+  return { id: report.id, blocks: valid, hasMore: false, signable, why };
 }
 
-export const refusalOf = ({ message: why }: Error): BlockVerdictJson => ({
-  accepted: 0,
-  why,
-  signatures: [],
-});
+export const refusalOf = ({ message }: Error): Answer => ({ why: message });
 
-/** Follows the reports block by block, as long as they agree. */
-function chooseBlocks(reports: readonly CheckedReport[], areRanksTrue: boolean) {
-  const [kept, losses]: [Uint8Array[], Loss[]] = [[], []];
-  const lose = ({ id, blocks }: CheckedReport, why: string): void => {
-    const lost = blocks.slice(kept.length).map(({ bytes }) => bytes);
-    losses.push({ id, why, blocks: lost, transactions: [] });
-  };
-  for (let agreeing = reports; ; ) {
-    const nextOf = ({ blocks }: CheckedReport) => blocks[kept.length]!;
-    agreeing = agreeing.filter(({ blocks }) => blocks.length > kept.length);
-    for (const report of agreeing) if (report.valid <= kept.length) lose(report, report.why);
-    const valid = agreeing.filter((report) => report.valid > kept.length);
-    const highest = Math.max(...valid.map((report) => nextOf(report).rank));
-    // Blocks that were passed on have signatures already, so no rank overrules them.
-    const believed = valid.filter(
-      (report) => !areRanksTrue || report.id === undefined || nextOf(report).rank === highest,
-    );
-    if (believed.length === 0) return { kept, losses };
-    const { bytes } = nextOf(believed[0]!);
-    const isSame = (report: CheckedReport): boolean => equalBytes(nextOf(report).bytes, bytes);
-    if (!believed.every(isSame)) {
-      for (const report of believed)
-        lose(report, 'another orderer reports another block in this place');
-      return { kept, losses };
-    }
-    agreeing = valid.filter(isSame);
-    kept.push(bytes);
-    // Another orderer may report a wrong block in the place of one that is still to come.
-    if (agreeing.some(({ blocks, hasMore }) => hasMore && blocks.length === kept.length))
-      return { kept, losses };
-  }
-}
+/** For a reason in an answer, which may be any JSON. */
+export const textOf = (why: unknown): string =>
+  typeof why === 'string' ? why.slice(0, 500) : 'no reason is given';

@@ -10,7 +10,9 @@ import {
   certificateMetadata,
   parseCertificate,
   parseConsenterMetadata,
+  signerHeader,
 } from '../../ledger/certificate.ts';
+import { epochNonce } from '../../ledger/epoch-nonce.ts';
 import { concat, empty, equalBytes } from '../../ledger/protobuf.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import type { DecidedBlock } from '../blocks/assembler.ts';
@@ -20,11 +22,7 @@ import type { Channel } from '../channel/channel.ts';
 import type { JournalledOrder } from '../consensus/interface.ts';
 import type { Proposal, Sequence } from '../consensus/types.ts';
 import { createSecondAssembler } from './second-assembler.ts';
-
-/** The rank of a block that is known to be decided. It is above every view. */
-export const decidedRank = 2 ** 32;
-/** A report has no more than one request can carry. The next report has the rest. */
-export const reportMax = { blocks: 1_000, bytes: 24 << 20 } as const;
+import { decidedRank, reportMax } from './steps.ts';
 
 /** A block without signatures, in memory of its own. */
 type VotedBlock = Pick<DecidedBlock, 'number' | 'headerHash' | 'envelopeIds'> & {
@@ -63,7 +61,11 @@ export async function reportVotedBlocks(channel: Channel): Promise<VotedBlocksJs
     return index === 0 || (index < reportMax.blocks && bytes <= reportMax.bytes);
   });
   const report = {
-    blocks: fitting.map(({ bytes, rank }) => ({ block: toBase64(bytes), rank })),
+    blocks: fitting.map(({ number, bytes, rank }) => ({
+      block: toBase64(bytes),
+      rank,
+      signatures: storedSignatures(channel, number),
+    })),
     hasMore: fitting.length < blocks.length,
   };
   const why = obstacle?.why ?? (state.sequence === last ? order.doubt?.why : undefined);
@@ -73,6 +75,15 @@ export async function reportVotedBlocks(channel: Channel): Promise<VotedBlocksJs
   );
   const transactions = transactionsOf(channel, [...open, ...(order.doubt?.proposals ?? [])]);
   return { ...report, doubt: { why, transactions } };
+}
+
+function storedSignatures({ services, config }: Channel, number: number) {
+  return (services.signatureFile?.signaturesOf(number) ?? []).flatMap(({ replica, signature }) => {
+    const consenter = config.consenters[replica];
+    if (consenter === undefined || signature.length === 0) return [];
+    const header = signerHeader(consenter, epochNonce(config.hash));
+    return { header: toBase64(header), signature: toBase64(signature) };
+  });
 }
 
 type Start = {

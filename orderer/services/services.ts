@@ -11,6 +11,7 @@ import type { ConfigHistory } from '../epoch/config-history.ts';
 import type { Journal } from '../journal/journal.ts';
 import type { Log } from '../observability/log.ts';
 import type { Metrics } from '../observability/metrics.ts';
+import type { SignatureFile } from '../recovery/signature-file.ts';
 import type { BufferPool } from '../runtime/buffer-pool.ts';
 import type { Transport } from '../transport/transport.ts';
 import type { BlockVerifier } from '../verification/block-verifier-pool.ts';
@@ -31,6 +32,7 @@ export type Services = {
   readonly store: Store;
   /** What stands for pruned blocks (`pruning/summaries.ts`). */
   readonly summaries: { readonly current: RememberedIds | undefined; want(height: number): void };
+  readonly signatureFile?: SignatureFile;
   readonly journal: Journal;
   readonly transport: Transport;
   readonly crypto: Crypto;

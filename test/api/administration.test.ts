@@ -18,6 +18,9 @@ t.test('administration: the routes need the role operator', async (t) => {
     t.equal((await postRestart(url, token)).status, status);
     t.equal((await fetch(`${url}/v1/restart/blocks`, { headers: bearer(token) })).status, status);
     t.equal((await postRestart(url, token, '\x01x', '/blocks')).status, status);
+    const step = await postRestart(url, token, 'x', '/steps');
+    if (status === 200) t.match(await step.json(), { code: 'config-invalid' });
+    else t.equal(step.status, status);
   }
 });
 

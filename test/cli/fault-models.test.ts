@@ -1,24 +1,23 @@
 /** What the command line allows and refuses in each fault model, without running orderers. */
 import { once } from 'node:events';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { buffer } from 'node:stream/consumers';
 import t from 'tap';
 import { toHex } from '../../base/text.ts';
 import type { Administration } from '../../cli/channel/administration.ts';
 import { requireRemovable } from '../../cli/machine/orderer-ids.ts';
 import { replaceMember } from '../../cli/members/consenter-change.ts';
-import { counterHome, keyFile, readGenesisFile } from '../../cli/network/home.ts';
-import { handOver, listInstances, preferSigned } from '../../cli/restart/rest-block.ts';
+import { counterHome, readGenesisFile } from '../../cli/network/home.ts';
+import { listInstances } from '../../cli/restart/rest-block.ts';
 import { SignedRestart } from '../../cli/restart/signed-restart.ts';
 import { countersOption } from '../../cli/terminal/output.ts';
 import { readCounter } from '../../counter/process/folder.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
 import { operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
 import { formatCounter } from '../../ledger/counters.ts';
-import { nodeCrypto, signerFromPem } from '../../ledger/crypto/node.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
 import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
@@ -87,66 +86,16 @@ t.test('channels add: needs the listed counters of a quorum, and not of all', as
   await t.rejects(withCountersOf(1, 1, 1), /was created, and cannot order: the orderers 2, 3 do/);
 });
 
-t.test('restart block: a refused announcement is repeated only for the given time', async (t) => {
-  const posts: string[] = [];
-  const installation = { folder: '', addresses: {}, fallback: {}, keys: [], keyErrors: [] };
-  const server = createServer(({ method, url = '' }, response) => {
-    if (method === 'POST' && posts.push(url.includes('approval') ? 'announce' : 'append') <= 2) {
-      response.writeHead(400, { 'content-type': 'application/problem+json' });
-      response.end('{"code":"config-invalid","status":400,"detail":"A quorum is voting."}');
-      return;
-    }
-    response.writeHead(200, { 'content-type': 'application/json' });
-    response.end(JSON.stringify({ ...installation, id: 1, genesis: '00', restartChallenge: '00' }));
-  }).listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  t.teardown(() => server.close().closeAllConnections());
-  const orderers = [{ id: 1, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` }];
-  const signer = signerFromPem(readFileSync(keyFile(home, 'admin'), 'utf8'))!;
-  const record = new SignedRestart(home, undefined);
-  await t.rejects(handOver(orderers, signer, readGenesisFile(home), record), /A quorum is voting/);
-  t.ok(await handOver(orderers, signer, readGenesisFile(home), record, 20_000));
-  t.strictSame(posts, ['announce', 'announce', 'announce', 'append']);
-});
-
-t.test('restart block: one that an interrupted command has signed keeps its number', async (t) => {
-  const appended: Buffer[] = [];
-  const server = createServer(async (request, response) => {
-    appended.push(await buffer(request));
-    response.writeHead(200, { 'content-type': 'application/json' }).end('{}');
-  }).listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  t.teardown(() => server.close().closeAllConnections());
-  const orderers = [{ id: 1, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` }];
+t.test('restart block: one that an interrupted command has signed is found again', async (t) => {
   const config = channelConfig(nodeCrypto, readGenesisFile(home));
-  const sign = (salt: number, change = {}) =>
+  const sign = (salt: number) =>
     Buffer.from(
-      operatorRestartBlock(
-        nodeCrypto,
-        config,
-        readGenesisFile(home),
-        [],
-        change,
-        Uint8Array.of(salt),
-      ),
+      operatorRestartBlock(nodeCrypto, config, readGenesisFile(home), [], {}, Uint8Array.of(salt)),
     );
-  const [end, record] = [
-    { number: 1, tip: toHex(config.hash) },
-    new SignedRestart(home, undefined),
-  ];
+  const [tip, record] = [toHex(config.hash), new SignedRestart(home, undefined)];
   await record.remember(sign(1));
-  t.strictSame(await preferSigned(orderers, end, record, sign(2)), sign(1));
-  t.strictSame(
-    await preferSigned(orderers, { number: 2, tip: '00' }, record, sign(2)),
-    sign(2),
-    'another end',
-  );
-  const replacing = sign(2, { consenters: config.consenters.toReversed() });
-  await t.rejects(
-    preferSigned(orderers, end, record, replacing),
-    /has signed block 1 with other members/,
-  );
-  t.strictSame([appended, record.find(end.tip)], [[sign(1)], undefined]);
+  t.strictSame(record.find(tip), sign(1));
+  t.equal(record.find('00'), undefined, 'another end');
   const flipped = (offset: number) => sign(1).with(offset, sign(1)[offset]! ^ 1);
   const damagedFiles = {
     empty: Buffer.alloc(0),
@@ -157,7 +106,7 @@ t.test('restart block: one that an interrupted command has signed keeps its numb
   };
   for (const [damage, bytes] of Object.entries(damagedFiles)) {
     await record.remember(bytes);
-    await t.rejects(preferSigned(orderers, end, record, sign(2)), /block is damaged/, damage);
+    t.throws(() => record.find(tip), /block is damaged/, damage);
   }
   await record.forget();
 });

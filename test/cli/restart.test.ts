@@ -1,12 +1,12 @@
-/** The restart procedure of both kinds of network, with orderers that only record what is done to them. */
+/** The restart procedure of both kinds of network, in simulated channels whose orderers have all lost their disks. */
 import t from 'tap';
 import {
+  type ChannelToRestart,
   type PeerChains,
+  prepareChannels,
   type RestartConsent,
-  restartChannels,
 } from '../../cli/restart/procedure.ts';
-import type { ChannelConfig } from '../../ledger/config/config.ts';
-import { faultModelOf } from '../../ledger/fault-model.ts';
+import { startChannel } from '../simulation/restart-scenario.ts';
 
 type Scenario = Partial<RestartConsent> & {
   /** The channel in which the journal of orderer 1 cannot be read. */
@@ -22,54 +22,52 @@ type Scenario = Partial<RestartConsent> & {
 async function restart(scenario: Scenario) {
   const { channels = ['main'], peers, isConfirmed = true, unreadable } = scenario;
   const [changes, lines]: [string[], string[]] = [[], []];
+  const { acceptedLosses = [], isDryRun = false } = scenario;
   let { refusalCount = 0 } = scenario;
-  const toChannel = (channel: string) => ({
-    config: { channel, faultModel: faultModelOf('crash', 1) } as ChannelConfig,
-    height: 3,
-    folders: [],
-    lost: [],
-    peers: [
-      {
-        id: 1,
-        async report() {
-          if (channel === unreadable) throw new Error('a bad disk');
-          return { blocks: [], hasMore: false, mayVote: !changes.includes(`abstain ${channel}`) };
-        },
-        async sign() {
-          if (refusalCount-- > 0) return { accepted: 0, signatures: [], why: 'a quorum is voting' };
-          changes.push(`abstain ${channel}`);
-          return { accepted: 0, signatures: [] };
-        },
-        check: () => Promise.reject(new Error('there is no block to check')),
-        append: () => Promise.reject(new Error('there is no block to append')),
-      },
-    ],
-  });
-  const connectToPeers = async (): Promise<PeerChains> => ({
-    ...{ height: 3, notes: [], problem: undefined, close() {} },
-    copyBlocks: async () => void changes.push('copy'),
-    ...peers,
-  });
-  const result = await restartChannels({
-    ...{ acceptedLosses: [], isDryRun: false, ...scenario },
-    lostOption: '--replace',
-    print: (text) => lines.push(text),
+  const stopped: ChannelToRestart[] = [];
+  const clocks: Array<() => Promise<void>> = [];
+  for (const channel of channels) {
+    const { scenario: simulated, administrator, killAllAndKeep } = await startChannel('crash');
+    killAllAndKeep();
+    administrator.lies.set(0, async ({ kind }, truthful) => {
+      if (kind === 'report' && channel === unreadable) throw new Error('a bad disk');
+      if (kind === 'abstain' && refusalCount-- > 0) return { why: 'a quorum is voting' };
+      if (kind === 'abstain') changes.push(`abstain ${channel}`);
+      return truthful();
+    });
+    const chain = await administrator.findStoppedChannel();
+    stopped.push({
+      restart: administrator.open(scenario.acceptedLosses),
+      chain,
+      folders: [],
+      lost: [],
+    });
+    clocks.push(() => simulated.advance(5));
+  }
+  const copyBlocks = async () => void changes.push('copy');
+  let isDone = false;
+  const options = {
+    ...{ acceptedLosses, isDryRun, lostOption: '--replace' as const, risks: [] },
+    print: (text: string) => lines.push(text),
     confirm: async () => isConfirmed,
-    findStandstill: async () => ({
-      channels: channels.map(toChannel),
-      risks: [],
-      ...(peers && { connectToPeers }),
-      appendRestartBlocks: async () => `restarted after ${changes.join(', ')}`,
+    ...(peers && {
+      peers: { height: 1, notes: [], problem: undefined, close() {}, copyBlocks, ...peers },
     }),
-  }).catch((error) => error);
-  return { changes, lines, result };
+  };
+  const result = prepareChannels(options, stopped)
+    .catch((error) => error)
+    .finally(() => {
+      isDone = true;
+    });
+  while (!isDone) for (const advance of clocks) await advance();
+  return { changes, lines, result: await result };
 }
 
 t.test('restart: ends the voting in all channels first, and prints each risk once', async (t) => {
-  const { result, lines } = await restart({ channels: ['trade', 'main'], refusalCount: 2 });
-  t.equal(result, 'restarted after abstain trade, abstain main');
-  t.equal(lines.length, 3);
-  t.match(lines, [/after block 2 of channel "trade"/, /of channel "main"/, /What this risks/]);
+  const { changes, lines } = await restart({ channels: ['trade', 'main'], refusalCount: 2 });
+  t.strictSame(changes, ['abstain trade', 'abstain main']);
+  t.equal(lines.length, 2);
+  t.match(lines, [/after block 0 of channel/, /What this risks/]);
 });
 
 t.test('restart: a loss in one channel leaves all unchanged, until it is accepted', async (t) => {
@@ -79,16 +77,17 @@ t.test('restart: a loss in one channel leaves all unchanged, until it is accepte
     t.strictSame([changes, result.kind], [[], 'unverified']);
     t.match(result.message, /Nothing was changed.*--accept-loss 1\./);
   }
-  t.equal(
-    (await restart({ ...scenario, acceptedLosses: [1] })).result,
-    'restarted after abstain trade',
-  );
+  t.match((await restart({ ...scenario, acceptedLosses: [1] })).result, [
+    { chain: { height: 1 } },
+    { chain: { height: 1 } },
+  ]);
 });
 
 t.test('restart: changes nothing in a dry run, or without a confirmation', async (t) => {
   for (const scenario of [{ isDryRun: true, unreadable: 'main' }, { isConfirmed: false }]) {
     const { changes, result } = await restart({ ...scenario, peers: { height: 9 } });
-    t.strictSame([changes, result], [[], 'Channel "main" was not changed.']);
+    t.strictSame(changes, []);
+    t.match(result, /^Channel "\w+" was not changed.$/);
   }
 });
 
@@ -96,14 +95,14 @@ t.test('restart: stops if a peer could not be asked, and a dry run says so', asy
   const peers = { problem: 'No peer answers.' };
   const { changes, result } = await restart({ peers });
   t.strictSame([changes, result.message], [[], 'No peer answers. Nothing was changed.']);
-  t.equal((await restart({ peers, isDryRun: true })).lines.at(-1), 'No peer answers.');
+  t.match((await restart({ peers, isDryRun: true })).lines.at(-1), 'No peer answers.');
 });
 
 t.test(
   'restart: a peer that claims later blocks only postpones the check for a loss',
   async (t) => {
     const { changes, result } = await restart({ unreadable: 'main', peers: { height: 9 } });
-    t.strictSame([changes, result.kind], [['copy'], 'unverified']);
+    t.strictSame([changes, result.kind], [['copy', 'abstain main'], 'unverified']);
     t.match(result.message, 'may have stopped voting or got certified blocks');
   },
 );

@@ -12,10 +12,16 @@ import { supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { verbatim } from '../support/command-line.ts';
+import { buildEarlierVersion } from '../support/other-versions.ts';
 import { kill } from './loaded-network.ts';
 
-async function startNetwork(t: Test, faultModel: FaultModelName) {
-  const own = await startBenchNetwork({ writers: 'listed', durability: 'sync', faultModel });
+async function startNetwork(t: Test, faultModel: FaultModelName, settings = {}) {
+  const own = await startBenchNetwork({
+    writers: 'listed',
+    durability: 'sync',
+    faultModel,
+    ...settings,
+  });
   t.teardown(() => own.close());
   const { network } = own;
   const folderOf = (id: number): string => ordererHome(network.home, id);
@@ -126,4 +132,21 @@ t.test('network restart: names what it cannot keep, and goes on only when told t
   t.notOk(existsSync(ordererHome(network.home, 2)));
   t.match(await run('network restart --replace 2 3 --accept-loss 1'), { code: 0 });
   await expectKept([]);
+});
+
+t.test('network restart: keeps the answers of an orderer of an earlier version', async (t) => {
+  const settings = { fastPath: false, strictBlocks: false, proofs: false };
+  const { network, folderOf, submit, killAll, run, expectKept } = await startNetwork(
+    t,
+    'byzantine',
+    settings,
+  );
+  const { program, folder } = buildEarlierVersion();
+  t.teardown(() => rmSync(folder, { recursive: true }));
+  const answers = [await submit('decided')];
+  await killAll();
+  for (const id of [2, 3, 4]) rmSync(join(folderOf(id), 'journal'), { recursive: true });
+  await supervise(network).launch([1, 2], { detached: false, program });
+  t.match(await run('network restart'), { code: 0 });
+  await expectKept(answers);
 });

@@ -120,12 +120,11 @@ function withSpoiledSignature(block: Uint8Array): Uint8Array {
 }
 
 t.test('fabric restart: the operators of moved orderers sign one after another', async (t) => {
-  const { folder, home, network, fabric, submit, fetchChain, findRejections } = await startNetwork(
-    t,
-    '--peers',
-    '2.5',
-  );
+  const { folder, home, network, run, fabric, submit, fetchChain, findRejections } =
+    await startNetwork(t, '--peers', '2.5');
   t.equal(await submit(1), 'block 1');
+  const backup = join(folder, 'backup');
+  t.match(await run('backup', backup), { code: 0 });
   await fabric('down');
   for (const moved of [2, 3, 4].map((id) => ordererFolder(home, id))) {
     execFileSync('cp', ['-a', moved, `${moved}.copy`]);
@@ -161,6 +160,11 @@ t.test('fabric restart: the operators of moved orderers sign one after another',
   t.match(await restartAt([3], ...block), { code: 0, stdout: /orders again/ });
   t.match(await submit(1), /^block \d+$/);
   t.strictSame(findRejections(await fetchChain(1), 'v2.5'), []);
+
+  await fabric('down');
+  t.match(await run('restore', backup, '--orderer', '1', '2', '3', '4'), { code: 0 });
+  await fabric();
+  t.match(await restartAt([1, 2], ...block), { code: 7, stderr: /may have been used before/ });
 });
 
 /** A network in which block 2 was delivered, and is now only in the journal of orderer 1. */

@@ -84,3 +84,32 @@ t.test('restore: a counter that is behind the own report in a proof was rolled b
   ]);
   t.match(state, { recovering: true, counterFault: /has forgotten a vote/ });
 });
+
+t.test(
+  'journalled order: a chain has the view of its vote, and not the requested one',
+  async (t) => {
+    const core = new TestedCore({ self: 2 });
+    core.follow(new Host(0));
+    for (const from of [0, 1])
+      core.receive(from, {
+        kind: 'report',
+        report: new Host(from).call({ kind: 'leave', view: 3 }),
+      });
+    t.equal(core.state.own.view, 3);
+    t.equal(twoPhase.journalledOrder(core.state, 0).chainView, 0);
+  },
+);
+
+t.test('journalled order: of two journalled chains, has the one that was decided', async (t) => {
+  const [other, { link, report }] = [new Host(0).propose({ time: 1 }), new Host(0).propose()];
+  const records = [other.link, link].map((each) => ({ kind: 'link', link: each }) as const);
+  const core = new TestedCore({ self: 2 }, records);
+  const effects = [
+    ...core.input({ kind: 'ready', reference: batch(0, 1) }),
+    ...core.receive(0, { kind: 'report', report }),
+  ];
+  t.ok(effects.some(({ kind }) => kind === 'decide'));
+  const written = effects.flatMap((effect) => (effect.kind === 'persist' ? effect.record : []));
+  const { state } = new TestedCore({ self: 2 }, [...records, ...written]);
+  t.match(twoPhase.journalledOrder(state, 0), { proposals: [link.proposal], decided: 1 });
+});

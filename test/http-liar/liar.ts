@@ -1,6 +1,6 @@
 /** The faulty orderer as clients see it: two ports, its key, and what it remembers. It tells one lie at a time. */
 import type { OpenApiDocument } from '../../api/dashboard/reference/document.ts';
-import type { InstallationJson } from '../../api/json-types.ts';
+import type { InstallationJson, RestartAnswerJson } from '../../api/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { toBase64, toHex } from '../../base/text.ts';
 import { type Claim, claimMessage } from '../../ledger/claim.ts';
@@ -8,6 +8,7 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { keyProofMessage } from '../../ledger/key-proof.ts';
 import { auditBlocks, readGenesis } from '../../ledger/verify/audit.ts';
+import { nonceOfAnswer } from '../../orderer/restart/steps.ts';
 import { serveBlocks } from '../support/served-blocks.ts';
 import { startTestApi } from '../support/test-api.ts';
 import { changeJson, type Route, readRoutes } from './fields.ts';
@@ -137,6 +138,10 @@ export class Liar {
         ...claim,
         signature: sign(claimMessage(parameter('nonce'), claim)),
       }),
+      'POST /v1/restart/steps': ({ claim, ...rest }: RestartAnswerJson) => {
+        const signature = sign(claimMessage(nonceOfAnswer(nodeCrypto, question.body, rest), claim));
+        return { ...rest, claim: { ...claim, signature } };
+      },
       'GET /v1/installation': (json: InstallationJson) => {
         const chain = toHex(readGenesis(nodeCrypto, genesis).hash);
         const proof = sign(keyProofMessage(chain, json.id, parameter('challenge')));

@@ -100,9 +100,9 @@ export const twoPhaseStalls: readonly Mutant[] = [
     id: 'M243',
     bug: 'restart: a new chain replaces the old one in the journal',
     file: `${core}/restore`,
-    was: 'link.isJournalled = true;',
+    was: 'markJournalled(state, link);',
     becomes:
-      'link.isJournalled = true; state.slots[link.proposal.sequence % state.config.window].links = [link];',
+      'markJournalled(state, link); state.slots[link.proposal.sequence % state.config.window].links = [link];',
   },
   {
     id: 'M244',

@@ -1,83 +1,196 @@
 /**
- * An administrator who restarts a simulated channel as `verbatim network restart` does: with the shipped logic,
- * and with calls in place of requests.
+ * Runs the procedure of `verbatim network restart` in a simulated channel. The command gets block 0, the key of the
+ * administrator and one line to each orderer, and has to find out all else from the answers.
  */
-
-import { toHex } from '../../base/text.ts';
+import { toBase64, toHex } from '../../base/text.ts';
+import { ChannelRestart, type SignedRecord } from '../../cli/restart/channel-restart.ts';
+import type { CommonChain } from '../../cli/restart/common-chain.ts';
+import { Contact, type Line, type Machine, pause } from '../../cli/restart/contact.ts';
+import { type PreparedChannel, prepareChannels } from '../../cli/restart/procedure.ts';
+import { Surveyor } from '../../cli/restart/survey.ts';
+import { rootOf } from '../../client/light/configs.ts';
 import { parseBlock } from '../../ledger/block.ts';
-import { approveRestart, operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
+import { claimMessage } from '../../ledger/claim.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
+import { createStepHandler } from '../../orderer/api-adapter/restart-steps.ts';
 import type { EpochManager } from '../../orderer/reconfiguration/epoch-manager.ts';
-import { hasVotingQuorum } from '../../orderer/reconfiguration/observer-mode.ts';
-import { approveBlocks } from '../../orderer/restart/block-keeper.ts';
-import { certifyBlocks } from '../../orderer/restart/certify-blocks.ts';
-import { handOverBlock, type RestartReceiver } from '../../orderer/restart/hand-over.ts';
+import type { AcceptedLosses } from '../../orderer/restart/choose-blocks.ts';
+import type { RestartPlan } from '../../orderer/restart/restart-plan.ts';
 import {
-  type AcceptedLosses,
-  endVotes,
-  planRestart,
-  type RestartPeer,
-  type RestartPlan,
-  type StoppedChannel,
-} from '../../orderer/restart/restart-plan.ts';
+  type Answer,
+  nonceOfAnswer,
+  parseRequest,
+  type Step,
+} from '../../orderer/restart/steps.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedOrderer } from './simulated-orderer.ts';
 
-/** Changes what an orderer answers to the administrator. */
-export type Lie = (truthful: RestartPeer) => RestartPeer;
+/** What an orderer answers and signs. It takes the step only if it calls `truthful`, and is silent if it throws. */
+export type Lie = (step: Step, truthful: () => Promise<Answer>) => Promise<Answer>;
 
-const timeoutMs = 60_000;
+/** A liar between the command and a correct orderer, which cannot sign for that one. */
+export type Relay = (request: Uint8Array, step: Step) => ReturnType<Line['send']>;
+
+/** The last plan that read the journals, and how the command has ended. It throws at other ends. */
+export type RestartOutcome = RestartPlan & { readonly next: 'restart' | 'stop' | 'nothing' };
+
+const timeoutMs = 600_000;
+const emptyPlan = { kept: [], losses: [], disregarded: [], hasMore: false, mayGoOn: true };
+const handlers = new WeakMap<EpochManager, ReturnType<typeof createStepHandler>>();
 
 export class SimulatedAdministrator {
-  /** By orderer. */
+  /** Both by orderer. */
   readonly lies = new Map<number, Lie>();
-  readonly receiverLies = new Map<number, (truthful: RestartReceiver) => RestartReceiver>();
+  readonly relays = new Map<number, Relay>();
+  readonly printed: string[] = [];
   /** The restart block of an interrupted restart, which the command keeps in a file. */
-  #signed: Uint8Array | undefined;
+  signed: Uint8Array | undefined;
   readonly #cluster: SimulatedCluster;
   readonly #survivors: readonly SimulatedOrderer[];
+  readonly #machine: Machine;
 
+  /** The other orderers are named as lost. */
   constructor(cluster: SimulatedCluster, survivors = cluster.orderers) {
+    const { keys, eventQueue, random } = cluster;
     this.#cluster = cluster;
     this.#survivors = survivors;
+    const now = () => eventQueue.now;
+    const after = (ms: number, onTime: () => void) => {
+      let isCancelled = false;
+      eventQueue.schedule(ms, () => isCancelled || onTime());
+      return () => {
+        isCancelled = true;
+      };
+    };
+    const nonce = () => toHex(random.nonces.bytes(32));
+    this.#machine = { crypto: keys, runtime: { now, after, nonce }, clock: now };
   }
 
-  /** Returns the last plan. Unless its `next` is `stop`, the orderers have the restart block. */
-  async restart(acceptedLosses: AcceptedLosses = []): Promise<RestartPlan> {
-    for (let round = 0; ; round++) {
-      const stopped = await this.findStoppedChannel();
-      const asked = this.#signed === undefined ? stopped : { ...stopped, peers: [] };
-      const plan = await this.during(planRestart(asked, { acceptedLosses, round }));
-      if (plan.next === 'restart') await this.#handOver();
-      if (plan.next === 'abstain') {
-        const refusals = await this.during(endVotes(plan));
-        if (refusals.length > 0) throw new Error(refusals.join(' '));
-        continue;
-      }
-      if (plan.next !== 'keep') return plan;
-      this.#cluster.checker.onVotedBlockKept(plan.kept.at(-1)!);
-      const { certified, refusals } = await this.during(certifyBlocks(stopped, plan.kept));
-      if (certified < plan.kept.length) throw new Error(`not certified: ${refusals.join(' ')}`);
+  async restart(acceptedLosses: AcceptedLosses = []): Promise<RestartOutcome> {
+    const restart = this.open(acceptedLosses);
+    let last: RestartPlan = emptyPlan;
+    const plan = restart.plan.bind(restart);
+    restart.plan = async (chain, round) => {
+      const planned = await plan(chain, round);
+      if (chain.peers.length > 0 || !planned.mayGoOn) last = planned;
+      return planned;
+    };
+    const next = await this.during(this.#run(restart, acceptedLosses)).catch((error) => {
+      if (!last.mayGoOn) return 'stop' as const;
+      throw error;
+    });
+    return { ...last, next };
+  }
+
+  async #run(restart: ChannelRestart, acceptedLosses: AcceptedLosses) {
+    const first = await this.#findChain(restart);
+    if (first === undefined) return 'nothing';
+    const print = (text: string) => this.printed.push(text);
+    const prepared = await prepareChannels(
+      { acceptedLosses, isDryRun: false, lostOption: '--replace', print, risks: [] },
+      [{ restart, chain: first, folders: [], lost: [] }],
+    );
+    const { chain, checkPlan } = prepared[0] as PreparedChannel;
+    if (typeof chain !== 'object') return 'nothing';
+    await restart.finish(chain, checkPlan, (end) => this.#createBlock(restart, end));
+    return 'restart';
+  }
+
+  /** A command takes longer to start than orderers take to connect. */
+  async #findChain(restart: ChannelRestart) {
+    await pause(this.#machine.runtime, 300);
+    return restart.findChain();
+  }
+
+  /** Waits until the survivors have the same chain. */
+  async findStoppedChannel(): Promise<CommonChain> {
+    return (await this.during(this.#findChain(this.open())))!;
+  }
+
+  /** As with `--counter`: the operator has read the instances on the machines of the counters. */
+  async #createBlock(restart: ChannelRestart, chain: CommonChain): Promise<Uint8Array> {
+    const { client, checker, counters } = this.#cluster;
+    while (this.#survivors.some(({ epochs }) => epochs?.isCounterPending))
+      await pause(this.#machine.runtime, 10);
+    const consenters = chain.config.consenters.map((consenter) => ({
+      ...consenter,
+      counter: consenter.counter && counters[consenter.id - 1]!.entry,
+    }));
+    const block = restart.signBlock(chain, { id: 1, signer: client }, { consenters });
+    checker.onRestartBlock(block);
+    return block;
+  }
+
+  /** One run of the command. */
+  open(acceptedLosses: AcceptedLosses = []): ChannelRestart {
+    const { keys, genesisBlock, client, orderers } = this.#cluster;
+    const root = rootOf(keys, genesisBlock);
+    const lost = orderers.filter((each) => !this.#survivors.includes(each)).map(({ id }) => id + 1);
+    const contacts = orderers.map(
+      ({ id }) => new Contact(this.#lineTo(id), this.#machine, [client]),
+    );
+    const record: SignedRecord = {
+      find: (tip) =>
+        this.signed && toHex(parseBlock(this.signed)!.header.previousHash) === tip
+          ? this.signed
+          : undefined,
+      remember: async (block) => {
+        this.signed = block;
+      },
+      forget: async () => {
+        this.signed = undefined;
+      },
+    };
+    const options = { ...this.#machine, root, genesis: toHex(root.hash), lost, acceptedLosses };
+    const print = (text: string) => this.printed.push(text);
+    return new ChannelRestart(new Surveyor(options, contacts), { print, record });
+  }
+
+  #lineTo(id: number): Line {
+    const send: Line['send'] = (request, limitMs) =>
+      new Promise((resolve, reject) => {
+        this.#machine.runtime.after(limitMs, () => reject(new Error('no response')));
+        const step = parseRequest(this.#cluster.keys, request)!;
+        (this.relays.get(id)?.(request, step) ?? this.send(id, request)).then(resolve, reject);
+      });
+    return { address: `${id}`, send, askEarlierVersion: () => Promise.reject(new Error('404')) };
+  }
+
+  /** The answer of this orderer to a request, with its lie if it has one. */
+  async send(id: number, request: Uint8Array) {
+    const { keys, signers } = this.#cluster;
+    await pause(this.#machine.runtime, 1);
+    const lie = this.lies.get(id);
+    if (lie === undefined) return this.#handle(id, request);
+    const truthful = () => this.#handle(id, request).then(({ claim: _, ...answer }) => answer);
+    const answer = await lie(parseRequest(keys, request)!, truthful);
+    const chain = {
+      height: '1',
+      tip: '',
+      oldest: '0',
+      lastConfigBlock: '0',
+      history: '',
+      address: '',
+    };
+    const claim = { ...chain, id: answer.state?.consenter ?? id + 1 };
+    const signature = signers[id]!.sign(claimMessage(nonceOfAnswer(keys, request, answer), claim));
+    return { ...answer, claim: { ...claim, signature: toBase64(signature) } };
+  }
+
+  async #handle(id: number, request: Uint8Array) {
+    const { keys, orderers, checker } = this.#cluster;
+    const orderer = orderers[id]!;
+    const { epochs } = orderer;
+    if (!epochs?.isRunning) throw new Error('the orderer is down');
+    const { kind, blocks } = parseRequest(keys, request)!;
+    orderer.isAbstaining ||= kind === 'abstain';
+    if (kind === 'sign') {
+      checker.onVotedBlockKept(blocks.at(-1)!);
       this.#cluster.countEvent('voted blocks kept');
     }
-  }
-
-  /** Waits until the survivors have the same chain, and know that no quorum votes. */
-  async findStoppedChannel(): Promise<StoppedChannel> {
-    const isSettled = ({ epochs, channel }: SimulatedOrderer): boolean =>
-      channel !== undefined &&
-      epochs?.configs.newest.block === channel.config.block &&
-      !epochs.isCounterPending &&
-      !hasVotingQuorum(channel) &&
-      channel.services.store.height === this.#survivors[0]!.channel?.services.store.height;
-    // Connections take a moment, and before that no orderer sees a quorum.
-    await this.#cluster.run(300);
-    await this.#waitUntil('the survivors have one chain', () => this.#survivors.every(isSettled));
-    const peers = this.#survivors.map((orderer) => {
-      const truthful = this.#peerOf(orderer);
-      return this.lies.get(orderer.id)?.(truthful) ?? truthful;
-    });
-    return { config: this.#survivors[0]!.channel!.config, peers };
+    if (!handlers.has(epochs))
+      handlers.set(epochs, createStepHandler(epochs, { isOperatorProved: false }));
+    return (await handlers.get(epochs)!(Uint8Array.from(request)))!;
   }
 
   /** Lets virtual time run until the task has ended. */
@@ -87,85 +200,8 @@ export class SimulatedAdministrator {
       isDone = true;
     });
     ended.catch(() => {});
-    await this.#waitUntil('the orderers have answered', () => isDone);
-    return ended;
-  }
-
-  async #waitUntil(condition: string, isDone: () => boolean): Promise<void> {
-    const hasHappened = await this.#cluster.run(timeoutMs, isDone, 5);
-    if (!hasHappened) throw new Error(this.#cluster.failures.join('\n') || `timeout: ${condition}`);
-  }
-
-  #peerOf(orderer: SimulatedOrderer): RestartPeer {
-    const { keys, client } = this.#cluster;
-    const { restart } = orderer.epochs as EpochManager;
-    const epoch = orderer.channel!.config.hash;
-    return {
-      id: orderer.id + 1,
-      report: () => restart.keeper.report(),
-      check: (blocks) => restart.keeper.check(blocks),
-      sign(blocks) {
-        orderer.isAbstaining = true;
-        const approval = approveBlocks(keys, client, blocks, {
-          epoch,
-          challenge: restart.challenge,
-        });
-        return restart.keeper.signIfApproved(blocks, [approval]);
-      },
-      async append(blocks) {
-        const why = await restart.append(blocks);
-        if (why !== undefined) throw new Error(why);
-      },
-    };
-  }
-
-  async #handOver(): Promise<void> {
-    const { keys, client, checker, counters, random } = this.#cluster;
-    const { config, services } = this.#survivors[0]!.channel!;
-    const newest = await this.during(services.store.block(services.store.height - 1));
-    if (newest.kind !== 'block') throw new Error(`the newest block is ${newest.kind}`);
-    const consenters = config.consenters.map((consenter) => ({
-      ...consenter,
-      counter: consenter.counter && counters[consenter.id - 1]!.entry,
-    }));
-    const administrators = [{ id: 1, signer: client }];
-    const block =
-      this.#signed ??
-      operatorRestartBlock(
-        keys,
-        config,
-        newest.bytes,
-        administrators,
-        { consenters },
-        random.nonces.bytes(24),
-      );
-    checker.onRestartBlock(block);
-    const receivers = this.#survivors.map((orderer) => {
-      const truthful = this.#receiverOf(orderer);
-      return this.receiverLies.get(orderer.id)?.(truthful) ?? truthful;
-    });
-    const remember = async (): Promise<void> => {
-      this.#signed = block;
-    };
-    await this.during(handOverBlock(config, receivers, block, remember));
-    this.#signed = undefined;
-  }
-
-  #receiverOf(orderer: SimulatedOrderer): RestartReceiver {
-    const { keys, client } = this.#cluster;
-    const { restart } = orderer.epochs as EpochManager;
-    const throwRefusal = (why: string | undefined): void => {
-      if (why !== undefined) throw new Error(`restart block refused: ${why}`);
-    };
-    return {
-      async announce(block) {
-        orderer.isAbstaining = true;
-        throwRefusal(
-          await restart.announce(block, approveRestart(keys, client, block, restart.challenge)),
-        );
-      },
-      append: async (block) => throwRefusal(await restart.append([block])),
-    };
+    if (await this.#cluster.run(timeoutMs, () => isDone, 5)) return ended;
+    throw new Error(this.#cluster.failures.join('\n') || 'timeout: the command has not ended');
   }
 }
 

@@ -3,6 +3,7 @@
  * all orderers are killed, and so many lose their votes that no quorum is left. Then each answered transaction
  * must keep its place, or the restart must stop, name it, and change nothing.
  */
+import { Failure } from '../../cli/terminal/failure.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { SimulatedClients } from './clients.ts';
 import { scheduleFaults } from './faults.ts';
@@ -91,17 +92,18 @@ async function runPhases(cluster: SimulatedCluster, random: SeededRandom): Promi
   loseVotes(cluster, random, restores);
 
   const administrator = new SimulatedAdministrator(cluster);
+  const { config } = await administrator.findStoppedChannel();
   for (const liar of orderers.filter(({ isCorrect }) => !isCorrect))
     administrator.lies.set(liar.id, random.pick(Object.values(restartLies))(liar, clients));
-  await administrator.findStoppedChannel();
   const heightOf = ({ channel }: SimulatedOrderer) => channel!.services.store.height;
   const height = heightOf(orderers[0]!);
   const unstored = checker.answeredPlaces.filter(({ number }) => number >= height);
   const plan = await administrator.restart().catch((error: Error) => {
-    // A liar whose signature is needed can make the command fail. That loses nothing.
-    if (!error.message.startsWith('not certified') || administrator.lies.size === 0) throw error;
+    // Without `hardened`, a liar can make the command fail. That loses nothing.
+    if (!(error instanceof Failure) || administrator.lies.size === 0 || config.settings.hardened)
+      throw error;
   });
-  if (plan === undefined) return { outcome: 'stopped', details: ['a liar has not signed'] };
+  if (plan === undefined) return { outcome: 'stopped', details: ['a liar has refused'] };
   if (plan.next === 'stop') {
     const named = transactionsIn(cluster, plan);
     const unnamed = unstored.find(

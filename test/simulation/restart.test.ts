@@ -1,58 +1,28 @@
 /** An operator's restart keeps what an intact orderer has answered, or stops and names it. */
-import t, { type Test } from 'tap';
+import t from 'tap';
+import type { Member } from '../../cli/restart/survey.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
 import { encodeList } from '../../ledger/envelope.ts';
 import { type FaultModelName, faultModelNames } from '../../ledger/fault-model.ts';
 import { auditBlock } from '../../ledger/verify/audit.ts';
 import { approveBlocks } from '../../orderer/restart/block-keeper.ts';
-import { certifyBlocks } from '../../orderer/restart/certify-blocks.ts';
-import { planRestart, type RestartPlan } from '../../orderer/restart/restart-plan.ts';
+import { planRestart } from '../../orderer/restart/restart-plan.ts';
 import { isFrame } from './byzantine/messages.ts';
 import { SimulatedAdministrator, transactionsIn } from './operator-restart.ts';
 import type { Attack } from './pbft/messages.ts';
 import { switchFastPath } from './reconfigure.ts';
-import { type Forgery, forgeBlock, reportInstead, withWrongSignature } from './restart-lies.ts';
-import type { ProfileOverrides } from './run-profile.ts';
-import { Scenario } from './scenario.ts';
-
-const firstPlan = { acceptedLosses: [], round: 0 };
-
-/** A channel with one block in all ledgers. Ledgers write a later one only after 100 ms. */
-async function start(faultModel: FaultModelName, changes: ProfileOverrides = {}, liar?: Attack) {
-  const n = faultModel === 'byzantine' ? 4 : 3;
-  const scenario = await Scenario.start({
-    profile: { faultModel, n, ...changes },
-    attacks: new Map(liar && [[0, liar]]),
-  });
-  const { cluster, clients, orderers } = scenario;
-  const administrator = new SimulatedAdministrator(cluster);
-  const answer = (id: number, wait: 'decided' | 'certified') =>
-    administrator.during(clients.submitOne(orderers[id]!, wait));
-  await answer(0, 'certified');
-  await scenario.advance(500);
-  return {
-    scenario,
-    administrator,
-    answer,
-    /** Cuts the power of all orderers, and starts them again. Those that are not named have lost their disks. */
-    killAllAndKeep(...intact: number[]): void {
-      for (const orderer of orderers) orderer.kill(false);
-      for (const orderer of orderers.filter(({ id }) => !intact.includes(id))) {
-        orderer.mayHaveAmnesia = true;
-        orderer.storage.wipe();
-      }
-      cluster.endFaults();
-    },
-    /** Fails unless the restart goes through, and the checker then finds each answered place in all ledgers. */
-    async expectKept(t: Test): Promise<void> {
-      t.match(await administrator.restart(), { next: 'restart', losses: { length: 0 } });
-      t.ok(cluster.eventCounts.has('voted blocks kept'));
-      await scenario.recover();
-    },
-    lastAnswer: () => cluster.checker.answeredPlaces.at(-1)!.envelopeId,
-  };
-}
+import {
+  changeAnswer,
+  changeState,
+  type Forgery,
+  forgeBlock,
+  ignore,
+  refuse,
+  reportInstead,
+  withWrongSignature,
+} from './restart-lies.ts';
+import { startChannel as start } from './restart-scenario.ts';
 
 for (const faultModel of faultModelNames) {
   for (const [intact, role] of ['has answered', 'has only voted for'].entries()) {
@@ -110,26 +80,40 @@ t.test('restart, crash: of two votes for one place, that of the later view is ke
   await expectKept(t);
 });
 
-t.test('restart, hybrid: several proposals for one place in a journal stop it', async (t) => {
-  const { scenario, administrator, lastAnswer } = await voteInTwoViews('hybrid');
-  const plan = await administrator.restart();
-  t.match(plan, { next: 'stop', losses: [{ id: 1, why: /several proposals/ }] });
-  t.ok(transactionsIn(scenario.cluster, plan).has(lastAnswer()));
-  t.match(scenario.replicaOf(1), { recovering: false }, 'nothing was changed');
-});
+t.test(
+  'restart, hybrid: of two proposals in a journal, that of the later view is kept',
+  async (t) => {
+    await (await voteInTwoViews('hybrid')).expectKept(t);
+  },
+);
 
 for (const faultModel of ['byzantine', 'hybrid'] as const) {
-  t.test(`restart, ${faultModel}: a liar cannot displace an answer by a valid block`, async (t) => {
+  t.test(`restart, ${faultModel}: a rival of a block that is not proved stops it`, async (t) => {
     const { scenario, administrator, answer, killAllAndKeep, lastAnswer } = await start(faultModel);
     const { cluster, clients, orderers } = scenario;
     await answer(0, 'decided');
     killAllAndKeep(1);
     const forge = () => forgeBlock(orderers[0]!, [clients.createEnvelope()]);
     administrator.lies.set(0, reportInstead(forge));
+    // A power cut may leave the signatures on the disk.
+    administrator.lies.set(
+      1,
+      changeAnswer('report', ({ report }) => ({
+        report: { blocks: report!.blocks.map(({ block, rank }) => ({ block, rank })) },
+      })),
+    );
+    // In `hybrid`, it may learn the decision from the counters' reports, and would be a second witness.
+    administrator.lies.set(
+      2,
+      changeAnswer('report', () => ({ report: { blocks: [] } })),
+    );
     const plan = await administrator.restart();
     const why = /another block in this place/;
     t.match(plan, { next: 'stop', kept: { length: 0 }, losses: [{ why }, { id: 2, why }] });
     t.ok(transactionsIn(cluster, plan).has(lastAnswer()));
+    t.match(scenario.replicaOf(1), { recovering: false }, 'nothing was changed');
+    t.match(await administrator.restart([1]), { next: 'restart', losses: { length: 1 } });
+    await scenario.recover();
   });
 }
 
@@ -144,13 +128,10 @@ t.test('restart: stops and names the blocks if too few are left to sign them', a
 });
 
 t.test('restart: stops if an orderer does not report its journal', async (t) => {
-  const { administrator, killAllAndKeep } = await start('crash');
+  const { administrator, killAllAndKeep } = await start('byzantine');
   killAllAndKeep(0);
-  administrator.lies.set(0, (peer) => ({
-    ...peer,
-    report: () => Promise.reject(new Error('404')),
-  }));
-  t.match(await administrator.restart(), { next: 'stop', losses: [{ id: 1, why: /404/ }] });
+  administrator.lies.set(0, ignore('report'));
+  t.match(await administrator.restart(), { next: 'stop', losses: [{ id: 1, why: /no response/ }] });
   t.match(await administrator.restart('all'), { next: 'restart' });
 });
 
@@ -161,7 +142,8 @@ t.test('restart: a block of a liar is refused unless an orderer could vote for i
   const { cluster, clients, orderers } = scenario;
   await answer(0, 'decided');
   killAllAndKeep(0);
-  const { config } = await administrator.findStoppedChannel();
+  const stopped = await administrator.findStoppedChannel();
+  const { config } = stopped;
   const [stored] = await administrator.during(scenario.channelOf(0).services.store.blocks(1, 1, 1));
   const restartBlock = operatorRestartBlock(cluster.keys, config, stored!, []);
   const envelope = clients.createEnvelope();
@@ -183,14 +165,10 @@ t.test('restart: a block of a liar is refused unless an orderer could vote for i
   for (const [why, data, forgery] of forgeries) {
     const lie = reportInstead(() => forgeBlock(orderers[3]!, data, forgery));
     administrator.lies.set(3, lie);
-    const plan = await administrator.restart();
-    t.match(plan, { next: 'stop', kept: { length: 1 }, losses: [{ id: 4, why }] }, `${why}`);
+    const plan = await administrator.during(planRestart(stopped, []));
+    t.match(plan, { mayGoOn: true, kept: { length: 1 }, disregarded: [{ id: 4, why }] }, `${why}`);
   }
-  administrator.lies.set(
-    3,
-    reportInstead(() => forgeBlock(orderers[3]!, [])),
-  );
-  await administrator.restart('all');
+  await administrator.restart();
   await scenario.recover();
 });
 
@@ -201,7 +179,7 @@ t.test('restart: an orderer signs only what the administrator has approved for i
   const { restart: earlier } = scenario.orderers[0]!.epochs!;
   killAllAndKeep(0);
   const stopped = await administrator.findStoppedChannel();
-  const { kept } = await administrator.during(planRestart(stopped, firstPlan));
+  const { kept } = await administrator.during(planRestart(stopped, []));
   const { keeper, challenge } = scenario.orderers[0]!.epochs!.restart;
   const scope = { epoch: stopped.config.hash, challenge };
   for (const approval of [
@@ -228,52 +206,45 @@ t.test(
   'restart: after an interruption, keeps the block that a liar has got certified',
   async (t) => {
     const { scenario, administrator, killAllAndKeep } = await start('byzantine');
-    const { orderers, clients, cluster } = scenario;
+    const { orderers, clients } = scenario;
     const forge = () => forgeBlock(orderers[3]!, [clients.createEnvelope()]);
     killAllAndKeep(0);
     administrator.lies.set(3, reportInstead(forge));
     const stopped = await administrator.findStoppedChannel();
-    const { kept } = await administrator.during(planRestart(stopped, firstPlan));
-    const peers = stopped.peers.map((peer) => ({ ...peer, append: async () => {} }));
-    t.match(await administrator.during(certifyBlocks({ ...stopped, peers }, kept)), {
-      certified: 1,
-    });
+    const { kept } = await administrator.during(planRestart(stopped, []));
+    for (const { ask } of stopped.peers) {
+      await administrator.during(ask({ kind: 'abstain' }));
+      await administrator.during(ask({ kind: 'sign', blocks: kept }));
+    }
     killAllAndKeep(0, 1, 2, 3);
-    administrator.lies.set(3, reportInstead(forge));
-    const plan = await administrator.restart();
-    t.match(plan, { next: 'stop', losses: [{ id: 4, why: /has signed another block/ }] });
-    t.strictSame(plan.kept, kept);
-    administrator.lies.clear();
-    await administrator.restart();
+    const [{ ask }] = (await administrator.findStoppedChannel()).peers as [Member];
+    const blocks = [await administrator.during(forge())];
+    t.match(await administrator.during(ask({ kind: 'sign', blocks })), {
+      why: /has signed another block/,
+    });
+    t.match(await administrator.restart(), { next: 'restart' });
     await scenario.recover();
-    t.equal(cluster.eventCounts.get('voted blocks kept'), 1);
+    const [stored] = await administrator.during(
+      scenario.channelOf(1).services.store.blocks(2, 1, 1),
+    );
+    t.same(parseBlock(Buffer.from(stored!))!.header, parseBlock(Buffer.from(kept[0]!))!.header);
   },
 );
 
 for (const faultModel of ['byzantine', 'hybrid'] as const) {
-  t.test(
-    `restart, ${faultModel}: a liar that refuses the announcement gets no valid block`,
-    async (t) => {
-      const { scenario, administrator, killAllAndKeep } = await start(faultModel);
-      killAllAndKeep(1);
-      let announced: Uint8Array | undefined;
-      administrator.receiverLies.set(0, (truthful) => ({
-        ...truthful,
-        async announce(block) {
-          announced = block;
-          throw new Error('no');
-        },
-      }));
-      await t.rejects(administrator.restart(), /no/);
-      t.match(
-        auditBlock(scenario.cluster.keys, scenario.channelOf(1).config, announced!),
-        /signatures/,
-      );
-      administrator.receiverLies.clear();
-      await administrator.restart();
-      await scenario.recover();
-    },
-  );
+  t.test(`restart, ${faultModel}: the announcement gives a liar no valid block`, async (t) => {
+    const { scenario, administrator, killAllAndKeep } = await start(faultModel);
+    killAllAndKeep(1);
+    let announced: Uint8Array | undefined;
+    const { config } = await administrator.findStoppedChannel();
+    administrator.lies.set(0, (step, truthful) => {
+      if (step.kind === 'announce') announced = step.blocks![0];
+      return truthful();
+    });
+    await administrator.restart();
+    t.match(auditBlock(scenario.cluster.keys, config, announced!), /signatures/);
+    await scenario.recover();
+  });
 
   t.test(
     `restart, ${faultModel}: a signed block that only a liar has got keeps its number`,
@@ -281,41 +252,39 @@ for (const faultModel of ['byzantine', 'hybrid'] as const) {
       const { scenario, administrator, killAllAndKeep } = await start(faultModel);
       const { orderers, clients } = scenario;
       killAllAndKeep(1);
-      let signed: Uint8Array | undefined;
-      for (const { id } of orderers) {
-        administrator.receiverLies.set(id, (truthful) => ({
-          ...truthful,
-          async append(block) {
-            signed = block;
-            throw new Error('interrupted');
-          },
-        }));
-      }
-      await t.rejects(administrator.restart(), /interrupted/);
+      for (const { id } of orderers) administrator.lies.set(id, ignore('append'));
+      await t.rejects(administrator.restart(), /has not stored/);
+      const { signed } = administrator;
       killAllAndKeep(...orderers.map(({ id }) => id));
       await administrator.findStoppedChannel();
       t.ok(
         scenario.replicaOf(1).recovering,
         'the intact orderer votes no more, also after a power cut',
       );
-      administrator.receiverLies.clear();
+      administrator.lies.clear();
       administrator.lies.set(
         0,
         reportInstead(() => forgeBlock(orderers[0]!, [clients.createEnvelope()])),
       );
       await administrator.restart();
       await scenario.recover();
-      t.strictSame(
-        parseBlock(scenario.channelOf(1).epoch.configBlock)!.header,
-        parseBlock(signed!)!.header,
+      const [stored] = await administrator.during(
+        scenario.channelOf(1).services.store.blocks(2, 1, 1),
+      );
+      t.ok(Buffer.from(stored!).equals(signed!));
+      t.ok(
+        scenario.channelOf(1).config.block > 2,
+        'its epoch may have been used, so another follows',
       );
     },
   );
 
   t.test(
-    `restart, ${faultModel}: no block is certified that one orderer refuses to sign`,
+    `restart, ${faultModel}: without hardened, no block is certified that one orderer refuses`,
     async (t) => {
-      const { scenario, administrator, killAllAndKeep } = await start(faultModel);
+      const { scenario, administrator, killAllAndKeep } = await start(faultModel, {
+        settings: { hardened: false },
+      });
       const { orderers, clients } = scenario;
       killAllAndKeep(1);
       administrator.lies.set(
@@ -323,12 +292,8 @@ for (const faultModel of ['byzantine', 'hybrid'] as const) {
         reportInstead(() => forgeBlock(orderers[0]!, [clients.createEnvelope()])),
       );
       // The liar has voted with it meanwhile, or has given it a certified block.
-      const refusal = { accepted: 0, why: 'a quorum is voting', signatures: [] };
-      administrator.lies.set(1, (truthful) => ({
-        ...truthful,
-        sign: async (blocks) => (blocks.length === 0 ? truthful.sign(blocks) : refusal),
-      }));
-      await t.rejects(administrator.restart(), /not certified: Consenter 2 has not signed/);
+      administrator.lies.set(1, refuse('sign'));
+      await t.rejects(administrator.restart(), /Consenter 2 has not signed/);
       t.equal(scenario.heightOf(0), 2);
     },
   );
@@ -369,16 +334,10 @@ for (const faultModel of ['byzantine', 'hybrid'] as const) {
       wiped.start();
       // Otherwise the block would be certified with the request for a new epoch.
       for (const peer of others.slice(0, -1)) cluster.epochNetworks.disconnect(wiped.id, peer);
-      if (moment === 'report')
-        administrator.lies.set(0, (truthful) => ({
-          ...truthful,
-          report: () => voteOnce().then(truthful.report),
-        }));
-      else
-        administrator.receiverLies.set(0, (truthful) => ({
-          ...truthful,
-          announce: (block) => voteOnce().then(() => truthful.announce(block)),
-        }));
+      administrator.lies.set(0, async (step, truthful) => {
+        if (step.kind === moment) await voteOnce();
+        return changeState({ isRecovering: true })(step, truthful);
+      });
       t.match(await administrator.restart(), { next: 'restart', losses: { length: 0 } });
       t.equal(answersDuringLie, moment === 'report' ? 1 : 0, 'no quorum votes after the reports');
       await scenario.recover();
@@ -406,51 +365,39 @@ t.test(
   },
 );
 
-t.test('restart: stops if an orderer says again and again that it still votes', async (t) => {
-  const { administrator, answer, killAllAndKeep } = await start('byzantine');
-  await answer(0, 'decided');
-  killAllAndKeep(0);
-  administrator.lies.set(3, (truthful) => ({
-    ...truthful,
-    report: async () => ({ blocks: [], mayVote: true }),
-  }));
-  const losses = [{ id: 4, why: 'it does not stop voting' }];
-  t.match(await administrator.restart(), { next: 'stop', losses, kept: { length: 1 } });
-  t.match(await administrator.restart('all'), { next: 'restart', losses });
-});
-
-t.test('restart: a liar cannot enlarge the loss that the operator has accepted', async (t) => {
-  const { scenario, administrator, answer, killAllAndKeep } = await start('byzantine');
-  await answer(0, 'certified');
-  killAllAndKeep(0);
-  const reportBlockOf = (envelopes: Uint8Array[]) =>
+t.test('restart: a gap stops it if more orderers report one than may lie', async (t) => {
+  const { administrator, killAllAndKeep } = await start('byzantine');
+  killAllAndKeep(0, 1);
+  const report = { blocks: [], doubt: { why: 'a gap', transactions: [] } };
+  for (const id of [0, 1])
     administrator.lies.set(
-      3,
-      reportInstead(() => forgeBlock(scenario.orderers[3]!, envelopes)),
+      id,
+      changeAnswer('report', () => ({ report })),
     );
-  const loserIds = ({ losses }: RestartPlan) => losses.map(({ id }) => id);
-  reportBlockOf([]);
-  t.strictSame(loserIds(await administrator.restart()), [4], 'only its invalid block is shown');
-  reportBlockOf([scenario.clients.createEnvelope()]);
-  const plan = await administrator.restart([4]);
-  t.strictSame([plan.next, loserIds(plan)], ['stop', [1, 4]]);
-  reportBlockOf([]);
-  t.match(await administrator.restart([4]), { next: 'restart' });
-  await scenario.recover();
+  t.match(await administrator.restart([1]), { next: 'stop', losses: [{ id: 1 }, { id: 2 }] });
+  administrator.lies.delete(0);
+  t.match(await administrator.restart(), { next: 'restart', disregarded: [{ id: 2 }] });
+  t.match(administrator.printed.join(), /consenter 2 .*a gap. Nothing proves this claim/);
 });
 
 t.test('restart: no block is kept beyond the end of a report that has more', async (t) => {
-  const { administrator, answer, killAllAndKeep } = await start('byzantine');
+  const { administrator, answer, killAllAndKeep, expectKept } = await start('byzantine');
   for (let count = 0; count < 2; count++) await answer(0, 'decided');
   killAllAndKeep(0, 1);
-  administrator.lies.set(1, (truthful) => ({
-    ...truthful,
-    report: async () => ({ blocks: (await truthful.report()).blocks.slice(0, 1), hasMore: true }),
-  }));
+  administrator.lies.set(
+    1,
+    changeAnswer('report', ({ report }) => ({
+      report: { blocks: report!.blocks.slice(0, 1), hasMore: true },
+    })),
+  );
   const stopped = await administrator.findStoppedChannel();
-  t.equal((await administrator.during(stopped.peers[0]!.report())).blocks.length, 2);
-  const plan = await administrator.during(planRestart(stopped, firstPlan));
+  t.equal(
+    (await administrator.during(stopped.peers[0]!.ask({ kind: 'report' }))).report!.blocks.length,
+    2,
+  );
+  const plan = await administrator.during(planRestart(stopped, []));
   t.match(plan, { kept: { length: 1 }, losses: { length: 0 } });
+  await expectKept(t);
 });
 
 t.test('restart: a client is not told that a displaced block is certified', async (t) => {
@@ -480,7 +427,10 @@ t.test('restart: a client is not told that a displaced block is certified', asyn
   });
   for (const orderer of orderers) orderer.start();
   for (const { id } of orderers)
-    administrator.lies.set(id, (peer) => ({ ...peer, report: async () => ({ blocks: [] }) }));
+    administrator.lies.set(
+      id,
+      changeAnswer('report', () => ({ report: { blocks: [] } })),
+    );
   await administrator.restart();
   await scenario.waitUntil('it is ordered again', () => epochAtAnswer !== undefined);
   t.equal(epochAtAnswer, 2, 'in the epoch of the restart block');

@@ -3,6 +3,7 @@
 import t from 'tap';
 import { pbftStateOf } from '../support/pbft.ts';
 import type { InjectedBug } from './injected-bugs.ts';
+import { SimulatedAdministrator } from './operator-restart.ts';
 import { Scenario } from './scenario.ts';
 
 const copies = [0, 1, 2];
@@ -46,9 +47,8 @@ t.test('restored snapshots: do not vote if one orderer has later blocks', async 
   await scenario.waitUntil('the copies are recognised', () =>
     copies.every((id) => scenario.orderers[id]!.channel?.consensus.recovering === true),
   );
-  await scenario.waitUntil('the copies fetch the missing blocks', () =>
-    copies.every((id) => scenario.heightOf(id) === height),
-  );
+  await new SimulatedAdministrator(scenario.cluster).findStoppedChannel();
+  t.ok(copies.every((id) => scenario.heightOf(id) === height));
   t.notOk(scenario.replicaOf(intact).recovering);
 });
 

@@ -88,12 +88,12 @@ class VirtualFile implements DiskFile {
     }
     let position = offset;
     for (const buffer of buffers) {
-      this.#writeToCache(position, buffer);
+      this.writeToCache(position, buffer);
       position += buffer.length;
     }
   }
 
-  #writeToCache(offset: number, bytes: Uint8Array): void {
+  writeToCache(offset: number, bytes: Uint8Array): void {
     this.#disk.write(this.#mountId, this.#content, offset, bytes);
   }
 

@@ -115,6 +115,7 @@ export class FakeChannel implements ChannelPort {
       restartChallenge: '00',
     }),
     restart: async (block) => (block.length > 1 ? undefined : 'it is not a block'),
+    takeRestartStep: async () => undefined,
     reportVotedBlocks: async () => ({ blocks: [] }),
     checkVotedBlocks: async (blocks) => ({ accepted: blocks.length, signatures: [] }),
   };

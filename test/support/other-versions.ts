@@ -95,6 +95,7 @@ const earlierChanges: readonly Change[] = [
   ['api-adapter/cluster-status', 'strictBlocks: config.settings.strictBlocks,', ''],
   ['api-adapter/cluster-status', 'hardened: config.settings.hardened,', ''],
   ['api-adapter/cluster-status', 'proofs: config.settings.proofs,', ''],
+  ['../api/rest/routes/administration', "'/restart/steps'", "'/restart/unknown'"],
   ['recovery/journal-replay', 'recordKind === replayed.kind', 'false'],
 ];
 

@@ -100,6 +100,22 @@ export async function administrationRoutes(app: App): Promise<void> {
     },
   });
 
+  app.post('/restart/steps', {
+    schema: {
+      operationId: 'takeRestartStep',
+      summary: 'For operators: one step of `verbatim network restart`, with a signed answer',
+      body: bodyOf({ [octetStreamType]: binary }),
+      response: returnsJson('RestartAnswer'),
+    },
+    config: { role: 'operator' },
+    async handler({ channel: { port }, body }) {
+      if (port.administration === undefined) return notAdministered;
+      const answer = await port.administration.takeRestartStep(Uint8Array.from(body));
+      if (answer !== undefined) return jsonResponse(answer, noStore);
+      return problem('config-invalid', 'The body is not a step of a restart.');
+    },
+  });
+
   app.get('/restart/blocks', {
     schema: {
       operationId: 'getVotedBlocks',

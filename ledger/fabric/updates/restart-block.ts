@@ -31,7 +31,7 @@ export type ChainEnd = {
 };
 
 /** How far the clock of the consenter that created the block may be ahead of that of a signer. */
-const clockAheadMsMax = 2_000;
+export const clockAheadMsMax = 2_000;
 
 /** The block with this config envelope, without signatures. */
 export function unsignedRestartBlock(

@@ -43,7 +43,12 @@ function findNextLinks(state: Replica, sequence: Sequence, head: Digest | undefi
     head === undefined ? continuesDecisions(state, previous) : previous === head,
   );
   if (decidedHead !== undefined) return next.filter((link) => link.head === decidedHead);
-  if (state.config.localCounter === undefined) return next.filter((link) => link.isJournalled);
+  if (state.config.localCounter === undefined) {
+    // Of several links, this replica has answered none, or it would have journalled the proof.
+    const journalled = next.filter((link) => link.isJournalled);
+    const newest = [...linksOf(state, state.highest, sequence - 1)].at(-1);
+    return newest !== undefined && journalled.includes(newest) ? [newest] : journalled;
+  }
   // In `crash` the journal has each vote, and a decision without a vote has its proof.
   const voted = [...linksOf(state, state.own, sequence - 1)];
   return next.filter((link) => voted.includes(link));

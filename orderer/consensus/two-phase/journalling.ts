@@ -9,7 +9,7 @@ import { findSlot } from '../shared/state.ts';
 import type { Digest } from '../types.ts';
 import { findLink, linksOf } from './links.ts';
 import type { Effect } from './message.ts';
-import type { HeldLink, Replica } from './state.ts';
+import type { HeldLink, Replica, Slot } from './state.ts';
 
 /**
  * The newest proof precedes the link: a batch whose number has taken effect counts as ready without its
@@ -18,13 +18,18 @@ import type { HeldLink, Replica } from './state.ts';
 export function journalLink(state: Replica, link: HeldLink, out: Effect[]): void {
   if (link.isJournalled) return;
   journalProof(state, out);
-  link.isJournalled = true;
-  state.lastVoted = Math.max(state.lastVoted, link.proposal.sequence);
+  markJournalled(state, link);
   const { previous, proposal, digest, head } = link;
   out.push({
     kind: 'persist',
     record: { kind: 'link', link: { previous, proposal, digest, head } },
   });
+}
+
+export function markJournalled(state: Replica, link: HeldLink): void {
+  link.isJournalled = true;
+  (findSlot(state, link.proposal.sequence) as Slot).journalledCount++;
+  state.lastVoted = Math.max(state.lastVoted, link.proposal.sequence);
 }
 
 function journalProof(state: Replica, out: Effect[]): void {
@@ -42,8 +47,10 @@ export function journalDecisions(state: Replica, out: Effect[]): void {
   if (isNonVoting(state)) return;
   const from = Math.max(state.journalledDecisions, state.lowWatermark) + 1;
   for (let sequence = from; sequence <= state.decided; sequence++) {
-    const head = findSlot(state, sequence)?.decidedHead as Digest;
-    const link = findLink(state, sequence, head) as HeldLink;
+    const { decidedHead, journalledCount } = findSlot(state, sequence) as Slot;
+    const link = findLink(state, sequence, decidedHead as Digest) as HeldLink;
+    // After a crash, an operator's restart could not tell which of these links was answered.
+    if (journalledCount > 1) journalProof(state, out);
     // Replicas vote above a config only if they know that it was decided without effect. If all forgot
     // that, none could vote for the longer chain that the next view inherits.
     if (link.proposal.content === 'config') journalProof(state, out);

@@ -17,6 +17,7 @@ export function getOrCreateSlot(state: Replica, sequence: Sequence): Slot | unde
     decidedAt: 0,
     payloadBytes: 0,
     links: [],
+    journalledCount: 0,
     proposedHead: undefined,
     proposedView: -1,
     report: undefined,

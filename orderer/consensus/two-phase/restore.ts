@@ -12,6 +12,7 @@ import { suspicionRecords } from '../shared/synchronizer.ts';
 import type { CheckpointCertificate, Digest, ReplicaId } from '../types.ts';
 import { recordOwnReport } from './counter-calls.ts';
 import { adoptProof, proofOf } from './deciding.ts';
+import { markJournalled } from './journalling.ts';
 import { addLink } from './links.ts';
 import type { CoreRecord } from './message.ts';
 import { recordReport } from './reports.ts';
@@ -82,9 +83,8 @@ function applyRecord(state: Replica, record: Exclude<CoreRecord, { kind: 'view' 
     case 'link': {
       const link = addLink(state, record.link);
       if (link === undefined) return;
-      link.isJournalled = true;
+      markJournalled(state, link);
       link.isRestored = state.config.localCounter === undefined;
-      state.lastVoted = Math.max(state.lastVoted, link.proposal.sequence);
       return;
     }
     case 'proof':

@@ -64,6 +64,8 @@ export type DecisionProof = CounterVote & { readonly reports: readonly Report[] 
 export type Slot = SharedSlot & {
   /** Usually one. Chains of several views can differ, and each new view removes needless ones. */
   links: HeldLink[];
+  /** How many the journal has, including those that a new view has removed here. */
+  journalledCount: number;
   /** The head that the primary of `proposedView` proposed first. */
   proposedHead: Digest | undefined;
   proposedView: View;

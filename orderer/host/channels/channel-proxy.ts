@@ -63,6 +63,7 @@ export class ChannelProxy implements MirroredPort {
     this.administration = {
       installation: this.#forward('installation'),
       restart: this.#forward('restart'),
+      takeRestartStep: this.#forward('takeRestartStep'),
       reportVotedBlocks: this.#forward('reportVotedBlocks'),
       checkVotedBlocks: this.#forward('checkVotedBlocks'),
     };

@@ -1,0 +1,107 @@
+/** The requests of a restart to Fabric's admin ports, and the config from which their chains are verified. */
+import { attempt } from '../../base/attempt.ts';
+import { toBase64, toHex } from '../../base/text.ts';
+import type { VerifiedConfig } from '../../client/light/configs.ts';
+import { headerHash, parseBlockHeader } from '../../ledger/block.ts';
+import { channelConfig } from '../../ledger/config/config.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { empty } from '../../ledger/protobuf.ts';
+import type { AcceptedLosses } from '../../orderer/restart/choose-blocks.ts';
+import type { Answer, Step } from '../../orderer/restart/steps.ts';
+import { Contact, thisMachine } from '../restart/contact.ts';
+import { Surveyor } from '../restart/survey.ts';
+import { Failure } from '../terminal/failure.ts';
+import { repeatUntil } from '../terminal/progress.ts';
+import type { ParticipationClient } from './participation.ts';
+import { isSameBlock } from './witnesses.ts';
+
+type Ports = {
+  readonly channel: string;
+  readonly orderers: readonly ParticipationClient[];
+  readonly acceptedLosses: AcceptedLosses;
+};
+
+/** An orderer refuses while it opens the channel. */
+const openingTimeoutMs = 60_000;
+
+export async function openSurveyor(ports: Ports): Promise<Surveyor> {
+  const { channel, orderers, acceptedLosses } = ports;
+  const trust = await repeatUntil(performance.now() + openingTimeoutMs, () => findRoot(ports));
+  const contacts = orderers.map((client) => {
+    const send = (request: Uint8Array) => client.takeRestartStep(channel, request);
+    const askEarlierVersion = (step: Step) => askByEarlierRoutes(client, channel, step);
+    return new Contact({ address: client.address, send, askEarlierVersion }, thisMachine, []);
+  });
+  return new Surveyor({ ...thisMachine, ...trust, lost: [], acceptedLosses }, contacts);
+}
+
+/**
+ * The commands for Fabric have no block 0. So they trust the newest config that more than half of the orderers have
+ * which the operator has named. A single one could forge it, and list its own key as that of its counter.
+ */
+async function findRoot({ channel, orderers }: Ports) {
+  const askAll = (fetch: (client: ParticipationClient) => Promise<Uint8Array>) =>
+    Promise.all(orderers.map((client) => fetch(client).catch(() => empty)));
+  const fetchCommon = async (number: number) => {
+    const blocks = await askAll((client) => client.block(channel, number));
+    return blocks.find(
+      (block) => 2 * blocks.filter((each) => isSameBlock(each, block)).length > orderers.length,
+    );
+  };
+  const first = await fetchCommon(0);
+  const newest = await askAll((client) => client.configBlock(channel));
+  const numbers = newest.flatMap((block) => parseBlockHeader(block)?.number ?? []);
+  for (const number of new Set([...numbers.sort((a, b) => b - a), 0])) {
+    const bytes = await fetchCommon(number);
+    const config = bytes && attempt(() => channelConfig(nodeCrypto, bytes));
+    if (first === undefined || bytes === undefined || config === undefined) continue;
+    const root: VerifiedConfig = {
+      ...config,
+      bytes,
+      isRestart: false,
+      history: '',
+      previous: undefined,
+    };
+    return { root, genesis: toHex(headerHash(nodeCrypto.sha256, parseBlockHeader(first)!)) };
+  }
+  throw new Failure(
+    'rejected',
+    `No more than half of the named orderers serve the same config of "${channel}".`,
+  );
+}
+
+async function askByEarlierRoutes(
+  client: ParticipationClient,
+  channel: string,
+  { kind, number = 0, blocks = [] }: Step,
+): Promise<Answer> {
+  switch (kind) {
+    case 'state': {
+      const found = await client.state(channel);
+      if (found === undefined)
+        throw new Error('it has not joined the channel, or its version cannot restart one');
+      const { counter, ...state } = found;
+      return {
+        state: { ...state, challenge: '', serial: 0, seenHeight: 0, ...(counter && { counter }) },
+      };
+    }
+    case 'block':
+      return { blocks: [toBase64(await client.block(channel, number))] };
+    case 'report':
+      return { report: await client.votedBlocks(channel) };
+    case 'check':
+      return { verdict: await client.checkVotedBlocks(channel, blocks, false) };
+    case 'abstain':
+    case 'sign': {
+      if (kind === 'abstain' && !(await client.votedBlocks(channel)).mayVote) return {};
+      const verdict = await client.checkVotedBlocks(channel, blocks, true);
+      return verdict.why === undefined ? { verdict } : { why: verdict.why };
+    }
+    case 'append':
+      await client.append(channel, blocks);
+      return {};
+    default:
+      // These versions list no configs, and follow the longest chain by themselves.
+      return {};
+  }
+}

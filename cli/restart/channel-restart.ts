@@ -1,0 +1,257 @@
+/**
+ * The steps that change one stopped channel (protocol.md §9). They have no I/O of their own, so the commands for REST
+ * and for Fabric and the simulator all run them.
+ */
+
+import { fromHex } from '../../base/text.ts';
+import { parseBlock } from '../../ledger/block.ts';
+import { operatorRestartBlock, type RestartChange } from '../../ledger/config/operator-restart.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
+import { empty } from '../../ledger/protobuf.ts';
+import { auditBlock } from '../../ledger/verify/audit.ts';
+import {
+  addSignatures,
+  decodeSignatures,
+  signaturesIn,
+  withoutSignatures,
+} from '../../orderer/restart/certify-blocks.ts';
+import { isLossAccepted } from '../../orderer/restart/choose-blocks.ts';
+import {
+  dissentersMax,
+  planRestart,
+  type RestartPeer,
+  type RestartPlan,
+  refusalsMax,
+  textOf,
+} from '../../orderer/restart/restart-plan.ts';
+import type { Answer, Step } from '../../orderer/restart/steps.ts';
+import { Failure } from '../terminal/failure.ts';
+import { ChainWait, type CommonChain, type WaitOptions } from './common-chain.ts';
+import { pause } from './contact.ts';
+import { refusalFailure } from './losses.ts';
+import type { Surveyor } from './survey.ts';
+
+/** After its start, and in a new epoch, an orderer refuses some steps until it has heard that the others do not vote. */
+export const refusalTimeoutMs = 10_000;
+/** The same, if the restart can go on without those that refuse. */
+const dissentTimeoutMs = 2_000;
+const saltBytes = 24;
+
+/** Where the administrator keeps the restart block that it has signed, until the orderers have it. */
+export type SignedRecord = {
+  /** The block, if it follows the one with this hash. */
+  find(tip: string): Uint8Array | undefined;
+  remember(block: Uint8Array): Promise<void>;
+  forget(): Promise<void>;
+};
+
+export type ChannelOptions = WaitOptions & {
+  readonly record?: SignedRecord;
+  /** Defined if several operators sign one after another: the kept blocks with the signatures so far. */
+  readonly passedOn?:
+    | {
+        read(height: number): Uint8Array[];
+        /** Throws if no block may be kept at this height any more. */
+        requireOpen(height: number): void;
+        write(blocks: readonly Uint8Array[]): Promise<void>;
+      }
+    | undefined;
+};
+
+/** Shows a plan to the operator, and throws unless it may be carried out. */
+export type CheckPlan = (chain: CommonChain, plan: RestartPlan) => Promise<void>;
+
+export class ChannelRestart {
+  readonly surveyor: Surveyor;
+  readonly #wait: ChainWait;
+  readonly #options: ChannelOptions;
+
+  constructor(surveyor: Surveyor, options: ChannelOptions) {
+    this.surveyor = surveyor;
+    this.#options = options;
+    this.#wait = new ChainWait(surveyor, options);
+  }
+
+  /** Undefined if the channel is ordering. */
+  findChain(): Promise<CommonChain | undefined> {
+    return this.#wait.wait();
+  }
+
+  /** Changes nothing. */
+  plan(chain: CommonChain, round = 0): Promise<RestartPlan> {
+    const { record, passedOn } = this.#options;
+    const earlier = passedOn?.read(chain.height).map((block) => withoutSignatures(block)!);
+    // If an interrupted command has signed the restart block, no voted block may be kept in its place.
+    const asked = record?.find(chain.tip) ? { ...chain, peers: [], laggards: [] } : chain;
+    return planRestart(
+      { ...asked, passedOn: earlier },
+      this.surveyor.options.acceptedLosses,
+      round,
+    );
+  }
+
+  /**
+   * Ends the voting, and certifies the blocks that only journals have. Returns the chain that the restart block may
+   * follow, undefined if the channel is ordering, or `passed on` if further operators have to sign.
+   *
+   * Ledger and journal of an orderer are final only after it has abstained, because a liar can complete a quorum at
+   * any moment. So the chain is surveyed again after that.
+   */
+  async keepVotedBlocks(checkPlan: CheckPlan) {
+    let [round, hasMore] = [0, true];
+    const tipAtAbstention = new Map<number, string>();
+    for (let chain = await this.findChain(); chain; chain = await this.findChain()) {
+      const { tip, peers, laggards } = chain;
+      const all = [...peers, ...laggards];
+      if (all.some(({ id }) => tipAtAbstention.get(id) !== tip)) {
+        await this.#endVotes(chain);
+        for (const { id } of all) tipAtAbstention.set(id, tip);
+        continue;
+      }
+      const plan = await this.plan(
+        hasMore ? chain : { ...chain, peers: [], laggards: [] },
+        round++,
+      );
+      await checkPlan(chain, plan);
+      if (plan.kept.length === 0) return chain;
+      if (!(await this.#certify(chain, plan.kept))) return 'passed on';
+      hasMore = plan.hasMore;
+    }
+    return undefined;
+  }
+
+  /** A correct orderer never refuses this for long, but one that does not answer may still vote. */
+  async #endVotes({ config, peers, laggards }: CommonChain): Promise<void> {
+    const all = [...peers, ...laggards];
+    const { refusals } = await this.#repeat(
+      all,
+      { kind: 'abstain' },
+      dissentersMax(config, all.length),
+    );
+    const open = refusals.filter(
+      ({ id }) => !isLossAccepted(this.surveyor.options.acceptedLosses, id),
+    );
+    if (open.some(({ isSilent }) => isSilent) || open.length > dissentersMax(config, all.length))
+      throw refusalFailure(config.channel, 'stopped voting', open);
+  }
+
+  /** False if further operators have to sign. */
+  async #certify(chain: CommonChain, kept: readonly Uint8Array[]): Promise<boolean> {
+    const { config, height, peers } = chain;
+    const { passedOn } = this.#options;
+    passedOn?.requireOpen(height);
+    const earlier = passedOn?.read(height) ?? [];
+    const answers = await this.#order(
+      chain,
+      { kind: 'sign', blocks: kept },
+      'signed the voted blocks',
+    );
+    const lists = answers.map(({ verdict }) => decodeSignatures(verdict?.signatures));
+    const signed = kept.map((bytes, index) => {
+      const candidates = [
+        ...signaturesIn(earlier[index] ?? empty),
+        ...lists.flatMap((list) => list[index] ?? []),
+      ];
+      return addSignatures(config, parseBlock(bytes)!, candidates);
+    });
+    const lacking = signed.find(({ signers }) => signers.length < config.faultModel.quorum);
+    const count = lacking ? signed.indexOf(lacking) : signed.length;
+    const blocks = signed.map(({ bytes }) => bytes);
+    // With their signatures, the blocks may not fit into one request.
+    for (let from = 0; from < count; from += 100)
+      await this.append(chain, blocks.slice(from, Math.min(from + 100, count)));
+    await passedOn?.write(blocks.slice(count));
+    if (lacking === undefined || passedOn !== undefined) return lacking === undefined;
+    const others = peers.filter(({ id }) => !lacking.signers.includes(id));
+    const refusals = others.map(({ id }) => ({ id, why: 'it gives no valid signature' }));
+    throw refusalFailure(config.channel, 'signed the voted blocks', refusals);
+  }
+
+  /**
+   * Ends the restart with a block of the administrator, and returns its number.
+   *
+   * If an earlier command has signed a block for this place, a liar may have it, so no other can take its number. But
+   * it is not announced again: the orderers may have voted in its epoch, and may have been restored since. They only
+   * store it, and a new block follows it.
+   */
+  async finish(
+    chain: CommonChain,
+    checkPlan: CheckPlan,
+    createBlock: (chain: CommonChain) => Promise<Uint8Array>,
+  ): Promise<number> {
+    const { record } = this.#options;
+    const signed = record?.find(chain.tip);
+    const block = signed ?? (await createBlock(chain));
+    if (signed === undefined) await this.#announce(chain, block);
+    // The signed block is valid by itself, so it leaves the administrator only when it is remembered.
+    await record?.remember(block);
+    await this.append(chain, [block]);
+    await record?.forget();
+    const next = signed && (await this.keepVotedBlocks(checkPlan));
+    return typeof next === 'object' ? this.finish(next, checkPlan, createBlock) : chain.height;
+  }
+
+  /** The administrator's restart block after this chain. */
+  signBlock(
+    { config, newestBlock }: CommonChain,
+    administrator: { readonly id: number; readonly signer: Signer },
+    change: RestartChange,
+  ): Uint8Array {
+    const { crypto, runtime } = this.surveyor.options;
+    const salt = fromHex(runtime.nonce())!.subarray(0, saltBytes);
+    const block = operatorRestartBlock(crypto, config, newestBlock, [administrator], change, salt);
+    // The block is checked here, because the orderers expect it before they can check its signature.
+    const audited = auditBlock(crypto, config, block);
+    if (typeof audited !== 'string') return block;
+    throw new Failure('rejected', `Restart block rejected: ${audited}.`);
+  }
+
+  /** All orderers are told before any gets the block: one that fetched it before its announcement would not vote. */
+  async #announce(chain: CommonChain, block: Uint8Array): Promise<void> {
+    // Without the setting, there may be orderers of earlier versions. They accept only a signed announcement.
+    const announcement = chain.config.settings.strictBlocks ? withoutSignatures(block)! : block;
+    await this.#order(
+      chain,
+      { kind: 'announce', blocks: [announcement] },
+      'accepted the restart block',
+    );
+  }
+
+  /** Resolves when these certified blocks are durable. An orderer that misses them fetches them from the others. */
+  async append(chain: CommonChain, blocks: readonly Uint8Array[]): Promise<void> {
+    await this.#order(chain, { kind: 'append', blocks }, 'stored the blocks');
+  }
+
+  async #order({ config, peers }: CommonChain, step: Step, result: string): Promise<Answer[]> {
+    const tolerated = refusalsMax(config, peers.length);
+    const { answers, refusals } = await this.#repeat(peers, step, tolerated);
+    if (refusals.length <= tolerated) return answers;
+    throw refusalFailure(config.channel, result, refusals);
+  }
+
+  async #repeat(peers: readonly RestartPeer[], step: Step, tolerated: number) {
+    const { runtime } = this.surveyor.options;
+    const answers = new Map<RestartPeer, Answer>();
+    for (let waitedMs = 0; ; waitedMs += 200) {
+      const refusals: { id: number; why: string; isSilent: boolean }[] = [];
+      const startMs = runtime.now();
+      const ask = async (peer: RestartPeer): Promise<void> => {
+        const answer = await peer.ask(step).catch((error: Error) => error);
+        const isSilent = answer instanceof Error;
+        if (isSilent || answer.why !== undefined)
+          refusals.push({
+            id: peer.id,
+            why: textOf(isSilent ? answer.message : answer.why),
+            isSilent,
+          });
+        else answers.set(peer, answer);
+      };
+      await Promise.all(peers.filter((peer) => !answers.has(peer)).map(ask));
+      waitedMs += runtime.now() - startMs;
+      const limitMs = refusals.length <= tolerated ? dissentTimeoutMs : refusalTimeoutMs;
+      if (refusals.length === 0 || waitedMs >= limitMs)
+        return { answers: [...answers.values()], refusals };
+      await pause(runtime, 200);
+    }
+  }
+}

@@ -1,0 +1,239 @@
+/**
+ * Asks all orderers of a channel once where their chains end, and finds out who they are and which chain a restart
+ * continues. A single intact orderer may have the newest blocks, so a height counts by its certificate, and not by
+ * the number of orderers that name it.
+ */
+import type { RestartStateJson } from '../../api/json-types.ts';
+import { attempt } from '../../base/attempt.ts';
+import { fromBase64, toHex } from '../../base/text.ts';
+import {
+  ConfigTree,
+  configAt,
+  configsUpTo,
+  lastConfigOf,
+  readBlock,
+  type VerifiedConfig,
+} from '../../client/light/configs.ts';
+import { requireValid, VerificationError } from '../../client/light/source.ts';
+import { empty } from '../../ledger/protobuf.ts';
+import { auditBlock } from '../../ledger/verify/audit.ts';
+import { type AcceptedLosses, isLossAccepted } from '../../orderer/restart/choose-blocks.ts';
+import { type RestartPeer, textOf } from '../../orderer/restart/restart-plan.ts';
+import type { Step } from '../../orderer/restart/steps.ts';
+import { Failure } from '../terminal/failure.ts';
+import type { Contact, Machine, Reply } from './contact.ts';
+
+/** The verified end of a chain. `tip` is the hash of `newestBlock`, in hex. */
+export type ChainEnd = {
+  readonly height: number;
+  readonly tip: string;
+  readonly newestBlock: Uint8Array;
+  readonly config: VerifiedConfig;
+};
+
+/** A consenter that has proved its answers. `end` is undefined if it does not show the chain that it names. */
+export type Member = RestartPeer & {
+  readonly address: string;
+  readonly state: RestartStateJson;
+  readonly end: ChainEnd | undefined;
+};
+
+export type ChannelSurvey = ChainEnd & {
+  readonly members: readonly Member[];
+  /** Orderers that answer, and are no consenters by their own ledgers. Nothing that they say is used. */
+  readonly followers: readonly Contact[];
+  /** Consenters that are neither members nor named as lost. */
+  readonly missing: readonly number[];
+  /** A line for each address that gives no usable answer. */
+  readonly problems: readonly string[];
+};
+
+export type SurveyOptions = Machine & {
+  readonly root: VerifiedConfig;
+  /** The hash of block 0. An orderer may have the same key in another chain of this name. */
+  readonly genesis: string;
+  readonly lost: readonly number[];
+  readonly acceptedLosses: AcceptedLosses;
+};
+
+type Found = Pick<Member, 'state' | 'end'> & {
+  contact: Contact;
+  isSigned: boolean;
+  isIn(config: VerifiedConfig): boolean;
+};
+
+/** A liar could serve true config blocks slowly. */
+const chainTimeoutMs = 300_000;
+
+export class Surveyor {
+  readonly options: SurveyOptions;
+  readonly #contacts: readonly Contact[];
+  /** Consenters whose later blocks the operator gives up. */
+  readonly givenUp = new Set<number>();
+  readonly #configs: ConfigTree;
+  #ends: readonly ChainEnd[] = [];
+
+  constructor(options: SurveyOptions, contacts: readonly Contact[]) {
+    this.options = options;
+    this.#contacts = contacts;
+    this.#configs = new ConfigTree(options.crypto, options.root);
+  }
+
+  async survey(): Promise<ChannelSurvey> {
+    const { root, lost } = this.options;
+    const problems: string[] = [];
+    const answers = this.#contacts.map((contact) =>
+      this.#examine(contact).catch(({ message }: Error) => {
+        problems.push(`${contact.line.address}: ${textOf(message)}`);
+        return [];
+      }),
+    );
+    const found = (await Promise.all(answers))
+      .flat()
+      .filter(({ state }) => !lost.includes(state.consenter));
+    // This command lacks the role operator. With `hardened` each later step fails, so it needs `--accept-loss`.
+    if (!found.some(({ isSigned }) => isSigned)) for (const each of found) each.isIn = () => true;
+    this.#ends = found.flatMap(({ end }) => end ?? []);
+    const shown = new Map<number, ChainEnd>();
+    for (const { state, end, isIn } of found)
+      if (end && isIn(end.config) && !this.givenUp.has(state.consenter))
+        shown.set(state.consenter, end);
+    const end = chooseChain(shown, this.options.acceptedLosses) ?? endAt(root);
+    const [members, missing]: [Member[], number[]] = [[], []];
+    for (const { id } of end.config.consenters) {
+      const own = found.filter(({ state, isIn }) => state.consenter === id && isIn(end.config));
+      if (own.length > 0) members.push(toMember(id, own, end.config));
+      else if (!lost.includes(id)) missing.push(id);
+    }
+    for (const { contact, state } of found.filter(({ state }) => missing.includes(state.consenter)))
+      problems.push(
+        `${contact.line.address}: it does not prove that it has the key of consenter ${state.consenter}`,
+      );
+    const followers = found.filter(({ state }) => state.consenter === 0);
+    for (const { contact, state } of followers) contact.bind(state);
+    return {
+      ...end,
+      members,
+      missing,
+      problems,
+      followers: followers.map(({ contact }) => contact),
+    };
+  }
+
+  async #examine(contact: Contact): Promise<Found> {
+    const { runtime, genesis } = this.options;
+    const proofs: Reply['isFrom'][] = [];
+    const deadlineMs = runtime.now() + chainTimeoutMs;
+    const ask = async (step: Step) => {
+      const reply = await contact.ask(step);
+      if ((reply.genesis ?? genesis) !== genesis) throw new Error('it has another block 0');
+      // An intact orderer with one damaged block must not lose all its others.
+      if (reply.why !== undefined) throw new Error(textOf(reply.why));
+      if (runtime.now() > deadlineMs) throw new Error('it shows its chain too slowly');
+      proofs.push(reply.isFrom);
+      return reply;
+    };
+    const { state, isSigned } = await ask({ kind: 'state' });
+    if (!isState(state)) throw new Error('its answer is malformed');
+    const end =
+      this.#ends.find(({ height, tip }) => height === state.height && tip === state.tip) ??
+      (await this.#verifyEnd(state, ask).catch((error) => {
+        if (error instanceof VerificationError) return undefined;
+        throw error;
+      }));
+    // Each answer must be proved. Otherwise a liar that relays them could make a true height look false.
+    const isIn = (config: VerifiedConfig) =>
+      proofs.every((isFrom) => isFrom(config, state.consenter));
+    return { contact, state, end, isSigned, isIn };
+  }
+
+  /** A liar that had the administrator sign a successor of an older block could fork the chain with it later. */
+  async #verifyEnd({ height }: RestartStateJson, ask: (step: Step) => Promise<Reply>) {
+    const read = async (step: Step) => {
+      const { blocks } = await ask(step);
+      return attempt(() => blocks?.map((block) => fromBase64(block) ?? empty));
+    };
+    const source = {
+      blocks: async (number: number) => (await read({ kind: 'block', number })) ?? [],
+      configs: (number: number) => read({ kind: 'configs', number }),
+    };
+    const { signal } = new AbortController();
+    const newestBlock = await readBlock(source, height - 1, signal);
+    const config = await this.#configs.read(source, lastConfigOf(newestBlock) ?? 0, signal);
+    if (config.block === height - 1) return endAt(config);
+    const { head } = requireValid(auditBlock(this.options.crypto, config, newestBlock));
+    return { height: head.height, tip: toHex(head.tip), newestBlock, config };
+  }
+}
+
+const endAt = (config: VerifiedConfig): ChainEnd => ({
+  height: config.block + 1,
+  tip: toHex(config.hash),
+  newestBlock: config.bytes,
+  config,
+});
+
+const isState = (state: RestartStateJson | undefined): state is RestartStateJson =>
+  [state?.consenter, state?.serial, state?.height, state?.seenHeight].every(Number.isSafeInteger) &&
+  [state?.tip, state?.challenge].every((text) => typeof text === 'string' && text.length <= 200);
+
+/** A liar may relay the answers of this consenter at a second address, and fall silent there. So each is tried. */
+function toMember(id: number, found: readonly Found[], config: VerifiedConfig): Member {
+  for (const { contact, state } of found) contact.bind(state);
+  const ask = async (step: Step) => {
+    let failure = new Error('the answer is not signed by that consenter');
+    for (const { contact } of found) {
+      const reply = await contact.ask(step).catch((error: Error) => {
+        failure = error;
+        return undefined;
+      });
+      if (reply?.isFrom(config, id)) return reply;
+    }
+    throw failure;
+  };
+  const { contact, state, end } = found[0]!;
+  return { id, ask, address: contact.line.address, state, end };
+}
+
+/**
+ * The longest of the chains, by consenter, that no earlier restart has abandoned. Of two that have parted, the one
+ * that b+1 consenters have counts, or else the one that has a restart block since then.
+ */
+function chooseChain(shown: ReadonlyMap<number, ChainEnd>, accepted: AcceptedLosses) {
+  const all = [...shown].map(([id, end]) => ({ id, ...end }));
+  type Shown = (typeof all)[number];
+  const strengthAgainst = (own: Shown, rival: Shown): number => {
+    const liars = Math.max(own.config.faultModel.b, rival.config.faultModel.b);
+    const isWitnessed =
+      all.filter((each) => haveParted(each, rival) && !haveParted(each, own)).length > liars;
+    const common = new Set(configsUpTo(rival.config).map(({ history }) => history));
+    // Under Fabric's rules, any config block may be that of a restart.
+    const isRestarted = configsUpTo(own.config).some(
+      ({ history, isRestart, fabricConfig }) => !common.has(history) && (isRestart || fabricConfig),
+    );
+    return (
+      4 * Number(isWitnessed) + 2 * Number(isRestarted) + Number(!isLossAccepted(accepted, own.id))
+    );
+  };
+  const left = all.filter((own) =>
+    all.every(
+      (rival) =>
+        !haveParted(own, rival) || strengthAgainst(own, rival) >= strengthAgainst(rival, own),
+    ),
+  );
+  const holders = ({ tip }: ChainEnd): number => all.filter((each) => each.tip === tip).length;
+  const [longest] = left.sort((a, b) => b.height - a.height || holders(b) - holders(a));
+  const rival = left.find(
+    (each) => haveParted(each, longest!) && !isLossAccepted(accepted, each.id),
+  );
+  if (rival === undefined) return longest && shown.get(longest.id);
+  throw new Failure(
+    'unverified',
+    `The consenters ${longest!.id} and ${rival.id} have certified chains of "${rival.config.channel}" that an earlier restart has parted, with ${longest!.height} and ${rival.height} blocks. Give the abandoned one up with --accept-loss <consenter>.`,
+  );
+}
+
+function haveParted(a: ChainEnd, b: ChainEnd): boolean {
+  const height = Math.min(a.height, b.height);
+  return configAt(a.config, height).history !== configAt(b.config, height).history;
+}

@@ -1,0 +1,75 @@
+/**
+ * A consenter's signature of a restart block under Fabric's rules (`ledger/fabric/updates/restart-block.ts`). It takes
+ * the place of the announcement in `orderer/reconfiguration/operator-restart.ts`.
+ */
+import { type Block, encodeBlock, parseBlock } from '../../ledger/block.ts';
+import { channelConfig } from '../../ledger/config/config.ts';
+import type { CounterEntry } from '../../ledger/counters.ts';
+import { parseEnvelope, parseHeaders } from '../../ledger/envelope.ts';
+import { countersOf } from '../../ledger/fabric/counters-in-force.ts';
+import {
+  clockAheadMsMax,
+  isSameRestart,
+  restartBlockError,
+  signRestartBlock,
+  unsignedRestartBlock,
+} from '../../ledger/fabric/updates/restart-block.ts';
+import { empty } from '../../ledger/protobuf.ts';
+import { restartRequest } from '../../ledger/updates/update.ts';
+import type { EpochManager } from '../../orderer/reconfiguration/epoch-manager.ts';
+
+const nonceBytes = 24;
+
+/**
+ * Adds the signature to `proposed`, or to a new block if that is empty. Returns the block, or why it is refused. The
+ * caller has authenticated the operator. `counters`: those that a new block lists in the fault model `hybrid`.
+ */
+export async function signRestart(
+  epochs: EpochManager,
+  proposed: Uint8Array,
+  counters?: readonly CounterEntry[],
+): Promise<Uint8Array | string> {
+  const { crypto, store, clock, random, writer } = epochs.channel.services;
+  const { height } = store;
+  const found = await store.block(height - 1);
+  if (found.kind !== 'block') return `block ${height - 1} is damaged`;
+  if (store.height !== height) return 'this orderer is still copying blocks';
+  const { restart, counter } = epochs;
+  const { config, epoch, signer } = epochs.channel;
+  const own = config.consenters[epochs.self];
+  if (own === undefined) return 'this orderer is not a consenter';
+  const obstacle = restart.findObstacle();
+  if (obstacle !== undefined) return obstacle;
+  const end = { newestBlock: parseBlock(found.bytes)!, configBlock: epoch.configBlock };
+  const create = (): Block => {
+    const request = { id: own.id, nonce: random(nonceBytes), signer, writer: writer?.() };
+    const listed = { ...request, counters: counters ?? countersOf(config) };
+    const options = { timestampMs: clock(), nonce: random(nonceBytes) };
+    const envelope = restartRequest(crypto, epoch.configBlock, listed, options);
+    return unsignedRestartBlock(crypto, end, envelope, clock());
+  };
+  const earlier = restart.announced?.header.number === height ? restart.announced : undefined;
+  const block = proposed.length > 0 ? parseBlock(proposed) : (earlier ?? create());
+  if (block === undefined)
+    return 'the block is not a restart of this chain under its current config';
+  // Two restart blocks with one number and a quorum of signatures each would be two chains.
+  if (earlier !== undefined && !isSameRestart(earlier, block))
+    return `this orderer has signed another restart block ${height}. If that one will never be used, stop the orderer and start it again`;
+  const error =
+    restartBlockError(crypto, end, block, clock()) ??
+    counter.findMismatch(channelConfig(crypto, encodeBlock(block)));
+  if (error !== undefined) return error;
+  if (config.settings.hardened && !isCreatedBetween(block, restart.startedAtMs, clock()))
+    return 'the block was not created since this orderer has started, so it may have been used before. Begin with a new one';
+  await restart.abstain(block);
+  return signRestartBlock(block, { ...own, signer }, epoch.id);
+}
+
+/**
+ * After a second restore of one backup, a liar or an old file can bring back the block of the first restart. The
+ * time is that of the envelope, because the hash of the block does not cover the other one.
+ */
+function isCreatedBetween({ data }: Block, fromMs: number, toMs: number): boolean {
+  const { timestampMs = 0 } = parseHeaders(parseEnvelope(data[0]!)?.payload ?? empty) ?? {};
+  return timestampMs >= fromMs - clockAheadMsMax && timestampMs <= toMs + clockAheadMsMax;
+}

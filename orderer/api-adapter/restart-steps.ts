@@ -1,0 +1,128 @@
+/** Answers the requests of an operator's restart (`restart/steps.ts`), for REST and for Fabric's admin port. */
+import type { RestartAnswerJson, RestartStateJson } from '../../api/json-types.ts';
+import { toBase64, toHex } from '../../base/text.ts';
+import { createClaim } from '../../ledger/claim.ts';
+import { countApprovers } from '../../ledger/config/operator-restart.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
+import type { EpochManager } from '../reconfiguration/epoch-manager.ts';
+import { type Answer, isOrder, nonceOfAnswer, parseRequest } from '../restart/steps.ts';
+import { counterStatus } from './counter-status.ts';
+
+type Request = NonNullable<ReturnType<typeof parseRequest>>;
+
+export type StepAccess = {
+  /** True if the server has authenticated the operator by something that no other orderer can have seen. */
+  readonly isOperatorProved: boolean;
+  /** For an orderer whose ledger is older than the config that lists it. */
+  readonly readOwnKey?: () => { readonly id: number; readonly signer: Signer } | undefined;
+};
+
+const configsPerAnswerMax = 16;
+
+/** Returns the function that answers a request. Its result is undefined if the request is malformed. */
+export function createStepHandler(epochs: EpochManager, access: StepAccess) {
+  let serial = 0;
+
+  function findSelf() {
+    const { config, signer } = epochs.channel;
+    const own = config.consenters[epochs.self];
+    return own ? { id: own.id, signer } : access.readOwnKey?.();
+  }
+
+  function admitOrder(request: Request): string | undefined {
+    const { services, config } = epochs.channel;
+    if (request.challenge !== challengeOf(epochs) || request.consenter !== (findSelf()?.id ?? 0))
+      return 'the request is for another orderer, epoch or start';
+    if (request.serial < serial) return 'a later request has overtaken this one';
+    if (!access.isOperatorProved) {
+      const { approved, approvals } = request;
+      const { count, quorum } = countApprovers(services.crypto, config, approved, approvals);
+      if (count < quorum) return `${count} administrators have approved it, and ${quorum} must`;
+    }
+    serial = request.serial;
+    return undefined;
+  }
+
+  return async (bytes: Uint8Array): Promise<RestartAnswerJson | undefined> => {
+    const { crypto, store, configs, genesis } = epochs.channel.services;
+    const request = parseRequest(crypto, bytes);
+    if (request === undefined) return undefined;
+    const refusal = isOrder(request) ? admitOrder(request) : undefined;
+    const result = refusal ?? (await take(epochs, request));
+    const answer: Answer = {
+      genesis: toHex(genesis),
+      ...(request.kind === 'state' && { state: describe(epochs, findSelf()?.id ?? 0, serial) }),
+      ...(typeof result === 'string' ? { why: result } : result),
+    };
+    const { height, tip, oldest } = store;
+    const chain = { height, tip, oldest, configs: configs.upTo(height - 1), address: '' };
+    const nonce = nonceOfAnswer(crypto, bytes, answer);
+    return { ...answer, claim: createClaim(crypto, nonce, chain, findSelf()) };
+  };
+}
+
+/** A text says why the step is refused. */
+async function take(
+  epochs: EpochManager,
+  { kind, number, tip, blocks }: Request,
+): Promise<Answer | string | undefined> {
+  const { restart, configs } = epochs;
+  switch (kind) {
+    case 'state':
+      return undefined;
+    case 'block':
+      return readBlocks(epochs, [number]);
+    case 'configs': {
+      const numbers = configs.upTo(configs.newest.block).map(({ block }) => block);
+      // A config that was decided here is in the ledger before its epoch begins.
+      numbers.push(epochs.channel.state.chain.lastConfigBlock, ...configs.unreadableBlocks);
+      const later = [...new Set(numbers)].filter((block) => block > number);
+      return readBlocks(epochs, later.sort((a, b) => a - b).slice(0, configsPerAnswerMax));
+    }
+    case 'report':
+      return { report: await restart.keeper.report() };
+    case 'check':
+      return { verdict: await restart.keeper.check(blocks) };
+    case 'follow':
+      return void epochs.fetchGuard.follow({ number, hash: tip });
+    case 'abstain':
+      return restart.abstain();
+    case 'sign': {
+      const verdict = await restart.keeper.sign(blocks);
+      return verdict.why ?? { verdict };
+    }
+    case 'announce':
+      return restart.expect(blocks[0] ?? new Uint8Array(0));
+    case 'append':
+      return restart.append(blocks);
+  }
+}
+
+async function readBlocks({ channel }: EpochManager, numbers: readonly number[]) {
+  const { store } = channel.services;
+  const blocks: string[] = [];
+  for (const number of numbers.filter((each) => each < store.height)) {
+    const found = await store.block(number);
+    if (found.kind !== 'block') return `block ${number} is ${found.kind}`;
+    blocks.push(toBase64(found.bytes));
+  }
+  return blocks.length > 0 ? { blocks } : undefined;
+}
+
+const challengeOf = ({ restart, channel }: EpochManager): string =>
+  toHex(restart.challenge) + toHex(channel.config.hash);
+
+function describe(epochs: EpochManager, consenter: number, serial: number): RestartStateJson {
+  const { channel, configs, restart, fetchGuard } = epochs;
+  const { config, consensus, services } = channel;
+  return {
+    ...{ consenter, serial, challenge: challengeOf(epochs) },
+    height: services.store.height,
+    tip: toHex(services.store.tip),
+    isConfigInForce: configs.newest.block === config.block,
+    isRecovering: consensus.recovering,
+    hasVotingQuorum: restart.hasVotingQuorum,
+    seenHeight: fetchGuard.seenHeight,
+    ...(config.faultModel.name === 'hybrid' && { counter: counterStatus(epochs) }),
+  };
+}

@@ -1,0 +1,196 @@
+/**
+ * Keeps abandoned blocks out of the ledger of a restored or new orderer (protocol.md §9). A restart cannot revoke
+ * their certificates, so a liar could serve them to an orderer that lacks the restart block. With `hardened`, an
+ * orderer that does not vote therefore appends a fetched block only if
+ *
+ * - b+1 other consenters have it, or
+ * - it has signed or expects that block in a restart, or
+ * - hashes link the block to an anchor (`anchor-search.ts`), such as the tip that a restart names.
+ */
+import { attempt } from '../../base/attempt.ts';
+import { toHex } from '../../base/text.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import type { Consenter } from '../../ledger/config/membership.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import type { NewBlock } from '../../ledger/store/store.ts';
+import type { Channel } from '../channel/channel.ts';
+import type { ConfigHistory } from '../epoch/config-history.ts';
+import { type Anchor, AnchorSearch, readHeaders } from './anchor-search.ts';
+import type { RemoteChain } from './chain-follower.ts';
+import type { Environment } from './environment.ts';
+import { countReportedVoters } from './observer-mode.ts';
+
+type FetchedBlock = Pick<NewBlock, 'number' | 'headerHash'>;
+
+export type FetchGuardDependencies = Pick<
+  Environment,
+  'remoteChains' | 'crypto' | 'store' | 'log' | 'timers' | 'random' | 'isSelf' | 'signer'
+> & {
+  readonly configs: ConfigHistory;
+  /** The channel in the running epoch. */
+  channel(): Channel;
+  /** The hash of the block with this number that this orderer has signed or expects in a restart. */
+  promisedHash(number: number): Uint8Array | undefined;
+  /** Blocks that were confirmed and are not appended yet must be dropped. */
+  onRevoked(): void;
+};
+
+/** A liar can make each question take this long, but only if too few correct orderers have the block. */
+const witnessTimeoutMs = 2_000;
+
+/** An old or an abandoned config may have had a fault model with fewer liars. */
+const liarsIn = (configs: readonly ChannelConfig[]): number =>
+  configs.reduce((most, { faultModel }) => Math.max(most, faultModel.b), 0);
+
+export class FetchGuard {
+  readonly #dependencies: FetchGuardDependencies;
+  readonly #chains = new Map<string, RemoteChain>();
+  /** The tip that a restart has named. */
+  #anchor: Anchor | undefined;
+  #search: AnchorSearch | undefined;
+  /** `live`: b+1 others were seen to vote in this epoch, so no restart had ended it. `ended`: one ends it. */
+  #epoch: 'unknown' | 'live' | 'ended' = 'unknown';
+  #refusedHeight = 0;
+  #isClosed = false;
+
+  constructor(dependencies: FetchGuardDependencies) {
+    this.#dependencies = dependencies;
+  }
+
+  /** `later`: the configs among the blocks in question. The setting may have been switched on after the backup. */
+  #isNeeded(later: readonly ChannelConfig[] = []): boolean {
+    const { consensus } = this.#dependencies.channel();
+    if (consensus.self >= 0 && !consensus.recovering) return false;
+    return [this.#dependencies.configs.newest, ...later].some(
+      ({ settings, faultModel }) => settings.hardened && faultModel.b > 0,
+    );
+  }
+
+  /**
+   * True while nothing may be assembled or transferred. A liar could replay an abandoned checkpoint, and in `hybrid`
+   * the proofs and signatures of abandoned decisions.
+   */
+  get isEpochInDoubt(): boolean {
+    if (this.#epoch === 'live' || !this.#isNeeded()) return false;
+    const channel = this.#dependencies.channel();
+    if (this.#epoch === 'unknown' && countReportedVoters(channel) > channel.config.faultModel.b)
+      this.#epoch = 'live';
+    return this.#epoch !== 'live';
+  }
+
+  /** The height up to which this orderer has read blocks that it may not append yet. */
+  get seenHeight(): number {
+    return Math.max(this.#refusedHeight, this.#search?.readHeight ?? 0);
+  }
+
+  /** How many of these consecutive certified blocks may be appended. */
+  readonly confirm = async (
+    blocks: readonly FetchedBlock[],
+    later: readonly ChannelConfig[],
+  ): Promise<number> => {
+    const { configs, store, log } = this.#dependencies;
+    const last = blocks.at(-1);
+    if (last === undefined || !this.#isNeeded(later)) return blocks.length;
+    const known = this.#countKnown(blocks);
+    if (known > 0) return known;
+    const b = liarsIn([configs.newest, ...later]);
+    const asked = { number: last.number, hash: toHex(last.headerHash) };
+    if (await this.#isWitnessed(asked, configs.newest, b)) {
+      if (this.#anchor === undefined) this.#endSearch();
+      return blocks.length;
+    }
+    if (this.#refusedHeight <= store.height) {
+      const why = `too few orderers confirm block ${last.number}, so a restart may have abandoned it`;
+      log({ level: 'info', message: 'chain follower: blocks not appended yet', why });
+    }
+    this.#refusedHeight = Math.max(this.#refusedHeight, last.number + 1);
+    this.#startSearch();
+    return 0;
+  };
+
+  #countKnown(blocks: readonly FetchedBlock[]): number {
+    const unknown = blocks.findIndex(({ number, headerHash }) => {
+      const promised = this.#dependencies.promisedHash(number);
+      return promised ? !equalBytes(promised, headerHash) : !this.#search?.has(number, headerHash);
+    });
+    return unknown < 0 ? blocks.length : unknown;
+  }
+
+  #startSearch(): void {
+    const { remoteChains, configs, store, isSelf, signer } = this.#dependencies;
+    if (this.#isClosed) return;
+    const anchor = this.#anchor && this.#anchor.number >= store.height ? this.#anchor : undefined;
+    this.#search ??= new AnchorSearch({
+      ...this.#dependencies,
+      isOwn: (consenter) => isSelf(consenter) && attempt(() => signer(consenter)) !== undefined,
+      isWitnessed: (block, config) =>
+        this.#isWitnessed(block, config, liarsIn([configs.newest, config])),
+    });
+    for (const address of remoteChains.addresses(configs.newest))
+      this.#search.start(this.#chainAt(address), anchor);
+  }
+
+  /**
+   * True if b+1 other consenters have this block. Their addresses come from the config and from the settings of this
+   * orderer, so no liar can answer for another one.
+   */
+  #isWitnessed(block: Anchor, config: ChannelConfig, b: number): Promise<boolean> {
+    const { remoteChains, crypto, timers, isSelf } = this.#dependencies;
+    const witnesses = new Set<Consenter>();
+    const others = config.consenters.filter((consenter) => !this.#isClosed && !isSelf(consenter));
+    // An address counts once, also if an earlier consenter had it.
+    const owners = new Map(
+      others.flatMap((each) => remoteChains.addressesOf(each).map((url) => [url, each] as const)),
+    );
+    return new Promise((resolve) => {
+      const cancel = timers.after(witnessTimeoutMs, () => resolve(false));
+      const questions = [...owners].map(async ([address, consenter]) => {
+        const [found] = await readHeaders(crypto, this.#chainAt(address), block.number, 1);
+        if (found !== undefined && toHex(found.hash) === block.hash) witnesses.add(consenter);
+        if (witnesses.size > b) resolve(true);
+      });
+      void Promise.allSettled(questions).then(() => {
+        cancel();
+        resolve(false);
+      });
+    });
+  }
+
+  #chainAt(address: string): RemoteChain {
+    const chain = this.#chains.get(address) ?? this.#dependencies.remoteChains.open(address);
+    this.#chains.set(address, chain);
+    return chain;
+  }
+
+  /** A restart has chosen the chain that ends with this block. */
+  follow(anchor: Anchor | undefined): void {
+    if (anchor !== undefined && anchor.hash === this.#anchor?.hash) return;
+    this.#anchor = anchor;
+    this.#endSearch();
+    this.#dependencies.onRevoked();
+  }
+
+  /** A restart takes this ledger for final, so no liar may add a block that it has held back. */
+  onRestart(): void {
+    this.#epoch = 'ended';
+    this.follow(undefined);
+  }
+
+  /** Call before the channel of the next epoch is created. That epoch may have other addresses and certificates. */
+  onEpoch(): void {
+    this.#epoch = 'unknown';
+    for (const chain of this.#chains.values()) chain.close();
+    this.#chains.clear();
+  }
+
+  #endSearch(): void {
+    this.#search?.close();
+    this.#search = undefined;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#endSearch();
+    this.onEpoch();
+  }
+}

@@ -1,0 +1,100 @@
+/** A new orderer copies a chain of which a liar has an abandoned branch. */
+import t, { type Test } from 'tap';
+import { toHex } from '../../base/text.ts';
+import { operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { encodeEnvelope } from '../../ledger/envelope.ts';
+import { startLoneOrderer } from '../support/lone-orderer.ts';
+import { administrator, ModelChain, members } from '../support/model-chain.ts';
+import { toNewBlock } from '../support/unsigned-chain.ts';
+
+const entries = members.map(({ counter: _, ...member }) => member);
+const chain = new ModelChain('byzantine', entries.slice(0, 4));
+chain.appendConfig(chain.update({ settings: { strictBlocks: true, hardened: true } }));
+const [abandoned, kept] = [1, 2].map((byte) => [
+  ...chain.blocks,
+  chain.certify(encodeEnvelope(Uint8Array.of(0x12, 1, byte), Uint8Array.of(1)), 3),
+]) as [Uint8Array[], Uint8Array[]];
+const consenters = [...entries.slice(0, 3), entries[4]!];
+const restarted = [
+  ...kept,
+  operatorRestartBlock(nodeCrypto, chain.config, kept[2]!, [administrator], { consenters }),
+];
+const tipOf = (blocks: readonly Uint8Array[]) => toHex(toNewBlock(blocks.at(-1)!).headerHash);
+
+/** Starts orderer `self`. `served`: by address, which begins with the number of the consenter. */
+async function follow(
+  t: Test,
+  self: number,
+  served: Record<string, readonly Uint8Array[]>,
+  oldest: Record<string, number> = {},
+) {
+  const addresses = () => Object.keys(served);
+  const { epochs, store, tick } = await startLoneOrderer(t, chain.blocks, {
+    isSelf: ({ id }) => id === self,
+    signer: () => members[self - 1]!.signer,
+    remoteChains: {
+      addresses,
+      addressesOf: ({ id }) => addresses().filter((address) => address.startsWith(`${id}`)),
+      open: (name) => ({
+        ...{ name, oldest: oldest[name] ?? 0, close() {} },
+        height: async () => served[name]!.length,
+        blocks: async (from, count) =>
+          from < (oldest[name] ?? 0) ? [] : served[name]!.slice(from, from + count),
+      }),
+    },
+  });
+  return { guard: epochs.fetchGuard, findTip: () => tick(600).then(() => toHex(store.tip)) };
+}
+
+t.test('fetch guard: a consenter is one witness, however many addresses it has', async (t) => {
+  const { findTip } = await follow(t, 6, {
+    '1': abandoned,
+    '1b': abandoned,
+    other: abandoned,
+    '2': restarted,
+  });
+  t.equal(await findTip(), tipOf(chain.blocks.slice(0, 1)));
+});
+
+t.test(
+  'fetch guard: one source suffices for the orderer that its restart block has added',
+  async (t) => {
+    const { findTip } = await follow(t, 5, { '1': abandoned, '2': restarted });
+    t.equal(await findTip(), tipOf(restarted));
+  },
+);
+
+t.test('fetch guard: one source suffices for old blocks if two have the newest', async (t) => {
+  const mixed = restarted.with(2, abandoned[2]!);
+  const { findTip } = await follow(
+    t,
+    6,
+    { '1': mixed, '2': restarted, '3': restarted },
+    { '3': 3 },
+  );
+  t.equal(await findTip(), tipOf(restarted));
+});
+
+t.test(
+  'fetch guard: takes the chain that a restart names, until the restart ends the epoch',
+  async (t) => {
+    const { guard, findTip } = await follow(t, 6, { '1': abandoned, '2': kept });
+    guard.follow({ number: 2, hash: tipOf(abandoned) });
+    guard.onRestart();
+    t.equal(await findTip(), tipOf(chain.blocks.slice(0, 1)));
+    guard.follow({ number: 2, hash: tipOf(kept) });
+    t.equal(await findTip(), tipOf(kept));
+  },
+);
+
+t.test('fetch guard: takes no block that hashes do not link to the named tip', async (t) => {
+  for (const [served, named] of [
+    [abandoned, kept],
+    [restarted.with(2, abandoned[2]!), restarted],
+  ] as const) {
+    const { guard, findTip } = await follow(t, 6, { '1': served });
+    guard.follow({ number: named.length - 1, hash: tipOf(named) });
+    t.equal(await findTip(), tipOf(chain.blocks.slice(0, 1)));
+  }
+});

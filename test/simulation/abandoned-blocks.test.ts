@@ -1,0 +1,156 @@
+/** A liar has kept blocks that a restart has abandoned, and offers them to a restored orderer. */
+import t from 'tap';
+import { toHex } from '../../base/text.ts';
+import type { FaultModelName } from '../../ledger/fault-model.ts';
+import { SimulatedAdministrator } from './operator-restart.ts';
+import { forgeBlock, ignore, reportInstead } from './restart-lies.ts';
+import { startChannel } from './restart-scenario.ts';
+import type { ProfileOverrides } from './run-profile.ts';
+
+/** All orderers are restored to block 1. Orderer 0 has a copy of its folder with `count` later blocks. */
+async function restoreAll(
+  faultModel: FaultModelName,
+  count: number,
+  changes: ProfileOverrides = {},
+) {
+  const started = await startChannel(faultModel, changes);
+  const { scenario, answer } = started;
+  const { cluster, orderers } = scenario;
+  const backups = orderers.map(({ storage }) => storage.snapshot());
+  for (let block = 0; block < count; block++) await answer(0, 'certified');
+  await scenario.advance(500);
+  const [abandoned] = await started.administrator.during(
+    scenario.channelOf(0).services.store.blocks(2, 1, 1),
+  );
+  const copy = orderers[0]!.storage.snapshot();
+  // The checker knows no abandoned blocks, so these tests compare the ledgers.
+  for (const { id } of orderers) cluster.faultyIds.add(id);
+  async function restore(...ids: number[]): Promise<void> {
+    for (const id of ids) orderers[id]!.kill();
+    for (const id of ids) backups[id]!('files');
+    for (const id of ids) await scenario.startAndWait(id);
+  }
+  await restore(...orderers.map(({ id }) => id));
+  return {
+    ...started,
+    restore,
+    abandoned: abandoned!,
+    tipOf: (id: number) => toHex(scenario.channelOf(id).services.store.tip),
+    async bringBackCopy(): Promise<void> {
+      orderers[0]!.kill();
+      copy('image');
+      await scenario.startAndWait(0);
+    },
+  };
+}
+
+for (const faultModel of ['byzantine', 'hybrid'] as const) {
+  for (const [count, way] of [
+    [3, 'its decisions'],
+    [20, 'a checkpoint'],
+  ] as const) {
+    t.test(
+      `restored orderer, ${faultModel}: takes no block from a liar that shows ${way}`,
+      async (t) => {
+        const { scenario, bringBackCopy, abandoned, administrator } = await restoreAll(
+          faultModel,
+          count,
+        );
+        await bringBackCopy();
+        await scenario.advance(2_000);
+        t.equal(scenario.heightOf(1), 2);
+        scenario.orderers[1]!.kill();
+        await scenario.startAndWait(1);
+        await scenario.advance(2_000);
+        t.equal(scenario.heightOf(1), 2, 'also after a second start');
+        const appended = scenario.orderers[1]!.epochs!.restart.appendIfPromised(abandoned);
+        t.match(await administrator.during(appended), /not announced/, 'or with a token');
+      },
+    );
+  }
+
+  t.test(
+    `restart, ${faultModel}: prefers the chain of an earlier restart to a longer one`,
+    async (t) => {
+      const { scenario, administrator, answer, restore, bringBackCopy, tipOf } = await restoreAll(
+        faultModel,
+        8,
+      );
+      const { orderers, clients } = scenario;
+      // So the chains part before the restart block.
+      administrator.lies.set(
+        0,
+        reportInstead(() => forgeBlock(orderers[0]!, [clients.createEnvelope()])),
+      );
+      await administrator.restart();
+      administrator.lies.clear();
+      await scenario.advance(500);
+      await answer(1, 'certified');
+      await scenario.advance(500);
+      const tip = tipOf(1);
+      await bringBackCopy();
+      await restore(...orderers.slice(2).map(({ id }) => id));
+      t.match(await administrator.findStoppedChannel(), { tip, laggards: [{ id: 1 }] });
+      t.match(await administrator.restart(), { next: 'restart' });
+      t.equal(tipOf(2), tipOf(1));
+    },
+  );
+}
+
+t.test(
+  'restored orderer: follows the two that have the restart block, and not the liar',
+  async (t) => {
+    const { scenario, bringBackCopy, tipOf } = await restoreAll('byzantine', 3);
+    const { cluster, orderers } = scenario;
+    orderers[3]!.kill();
+    await new SimulatedAdministrator(cluster, orderers.slice(0, 3)).restart();
+    await bringBackCopy();
+    await scenario.startAndWait(3);
+    await scenario.waitUntil('it has a further block', () => scenario.heightOf(3) > 2);
+    t.equal(tipOf(3), tipOf(1));
+  },
+);
+
+t.test('restart: two restarts from one backup begin different epochs', async (t) => {
+  const { scenario, administrator, restore } = await restoreAll('byzantine', 1);
+  const findEpoch = async () => {
+    await scenario.waitUntil('it votes', () => !scenario.replicaOf(1).recovering);
+    return toHex(scenario.channelOf(1).config.hash);
+  };
+  // The orderers take the block, and the command does not learn that.
+  for (const { id } of scenario.orderers)
+    administrator.lies.set(id, (step, truthful) =>
+      truthful().then((answer) => ignore('append')(step, async () => answer)),
+    );
+  await t.rejects(administrator.restart(), /unfinished/);
+  const first = await findEpoch();
+  administrator.lies.clear();
+  await restore(0, 1, 2, 3);
+  await administrator.restart();
+  t.not(await findEpoch(), first);
+  t.equal(administrator.signed, undefined);
+});
+
+t.test(
+  'restored orderer: skips to the blocks of one pruned source only in a restart',
+  async (t) => {
+    const settings = {
+      pruning: 'allowed',
+      window: 8,
+      checkpointInterval: 4,
+      depth: 4,
+      blockEnvelopesMax: 10,
+      duplicateWindow: 10,
+    } as const;
+    const { scenario, administrator, bringBackCopy } = await restoreAll('byzantine', 50, {
+      settings,
+      retentionBytes: [0, 0, 0, 0],
+    });
+    await bringBackCopy();
+    await scenario.advance(4_000);
+    t.ok(scenario.channelOf(0).services.store.oldest > 2);
+    t.equal(scenario.heightOf(1), 2);
+    t.match(await administrator.restart(), { next: 'restart' });
+    t.equal(scenario.heightOf(1), 53);
+  },
+);
