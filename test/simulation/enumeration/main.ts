@@ -8,6 +8,7 @@ import { runSlice, type Slice, type SliceResult } from './slice.ts';
 
 type Options = Pick<Slice, 'seed' | 'orderers' | 'family' | 'pairs' | 'trace'> & {
   readonly runs?: readonly [number, number];
+  readonly except?: string;
   readonly rounds: number;
   readonly shard?: readonly [number, number];
   readonly jobs: number;
@@ -126,12 +127,13 @@ const command = new Command('npm run enumerate --')
   .argument('[words...]', 'only the parts whose name contains one of these')
   .option(
     '--rounds <count>',
-    'a round of all parts takes about 8 minutes of CPU',
+    'a round of all parts takes about 10 minutes of CPU',
     parseInteger(1, 1e9),
     1,
   )
   .option('--runs <range>', 'these runs of each part instead, such as 7 or 0..999', parseRuns)
   .addOption(new Option('--family <name>', 'only these runs').choices(families).conflicts('pairs'))
+  .option('--except <word>', 'not the parts whose name contains this')
   .option('--pairs', 'runs with two lies')
   .option('--seed <number>', 'determines the order of the runs', parseInteger(0, 2 ** 32 - 1), 1)
   .option('--orderers <count>', 'by default the fewest that tolerate a fault', parseInteger(4, 7))
@@ -151,7 +153,9 @@ if (unknown !== undefined) command.error(`No part has "${unknown}" in its name.`
 
 const enumeration = new Enumeration(options);
 const slices = enumeration.slicesOf(
-  partNames.filter((name) => words.length === 0 || words.some((word) => name.includes(word))),
+  partNames
+    .filter((name) => words.length === 0 || words.some((word) => name.includes(word)))
+    .filter((name) => options.except === undefined || !name.includes(options.except)),
 );
 const workers = new WorkerPool(options.jobs, sliceSecondsMax);
 async function work(): Promise<void> {
