@@ -97,6 +97,7 @@ const earlierChanges: readonly Change[] = [
   ['api-adapter/cluster-status', 'proofs: config.settings.proofs,', ''],
   ['../api/rest/routes/administration', "'/restart/steps'", "'/restart/unknown'"],
   ['recovery/journal-replay', 'recordKind === replayed.kind', 'false'],
+  ['consensus/shared/wire/records', 'kind === recordKinds.suspicion', 'false'],
 ];
 
 export const buildNextVersion = () => buildVersion(nextChanges);
