@@ -82,8 +82,9 @@ process.on('exit', () => sandbox.close());
 async function run({ name, program, args }: Search): Promise<SearchResult> {
   const { output } = await sandbox.run(program, args, 10 * Math.ceil(seconds) + 300);
   const line = output.split('\n').findLast((each) => each.startsWith('{"runs"'));
-  if (line === undefined) throw new Error(`the search "${name}" has crashed:\n${output}`);
-  return JSON.parse(line);
+  const result: SearchResult | undefined = line && JSON.parse(line);
+  if (!result?.runs) throw new Error(`the search "${name}" has crashed:\n${output}`);
+  return result;
 }
 
 /** Returns the cells of the table for the first search that finds the mutant, or for the last one. */

@@ -72,6 +72,8 @@ export class LogChecker {
     for (const orderer of unproven.keys())
       cluster.eventQueue.schedule(0, () => void prove(orderer));
     await cluster.run(timeoutMs, () => unproven.size === 0);
+    // Another failure ends the run before the answers come.
+    if (cluster.failures.length > 0) return;
     for (const [{ id }, why] of unproven)
       cluster.addFailure(`orderer ${id} gives no proof: ${why}`);
     unproven.clear();
