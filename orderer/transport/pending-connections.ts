@@ -27,6 +27,7 @@ import {
   messageTypes,
   senderOf,
 } from './handshake.ts';
+import { handshakesPerHeartbeatMax } from './handshake-budget.ts';
 import { type LinkSizes, sizeFieldBytes } from './link-sizes.ts';
 import type { LinkSize } from './memory-budget.ts';
 import type { RendezvousTokens } from './rendezvous.ts';
@@ -39,9 +40,6 @@ import type { PeerId, PeerInfo } from './transport.ts';
 const incomingMax = 64;
 /** Time limit of a handshake. */
 const handshakeHeartbeatsMax = 8;
-/** Limit of answers: each costs a signature, while a hello costs its sender nothing. */
-const answersPerHeartbeatMax = 64;
-
 /**
  * The last message of a handshake is padded to this length: more than two full packets of Ethernet.
  * If large packets are lost on the way, no connection is established that would carry votes and no
@@ -216,7 +214,7 @@ export class PendingConnections {
     }
     this.#answers += 1;
     const reply =
-      this.#answers <= answersPerHeartbeatMax && Handshake.answer(this.#identity, bytes);
+      this.#answers <= handshakesPerHeartbeatMax && Handshake.answer(this.#identity, bytes);
     if (!reply) return false;
     connection.handshake = reply.handshake;
     connection.awaited = 'proof';

@@ -17,6 +17,7 @@ import {
 import { repeatAligned } from '../runtime/aligned-timers.ts';
 import { Connections } from './connections.ts';
 import { FrameReader, FrameWriter, frameBytesMax } from './frames.ts';
+import { heartbeatMs } from './handshake-budget.ts';
 import { LinkSizes } from './link-sizes.ts';
 import { Listener } from './listener.ts';
 import type { MemoryClaim } from './memory-claims.ts';
@@ -33,8 +34,6 @@ import {
   type Transport,
   unknownPeer,
 } from './transport.ts';
-
-const heartbeatMs = 500;
 
 /** Reasons in the debug log. */
 const notConnected = 'the peer is not connected';

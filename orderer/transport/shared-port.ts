@@ -12,6 +12,7 @@ import { createConnectionLimit } from '../../base/limits/connection-limit.ts';
 import { takeSpareDescriptors } from '../../base/limits/descriptors.ts';
 import { toHex } from '../../base/text.ts';
 import { descriptorOf, duplicateSocket } from '../../rdma-binding/sockets.ts';
+import { HandshakeBudget } from './handshake-budget.ts';
 import { listenAddresses, splitAddress } from './listen-addresses.ts';
 import { type ClaimRequest, MemoryClaims, type RingBudget } from './memory-claims.ts';
 import type { PortEvent, Subscription } from './port-subscription.ts';
@@ -39,6 +40,8 @@ type Subscriber = {
   readonly events: MessagePort;
   /** By descriptor: the sockets that the transport has not taken yet. */
   readonly handedOver: Map<number, Socket>;
+  /** For connections that name its cluster, and for the others, which it only rejects. */
+  readonly budgets: Readonly<Record<'members' | 'strangers', HandshakeBudget>>;
 };
 
 /** A port for orderers only. It is open while it has subscribers. */
@@ -78,7 +81,7 @@ export class SharedPorts {
   createServer(onClient: (socket: Socket) => void, timeoutMs: number): Server {
     return createGreetedServer(timeoutMs, (socket, first, cluster) => {
       if (cluster !== undefined) {
-        handOver(socket, first, findSubscriber(this.#besideClients, cluster));
+        handOver(socket, first, cluster, findSubscriber(this.#besideClients, cluster));
         return;
       }
       socket.pause();
@@ -88,7 +91,8 @@ export class SharedPorts {
   }
 
   #subscribe({ cluster, listen, events }: Subscription): void {
-    const subscriber: Subscriber = { cluster, events, handedOver: new Map() };
+    const budgets = { members: new HandshakeBudget(), strangers: new HandshakeBudget() };
+    const subscriber: Subscriber = { cluster, events, handedOver: new Map(), budgets };
     const port = listen && this.#ordererPortAt(listen);
     const subscribers = port?.subscribers ?? this.#besideClients;
     subscribers.add(subscriber);
@@ -117,7 +121,7 @@ export class SharedPorts {
       // cluster is no stranger: other orderers may have joined a channel earlier than this one.
       const isStranger = cluster === undefined || subscribers.size === 1;
       const [oldest] = subscribers;
-      handOver(socket, first, isStranger ? oldest : findSubscriber(subscribers, cluster));
+      handOver(socket, first, cluster, isStranger ? oldest : findSubscriber(subscribers, cluster));
     });
     const candidates = isExact ? [address] : listenAddresses(address);
     const close = (): void => {
@@ -198,9 +202,19 @@ function createGreetedServer(
  * Gives the transport a copy of the socket, and closes the original. That could be closed to make room
  * for others, and its descriptor could then stand for another file when the thread takes it.
  */
-function handOver(socket: Socket, first: Buffer, subscriber: Subscriber | undefined): void {
+function handOver(
+  socket: Socket,
+  first: Buffer,
+  cluster: string | undefined,
+  subscriber: Subscriber | undefined,
+): void {
   // Any client can name a cluster, and each transport lets dozens of them wait for their handshake.
-  const hasRoom = subscriber !== undefined && subscriber.handedOver.size < handedOverMax;
+  const hasRoom =
+    subscriber !== undefined &&
+    subscriber.handedOver.size < handedOverMax &&
+    subscriber.budgets[cluster === subscriber.cluster ? 'members' : 'strangers'].take(
+      socket.remoteAddress ?? '',
+    );
   if (hasRoom && takeSpareDescriptors(tunnelDescriptors)) {
     try {
       const copy = duplicateSocket(descriptorOf(socket), new Uint8Array(0));

@@ -28,8 +28,6 @@ const recordHeaderBytes = 5;
 const handshakeRecord = 0x16;
 /** After this number of failed attempts, about 2.5 s, the route that worked last is doubted. */
 const failuresUntilOtherRoute = 8;
-/** Each TLS handshake costs a signature, while a ClientHello costs its sender nothing. */
-const acceptsPerSecondMax = 64;
 /** Heartbeats pass twice a second. This ends a tunnel whose peer neither reads nor writes. */
 const idleMsMax = 30_000;
 /** Time for the last bytes of a connection that the device has closed. */
@@ -61,7 +59,6 @@ export class TlsTunnels {
   readonly #problems = new Map<string, string>();
   #clientContext: SecureContext | undefined;
   #server: { readonly files: TunnelCertificate; readonly context: SecureContext } | undefined;
-  #accepts = { second: 0, count: 0 };
 
   /** `certificate` returns the one that is in force. */
   constructor(certificate: () => TunnelCertificate) {
@@ -116,9 +113,6 @@ export class TlsTunnels {
    * bytes that were read from it. Throws if the tunnel cannot be served now.
    */
   accept(descriptor: number, received: Uint8Array, cluster: Uint8Array, take: Take): void {
-    const second = Math.floor(performance.now() / 1000);
-    if (this.#accepts.second !== second) this.#accepts = { second, count: 0 };
-    if (++this.#accepts.count > acceptsPerSecondMax) throw new Error('too many TLS handshakes');
     const secureContext = this.#serverContext();
     const ALPNProtocols = [`${protocolPrefix}${toHex(cluster)}`];
     const socket = duplicateSocket(descriptor, received);

@@ -3,7 +3,9 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import t from 'tap';
 import { splitAddress } from '../../orderer/transport/listen-addresses.ts';
+import { subscribe } from '../../orderer/transport/port-subscription.ts';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
+import { SharedPorts } from '../../orderer/transport/shared-port.ts';
 import { loadAddon } from '../../rdma-binding/addon.ts';
 import {
   channelsSuite,
@@ -14,6 +16,7 @@ import {
 import { linkSizesSuite } from '../conformance/link-sizes.ts';
 import { until } from '../deployment/tools.ts';
 import { RecordingReceiver } from '../support/recording-receiver.ts';
+import { loopbackAddress } from '../support/test-addresses.ts';
 
 channelsSuite('tcp');
 linkSizesSuite('tcp');
@@ -78,4 +81,31 @@ t.test('shared port: a stranger is counted, and an outdated addon is logged', as
   sendRequest();
   await until(() => lines.some(({ level }) => level === 'error'));
   t.match(lines.at(-1), { why: /the native addon is outdated/ });
+});
+
+t.test('shared port: the handshakes of one address leave room for those of others', async (t) => {
+  const [address, cluster] = [loopbackAddress(), 'ab'.repeat(32)];
+  let handedOver = 0;
+  const unsubscribe = await subscribe(
+    new SharedPorts().connectChannel(),
+    { cluster, listen: { address, isExact: true } },
+    { onSocket: () => handedOver++, onConnectionLost: (why) => t.fail(why) },
+  );
+  t.teardown(unsubscribe);
+  let nowMs = 0;
+  t.capture(Date, 'now', () => nowMs);
+  const countHandedOver = async (localAddress: string, named: string): Promise<number> => {
+    handedOver = 0;
+    for (let attempt = 0; attempt < 70; attempt++) {
+      const socket = connect({ ...splitAddress(address), localAddress }).resume();
+      socket.write(Buffer.concat([Buffer.alloc(37), Buffer.from(named, 'hex')]));
+      await once(socket, 'close');
+    }
+    return handedOver;
+  };
+  t.equal(await countHandedOver('127.0.0.2', 'cd'.repeat(32)), 64);
+  t.equal(await countHandedOver('127.0.0.2', cluster), 64, 'strangers have a budget of their own');
+  t.equal(await countHandedOver('127.0.0.3', cluster), 32);
+  nowMs += 500;
+  t.equal(await countHandedOver('127.0.0.2', cluster), 64);
 });
