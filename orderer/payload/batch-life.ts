@@ -102,11 +102,16 @@ export class BatchLife {
   /**
    * A proposal names this batch, and the core cannot vote for it yet. Attestations are usually on their way then, so
    * the batch is verified only in the next tick.
+   *
+   * `isVoted`: b+1 replicas have voted for the proposal, so a correct one has found it valid. That counts for a config
+   * that is not valid here, because its origin can occupy the register in which the others would attest it.
    */
-  onNeeded(stored: StoredBatch): void {
+  onNeeded(stored: StoredBatch, isVoted: boolean): void {
     stored.isNeeded = true;
-    if (stored.state === 'held' && stored.batch.isConfig) this.#verify(stored);
-    else if (stored.state === 'valid' || stored.state === 'ready') this.#allowVotes(stored);
+    const { state, batch } = stored;
+    const isHeldConfig = state === 'held' && batch.isConfig;
+    if (isHeldConfig && !isVoted) this.#verify(stored);
+    else if (isHeldConfig || state === 'valid' || state === 'ready') this.#allowVotes(stored);
   }
 
   /** Returns the stored batches that have become obsolete by this sequence. */

@@ -132,6 +132,7 @@ export class BatchReceiver {
     }
 
     const isNeeded = fetcher.isNeeded(reference);
+    const isVoted = isNeeded && fetcher.isVoted(reference);
     if (fetcher.onArrived(reference, way === 'push')) port.scheduleTurn();
     const unsigned = store.get(reference.digest);
     const stored = this.#store(received, account);
@@ -145,7 +146,7 @@ export class BatchReceiver {
       store.journal(stored);
     }
     life.begin(stored);
-    if (isNeeded && store.get(reference.digest) === stored) life.onNeeded(stored);
+    if (isNeeded && store.get(reference.digest) === stored) life.onNeeded(stored, isVoted);
     return 'done';
   }
 

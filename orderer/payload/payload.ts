@@ -127,7 +127,7 @@ export class PayloadStage {
       if (!port.canTakeEffect(reference)) port.onVotable(reference, 'any');
       else if (stored === undefined) this.#request(reference, from, areVoted);
       else if (!isSameReference(stored.batch.reference, reference)) continue;
-      else if (stored.state !== 'unsigned') this.life.onNeeded(stored);
+      else if (stored.state !== 'unsigned') this.life.onNeeded(stored, areVoted);
       else if (!areVoted) this.#request(reference, from, areVoted);
       else {
         this.#store.keepForWindow(stored);

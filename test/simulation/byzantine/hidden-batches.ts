@@ -16,10 +16,11 @@ export function pushBatch(
   envelope: Uint8Array,
 ): void {
   const { self, bulk, context, signer } = setup;
+  const configSequence = setup.settings.strictBlocks ? 1 : setup.epoch.config.sequence;
   const batch = sealBatch(
     bulk,
     context.epoch,
-    { ...id, origin: self, configSequence: 1 },
+    { ...id, origin: self, configSequence },
     {
       count: 1,
       lengths: Uint32Array.of(envelope.length),
