@@ -7,6 +7,7 @@ import {
   assignSequence,
   markOrdered,
 } from '../../orderer/consensus/shared/batch-pool.ts';
+import { onCaughtUp } from '../../orderer/consensus/shared/catch-up.ts';
 import { countDueTicks } from '../../orderer/consensus/shared/due-batches.ts';
 import { initialSharedState } from '../../orderer/consensus/shared/initial-state.ts';
 import { watchPrimary } from '../../orderer/consensus/shared/primary-watch.ts';
@@ -117,3 +118,34 @@ t.test(
     t.equal(watch([{}], 1).suspicionCause, 'no progress');
   },
 );
+
+t.test('due batches: a window that is full in every tick does not stop their time', async (t) => {
+  const { state } = createBackup([{}]);
+  const ticks = [256, 320, 384, 448].map((sequence) => {
+    Object.assign(state, { decided: sequence, assembled: sequence });
+    return countDueTicks(state, true);
+  });
+  t.strictSame(ticks, [0, 0, 1, 2]);
+});
+
+t.test('due batches: a lag stops their time until the order has passed them by', async (t) => {
+  const { state } = createBackup([{}]);
+  const connected = Array(4).fill(true);
+  const tick = { kind: 'tick', clock: 0, missedTicks: 0, connected } as const;
+  const out = { push: () => undefined };
+  const watchAt = (sequence: number, stable: number, ticks: number) => {
+    state.newestCheckpoint = { ...genesis, sequence: stable };
+    onCaughtUp(state, { ...genesis, sequence }, [], false, out);
+    for (let count = 0; count < ticks; count++) watchPrimary(state, passTime(state, tick), out);
+    return state.suspicionCause;
+  };
+  t.equal(watchAt(0, 0, 1), undefined);
+  t.equal(watchAt(0, 1024, 100), undefined);
+  t.equal(
+    watchAt(1152, 2048, 100),
+    undefined,
+    'most of these sequences may be older than the batch',
+  );
+  t.equal(watchAt(2048, 3072, 6), undefined);
+  t.equal(watchAt(3072, 4096, 6), 'a batch is overdue', 'a state transfer keeps their time');
+});

@@ -19,6 +19,7 @@ import { restartBugs } from './restart.ts';
 import { apiRights } from './rights-api.ts';
 import { coordinationRights } from './rights-coordination.ts';
 import { fabricRights } from './rights-fabric.ts';
+import { stalledOrderBugs } from './stalled-order.ts';
 import { twoPhaseForks } from './two-phase-forks.ts';
 import { twoPhaseRules } from './two-phase-rules.ts';
 import { twoPhaseStalls } from './two-phase-stalls.ts';
@@ -29,6 +30,7 @@ export const allMutants: readonly Mutant[] = [
   ...knownBugs,
   ...omittedRules,
   ...viewSyncBugs,
+  ...stalledOrderBugs,
   ...omittedGuards,
   ...coordinationRights,
   ...gatewayTrust,

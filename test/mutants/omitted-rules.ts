@@ -118,8 +118,8 @@ export const omittedRules: readonly Mutant[] = [
     id: 'M66',
     bug: 'does not restart the timer of the view when a batch takes effect',
     file: `${shared}/checkpoint`,
-    was: 'if (effective.length > 0 || sequence <= state.nullRequestsTo)',
-    becomes: 'if (sequence <= state.nullRequestsTo)',
+    was: 'state.timers.noProgress = 0;',
+    becomes: 'if (effective.length === 0) state.timers.noProgress = 0;',
   },
   {
     id: 'M67',

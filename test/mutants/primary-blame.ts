@@ -86,7 +86,7 @@ export const primaryBlameBugs: readonly Mutant[] = [
     id: 'M497',
     bug: 'keeps the deadline of a batch that an earlier one overtakes',
     file: 'orderer/consensus/shared/batch-pool',
-    was: 'queue[--index].dueTicks = 0',
+    was: 'restartDueTime(queue[--index])',
     becomes: '--index',
     tests: ['consensus/due-batches'],
   },

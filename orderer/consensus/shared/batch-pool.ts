@@ -8,6 +8,7 @@
 import type { ReplicaConfig } from '../config.ts';
 import { comesBefore, isSameReference } from '../references.ts';
 import type { Proposal, Reference, Sequence } from '../types.ts';
+import { restartDueTime } from './due-batches.ts';
 import type { BatchPool, PooledBatch, SharedState } from './state.ts';
 
 /**
@@ -53,7 +54,7 @@ export function isFree({ assembled }: SharedState, { sequence }: PooledBatch): b
 function overtake(queue: readonly PooledBatch[], reference: Reference): number {
   let index = queue.length;
   while (index > 0 && comesBefore(reference, (queue[index - 1] as PooledBatch).reference))
-    (queue[--index] as PooledBatch).dueTicks = 0;
+    restartDueTime(queue[--index] as PooledBatch);
   return index;
 }
 
@@ -74,7 +75,16 @@ export function addBatch(
   }
   const index = overtake(queue, reference);
   const readyAt = state.ticks;
-  const batch = { reference, content, sequence, ordered: false, readyAt, dueTicks: 0, dueAbove: 0 };
+  const batch = {
+    reference,
+    content,
+    sequence,
+    ordered: false,
+    readyAt,
+    dueTicks: 0,
+    dueAbove: undefined,
+    hasLagged: false,
+  };
   if (index === queue.length) queue.push(batch);
   else queue.splice(index, 0, batch);
   pool.batches.set(reference.digest, batch);

@@ -7,7 +7,6 @@
 import type { CheckpointCertificate, Reference } from '../types.ts';
 import { dropBatches } from './batch-pool.ts';
 import { persistStableCheckpoint } from './checkpoint.ts';
-import { resetDueTicks } from './due-batches.ts';
 import { assert } from './invariants.ts';
 import type { Outbox } from './message.ts';
 import type { SharedState } from './state.ts';
@@ -63,5 +62,4 @@ export function onCaughtUp(
   timers.noProgress = 0;
   timers.behindCheckpoint = 0;
   timers.uncertified = 0;
-  resetDueTicks(state);
 }

@@ -32,7 +32,9 @@ export function onAssembled(state: SharedState, input: Assembled, out: Outbox): 
   markOrdered(state, effective);
   dropBatches(state, input.obsolete);
   if (effective.length > 0) onEffective(state, sequence);
-  if (effective.length > 0 || sequence <= state.nullRequestsTo) state.timers.noProgress = 0;
+  // A faulty backup can make a correct primary propose sequences without effect, for example by telling it alone of a
+  // lag. A primary that proposes them in place of a batch is suspected for that batch.
+  state.timers.noProgress = 0;
   if (sequence % state.config.checkpointInterval === 0) {
     state.pendingCheckpoints.push({ sequence, height, tip, state: digest, signed: false });
     signPendingCheckpoints(state, out);

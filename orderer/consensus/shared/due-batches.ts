@@ -22,10 +22,11 @@ const dueBatchesMax = 32;
 
 /**
  * Call once per tick. Returns the most ticks for which a batch has been due. `isPaused`: nothing could be proposed
- * in this tick, because earlier sequences are not certified or stable yet.
+ * in this tick, because earlier sequences are not certified or stable yet; or this replica lags, and cannot tell what
+ * has been ordered.
  */
 export function countDueTicks(state: SharedState, isPaused: boolean): number {
-  const { config, pool, decided, assembled } = state;
+  const { config, pool, decided, assembled, newestCheckpoint } = state;
   // A correct primary needs no more sequences than these to empty its pipeline and to serve every origin.
   const sequencesMax = Math.max(config.window / 2, config.depth + 2 * config.n);
   // Idle origins need no share. But none gets more than half, because a block of large batches may be full with that.
@@ -35,8 +36,14 @@ export function countDueTicks(state: SharedState, isPaused: boolean): number {
   for (const waiting of busyOrigins) {
     for (const batch of dueBatchesOf(state, waiting, shares)) {
       if (pool.unacknowledged?.has(batch.reference.digest)) continue;
-      if (batch.dueTicks === 0) batch.dueAbove = decided;
-      // A primary that fills the window again and again while a batch is due has caused the pause itself.
+      batch.dueAbove ??= decided;
+      if (newestCheckpoint.sequence > decided && !batch.hasLagged) {
+        // The sequences that this replica has missed may be older than the batch.
+        batch.hasLagged = true;
+        batch.dueAbove = newestCheckpoint.sequence + config.checkpointInterval;
+      }
+      // A primary that orders so much else while a batch is due has caused the pause itself. It could otherwise keep
+      // the window full, or a backup behind, for ever.
       const isExcused = isPaused && decided - batch.dueAbove < sequencesMax;
       const isDecided = batch.sequence > assembled && batch.sequence <= decided;
       if (!isExcused && !isDecided) batch.dueTicks++;
@@ -71,10 +78,16 @@ function* dueBatchesOf(
   }
 }
 
-/** Call when another primary takes over, or after a state transfer. */
+/** Call when another primary takes over. */
 export function resetDueTicks({ pool, ticks }: SharedState): void {
   for (const batch of pool.batches.values()) {
     batch.readyAt = ticks;
-    batch.dueTicks = 0;
+    restartDueTime(batch);
   }
+}
+
+export function restartDueTime(batch: PooledBatch): void {
+  batch.dueTicks = 0;
+  batch.dueAbove = undefined;
+  batch.hasLagged = false;
 }

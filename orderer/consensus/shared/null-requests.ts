@@ -1,7 +1,7 @@
 /**
  * Null requests: sequences that order nothing (pbft/protocol.md §7). On an idle channel a lagging
  * replica may need a checkpoint that no new batch brings about. Null requests fill the sequences up
- * to it. All replicas detect when they are due, and the primary proposes them.
+ * to it. The primary proposes them.
  */
 import type { SharedState } from './state.ts';
 

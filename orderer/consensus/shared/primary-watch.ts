@@ -92,9 +92,13 @@ function findSuspicionCause(state: SharedState): SuspicionCause | undefined {
 function updateTimers(state: SharedState): void {
   const { timers, config, peers } = state;
   timers.undecided = hasSequenceUnderWay(state) ? timers.undecided + 1 : 0;
-  // A lagging replica cannot assess the primary. Nor can one that has not reached it yet since its start.
-  if (timers.behindCheckpoint > 0 || state.transferTarget > 0) return;
+  // A replica that has not reached the primary since its start cannot assess it.
   if (peers[primaryOf(state, state.view)]?.wasConnected !== true) return;
+  // A lagging one can see only that the order has gone on for long without a due batch.
+  if (timers.behindCheckpoint > 0 || state.transferTarget > 0) {
+    timers.oldestDue = countDueTicks(state, true);
+    return;
+  }
 
   // Nothing can be proposed until decided sequences are certified. Sequences that are accepted and
   // undecided do not excuse the primary, even if they fill the window.

@@ -161,7 +161,7 @@ export type Timers = {
   effectiveSequences: number;
   /** Lower limit of the view timeout because of a slow network or disk. Falls by one per tick. */
   measuredTimeout: number;
-  /** Work was pending and no batch took effect. */
+  /** Work was pending and no sequence was assembled. */
   noProgress: number;
   /** The longest that a batch has been due. */
   oldestDue: number;
@@ -210,7 +210,9 @@ export type PooledBatch = {
   readyAt: number;
   /** Ticks for which it has been due (`due-batches.ts`), and the last decision before that. */
   dueTicks: number;
-  dueAbove: Sequence;
+  dueAbove: Sequence | undefined;
+  /** True once `dueAbove` has been raised for a lag of this replica. */
+  hasLagged: boolean;
 };
 
 export function primaryOf(state: SharedState, view: View): ReplicaId {
