@@ -88,12 +88,17 @@ export function fetchSummaryFor(
 /**
  * Returns why the source has not proved that a correct orderer could have pruned up to this start. It claims to have
  * `height` blocks. All that a replica remembers at a settled height must be in a verified summary, or in those blocks.
+ * `claimants`: the number of orderers that claim to have pruned as far.
  */
 export async function proveStart(
   { crypto, configs }: Pick<Services, 'crypto' | 'configs'>,
   source: PrunedSource,
   start: VerifiedChainStart,
-  { height, hasSummary }: { readonly height: number; readonly hasSummary: boolean },
+  {
+    height,
+    hasSummary,
+    claimants,
+  }: Readonly<{ height: number; hasSummary: boolean; claimants: number }>,
 ): Promise<string | undefined> {
   const tooLate = `the blocks from ${start.oldest} on lack transactions that orderers must remember`;
   if (height <= start.oldest) return tooLate;
@@ -110,11 +115,15 @@ export async function proveStart(
   const horizon = horizonOf(hasSummary ? height : settled, config, { at }) ?? 0;
   if (strictBlocks && start.oldest > horizon) return tooLate;
   if (hasSummary) return undefined;
-  // Otherwise a liar could leave this orderer without the start of the Merkle tree.
-  const mayLackSummary = [start.head.config, ...end.configs, config].some(
+  const shown = [start.head.config, ...end.configs, config];
+  const isConfirmed = shown.every(({ faultModel }) => claimants > faultModel.b);
+  const mayLackSummary = shown.some(
     ({ settings }) => settings.pruning === 'allowed' && !settings.hardened,
   );
-  if (!mayLackSummary) return 'it has given no valid summary of the pruned blocks';
+  // Under load, the source would prune its oldest block while a whole duplicate window is read.
+  if (mayLackSummary && isConfirmed) return undefined;
+  // A liar must not leave this orderer without the start of the Merkle tree.
+  if (!mayLackSummary && !isConfirmed) return 'it has given no valid summary of the pruned blocks';
   for (let { head } = start, count = 0; head.height < settled; ) {
     const wanted = Math.min(settled - head.height, blocksPerRequestMax);
     const blocks = await source.blocks(head.height, wanted, responseBytesMax);

@@ -2,12 +2,15 @@
  * Continues the ledger at the oldest block of another orderer, if that one has pruned the next block that this orderer
  * needs (protocol.md §9). The chain follower then fetches all blocks from there on.
  *
- * A skip deletes the own blocks, and a false claim could lead beyond what the assembly needs. So a claim is used at once
- * only if b+1 orderers have pruned as far. Otherwise its source must prove it (`pruning/proven-start.ts`), and it is used
- * only if the others do not close the gap in time. Each source has its own attempt, so a slow one delays no other.
+ * A false claim could lead beyond what the assembly needs, so its source must prove it (`pruning/proven-start.ts`). Counting
+ * claims cannot replace that: the config in this ledger may be so old that it allows for no liar.
+ *
+ * A skip also deletes the own blocks. So it happens at once only if b+1 orderers have pruned as far, and otherwise if the
+ * others do not close the gap in time. Each source has its own attempt, so a slow one delays no other.
  */
 
 import type { VerifiedChainStart } from '../../client/light/chain-start.ts';
+import { witnessCount } from '../../client/light/witnesses.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
@@ -86,16 +89,17 @@ export class PrunedGap {
   }
 
   tick(offers: readonly Offer[]): void {
-    const { store, mayPrune = false } = this.#dependencies;
+    const { store, configs, mayPrune = false } = this.#dependencies;
     const pruned = offers.filter(({ chain: { oldest = 0 } }) => oldest > store.height);
     for (const source of this.#gaps.keys())
       if (source.oldest! <= store.height) this.#gaps.delete(source);
     for (const gap of this.#gaps.values()) gap.ticks++;
-    this.#isConfirmed = mayPrune && this.#hasCorrect(pruned);
+    this.#isConfirmed = false;
     if (pruned.length === 0) return;
-    const isOffered = this.#hasCorrect(
-      offers.filter((offer) => offer.hasNext && !pruned.includes(offer)),
-    );
+    const needed = witnessCount(configs.at(store.height), this.#countOrderers(offers));
+    this.#isConfirmed = mayPrune && this.#countOrderers(pruned) >= needed;
+    const complete = offers.filter((offer) => offer.hasNext && !pruned.includes(offer));
+    const isOffered = this.#countOrderers(complete) >= needed;
     for (const offer of pruned) {
       const { chain } = offer;
       const gap = this.#gaps.get(chain) ?? {
@@ -106,13 +110,14 @@ export class PrunedGap {
       };
       this.#gaps.set(chain, gap);
       if (this.#attempts.has(chain) || gap.ticks < gap.dueTicks) continue;
-      const isConfirmed = this.#hasCorrect(
+      const claimants = this.#countOrderers(
         pruned.filter((other) => other.chain.oldest! >= chain.oldest!),
       );
+      const isConfirmed = claimants >= needed;
       const closedShare = (store.height - gap.from) / (chain.oldest! - gap.from);
       const isSlow = closedShare < (gap.ticks - closing.firstTicks) / closing.ticksMax;
       if (!isConfirmed && (isOffered || !isSlow)) continue;
-      if (mayPrune) void this.#attempt(offer, gap, isConfirmed);
+      if (mayPrune) void this.#attempt(offer, gap, isConfirmed ? claimants : 0);
       else if (isConfirmed || closedShare === 0) this.#warnOnce();
     }
   }
@@ -121,15 +126,15 @@ export class PrunedGap {
     this.#isClosed = true;
   }
 
-  /** True if these offers come from more orderers than may lie. An orderer may have several addresses. */
-  #hasCorrect(offers: readonly Offer[]): boolean {
+  /** An orderer may have several addresses. Each comes from a config or from the own settings, and none from a source. */
+  #countOrderers(offers: readonly Offer[]): number {
     const { store, configs, port } = this.#dependencies;
-    const { consenters, faultModel } = configs.at(store.height);
+    const { consenters } = configs.at(store.height);
     const orderers = offers.map(
       ({ chain: { name } }) =>
         consenters.find((consenter) => port.addressesOf(consenter).includes(name)) ?? name,
     );
-    return new Set(orderers).size > faultModel.b;
+    return new Set(orderers).size;
   }
 
   #warnOnce(): void {
@@ -140,9 +145,9 @@ export class PrunedGap {
     log({ level: 'warn', message: 'chain follower: other orderers lack the next block', why });
   }
 
-  async #attempt({ chain, height }: Offer, gap: Gap, isConfirmed: boolean): Promise<void> {
+  async #attempt({ chain, height }: Offer, gap: Gap, claimants: number): Promise<void> {
     this.#attempts.add(chain);
-    const why = await this.#skip(chain, height, isConfirmed).catch((error: Error) => error.message);
+    const why = await this.#skip(chain, height, claimants).catch((error: Error) => error.message);
     this.#attempts.delete(chain);
     gap.failures = why === undefined ? 0 : gap.failures + 1;
     gap.dueTicks = gap.ticks + Math.min(pauseTicks.first * 2 ** gap.failures, pauseTicks.max);
@@ -168,7 +173,7 @@ export class PrunedGap {
   async #skip(
     source: PrunedSource,
     height: number,
-    isConfirmed: boolean,
+    claimants: number,
   ): Promise<string | undefined> {
     const { crypto, configs, store, summaries, log } = this.#dependencies;
     if (configs.unreadableBlocks.length > 0) return 'a config block in the ledger is damaged';
@@ -183,9 +188,8 @@ export class PrunedGap {
     if (!(await this.#isCurrent(source, start))) return `too few orderers confirm block ${oldest}`;
     const summary = await fetchSummaryFor(crypto, source, start);
     const hasSummary = typeof summary !== 'string';
-    const doubt = isConfirmed
-      ? undefined
-      : await proveStart(this.#dependencies, source, start, { height, hasSummary });
+    const claim = { height, hasSummary, claimants };
+    const doubt = await proveStart(this.#dependencies, source, start, claim);
     if (doubt !== undefined) return doubt;
     const own = await configs.readBlocksToKeep(crypto, store, from, start.configBlocks);
     if (own === undefined) return 'a block to keep is damaged in the ledger';

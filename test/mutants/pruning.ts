@@ -162,4 +162,28 @@ export const pruningBugs: readonly Mutant[] = [
     becomes: '',
     tests: ['pruning/summaries'],
   },
+  {
+    id: 'M600',
+    bug: 'skips without a proof if the own, old config counts enough claims',
+    file: 'orderer/reconfiguration/pruned-gap',
+    was: 'doubt !== undefined',
+    becomes: 'doubt !== undefined && claimants === 0',
+    tests: ['simulation/summaries'],
+  },
+  {
+    id: 'M601',
+    bug: 'counts claims of pruning under the own, old config alone',
+    file: 'orderer/pruning/proven-start',
+    was: 'claimants > faultModel.b',
+    becomes: 'claimants > 0',
+    tests: ['reconfiguration/pruned-gap'],
+  },
+  {
+    id: 'M602',
+    bug: 'lets one of many sources begin a skip under a config without liars',
+    file: 'orderer/reconfiguration/pruned-gap',
+    was: 'this.#countOrderers(offers)',
+    becomes: '1',
+    tests: ['reconfiguration/pruned-gap'],
+  },
 ];

@@ -69,6 +69,8 @@ for (const [title, [ownOptions, otherOptions]] of Object.entries(cases)) {
   const other = new TwinChain(otherOptions).extend(15);
 
   t.test(`pruned gap: is not crossed into another chain: ${title}`, async (t) => {
+    // A correct orderer prunes only below the horizon, which this config moves.
+    const own = new TwinChain(ownOptions).extend(15).reconfigure();
     const ledger = await openLedger(t, own, 3);
     const { store } = ledger;
     // The liar's claim is the lowest, so it is asked first. The correct orderers answer after that.

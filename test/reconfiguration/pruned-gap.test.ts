@@ -11,8 +11,11 @@ import { SignedChain } from '../support/signed-chain.ts';
 import { toNewBlock } from '../support/unsigned-chain.ts';
 
 /** 60 blocks with one envelope each. Those from 44 on are the newest two windows. */
-function createChain(changes: ConstructorParameters<typeof SignedChain>[2] = {}): SignedChain {
-  const chain = new SignedChain(4, 0, {
+function createChain(
+  changes: ConstructorParameters<typeof SignedChain>[2] = {},
+  founders = 4,
+): SignedChain {
+  const chain = new SignedChain(founders, 0, {
     pruning: 'allowed',
     window: 8,
     blockEnvelopesMax: 4,
@@ -183,3 +186,21 @@ t.test(
     t.match(await close(12, [0, 1]), { oldest: 0, reasons: [/no valid summary/] });
   },
 );
+
+t.test('pruned gap: with hardened, no number of claims replaces the remembered IDs', async (t) => {
+  const chain = createChain(hardened);
+  const close = (oldest: number) =>
+    closeGap(t, [source(oldest, chain), source(oldest, chain)], { chain });
+  t.match(await close(36), { oldest: 36 }, 'whole blocks do');
+  const larger = createChain({ ...hardened, duplicateWindow: 20 });
+  t.match(await closeGap(t, [source(36, larger), source(36, larger)], { chain: larger }), {
+    oldest: 0,
+  });
+});
+
+t.test('pruned gap: one claim does not count after a lone orderer has been joined', async (t) => {
+  const chain = createChain({}, 1);
+  t.match(await closeGap(t, [source(50, chain)], { chain }), { oldest: 0 });
+  const sources = [12, 0, 0].map((oldest) => source(oldest, chain));
+  t.match(await closeGap(t, sources, { chain }), { oldest: 0, wasBusy: false });
+});

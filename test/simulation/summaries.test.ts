@@ -7,7 +7,7 @@ import { treeFolderName } from '../../proofs/log/tree-files.ts';
 import type { WireMessage } from './byzantine/interceptor.ts';
 import { LogChecker } from './log-checker.ts';
 import { SimulatedAdministrator } from './operator-restart.ts';
-import { switchFastPath, switchHardened } from './reconfigure.ts';
+import { submitFaultModel, switchFastPath, switchHardened } from './reconfigure.ts';
 import { Scenario } from './scenario.ts';
 
 const settings = {
@@ -148,3 +148,29 @@ t.test('summaries: three restored orderers and an intact, pruned one restart', a
   await requireProofs(scenario);
   t.match(await repeatAt(3), remembered);
 });
+
+for (const pruning of ['allowed', 'forbidden'] as const) {
+  t.test(
+    `summaries: an old config without liars excuses no proof (pruning ${pruning})`,
+    async (t) => {
+      const retentionBytes = Array(4).fill(2 ** 40);
+      const { scenario, oldestOf } = await start({
+        profile: { faultModel: 'crash', n: 4, settings: { ...settings, pruning }, retentionBytes },
+      });
+      const { cluster, orderers } = scenario;
+      orderers[2]!.kill();
+      await order(scenario, 3);
+      submitFaultModel(cluster, 'byzantine');
+      await order(scenario, 10);
+      const store = orderers[3]!.servedStore!;
+      const block = async (number: number) =>
+        number < 3 ? { kind: 'pruned' } : store.block(number);
+      const value = { height: store.height, oldest: store.height - 1, block };
+      Object.defineProperty(orderers[3], 'servedStore', { value });
+      for (const id of [0, 1]) orderers[id]!.kill();
+      await scenario.startAndWait(2);
+      await scenario.advance(6000);
+      t.equal(oldestOf(2), 0);
+    },
+  );
+}
