@@ -120,25 +120,35 @@ export class ChainFollower {
   get #lacksBlocks(): boolean {
     const download = this.#download;
     if (!download.isBusy) return false;
-    const { port } = this.#dependencies;
-    const ahead = new Set<string>();
     let isContradicted = false;
-    for (const [address, { chain, height }] of this.#polledChains) {
+    for (const { chain, height } of this.#polledChains.values()) {
       if (!download.offersNext(chain)) isContradicted ||= height > 0;
       else if (download.isCredible(chain)) return true;
-      else ahead.add(address);
     }
     if (!isContradicted) return true;
-    const { consenters, faultModel } = this.config;
-    const claimants = consenters.filter((consenter) =>
-      port.addressesOf(consenter).some((address) => ahead.has(address)),
+    return (
+      this.#countConsenters(({ chain }) => download.offersNext(chain)) > this.config.faultModel.b
     );
-    return claimants.length > faultModel.b;
   }
 
-  /** True while known blocks are missing, and until the first answers or failures of all polls. */
+  /** True while known blocks are missing, and until a quorum has answered or all first polls have ended. */
   get isBehind(): boolean {
-    return this.isBusy || [...this.#polledChains.values()].some((polled) => !polled.isKnown);
+    if (this.isBusy) return true;
+    if ([...this.#polledChains.values()].every(({ isKnown }) => isKnown)) return false;
+    // The only consenter of an old config may be the liar of today.
+    return (
+      this.#countConsenters(({ height }) => height > 0) < Math.max(2, this.config.faultModel.quorum)
+    );
+  }
+
+  #countConsenters(matches: (polled: PolledChain) => boolean): number {
+    const { port } = this.#dependencies;
+    return this.config.consenters.filter((consenter) =>
+      port
+        .addressesOf(consenter)
+        .flatMap((address) => this.#polledChains.get(address) ?? [])
+        .some(matches),
+    ).length;
   }
 
   tick(): void {

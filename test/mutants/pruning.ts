@@ -186,4 +186,12 @@ export const pruningBugs: readonly Mutant[] = [
     becomes: '1',
     tests: ['reconfiguration/pruned-gap'],
   },
+  {
+    id: 'M603',
+    bug: 'is behind until a silent orderer has timed out',
+    file: 'orderer/reconfiguration/chain-follower',
+    was: 'Math.max(2, this.config.faultModel.quorum)',
+    becomes: 'Infinity',
+    tests: ['reconfiguration/chain-follower'],
+  },
 ];

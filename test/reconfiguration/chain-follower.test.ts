@@ -229,3 +229,15 @@ t.test(
     }
   },
 );
+
+t.test('chain follower: waits for a silent orderer only until a quorum has answered', async (t) => {
+  const { blocks } = new SignedChain(4);
+  for (const third of ['#2 again', '#3']) {
+    const { follower } = await startFollower(blocks[0]!, {
+      ...Object.fromEntries(['#1', '#2', third].map((name) => [name, createRemote(blocks)])),
+      '#4': { ...createRemote(blocks), height: () => new Promise(() => {}) },
+    });
+    await new Promise(setImmediate);
+    t.equal(follower.isBehind, third !== '#3');
+  }
+});
