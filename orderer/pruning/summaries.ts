@@ -52,6 +52,7 @@ export class Summaries implements SigningPort {
   /** By address: the sources with a running request. A slow one delays no other. */
   readonly #sources = new Map<string, Source>();
   #stored: Summary | undefined;
+  #served: Summary | undefined;
   #signing: SummarySigning | undefined;
   /** The last result of `draft`. The requests of several peers and the certificate mostly name one height. */
   #lastDraft: { readonly height: number; readonly draft: Promise<Draft> } | undefined;
@@ -78,8 +79,11 @@ export class Summaries implements SigningPort {
    * its height yet. One of a chain that a restart has abandoned does not count.
    */
   get current(): Summary | undefined {
+    return this.#ifContinued(this.#stored);
+  }
+
+  #ifContinued(summary: Summary | undefined): Summary | undefined {
     const { store } = this.#dependencies;
-    const summary = this.#stored;
     if (summary === undefined || summary.height <= store.oldest) return undefined;
     return store.conflictsWith({ number: summary.height - 1, headerHash: summary.tip })
       ? undefined
@@ -128,12 +132,14 @@ export class Summaries implements SigningPort {
     return this.#signing?.onFrame(peer, frame) ?? false;
   }
 
-  /** A piece of the summary for another orderer. Empty if there is none above this height. */
+  /**
+   * A piece of a summary for another orderer. Empty if there is none above this height. One summary is served for as long
+   * as the ledger continues it, because a liar could have a newer one signed between any two pieces.
+   */
   readPiece(above: number, offset: number): Uint8Array {
-    const { current } = this;
-    return current && current.height > above
-      ? current.bytes.subarray(offset, offset + pieceBytes)
-      : empty;
+    this.#served = this.#ifContinued(this.#served) ?? this.current;
+    const summary = [this.#served, this.current].find((each) => each && each.height > above);
+    return summary?.bytes.subarray(offset, offset + pieceBytes) ?? empty;
   }
 
   /** Gets a summary of at least this height in the background, if the channel can have one. */

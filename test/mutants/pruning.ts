@@ -194,4 +194,12 @@ export const pruningBugs: readonly Mutant[] = [
     becomes: 'Infinity',
     tests: ['reconfiguration/chain-follower'],
   },
+  {
+    id: 'M604',
+    bug: 'serves pieces of different summaries',
+    file: 'orderer/pruning/summaries',
+    was: 'this.#ifContinued(this.#served) ?? ',
+    becomes: '',
+    tests: ['pruning/summaries'],
+  },
 ];

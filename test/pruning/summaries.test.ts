@@ -192,3 +192,15 @@ t.test('summaries: an orderer that only copies the chain may prune without one',
   summaries.onEpoch(chain.config, undefined);
   t.strictSame([summaries.isRequired, await summaries.check()], [false, undefined]);
 });
+
+t.test('summaries: a newer one does not spoil the pieces of one that is being read', async (t) => {
+  const { summaries, store } = await start(t);
+  const [older, newer] = [await signed(20), await signed(24)];
+  await summaries.keep(older);
+  summaries.readPiece(10, 0);
+  await summaries.keep(newer);
+  t.strictSame(summaries.readPiece(20, 0), newer.bytes);
+  t.strictSame(summaries.readPiece(10, 50), older.bytes.subarray(50));
+  store.oldest = 20;
+  t.strictSame(summaries.readPiece(10, 0), newer.bytes);
+});
