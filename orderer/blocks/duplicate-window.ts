@@ -237,3 +237,23 @@ export function indexSummary(
     table.add(envelopeIds, 0, envelopeIds.length / 32, number, 0);
   return table;
 }
+
+const recordsPerRead = 256;
+
+/** The newest block that the duplicate window at this height does not cover. Undefined if the ledger has none. */
+export async function findBlockBeforeWindow(
+  store: Store,
+  height: number,
+  duplicateWindow: number,
+): Promise<number | undefined> {
+  let envelopes = 0;
+  for (let to = height; to > store.oldest; to -= recordsPerRead) {
+    const from = Math.max(store.oldest, to - recordsPerRead);
+    const records = await store.records(from, to - from);
+    for (let number = to - 1; number >= from; number--) {
+      envelopes += records[number - from]?.count ?? 0;
+      if (envelopes > duplicateWindow) return number;
+    }
+  }
+  return undefined;
+}

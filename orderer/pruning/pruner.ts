@@ -19,6 +19,7 @@ import { headerViews, parseEnvelope } from '../../ledger/envelope.ts';
 import { hasBytesAt } from '../../ledger/protobuf.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { TransparencyLog } from '../../proofs/log/transparency-log.ts';
+import { findBlockBeforeWindow } from '../blocks/duplicate-window.ts';
 import type { Services } from '../services/services.ts';
 import type { Summaries } from './summaries.ts';
 
@@ -40,7 +41,7 @@ export type PrunerDependencies = Pick<
   readonly transparencyLog?: Pick<TransparencyLog, 'beforePruning' | 'afterPruning'>;
 };
 
-const recordsPerRead = 256;
+const blocksPerRead = 256;
 const searchesPerRange = 8;
 const bytesPerRead = 1 << 20;
 /** The data of each transaction of a gateway begins with this (`coordination/state/operations.ts`). */
@@ -132,7 +133,7 @@ export class Pruner {
     const { store } = this.#dependencies;
     this.#scannedHeight = Math.max(this.#scannedHeight, from, store.oldest);
     for (const { height } = store; this.#scannedHeight < height; ) {
-      const blocks = await store.blocks(this.#scannedHeight, recordsPerRead, bytesPerRead);
+      const blocks = await store.blocks(this.#scannedHeight, blocksPerRead, bytesPerRead);
       const found = blocks.findIndex(isOfGateway);
       // A damaged block is passed over.
       this.#scannedHeight += found >= 0 ? found : Math.max(1, blocks.length);
@@ -192,15 +193,11 @@ export class Pruner {
     const { settings } = configs.at(store.durableHeight);
     const { window, duplicateWindow } = settings;
     const horizon = store.durableHeight - newestBlocksNeeded(settings);
-    let envelopes = 0;
-    for (let to = store.durableHeight - 2 * window; to > store.oldest; to -= recordsPerRead) {
-      const from = Math.max(store.oldest, to - recordsPerRead);
-      const records = await store.records(from, to - from);
-      for (let number = to - 1; number >= from; number--) {
-        envelopes += records[number - from]?.count ?? 0;
-        if (envelopes > duplicateWindow) return Math.max(store.oldest, Math.min(number, horizon));
-      }
-    }
-    return store.oldest;
+    const first = await findBlockBeforeWindow(
+      store,
+      store.durableHeight - 2 * window,
+      duplicateWindow,
+    );
+    return Math.max(store.oldest, Math.min(first ?? 0, horizon));
   }
 }

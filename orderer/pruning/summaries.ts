@@ -18,7 +18,7 @@ import { fromHex } from '../encoding/bytes.ts';
 import type { Services } from '../services/services.ts';
 import { fetchSummary, type PrunedSource } from './proven-start.ts';
 import { createDraft, type Draft, hasSummaries, pieceBytes, type Summary } from './summary.ts';
-import { readSummaryFile, writeSummaryFile } from './summary-file.ts';
+import { needsSummary, readSummaryFile, writeSummaryFile } from './summary-file.ts';
 import { type SigningPort, SummarySigning } from './summary-signing.ts';
 
 type Source = PrunedSource & { close(): void };
@@ -109,11 +109,6 @@ export class Summaries implements SigningPort {
     );
   }
 
-  /** True if blocks are pruned, and no summary stands for them although the channel may rely on one. */
-  get isMissing(): boolean {
-    return this.#dependencies.store.oldest > 0 && this.#lacks(this.#dependencies.store.oldest + 1);
-  }
-
   /** Begins an epoch. `membership` is undefined if this orderer is not a consenter. */
   onEpoch(config: ChannelConfig, membership: Membership | undefined): void {
     this.#epochBlock = config.block;
@@ -124,7 +119,8 @@ export class Summaries implements SigningPort {
         ? new SummarySigning(membership, this.#dependencies, this)
         : undefined;
     // The file is lost or damaged, or the ledger was pruned before the channel had summaries.
-    if (this.isMissing) this.want(this.#dependencies.store.oldest + 1);
+    const { oldest } = this.#dependencies.store;
+    if (oldest > 0) this.want(oldest + 1);
   }
 
   /** False if no correct orderer sends this frame. */
@@ -172,7 +168,7 @@ export class Summaries implements SigningPort {
       const { crypto, home, store } = this.#dependencies;
       const { current } = this;
       if (current === undefined) {
-        if (!this.isMissing || !this.#isConsenter) return undefined;
+        if (!this.#isConsenter || !(await needsSummary(this.#dependencies))) return undefined;
         this.want(store.oldest + 1);
       } else {
         const found = await readSummaryFile(crypto, home);

@@ -1,10 +1,33 @@
 /** The file with the newest summary of a channel (`summary.ts`). It is replaced as a whole. */
 import { type Folder, ignoreUnreadable, withFile } from '../../base/io/disk.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
-import { certificateBytesMax, contentBytesMax, decodeSummary, type Summary } from './summary.ts';
+import { findBlockBeforeWindow } from '../blocks/duplicate-window.ts';
+import { settledHeight } from '../blocks/horizon.ts';
+import type { Services } from '../services/services.ts';
+import {
+  certificateBytesMax,
+  contentBytesMax,
+  decodeSummary,
+  hasSummaries,
+  type Summary,
+} from './summary.ts';
 
 /** In the folder of the channel. */
 export const summaryFileName = 'ledger/summary';
+
+/** True if a consenter with this ledger must have a summary. After `hardened` is switched off, whole blocks come to replace it. */
+export async function needsSummary({
+  store,
+  configs,
+}: Pick<Services, 'store' | 'configs'>): Promise<boolean> {
+  const { newest } = configs;
+  if (store.oldest === 0 || !configs.upTo(newest.block).some(hasSummaries)) return false;
+  if (hasSummaries(newest)) return true;
+  const settled = settledHeight(newest, store.height);
+  return (
+    (await findBlockBeforeWindow(store, settled, newest.settings.duplicateWindow)) === undefined
+  );
+}
 
 /** Undefined if the file is missing or damaged. */
 export async function readSummaryFile(

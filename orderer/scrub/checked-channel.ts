@@ -17,8 +17,7 @@ import { readStoredFormat } from '../files/stored-format.ts';
 import type { Owner } from '../journal/group.ts';
 import { readMarkedGroups } from '../journal/position-mark.ts';
 import { createAllocator, verifyJournal } from '../journal/verify-journal.ts';
-import { hasSummaries } from '../pruning/summary.ts';
-import { readSummaryFile } from '../pruning/summary-file.ts';
+import { needsSummary, readSummaryFile } from '../pruning/summary-file.ts';
 import { hasReportedQuorum } from '../reconfiguration/amnesia-recovery.ts';
 import type { EpochManager } from '../reconfiguration/epoch-manager.ts';
 import { markFolderName } from '../recovery/height-mark.ts';
@@ -119,7 +118,8 @@ export async function withStoppedChannel<T>(
       return log && checkStoppedTree({ home, store, crypto, treeHasher }, log);
     };
     const parts = { home, genesisFile, store, configs, evidence, format, incarnation: undefined };
-    const checkSummary = () => checkStoppedSummary(parts);
+    const isConsenter = configs.newest.consenters.some(({ id }) => id === orderer);
+    const checkSummary = async () => (isConsenter ? checkStoppedSummary(parts) : undefined);
     return await use({ ...parts, repairByOpening, checkJournal, checkTree, checkSummary });
   } finally {
     await evidence?.close();
@@ -148,11 +148,7 @@ async function checkStoppedSummary({
   store,
   configs,
 }: Pick<CheckedChannel, 'home' | 'store' | 'configs'>): Promise<string | undefined> {
-  const { block } = configs.at(store.oldest + 1);
-  const isNeeded = configs
-    .upTo(store.height)
-    .some((config) => config.block >= block && hasSummaries(config));
-  if (store.oldest === 0 || !isNeeded) return undefined;
+  if (!(await needsSummary({ store, configs }))) return undefined;
   const summary = await readSummaryFile(crypto, home);
   if (summary === undefined) return 'it is missing or damaged';
   const { height, tip: headerHash } = summary;

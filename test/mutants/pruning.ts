@@ -202,4 +202,12 @@ export const pruningBugs: readonly Mutant[] = [
     becomes: '',
     tests: ['pruning/summaries'],
   },
+  {
+    id: 'M605',
+    bug: 'takes a summary for missing that whole blocks have replaced',
+    file: 'orderer/pruning/summary-file',
+    was: 'if (hasSummaries(newest))',
+    becomes: 'if (true)',
+    tests: ['simulation/summaries'],
+  },
 ];

@@ -2,7 +2,7 @@
 import t from 'tap';
 import { encodeList } from '../../ledger/envelope.ts';
 import { frameKinds, logFrameKind } from '../../orderer/encoding/frame-kinds.ts';
-import { summaryFileName } from '../../orderer/pruning/summary-file.ts';
+import { needsSummary, summaryFileName } from '../../orderer/pruning/summary-file.ts';
 import { treeFolderName } from '../../proofs/log/tree-files.ts';
 import type { WireMessage } from './byzantine/interceptor.ts';
 import { LogChecker } from './log-checker.ts';
@@ -174,3 +174,22 @@ for (const pruning of ['allowed', 'forbidden'] as const) {
     },
   );
 }
+
+t.test(
+  'summaries: without hardened, one is needed until whole blocks have replaced it',
+  async (t) => {
+    const { scenario, oldestOf } = await start({
+      profile: { ...hybrid, settings: { ...settings, duplicateWindow: 30 } },
+    });
+    const isNeeded = async () =>
+      (await Promise.all([needsSummary(scenario.channelOf(0).services), scenario.advance(100)]))[0];
+    await order(scenario, 40);
+    switchHardened(scenario.cluster);
+    await order(scenario, 1);
+    t.equal(await isNeeded(), true);
+    await order(scenario, 40);
+    t.equal(scenario.orderers[0]!.epochs!.summaries.current, undefined);
+    t.ok(oldestOf(0) < scenario.channelOf(0).config.block);
+    t.equal(await isNeeded(), false);
+  },
+);
