@@ -179,6 +179,8 @@ class KeyedSubmission {
     const block = await this.#readBlock(place.block);
     if (!(block instanceof ParsedBlock)) {
       const detail = `Block ${place.block} contains the key, and cannot be compared with the data. ${block.detail}`;
+      // A pruned block does not come back, so the client must not be told to try again.
+      if (block.code === 'pruned') return { kind: 'rejected', code: 'pruned', detail, id, place };
       return unknownOutcome(detail, { id });
     }
     return hasData(block.envelopes[place.index] as Uint8Array, data)

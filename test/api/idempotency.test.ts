@@ -124,3 +124,12 @@ t.test('submission: data needs the role writer, and an envelope needs none', asy
   t.equal(channel.signedCount, 0);
   t.match(await read('application/json', '{"envelope":"YQ=="}'), { isSingle: true });
 });
+
+t.test('idempotency: a remembered key of a pruned block gets its place', async (t) => {
+  const api = createTestApi(t);
+  const { id } = (await post(api, 'k', 'a', '?wait=certified')).json();
+  api.port.main.oldest = 2;
+  api.port.main.blockOverrides.set(1, { kind: 'pruned' });
+  const pruned = { status: 410, code: 'pruned', outcome: 'unknown', id, block: { number: '1' } };
+  t.match((await post(api, 'k', 'a')).json(), pruned);
+});

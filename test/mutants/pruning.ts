@@ -210,4 +210,12 @@ export const pruningBugs: readonly Mutant[] = [
     becomes: 'if (true)',
     tests: ['simulation/summaries'],
   },
+  {
+    id: 'M606',
+    bug: 'tells a client to repeat a key whose block is pruned',
+    file: 'api/rest/idempotency',
+    was: "block.code === 'pruned'",
+    becomes: 'false',
+    tests: ['api/idempotency'],
+  },
 ];
