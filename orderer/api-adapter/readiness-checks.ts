@@ -7,6 +7,13 @@ const slowDiskMs = 1_000;
 /** Nor while work has waited this long without a new block. */
 const stalledMsMax = 5_000;
 
+const missingSummary: Check = {
+  name: 'ledger',
+  pass: false,
+  observed: 'no summary',
+  hint: 'it lacks the remembered transactions of pruned blocks: if no other orderer has them, restore a backup',
+};
+
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
 /** The readiness checks, each with the observed value and, if there is one, the required one. */
@@ -81,7 +88,7 @@ export function readinessChecks({
   return [
     ...(conflict === undefined ? [] : [history]),
     ...(config.faultModel.name === 'hybrid' ? [counterCheck(epochs)] : []),
-    ...ledgerChecks(store, channel.awaitedBlock),
+    ...(channel.lacksSummary ? [missingSummary] : ledgerChecks(store, channel.awaitedBlock)),
     ...(isStarting ? [start] : []),
     ...(isStalled ? [progress] : []),
     {

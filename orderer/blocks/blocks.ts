@@ -164,6 +164,11 @@ export class BlocksStage {
     return this.#state;
   }
 
+  /** True if nothing can be assembled, because blocks of the duplicate window are pruned and no summary stands for them. */
+  get lacksSummary(): boolean {
+    return this.#failedRebuild !== undefined && this.#failedRebuild.summary === undefined;
+  }
+
   /** The ledger or the duplicate window knows the envelopes of all blocks from this one on. */
   get firstSearchable(): BlockNumber {
     const { store } = this.#dependencies;

@@ -204,6 +204,11 @@ export class Channel implements Receiver {
     return this.#stages.catchUp.repair.awaitedBlock;
   }
 
+  /** See `BlocksStage.lacksSummary`. */
+  get lacksSummary(): boolean {
+    return this.#stages.blocks.lacksSummary;
+  }
+
   /** Takes over the clients of the previous epoch and frees its batches. */
   takeOver(previous: Channel): void {
     this.admission.resume(this.#stages.admissionDependencies());

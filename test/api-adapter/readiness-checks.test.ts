@@ -46,4 +46,6 @@ t.test('readiness: after a start, an orderer is not ready until it votes', async
   });
   Object.assign(dependencies.epochs.channel, { awaitedBlock: 7 });
   t.strictSame(failed(), ['ledger'], 'nor while its order waits for a damaged block');
+  Object.assign(dependencies.epochs.channel, { awaitedBlock: undefined, lacksSummary: true });
+  t.strictSame(failed(), ['ledger'], 'or for a summary');
 });

@@ -218,4 +218,12 @@ export const pruningBugs: readonly Mutant[] = [
     becomes: 'false',
     tests: ['api/idempotency'],
   },
+  {
+    id: 'M607',
+    bug: 'is ready without the summary that it needs',
+    file: 'orderer/api-adapter/readiness-checks',
+    was: 'channel.lacksSummary',
+    becomes: 'false',
+    tests: ['api-adapter/readiness-checks'],
+  },
 ];

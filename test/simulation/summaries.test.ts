@@ -193,3 +193,14 @@ t.test(
     t.equal(await isNeeded(), false);
   },
 );
+
+t.test('summaries: an orderer says that it lacks one until another has sent it', async (t) => {
+  const { scenario } = await start({ profile: hybrid });
+  await order(scenario, 40);
+  for (const orderer of scenario.orderers) orderer.kill();
+  scenario.orderers[2]!.storage.disk.corrupt(summaryFileName);
+  await scenario.startAndWait(2);
+  t.equal(scenario.channelOf(2).lacksSummary, true);
+  await scenario.startAndWait(0);
+  await scenario.waitUntil('it has the summary', () => !scenario.channelOf(2).lacksSummary);
+});
