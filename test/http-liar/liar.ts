@@ -46,8 +46,8 @@ const chainRoutePattern = /^GET \/v1\/(chain|claim|configs|blocks|headers)/;
 
 export class Liar {
   readonly options: LiarOptions;
-  /** The routes that were used since the last call of `tell`. */
-  readonly usedRoutes = new Set<Route>();
+  /** The number of requests on each route since the last call of `tell`. */
+  readonly usedRoutes = new Map<Route, number>();
   /** Answers from other chains than the current one, by the descriptions of those chains. */
   readonly chains = new Map<string, Respond>();
   routeOf: (question: Question) => Route | undefined = () => undefined;
@@ -68,7 +68,7 @@ export class Liar {
   async listen(): Promise<void> {
     const first: Respond = (question) => {
       const route = this.routeOf(question);
-      if (route !== undefined) this.usedRoutes.add(route);
+      if (route !== undefined) this.usedRoutes.set(route, (this.usedRoutes.get(route) ?? 0) + 1);
       return (this.#lie?.respond ?? this.#tellTruthAndRemember)(question);
     };
     const second: Respond = (question) => (this.#lie?.respondAtSecondPort ?? first)(question);

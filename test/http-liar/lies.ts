@@ -118,14 +118,21 @@ function wholeAnswerLies(liar: Liar, otherUrl: string): Record<string, Record<st
 /** `other`: the orderer as which the liar poses. `relayUrl`: a running one, whose answers it passes on. */
 export type Victims = { readonly other: number; readonly relayUrl: string };
 
-export function enumerateLies(liar: Liar, routes: readonly Route[], victims: Victims): Lie[] {
+/** How many later requests of a route are tried as the first one that gets a lie of this kind. Default: 1. */
+const laterStepsMax: Readonly<Record<string, number>> = { failure: 32, refusal: 0 };
+
+export function enumerateLies(liar: Liar, used: Liar['usedRoutes'], victims: Victims): Lie[] {
+  const routes = [...used.keys()].sort((a, b) => (a.name < b.name ? -1 : 1));
   const lies = [
     ...Object.entries(wholeAnswerLies(liar, victims.relayUrl)).flatMap(([kind, table]) =>
       Object.entries(table).flatMap(([name, respond]) => [
         { kind: `${kind} on all routes`, name: `all routes: ${name}`, respond },
         ...routes.map((route) => onRoute(liar, route, { kind, name, respond })),
-        ...(kind === 'refusal' ? [] : routes).map((route) =>
-          onRoute(liar, route, later(liar, { kind, name, respond })),
+        ...routes.flatMap((route) =>
+          Array.from(
+            { length: Math.min(used.get(route)! - 1, laterStepsMax[kind] ?? 1) },
+            (_, step) => onRoute(liar, route, later(liar, step + 1, { kind, name, respond })),
+          ),
         ),
       ]),
     ),
@@ -143,17 +150,13 @@ const onRoute = (liar: Liar, route: Route, { kind, name, respond }: Lie): Lie =>
   respond: (question) => (liar.routeOf(question) === route ? respond : liar.tellTruth)(question),
 });
 
-/** Procedures of two steps often use one route for both. */
-function later(liar: Liar, { kind, name, respond }: Lie): Lie {
-  let hasSucceeded = false;
-  const tellTruth = changing(liar.tellTruth, (answer) => {
-    hasSucceeded ||= answer.status < 300;
-    return answer;
-  });
+/** A procedure may use one route for all its steps. */
+function later(liar: Liar, trueAnswers: number, { kind, name, respond }: Lie): Lie {
+  let count = 0;
   return {
     kind,
-    name: `${name}, after a true answer`,
-    respond: (question) => (hasSucceeded ? respond : tellTruth)(question),
+    name: `${name}, from request ${trueAnswers + 1} on`,
+    respond: (question) => (count++ < trueAnswers ? liar.tellTruth : respond)(question),
   };
 }
 
@@ -164,7 +167,9 @@ const changingField =
       changeAt(json, path, change),
     );
     // A new signature would undo a lie about the signature.
-    return /signature|proof/.test(path.join()) ? answer : liar.sign(question, answer);
+    return /^(claim,)?signature$|^keys,\*,proof$/.test(path.join())
+      ? answer
+      : liar.sign(question, answer);
   };
 
 function* fieldLies(liar: Liar, { fields, headers }: Route): Generator<Lie> {
@@ -201,23 +206,28 @@ function* impersonations(liar: Liar, routes: readonly Route[], victims: Victims)
   const advertise = changingField(liar, [], (json) =>
     JSON.parse(JSON.stringify(json), (_, value) => (isAddress(value) ? liar.secondUrl : value)),
   );
+  const namesOrderer = (name = ''): boolean => ['id', 'self', 'consenter'].includes(name);
+  const rename = (value: unknown, name?: string): unknown => {
+    if (value === liar.options.url) return liar.secondUrl;
+    if (value === id && namesOrderer(name)) return victims.other;
+    // Lists describe all orderers, and not the one that answers.
+    if (!(value instanceof Object) || Array.isArray(value)) return value;
+    return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, rename(each, key)]));
+  };
   const pose = {
     kind,
     name: `answers as orderer ${victims.other}`,
-    respond: changingField(liar, ['*'], (value) => {
-      if (value === liar.options.url) return liar.secondUrl;
-      return value === id ? victims.other : value;
-    }),
+    respond: changingField(liar, [], rename),
   };
   const hasNumber = ({ fields }: Route): boolean =>
-    fields.some(({ path, schema }) => path.length === 1 && schema.type === 'integer');
+    fields.some(({ path }) => namesOrderer(path.at(-1)));
   for (const lie of [
-    { ...pose, name: `all routes: ${pose.name}` },
+    { ...pose, kind: `${kind} on all routes`, name: `all routes: ${pose.name}` },
     ...routes.filter(hasNumber).map((route) => onRoute(liar, route, pose)),
   ]) {
     yield lie;
     yield {
-      kind,
+      kind: `${lie.kind} at a second port`,
       name: `${lie.name} at a second port`,
       respond: advertise,
       respondAtSecondPort: lie.respond,

@@ -31,8 +31,8 @@ const { values, positionals } = parseArgs({
     verbose: { type: 'boolean' },
   },
 });
-/** Longer than a command waits for an orderer. */
-const runMsMax = 150_000;
+/** Longer than a command waits for an orderer. A restart may do so at each of its steps. */
+const runMsMax = ({ name }: Run): number => (name.includes('restart') ? 900_000 : 150_000);
 /** Each run adds blocks, so a situation is built again after this many. */
 const runsPerNetwork = 300;
 const seed = BigInt(values.seed);
@@ -69,10 +69,10 @@ const describe = ({ name, lie }: Run): string => `${name} | ${lie?.name ?? 'no l
 async function carryOut(situation: string, network: LiarNetwork, run: Run) {
   const { liar, commands } = network;
   const startMs = performance.now();
-  let routes: Parameters<typeof enumerateLies>[1] = [];
+  let routes: Parameters<typeof enumerateLies>[1] = new Map();
   async function underLie<T>(work: () => Promise<T>): Promise<T> {
     const ended = new AbortController();
-    const timeout = sleep(runMsMax, undefined, ended).then(() => {
+    const timeout = sleep(runMsMax(run), undefined, ended).then(() => {
       commands.close();
       throw new Error('it does not end');
     });
@@ -81,7 +81,7 @@ async function carryOut(situation: string, network: LiarNetwork, run: Run) {
       return await Promise.race([work(), timeout]);
     } finally {
       ended.abort();
-      routes = [...liar.usedRoutes].sort((a, b) => (a.name < b.name ? -1 : 1));
+      routes = new Map(liar.usedRoutes);
       liar.tell();
     }
   }

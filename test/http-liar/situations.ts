@@ -91,7 +91,7 @@ async function restoreAndRestart(network: LiarNetwork): Promise<void> {
   await restore(network, network.ids, async () => {
     await network.extend(100);
     await network.succeed(`network writers remove ${network.path('writer.pem')}`);
-    for (let left = 8; left > 0; left--)
+    for (let left = 20; left > 0; left--)
       await network.succeed(`network writers add --new ${network.path(`lost${left}.pem`)}`);
     await remember(network, 'the abandoned chain');
   });
@@ -136,8 +136,15 @@ const restored =
       const findRestart = () => network.hashAt(witnessIds[0], answered.number + 1);
       const isDenied = /nothing to restart/.test(first.stderr) && !(await findRestart());
       assert(!isDenied, 'the command says that a stopped channel needs no restart');
-      // A liar that does not take part can stop the command. That must not keep the next one from finishing.
-      if (first.code !== 0 && isIntactRunning) await network.run('network restart');
+      if (first.code !== 0 && isIntactRunning) {
+        // A liar that does not take part can stop the command, which must name it. The next one must finish.
+        const error = first.stderr.slice(-700);
+        assert(
+          /(orderer|consenter)s? 1\b/i.test(error),
+          `it stops, and does not name the liar: ${error.slice(-400)}`,
+        );
+        await network.run('network restart');
+      }
       for (const id of witnessIds) {
         const hash = (await network.hashAt(id, answered.number)) ?? answered.hash;
         assert(

@@ -1,4 +1,4 @@
-/** Each mutant lets an orderer or a writer mislead a gateway, or lets correct gateways accuse each other. */
+/** Each mutant lets an orderer or a writer mislead a gateway or a command, or lets correct gateways accuse each other. */
 import type { Mutant } from './mutant.ts';
 
 export const gatewayTrust: readonly Mutant[] = [
@@ -89,5 +89,20 @@ export const gatewayTrust: readonly Mutant[] = [
     was: 'let first = Math.max(height, chain.oldest)',
     becomes: 'let first = height',
     tests: ['coordination/pruned-chain'],
+  },
+  {
+    id: 'M401',
+    bug: 'R1: believes both the address that one orderer names, and the number that is given there',
+    file: 'cli/restart/contact',
+    was: 'attempt(() => provenId(config, nonce, claim)) === id',
+    becomes: 'true',
+    also: [
+      {
+        file: 'cli/client/responders',
+        was: 'size > Math.max(1, faultModel.b)',
+        becomes: 'size > 0',
+      },
+    ],
+    tests: ['cli/responders'],
   },
 ];

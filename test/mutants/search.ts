@@ -49,7 +49,7 @@ const searchByFault: Readonly<Record<string, Search>> = {
   V11: enumeration('orderers/byzantine/pruned-gap'),
   R1: httpLiar('intact-down'),
   R2: httpLiar('restored', 'restarts'),
-  R3: httpLiar('restarted', 'writers'),
+  R3: httpLiar('restarted', 'writers$'),
   R4: httpLiar('stolen-key', 'policy'),
   G1: httpLiar('pruned', 'gateway'),
   G2: httpLiar('pruned', 'gateway'),
