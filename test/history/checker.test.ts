@@ -52,7 +52,9 @@ const list = (envelopes: readonly Envelope[], isLast: boolean): Request => ({
 });
 const found = ({ number, hash }: Block) => ({ kind: 'found', number, hash }) as const;
 const absent = { kind: 'absent', oldest: 0 } as const;
-const idConflict = { kind: 'rejected', code: 'identity-conflict' } as const;
+const conflictAt = (number: number, index: number) =>
+  ({ kind: 'rejected', code: 'identity-conflict', rival: { number, index } }) as const;
+const idConflict = conflictAt(2, 1);
 const rivalOfC = signEnvelope(privateKey, 'main', 'rival', c.nonce);
 const elsewhere = { orderer: 2, process: 'p2' };
 
@@ -146,6 +148,16 @@ const violations: readonly (readonly [Violation['kind'], string, Doctoring])[] =
     'a conflict after the envelope was certified',
     adding(at(14, submit(rivalOfC, { kind: 'unknown' })), at(51, submit(c, idConflict))),
   ],
+  [
+    'false rejection',
+    'a conflict with a rival that is in no block',
+    adding(at(14, submit(rivalOfC, { kind: 'unknown' })), at(15, submit(c, conflictAt(3, 0)))),
+  ],
+  [
+    'false rejection',
+    'a conflict that names another place',
+    adding(at(60, submit(rivalOfC, conflictAt(2, 0)))),
+  ],
   ['broken stream', 'a gap', adding(at(60, { kind: 'stream', from: 0, numbers: [0, 2] }))],
   [
     'broken stream',
@@ -182,8 +194,7 @@ t.test('history checker: accepts what the promises allow', async (t) => {
   ];
   t.strictSame(kindsOf({ operations }), []);
   t.strictSame(kindsOf({ blocks: [third(a)], keptTransactions: 2 }), [], 'a repeat after pruning');
-  const conflict = at(60, submit(a, { kind: 'rejected', code: 'identity-conflict' }));
-  t.strictSame(kindsOf({ operations: [conflict], keptTransactions: 2 }), [], 'or a conflict');
+  t.strictSame(kindsOf(adding(at(60, submit(rivalOfC, idConflict)))), [], 'a true conflict');
 });
 
 t.test('history: clients and checker import nothing but each other and Node', async (t) => {
@@ -195,7 +206,18 @@ t.test('history: clients and checker import nothing but each other and Node', as
   t.strictSame(foreign, []);
 });
 
-t.test('history checker: an envelope may be ordered after its rival is gone', async (t) => {
-  const operations = [at(14, submit(rivalOfC, { kind: 'unknown' })), at(15, submit(c, idConflict))];
-  t.strictSame(kindsOf({ operations }), []);
+t.test('history checker: an envelope may be ordered only after its rival is pruned', async (t) => {
+  const late = signEnvelope(privateKey, 'main', 'late', a.nonce);
+  const conflict = at(15, submit(late, conflictAt(1, 0)));
+  const repeated = {
+    ...adding(conflict, at(30, submit(late, { kind: 'unknown' }))),
+    blocks: [third(late)],
+  };
+  t.strictSame(kindsOf({ ...repeated, keptTransactions: 2 }), []);
+  t.strictSame(kindsOf({ ...repeated, keptTransactions: 3 }), ['ordered twice', 'false rejection']);
+  t.strictSame(
+    kindsOf({ ...repeated, ...adding(conflict), keptTransactions: 2 }),
+    ['false rejection'],
+    'and only by another request',
+  );
 });

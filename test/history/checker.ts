@@ -132,41 +132,45 @@ function* reads(chain: Chain, operations: readonly Operation[]): Iterable<Findin
 }
 
 /**
- * An envelope is in no block if it was rejected, or if each request with it was refused. But a *rival*, another
- * envelope with its id, is in its way only until the rival is lost or pruned. Then another request can order it.
+ * An envelope is in no block if it was rejected, or if each request with it was refused. A conflict must name the
+ * place of its *rival*, another envelope with that id. It is final until the block of the rival may be pruned.
  */
 function* rejections(chain: Chain, operations: readonly Operation[]): Iterable<Finding> {
-  const submissions = new Map<string, (Operation & { kind: 'submit' })[]>();
-  const labelsById = new Map<string, string[]>();
+  const submissions = new Map<string, Submission[]>();
   for (const operation of operations) {
-    if (operation.kind === 'submit') {
-      addTo(submissions, operation.label, operation);
-      if (operation.id !== undefined) addTo(labelsById, operation.id, operation.label);
-    }
+    if (operation.kind === 'submit') addTo(submissions, operation.label, operation);
     if (operation.kind !== 'stream' && operation.answer.kind === 'internal')
       yield ['internal error', show(operation)];
   }
   for (const [label, all] of submissions) {
     const places = chain.placesByLabel.get(label) ?? [];
-    const areAllRefused = all.every(({ answer }) => answer.kind === 'refused');
-    // After its block was pruned, another envelope can take its id.
-    const isKnownAt = ({ end }: Operation): boolean =>
-      places.some(({ number }) => !chain.mayBePruned(number, chain.knownHeight.before(end)));
-    const mayBeAccepted = all.some(({ answer }) => !['refused', 'rejected'].includes(answer.kind));
-    const isDueToRival = ({ answer, id = '', start }: (typeof all)[number]): boolean =>
-      answer.kind === 'rejected' &&
-      answer.code === 'identity-conflict' &&
-      mayBeAccepted &&
-      (labelsById.get(id) ?? []).some((other) => other !== label) &&
-      places.every(({ number }) => number >= chain.knownHeight.before(start));
-    const denial = areAllRefused
-      ? all[0]
-      : all.find(
-          (each) => each.answer.kind === 'rejected' && isKnownAt(each) && !isDueToRival(each),
-        );
-    if (places.length > 0 && denial !== undefined)
-      yield ['false rejection', `${show(places)}: ${show(denial)}`];
+    const areAllDenied = all.every(({ answer }) => ['refused', 'rejected'].includes(answer.kind));
+    const denial =
+      areAllDenied && places.length > 0
+        ? all[0]
+        : all.find((each) => isFalseRejection(chain, each, places));
+    if (denial !== undefined) yield ['false rejection', `${show(places)}: ${show(denial)}`];
   }
+}
+
+type Submission = Operation & { kind: 'submit' };
+
+/** `places`: those of the submitted envelope. */
+function isFalseRejection(
+  chain: Chain,
+  { id, label, answer, end }: Submission,
+  places: readonly Place[],
+): boolean {
+  if (answer.kind !== 'rejected') return false;
+  const { rival } = answer;
+  if (rival === undefined)
+    return places.some(({ number }) => !chain.mayBePruned(number, chain.knownHeight.before(end)));
+  const found = chain.transactionAt(rival);
+  if (!chain.isInGap(rival.number) && (found?.id !== id || found?.label === label)) return true;
+  return places.some(
+    ({ number }) =>
+      !chain.mayBePruned(Math.min(number, rival.number), Math.max(number, rival.number)),
+  );
 }
 
 /** A stream has each block once, in order. `blocks` compares their content with the chain. */

@@ -47,8 +47,11 @@ function failureOf(status: Incoming['status'], json: Json): Denial | NoAnswer {
   if (status === 'unsent') return { kind: 'refused', code: 'unsent' };
   const { code = '', outcome } = json.problem ?? json;
   if (status === 'lost' || status === 500 || outcome === 'unknown') return noAnswer(status);
-  const proof = code === 'identity-conflict' ? json.block : json.id;
-  return { kind: status < 500 && proof !== undefined ? 'rejected' : 'refused', code };
+  if (code !== 'identity-conflict')
+    return { kind: status < 500 && json.id !== undefined ? 'rejected' : 'refused', code };
+  const block = json.block ?? json.problem?.block;
+  if (block === undefined) return { kind: 'refused', code };
+  return { kind: 'rejected', code, rival: { number: Number(block.number), index: block.index } };
 }
 
 const submitAnswerOf = (status: Incoming['status'], json: Json): SubmitAnswer =>

@@ -2,10 +2,10 @@
  * The faults of a run. Each begins in a healthy network, while the clients go on, and is followed by the
  * healing (`healing.ts`). At most f orderers lose data, except before `network restart`.
  */
-import { readdirSync, rmSync } from 'node:fs';
+import { copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { channelFolders, journalDamages, ledgerDamages } from './damage.ts';
+import { channelFolders, type Damage, filesIn, kindOf, planDamage, planLoss } from './damage.ts';
 import { waitUntil } from './healing.ts';
 import { send } from './http.ts';
 import type { Cut } from './links.ts';
@@ -19,7 +19,7 @@ export type Stage = {
   readonly random: Random;
   /** Logs a step, and counts it by its name. */
   readonly note: (step: string, orderers: readonly number[]) => void;
-  /** The orderers whose files this fault has damaged. They may refuse to start. */
+  /** The orderers whose files this fault has damaged. `scrub` must find them intact after the healing. */
   readonly damaged: Set<number>;
 };
 
@@ -53,25 +53,56 @@ function cutOff({ network, random, note }: Stage, ids: readonly number[]): void 
   }
 }
 
-/** A block that all others have pruned cannot be repaired, so only the first ledger is damaged. */
-function damage(stage: Stage, id: number, name: string): void {
-  const { network, random, note, damaged } = stage;
-  note(name, [id]);
+function damage({ network, note, damaged }: Stage, id: number, damages: readonly Damage[]): void {
   network.onDiskChange(id);
   damaged.add(id);
+  for (const { name, apply } of damages) {
+    note(name, [id]);
+    apply();
+  }
+}
+
+/** Some kinds of files in each channel, except those of `spared`. */
+function planDamages({ network, random }: Stage, id: number, spared = ''): Damage[] {
   const folders = channelFolders(network.folderOf(id));
-  for (const folder of folders) journalDamages[name]?.(folder, random);
-  ledgerDamages[name]?.(folders[0], random);
+  return folders.flatMap((folder, index) => {
+    const kinds = [...new Set(filesIn(folder).map(kindOf))].filter((kind) => kind !== spared);
+    const chosen = random.shuffle(kinds).slice(0, random.between(1, 6));
+    return chosen.map((kind) => planDamage(folder, kind, random, folders[1 - index]));
+  });
+}
+
+const planLosses = ({ network }: Stage, id: number, part: string): Damage[] =>
+  channelFolders(network.folderOf(id)).map((folder) => planLoss(folder, part));
+
+/** As the error of an orderer tells its operator to. */
+function restoreGenesis(network: Network, id: number): void {
+  const fileOf = (id: number) => join(channelFolders(network.folderOf(id))[1], 'genesis.block');
+  copyFileSync(fileOf(network.members.find((other) => other !== id) as number), fileOf(id));
+}
+
+/** It is repeated, because a repair can take longer than one command waits. */
+export async function scrubUntilIntact(network: Network, id: number): Promise<void> {
+  let failure: unknown;
+  await waitUntil(
+    () => `no file is damaged; ${failure}`,
+    async () => {
+      failure = await network
+        .command('scrub --home', network.folderOf(id))
+        .then(() => undefined, String);
+      return failure === undefined || network.hasExited(id);
+    },
+  );
 }
 
 const backupFile = (network: Network): string => join(network.options.home, 'backup');
 
-export async function backUp(network: Network, id: number): Promise<void> {
+async function backUp(network: Network, id: number): Promise<void> {
   rmSync(backupFile(network), { force: true });
   await network.command(`backup --orderer ${id}`, backupFile(network));
 }
 
-export async function restore({ network, note }: Stage, id: number): Promise<void> {
+async function restore({ network, note }: Stage, id: number): Promise<void> {
   note('restore', [id]);
   network.onDiskChange(id);
   await network.command(`restore --orderer ${id} --`, backupFile(network));
@@ -103,7 +134,7 @@ async function loseQuorum(stage: Stage): Promise<void> {
   await kill(stage, all);
   for (const id of lost) {
     if (random.isOneIn(2)) await restore(stage, id);
-    else damage(stage, id, 'missing journal');
+    else damage(stage, id, planLosses(stage, id, 'journal'));
   }
   for (const id of all) network.start(id);
   for (const orderer of all) {
@@ -167,15 +198,44 @@ export const faults = {
   async counter(stage: Stage) {
     const ids = pickSome(stage);
     stage.note('kill of the counter', ids);
+    const state = planDamage(stage.network.folderOf(ids[0]!, 'counter'), 'state', stage.random);
+    await hold(stage, 1, 2);
     await stage.network.end(ids, 'SIGKILL', 'counter');
+    if (stage.random.isOneIn(2)) damage(stage, ids[0]!, [state]);
     await hold(stage, 1, 3);
     await stage.network.command('network up');
   },
 
   async damage(stage: Stage) {
+    const { network, random } = stage;
     const [id] = shuffled(stage);
+    // An orderer does not start without knowing its stored format.
+    const damages = random.isOneIn(5)
+      ? planLosses(stage, id, random.pick(['journal', 'ledger', 'ledger/blocks', 'ledger/merkle']))
+      : planDamages(stage, id, 'format');
+    await hold(stage, 1, 2);
     await kill(stage, [id]);
-    damage(stage, id, stage.random.pick(Object.keys({ ...journalDamages, ...ledgerDamages })));
+    damage(stage, id, damages);
+    restoreGenesis(network, id);
+  },
+
+  /** `scrub` repairs the files of a running orderer, and the next start must find them intact. */
+  async scrub(stage: Stage) {
+    const { network, note } = stage;
+    const [id] = shuffled(stage);
+    const damages = planDamages(stage, id);
+    const format = join(network.folderOf(id), 'format');
+    const formatBytes = readFileSync(format);
+    await hold(stage, 1, 2);
+    damage(stage, id, damages);
+    await scrubUntilIntact(network, id);
+    if (!network.hasExited(id)) return kill(stage, [id]);
+    // LevelDB ends the process if one of its tables changes under it.
+    if (!damages.some(({ name }) => name.includes('.ldb'))) throw network.describeExit(id);
+    note('exit', [id]);
+    writeFileSync(format, formatBytes);
+    restoreGenesis(network, id);
+    network.start(id);
   },
 
   /** The only orderer that has the newest votes and is intact comes back last. */
@@ -183,9 +243,12 @@ export const faults = {
     const { network, random } = stage;
     const [lagging, damaged, late] = shuffled(stage);
     cutOff(stage, [lagging]);
+    const damages = channelFolders(network.folderOf(damaged)).map((folder) =>
+      planDamage(folder, 'journal/segment-N', random),
+    );
     await hold(stage, 2, 3);
     await kill(stage, network.members);
-    damage(stage, damaged, random.pick(Object.keys(journalDamages)));
+    damage(stage, damaged, damages);
     network.links.heal();
     for (const id of network.members.filter((id) => id !== late)) network.start(id);
     await hold(stage, 7, 9);

@@ -35,8 +35,7 @@ export class Healing {
     this.#workload = workload;
   }
 
-  /** `onExit` gets an orderer that has exited by itself, and may mend it. */
-  async heal(onExit: (id: number) => Promise<void>): Promise<void> {
+  async heal(): Promise<void> {
     const network = this.#network;
     const { members } = network;
     network.links.heal();
@@ -54,7 +53,7 @@ export class Healing {
     await waitUntil(
       () => `all orderers are ready; ${obstacle}`,
       async () => {
-        for (const id of members) if (network.hasExited(id)) await onExit(id);
+        for (const id of members) if (network.hasExited(id)) throw network.describeExit(id);
         return (await Promise.all(this.#targets.map(isReady))).every(Boolean);
       },
     );

@@ -34,7 +34,12 @@ export type Progress =
 export type NoAnswer = { readonly kind: 'unknown' | 'internal' };
 
 /** `rejected`: no orderer will order the envelope. `refused`: this request has no effect. */
-export type Denial = { readonly kind: 'rejected' | 'refused'; readonly code: string };
+export type Denial = {
+  readonly kind: 'rejected' | 'refused';
+  readonly code: string;
+  /** Of an `identity-conflict`: where the other envelope with this id is. */
+  readonly rival?: Place;
+};
 
 /** 404. It does not speak for the blocks before `oldest`. */
 export type Absent = { readonly kind: 'absent'; readonly oldest: number };

@@ -137,7 +137,12 @@ export class Network {
   /** Runs `verbatim`, and resolves to its output. `words` are split at spaces, and `more` are not. */
   command(words: string, ...more: readonly string[]): Promise<string> {
     const args = [join(this.options.build, 'out/deploy/cli.js'), ...words.split(' '), ...more];
-    const options = { env: this.#environment, timeout: commandMsMax, signal: this.#closing.signal };
+    // With `--home`, the command would take the token of that orderer, which may only read blocks.
+    const env = {
+      ...this.#environment,
+      ...(words.startsWith('scrub') && { VERBATIM_TOKEN: this.token }),
+    };
+    const options = { env, timeout: commandMsMax, signal: this.#closing.signal };
     return new Promise((resolve, reject) =>
       execFile(process.execPath, args, options, (error, output, errors) =>
         error ? reject(new Error(`verbatim ${words} failed: ${output}${errors}`)) : resolve(output),

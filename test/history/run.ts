@@ -1,6 +1,6 @@
 /** One run: a network, its clients, and faults in the order that the seed chooses, until the time is over. */
 import { Client } from './client.ts';
-import { backUp, type FaultName, faults, restore, type Stage } from './faults.ts';
+import { type FaultName, faults, type Stage, scrubUntilIntact } from './faults.ts';
 import { Healing } from './healing.ts';
 import type { History } from './history.ts';
 import { channels, duplicateWindow, Network, type NetworkOptions } from './network.ts';
@@ -72,19 +72,14 @@ async function injectFaults(
   const { network } = parts;
   const names = faultNames.filter((name) => name !== 'counter' || faultModel === 'hybrid');
   const order = new Random(`${seed} ${faultModel}`);
-  await healing.heal((id) => Promise.reject(network.describeExit(id)));
+  await healing.heal();
   const deadline = performance.now() + durationMs;
   for (let count = 0, due: FaultName[] = []; performance.now() < deadline; count++) {
     if (due.length === 0) due = order.shuffle(names);
     const random = new Random(`${seed} ${faultModel} ${count}`);
     const stage: Stage = { ...parts, random, damaged: new Set() };
     await faults[due.pop() as FaultName](stage);
-    await healing.heal(async (id) => {
-      if (!stage.damaged.delete(id)) throw network.describeExit(id);
-      // It has noticed its damage, and refuses to start. An operator gives it the chain of another one.
-      await backUp(network, network.members.find((other) => other !== id) as number);
-      await restore(stage, id);
-      network.start(id);
-    });
+    await healing.heal();
+    for (const id of stage.damaged) await scrubUntilIntact(network, id);
   }
 }
