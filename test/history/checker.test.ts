@@ -68,7 +68,9 @@ type Doctoring = {
 function kindsOf({ operations = [], blocks = [], keptTransactions }: Doctoring): string[] {
   const served = [genesis, first, second, ...blocks].map((block) => ({ ...block, seenAt: 50 }));
   const history: History = {
-    channels: [{ name: 'main', keptTransactions, blocks: served, gaps: [] }],
+    channels: [
+      { name: 'main', keptTransactions, blocks: served, gaps: [], unsearchableAt: { p1: 40 } },
+    ],
     operations: [
       at(10, submit(a, { kind: 'certified', place: placeOfA })),
       at(20, submit(b, { kind: 'admitted' })),
@@ -221,3 +223,12 @@ t.test('history checker: an envelope may be ordered only after its rival is prun
     'and only by another request',
   );
 });
+
+t.test(
+  'history checker: an orderer may drop only what it has admitted before it skipped blocks',
+  async (t) => {
+    const admittedAt = (time: number) =>
+      kindsOf({ ...adding(at(time, submit(lost, { kind: 'admitted' }))), keptTransactions: 9 });
+    t.strictSame([admittedAt(30), admittedAt(45)], [[], ['admitted and lost']]);
+  },
+);

@@ -1,6 +1,13 @@
 /** Finds everything in a history that `docs/api.md` rules out. It believes nothing but hashes and times. */
 import { addTo, Chain, placeAt, RisingValue } from './chain.ts';
-import type { Block, History, Operation, Place, Violation } from './history.ts';
+import {
+  type Block,
+  type History,
+  mayBeDropped,
+  type Operation,
+  type Place,
+  type Violation,
+} from './history.ts';
 
 type Finding = readonly [kind: Violation['kind'], detail: string];
 type Check = (
@@ -194,7 +201,7 @@ function* progress(
   for (const operation of operations) {
     if (operation.kind !== 'submit' || operation.answer.kind !== 'admitted') continue;
     const { process = '', start, end, id = '' } = operation;
-    const isDue = end < (lastHealing.get(process) ?? 0);
+    const isDue = end < (lastHealing.get(process) ?? 0) && !mayBeDropped(chain.channel, operation);
     const mayBeInGap = chain.channel.gaps.some(({ seenAt }) => start < seenAt);
     // By its id, because another envelope with that id may have won.
     if (isDue && !mayBeInGap && !chain.placesById.has(id))

@@ -1,6 +1,10 @@
 /** Ends all faults, waits until the network has caught up, and reads the new blocks from every orderer. */
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client, Target } from './client.ts';
+import { mayBeDropped } from './history.ts';
 import { send } from './http.ts';
 import { channels, type Network } from './network.ts';
 import type { Workload } from './workload.ts';
@@ -89,9 +93,26 @@ export class Healing {
             ids.has(id) || gaps.some(({ seenAt }) => start < seenAt);
           due = due.filter((each) => each.channel !== channel || !isSettled(each));
         }
+        this.#readLogs();
+        due = due.filter((each) => !mayBeDropped(this.#client.channelOf(each.channel), each));
         return due.length === 0;
       },
     );
+  }
+
+  /** No answer tells a client which blocks an orderer never had. */
+  #readLogs(): void {
+    const network = this.#network;
+    for (const id of network.members) {
+      const log = readFileSync(join(network.folderOf(id), 'log'), 'utf8');
+      for (const line of log.match(/^\{.*(skipped pruned blocks|damaged block found).*\}$/gm) ??
+        []) {
+        const { time, channel = channels[0] } = JSON.parse(line);
+        const { unsearchableAt } = this.#client.channelOf(channel);
+        unsearchableAt[network.processOf(id) ?? 'none'] =
+          Date.parse(time) - Date.now() + performance.now();
+      }
+    }
   }
 
   /** Each orderer must order a new transaction, and serve all its blocks up to that one. */

@@ -82,7 +82,15 @@ export type ChannelHistory = {
   readonly blocks: (Block & { readonly seenAt: number })[];
   /** Blocks that all orderers had pruned before a client read them, `to` exclusive. */
   readonly gaps: { readonly from: number; readonly to: number; readonly seenAt: number }[];
+  /** By process: when it has last skipped pruned blocks, or found a damaged one. */
+  readonly unsearchableAt: Record<string, number>;
 };
+
+/** In a channel that prunes, an orderer drops what it has admitted if it cannot search the blocks since then. */
+export const mayBeDropped = (
+  { keptTransactions, unsearchableAt }: ChannelHistory,
+  { process = '', start }: Call,
+): boolean => keptTransactions !== undefined && start < (unsearchableAt[process] ?? 0);
 
 export type History = {
   readonly channels: readonly ChannelHistory[];

@@ -31,6 +31,7 @@ export async function run(options: RunOptions): Promise<RunResult> {
       keptTransactions: keptOf(name),
       blocks: [],
       gaps: [],
+      unsearchableAt: {},
     })),
     operations: [],
     healings: [],

@@ -6,7 +6,7 @@ import { strict as assert } from 'node:assert';
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { diskFolder } from '../../base/io/disk.ts';
-import { pollUntil } from '../../base/waits.ts';
+import { pollUntil, sleep } from '../../base/waits.ts';
 import { scrubChannel } from '../../cli/volume/scrub.ts';
 import { readEnvelopeIds } from '../../ledger/bulk/block-data-reader.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
@@ -161,7 +161,11 @@ export class DiskCluster {
     await this.order(1);
     const { store, epochs } = this.damaged;
     for (const block of [store.oldest, store.height - 1]) {
-      const proof = await epochs.transparencyLog.proveEntry({ block, index: 0 });
+      const prove = () => epochs.transparencyLog.proveEntry({ block, index: 0 });
+      let proof = await prove();
+      // A lost tree first continues from the summary, and then gets an earlier start from the others.
+      for (let waitedMs = 0; 'refusal' in proof && waitedMs < patienceMs; waitedMs += 100)
+        proof = await sleep(100).then(prove);
       assert('checkpoint' in proof, JSON.stringify(proof));
     }
     await this.prune();
