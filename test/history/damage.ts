@@ -22,7 +22,7 @@ const neverSwapped = /^(journal|tip|boot|genesis)/;
 export const kindOf = (file: string): string => file.replace(/[0-9a-f]{16,}|\d+/g, 'N');
 
 export function filesIn(folder: string, below = ''): string[] {
-  return readdirSync(join(folder, below), { withFileTypes: true })
+  return (ifPresent(() => readdirSync(join(folder, below), { withFileTypes: true })) ?? [])
     .flatMap((entry) => {
       const file = join(below, entry.name);
       if (spared.test(file)) return [];
@@ -32,14 +32,16 @@ export function filesIn(folder: string, below = ''): string[] {
 }
 
 /** Undefined if a running orderer has deleted or renamed the file. */
-function read(path: string): Buffer | undefined {
+function ifPresent<T>(use: () => T): T | undefined {
   try {
-    return readFileSync(path);
+    return use();
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
     throw error;
   }
 }
+
+const read = (path: string) => ifPresent(() => readFileSync(path));
 
 export type Damage = { readonly name: string; apply(): void };
 
@@ -71,7 +73,8 @@ export function planDamage(folder: string, kind: string, random: Random, other?:
       flipped: (bytes, at) => bytes.fill(bytes[at]! ^ 1, at, Math.min(at + 1, bytes.length)),
       truncated: (bytes, at) => bytes.subarray(0, at),
       zeroed: (bytes, at) => bytes.fill(0, at),
-      older: () => older,
+      // A counter cannot notice an older state (`docs/backup.md`).
+      ...(kind !== 'state' && { older: () => older }),
       ...(foreign && { swapped: () => foreign }),
     }),
   };
@@ -83,7 +86,7 @@ export function planDamage(folder: string, kind: string, random: Random, other?:
     const bytes = read(path);
     const changed = bytes && changes[how]!(bytes, offsetIn(bytes));
     if (changed === undefined) rmSync(path, { force: true });
-    else writeFileSync(path, changed);
+    else ifPresent(() => writeFileSync(path, changed));
   }
   return { name: `${kind} ${how}`, apply };
 }

@@ -2,7 +2,7 @@
  * The faults of a run. Each begins in a healthy network, while the clients go on, and is followed by the
  * healing (`healing.ts`). At most f orderers lose data, except before `network restart`.
  */
-import { copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { channelFolders, type Damage, filesIn, kindOf, planDamage, planLoss } from './damage.ts';
@@ -62,24 +62,28 @@ function damage({ network, note, damaged }: Stage, id: number, damages: readonly
   }
 }
 
-/** Some kinds of files in each channel, except those of `spared`. */
-function planDamages({ network, random }: Stage, id: number, spared = ''): Damage[] {
+/** Without these, a channel does not open until an operator has restored them. */
+const isNeededToOpen = (kind: string): boolean => /^(format|genesis)/.test(kind);
+
+/** Some kinds of files in each channel. */
+function planDamages(
+  { network, random }: Stage,
+  id: number,
+  isWanted = (kind: string) => !isNeededToOpen(kind),
+): Damage[] {
   const folders = channelFolders(network.folderOf(id));
   return folders.flatMap((folder, index) => {
-    const kinds = [...new Set(filesIn(folder).map(kindOf))].filter((kind) => kind !== spared);
+    const kinds = [...new Set(filesIn(folder).map(kindOf))].filter(isWanted);
     const chosen = random.shuffle(kinds).slice(0, random.between(1, 6));
-    return chosen.map((kind) => planDamage(folder, kind, random, folders[1 - index]));
+    // An older journal without its mark is a disk that was rolled back, which an orderer alone cannot notice.
+    return chosen
+      .filter((kind) => !(kind.startsWith('mark/journal') && chosen.includes('journal/segment-N')))
+      .map((kind) => planDamage(folder, kind, random, folders[1 - index]));
   });
 }
 
 const planLosses = ({ network }: Stage, id: number, part: string): Damage[] =>
   channelFolders(network.folderOf(id)).map((folder) => planLoss(folder, part));
-
-/** As the error of an orderer tells its operator to. */
-function restoreGenesis(network: Network, id: number): void {
-  const fileOf = (id: number) => join(channelFolders(network.folderOf(id))[1], 'genesis.block');
-  copyFileSync(fileOf(network.members.find((other) => other !== id) as number), fileOf(id));
-}
 
 /** It is repeated, because a repair can take longer than one command waits. */
 export async function scrubUntilIntact(network: Network, id: number): Promise<void> {
@@ -207,16 +211,14 @@ export const faults = {
   },
 
   async damage(stage: Stage) {
-    const { network, random } = stage;
+    const { random } = stage;
     const [id] = shuffled(stage);
-    // An orderer does not start without knowing its stored format.
     const damages = random.isOneIn(5)
       ? planLosses(stage, id, random.pick(['journal', 'ledger', 'ledger/blocks', 'ledger/merkle']))
-      : planDamages(stage, id, 'format');
+      : planDamages(stage, id);
     await hold(stage, 1, 2);
     await kill(stage, [id]);
     damage(stage, id, damages);
-    restoreGenesis(network, id);
   },
 
   /** `scrub` repairs the files of a running orderer, and the next start must find them intact. */
@@ -224,8 +226,9 @@ export const faults = {
     const { network, note } = stage;
     const [id] = shuffled(stage);
     const damages = planDamages(stage, id);
-    const format = join(network.folderOf(id), 'format');
-    const formatBytes = readFileSync(format);
+    // These come first, because other damage can make a channel fail and open again before the command arrives.
+    damage(stage, id, planDamages(stage, id, isNeededToOpen));
+    await scrubUntilIntact(network, id);
     await hold(stage, 1, 2);
     damage(stage, id, damages);
     await scrubUntilIntact(network, id);
@@ -233,8 +236,6 @@ export const faults = {
     // LevelDB ends the process if one of its tables changes under it.
     if (!damages.some(({ name }) => name.includes('.ldb'))) throw network.describeExit(id);
     note('exit', [id]);
-    writeFileSync(format, formatBytes);
-    restoreGenesis(network, id);
     network.start(id);
   },
 

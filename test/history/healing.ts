@@ -93,7 +93,7 @@ export class Healing {
             ids.has(id) || gaps.some(({ seenAt }) => start < seenAt);
           due = due.filter((each) => each.channel !== channel || !isSettled(each));
         }
-        this.#readLogs();
+        if (due.length > 0) this.#readLogs();
         due = due.filter((each) => !mayBeDropped(this.#client.channelOf(each.channel), each));
         return due.length === 0;
       },
