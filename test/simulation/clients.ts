@@ -150,7 +150,12 @@ export class SimulatedClients {
       const result = response.item(index);
       if (result.kind === 'rejected') onRejected[index]!(result.code);
       // A waiting client may have joined a batch that its orderer has given up since.
-      else if (!isWaiting || response.isComplete || !this.#givenUp.has(`${orderer.id} ${result.id}`)) this.#accepted.push({ orderer, startCount, envelopeId: result.id });
+      else if (
+        !isWaiting ||
+        response.isComplete ||
+        !this.#givenUp.has(`${orderer.id} ${result.id}`)
+      )
+        this.#accepted.push({ orderer, startCount, envelopeId: result.id });
     }
     this.#reportPlaces(orderer, response, 0, response.count);
     for (const { from, to, pending } of response.runs) {
