@@ -123,8 +123,11 @@ export class FetchGuard {
     this.#search ??= new AnchorSearch({
       ...this.#dependencies,
       isOwn: (consenter) => isSelf(consenter) && attempt(() => signer(consenter)) !== undefined,
-      isWitnessed: (block, config) =>
-        this.#isWitnessed(block, config, liarsIn([configs.newest, config])),
+      // A channel that has shrunk since the own ledger may have no more than a quorum of running orderers.
+      isWitnessed: (block, config) => {
+        const b = Math.min(liarsIn([configs.newest, config]), config.faultModel.quorum - 1);
+        return this.#isWitnessed(block, config, b);
+      },
     });
     for (const address of remoteChains.addresses(configs.newest))
       this.#search.start(this.#chainAt(address), anchor);

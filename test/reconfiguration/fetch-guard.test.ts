@@ -98,3 +98,12 @@ t.test('fetch guard: takes no block that hashes do not link to the named tip', a
     t.equal(await findTip(), tipOf(chain.blocks.slice(0, 1)));
   }
 });
+
+t.test('fetch guard: a channel that has shrunk needs no more witnesses than it has', async (t) => {
+  const shrunk = new ModelChain('byzantine', entries.slice(0, 4));
+  shrunk.appendConfig(shrunk.update({ settings: { strictBlocks: true, hardened: true } }));
+  for (const count of [3, 2, 1])
+    shrunk.appendConfig(shrunk.update({ consenters: entries.slice(0, count) }));
+  const { findTip } = await follow(t, 6, { '1': shrunk.blocks });
+  t.equal(await findTip(), tipOf(shrunk.blocks));
+});
