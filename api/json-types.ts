@@ -425,12 +425,13 @@ export const votedBlocks = object(
     ),
     hasMore: described(bool, 'Further blocks may follow, when these are in the ledger.'),
     mayVote: described(bool, 'The orderer has not stopped voting, so further blocks may arise.'),
+    isLedgerUnreadable: described(bool, 'Further blocks may follow, when the ledger is repaired.'),
     doubt: described(
       object({ why: text, transactions: arrayOf(digest) }),
       'Why the orderer may have answered more, and the transactions of votes that it cannot place.',
     ),
   },
-  ['hasMore', 'mayVote', 'doubt'],
+  ['hasMore', 'mayVote', 'isLedgerUnreadable', 'doubt'],
 );
 
 export type BlockVerdictJson = ValueOf<typeof blockVerdict>;

@@ -35,6 +35,8 @@ import type { Surveyor } from './survey.ts';
 export const refusalTimeoutMs = 10_000;
 /** The same, if the restart can go on without those that refuse. */
 const dissentTimeoutMs = 2_000;
+/** An orderer that has started again refuses each order until the next survey has read its new challenge. */
+const abstentionAttemptsMax = 3;
 const saltBytes = 24;
 
 /** Where the administrator keeps the restart block that it has signed, until the orderers have it. */
@@ -61,6 +63,12 @@ export type ChannelOptions = WaitOptions & {
 /** Shows a plan to the operator, and throws unless it may be carried out. */
 export type CheckPlan = (chain: CommonChain, plan: RestartPlan) => Promise<void>;
 
+const withoutJournals = (chain: CommonChain): CommonChain => ({
+  ...chain,
+  peers: [],
+  laggards: [],
+});
+
 export class ChannelRestart {
   readonly surveyor: Surveyor;
   readonly #wait: ChainWait;
@@ -82,7 +90,7 @@ export class ChannelRestart {
     const { record, passedOn } = this.#options;
     const earlier = passedOn?.read(chain.height).map((block) => withoutSignatures(block)!);
     // If an interrupted command has signed the restart block, no voted block may be kept in its place.
-    const asked = record?.find(chain.tip) ? { ...chain, peers: [], laggards: [] } : chain;
+    const asked = record?.find(chain.tip) ? withoutJournals(chain) : chain;
     return planRestart(
       { ...asked, passedOn: earlier },
       this.surveyor.options.acceptedLosses,
@@ -95,23 +103,29 @@ export class ChannelRestart {
    * follow, undefined if the channel is ordering, or `passed on` if further operators have to sign.
    *
    * Ledger and journal of an orderer are final only after it has abstained, because a liar can complete a quorum at
-   * any moment. So the chain is surveyed again after that.
+   * any moment. So the chain is surveyed again after that, and also after the reports: a liar may complete a block
+   * of an interrupted restart, and an orderer reports no block that its ledger has.
    */
   async keepVotedBlocks(checkPlan: CheckPlan) {
     let [round, hasMore] = [0, true];
     const tipAtAbstention = new Map<number, string>();
+    const refusalCounts = new Map<number, number>();
     for (let chain = await this.findChain(); chain; chain = await this.findChain()) {
       const { tip, peers, laggards } = chain;
       const all = [...peers, ...laggards];
       if (all.some(({ id }) => tipAtAbstention.get(id) !== tip)) {
-        await this.#endVotes(chain);
         for (const { id } of all) tipAtAbstention.set(id, tip);
+        for (const { id } of await this.#endVotes(chain)) {
+          refusalCounts.set(id, (refusalCounts.get(id) ?? 0) + 1);
+          if (refusalCounts.get(id)! < abstentionAttemptsMax) tipAtAbstention.delete(id);
+        }
         continue;
       }
-      const plan = await this.plan(
-        hasMore ? chain : { ...chain, peers: [], laggards: [] },
-        round++,
-      );
+      const plan = await this.plan(hasMore ? chain : withoutJournals(chain), round++);
+      const later = await this.findChain();
+      if (later?.tip !== tip) continue;
+      if (later.absent.some((id) => all.some((peer) => peer.id === id)))
+        await checkPlan(later, await this.plan(withoutJournals(later)));
       await checkPlan(chain, plan);
       if (plan.kept.length === 0) return chain;
       if (!(await this.#certify(chain, plan.kept))) return 'passed on';
@@ -120,8 +134,8 @@ export class ChannelRestart {
     return undefined;
   }
 
-  /** A correct orderer never refuses this for long, but one that does not answer may still vote. */
-  async #endVotes({ config, peers, laggards }: CommonChain): Promise<void> {
+  /** Returns those that refuse. A correct orderer never does so for long, but one that does not answer may still vote. */
+  async #endVotes({ config, peers, laggards }: CommonChain): Promise<{ id: number }[]> {
     const all = [...peers, ...laggards];
     const { refusals } = await this.#repeat(
       all,
@@ -133,6 +147,7 @@ export class ChannelRestart {
     );
     if (open.some(({ isSilent }) => isSilent) || open.length > dissentersMax(config, all.length))
       throw refusalFailure(config.channel, 'stopped voting', open);
+    return open;
   }
 
   /** False if further operators have to sign. */

@@ -62,8 +62,8 @@ export class ChainWait {
       const idleMs = runtime.now() - progressMs;
       const voting = judgeVoting(chain, mayOthersVote);
       const isStopped = voting === 'stopped' || (voting === 'claimed' && this.#isQuorumPretended);
-      firstHeight ??= chain.height;
-      if (voting === 'ordering' || (voting === 'claimed' && chain.height > firstHeight))
+      if (voting === 'claimed') firstHeight ??= chain.height;
+      if (voting === 'ordering' || (voting === 'claimed' && chain.height > firstHeight!))
         return undefined;
       if (isStopped && (await this.#bringTogether(chain, idleMs))) return chain;
       if (idleMs >= timeoutMs) {
@@ -131,7 +131,7 @@ const countBlocks = ({ state, end }: Member, height: number): number =>
   (end?.height ?? 0) + Math.min(state.seenHeight, height);
 
 /**
- * `disconnected`: a quorum has its votes, and continues by itself. `claimed`: a quorum says that it votes, but has not
+ * `disconnected`: a quorum has its votes, and continues by itself. `claimed`: a quorum says that it has them, but has not
  * given a recovering orderer its new epoch yet. If it never does, a liar in it only pretends.
  */
 function judgeVoting({ config, members, problems }: ChannelSurvey, mayOthersVote: boolean) {
@@ -143,10 +143,9 @@ function judgeVoting({ config, members, problems }: ChannelSurvey, mayOthersVote
   const witnesses = states.filter(({ hasVotingQuorum }) => hasVotingQuorum).length;
   const isWitnessed =
     witnesses > Math.min(b, members.length + problems.length - 1) && witnesses > 0;
-  if (isWitnessed && voters + n - members.length >= quorum) {
-    const needsLiar = voters >= quorum && voters - dissentersMax(config, n) < quorum;
-    return needsLiar && voters < members.length ? 'claimed' : 'ordering';
-  }
+  const needsLiar = voters >= quorum && voters - dissentersMax(config, n) < quorum;
+  if (needsLiar && voters < members.length) return 'claimed';
+  if (isWitnessed && voters + n - members.length >= quorum) return 'ordering';
   return voters >= quorum || (mayOthersVote && voters === members.length)
     ? 'disconnected'
     : 'stopped';

@@ -62,6 +62,8 @@ type Found = Pick<Member, 'state' | 'end'> & {
   isIn(config: VerifiedConfig): boolean;
 };
 
+type Shown = ChainEnd & { readonly id: number };
+
 /** A liar could serve true config blocks slowly. */
 const chainTimeoutMs = 300_000;
 
@@ -94,15 +96,16 @@ export class Surveyor {
     // This command lacks the role operator. With `hardened` each later step fails, so it needs `--accept-loss`.
     if (!found.some(({ isSigned }) => isSigned)) for (const each of found) each.isIn = () => true;
     this.#ends = found.flatMap(({ end }) => end ?? []);
-    const shown = new Map<number, ChainEnd>();
-    for (const { state, end, isIn } of found)
-      if (end && isIn(end.config) && !this.givenUp.has(state.consenter))
-        shown.set(state.consenter, end);
+    // One number may come twice: under an old config, a liar may have the key of another consenter, or need none.
+    const shown = found.flatMap(({ state: { consenter: id }, end, isIn }) =>
+      end && isIn(end.config) && !this.givenUp.has(id) ? { id, ...end } : [],
+    );
     const end = chooseChain(shown, this.options.acceptedLosses) ?? endAt(root);
     const [members, missing]: [Member[], number[]] = [[], []];
     for (const { id } of end.config.consenters) {
       const own = found.filter(({ state, isIn }) => state.consenter === id && isIn(end.config));
-      if (own.length > 0) members.push(toMember(id, own, end.config));
+      const signed = own.filter(({ isSigned }) => isSigned);
+      if (own.length > 0) members.push(toMember(id, signed.length > 0 ? signed : own, end.config));
       else if (!lost.includes(id)) missing.push(id);
     }
     for (const { contact, state } of found.filter(({ state }) => missing.includes(state.consenter)))
@@ -197,20 +200,16 @@ function toMember(id: number, found: readonly Found[], config: VerifiedConfig): 
 
 /**
  * The longest of the chains, by consenter, that no earlier restart has abandoned. Of two that have parted, the one
- * that b+1 consenters have counts, or else the one that has a restart block since then.
+ * that b+1 consenters have counts, or else the one that has a restart block since then. But only the operator gives
+ * up a chain with such a block: the b+1 may have been restored from a backup of the abandoned one.
  */
-function chooseChain(shown: ReadonlyMap<number, ChainEnd>, accepted: AcceptedLosses) {
-  const all = [...shown].map(([id, end]) => ({ id, ...end }));
-  type Shown = (typeof all)[number];
+function chooseChain(all: readonly Shown[], accepted: AcceptedLosses): ChainEnd | undefined {
+  const count = (matches: (each: Shown) => boolean): number =>
+    new Set(all.filter(matches).map(({ id }) => id)).size;
   const strengthAgainst = (own: Shown, rival: Shown): number => {
     const liars = Math.max(own.config.faultModel.b, rival.config.faultModel.b);
-    const isWitnessed =
-      all.filter((each) => haveParted(each, rival) && !haveParted(each, own)).length > liars;
-    const common = new Set(configsUpTo(rival.config).map(({ history }) => history));
-    // Under Fabric's rules, any config block may be that of a restart.
-    const isRestarted = configsUpTo(own.config).some(
-      ({ history, isRestart, fabricConfig }) => !common.has(history) && (isRestart || fabricConfig),
-    );
+    const isWitnessed = count((each) => haveParted(each, rival) && !haveParted(each, own)) > liars;
+    const isRestarted = hasOwnRestart(own, rival);
     return (
       4 * Number(isWitnessed) + 2 * Number(isRestarted) + Number(!isLossAccepted(accepted, own.id))
     );
@@ -221,15 +220,27 @@ function chooseChain(shown: ReadonlyMap<number, ChainEnd>, accepted: AcceptedLos
         !haveParted(own, rival) || strengthAgainst(own, rival) >= strengthAgainst(rival, own),
     ),
   );
-  const holders = ({ tip }: ChainEnd): number => all.filter((each) => each.tip === tip).length;
+  const holders = ({ tip }: ChainEnd): number => count((each) => each.tip === tip);
   const [longest] = left.sort((a, b) => b.height - a.height || holders(b) - holders(a));
-  const rival = left.find(
-    (each) => haveParted(each, longest!) && !isLossAccepted(accepted, each.id),
+  if (longest === undefined) return undefined;
+  const rival = all.find(
+    (each) =>
+      haveParted(each, longest) &&
+      (left.includes(each) || hasOwnRestart(each, longest)) &&
+      !isLossAccepted(accepted, each.id),
   );
-  if (rival === undefined) return longest && shown.get(longest.id);
+  if (rival === undefined) return longest;
   throw new Failure(
     'unverified',
-    `The consenters ${longest!.id} and ${rival.id} have certified chains of "${rival.config.channel}" that an earlier restart has parted, with ${longest!.height} and ${rival.height} blocks. Give the abandoned one up with --accept-loss <consenter>.`,
+    `The consenters ${longest.id} and ${rival.id} have certified chains of "${rival.config.channel}" that an earlier restart has parted, with ${longest.height} and ${rival.height} blocks. Give the abandoned one up with --accept-loss <consenter>. If more orderers have it than may lie, restore them from a backup of the other one.`,
+  );
+}
+
+/** True if `own` has a restart block that `other` lacks. Under Fabric's rules, any config block may be one. */
+function hasOwnRestart(own: ChainEnd, other: ChainEnd): boolean {
+  const common = new Set(configsUpTo(other.config).map(({ history }) => history));
+  return configsUpTo(own.config).some(
+    ({ history, isRestart, fabricConfig }) => !common.has(history) && (isRestart || fabricConfig),
   );
 }
 

@@ -23,6 +23,7 @@ const sequenceStepMax = 2 ** 24;
 /** The queue for signatures is full only while clients are being served. */
 const verification = { attemptsMax: 100, pauseMs: 10 } as const;
 const queueIsFull = 'the queue for signatures stays full';
+const clockIsSlow = 'the clock of this orderer is behind the time of its own ledger';
 
 /** The first `accepted` blocks are valid, and `why` says what is wrong with the next one. `isInvalid`: the fault is in that block, not here. */
 export type Verdict = {
@@ -55,7 +56,8 @@ export async function checkBlocks(
       checkPlace(channel, previous, block, bytes) ??
       (await checkContent(channel, block)) ??
       (await findRepeated(block));
-    if (why !== undefined) return { accepted, why, isInvalid: why !== queueIsFull };
+    if (why !== undefined)
+      return { accepted, why, isInvalid: ![queueIsFull, clockIsSlow].includes(why) };
     previous = block;
   }
   return { accepted: blocks.length };
@@ -79,9 +81,9 @@ function checkPlace(channel: Channel, previous: Block, block: Block, bytes: Uint
   if (order.sequence <= last.sequence || order.sequence > last.sequence + sequenceStepMax)
     return `its sequence does not follow that of block ${number - 1}`;
   if (order.timeMs < last.timeMs) return `its time is before that of block ${number - 1}`;
-  if (order.timeMs > Math.max(last.timeMs, clock() + clockAheadMsMax))
-    return 'its time is ahead of the clock';
-  return undefined;
+  const latestMs = clock() + clockAheadMsMax;
+  if (order.timeMs <= Math.max(last.timeMs, latestMs)) return undefined;
+  return last.timeMs > latestMs ? clockIsSlow : 'its time is ahead of the clock';
 }
 
 async function checkContent(channel: Channel, block: Block): Promise<string | undefined> {

@@ -4,15 +4,16 @@
  *
  * What is reported and not kept is a *loss*, which stops the restart unless the operator accepts it. But what a liar
  * could say without any evidence, such as that its journal has a gap, counts only if more orderers say such things
- * than may lie. Silence is always a loss: the silent orderer may be the only intact one.
+ * than may lie. Silence is always a loss: the silent orderer may be the only intact one. So is a ledger that
+ * cannot be read now, as while a block is damaged, because that hides the blocks of the journal just as well.
  */
 import type { VotedBlocksJson } from '../../api/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { fromBase64 } from '../../base/text.ts';
-import { parseBlockHeader } from '../../ledger/block.ts';
+import { parseBlock, parseBlockHeader } from '../../ledger/block.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { empty } from '../../ledger/protobuf.ts';
-import { decodeSignatures } from './certify-blocks.ts';
+import { decodeSignatures, validSignatures } from './certify-blocks.ts';
 import {
   type AcceptedLosses,
   type CheckedReport,
@@ -56,6 +57,8 @@ export type RestartPlan = {
 
 /** For how many rounds an orderer is believed that it has more blocks, after a small and after a large report. */
 const roundsMax = { small: 4, large: 64 } as const;
+/** What a block has beside its envelopes. */
+const framingBytesMax = 1 << 20;
 
 /**
  * So many of these orderers may fail a step without stopping the restart. Without `hardened`, one that refuses
@@ -85,7 +88,9 @@ export async function planRestart(
       losses.push(lossOf(id, `its journal cannot be read (${message})`));
     });
     if (!answer) continue;
-    const report = attempt(() => readReport(id, answer.report!, { height, round }, claims));
+    const report = attempt(() =>
+      readReport(id, answer.report!, { config, height, round }, { claims, losses }),
+    );
     if (report === undefined) claims.push(lossOf(id, 'its report is malformed'));
     else reports.push(report);
   }
@@ -102,12 +107,12 @@ export async function planRestart(
   return { ...choice, losses, mayGoOn, disregarded };
 }
 
-/** Throws if the JSON has another form. Adds to `claims`. */
+/** Throws if the JSON has another form. Adds to `claims` and `losses`. */
 function readReport(
   id: number,
   json: VotedBlocksJson,
-  { height, round }: { readonly height: number; readonly round: number },
-  claims: Loss[],
+  { config, height, round }: Pick<StoppedChannel, 'config' | 'height'> & { readonly round: number },
+  { claims, losses }: Record<'claims' | 'losses', Loss[]>,
 ): Report {
   const blocks = json.blocks
     .slice(0, reportMax.blocks)
@@ -118,13 +123,16 @@ function readReport(
     }))
     .filter(({ bytes }) => (parseBlockHeader(bytes)?.number ?? height) >= height);
   const size = blocks.reduce((sum, { bytes }) => sum + bytes.length, 0);
-  if (size > reportMax.bytes && blocks.length > 1) throw new Error('the report is too large');
+  // The others could not even be asked about a larger block, so they would never call it invalid.
+  const singleBytesMax = blocks.length === 1 ? config.settings.blockBytesMax + framingBytesMax : 0;
+  if (size > Math.max(reportMax.bytes, singleBytesMax)) throw new Error('the report is too large');
   const isLarge = blocks.length === reportMax.blocks || size > reportMax.bytes / 8;
   const isBelieved = blocks.length > 0 && round < roundsMax[isLarge ? 'large' : 'small'];
   if (json.hasMore && !isBelieved) claims.push(lossOf(id, 'it has more blocks than it reports'));
   const { why, transactions } = json.doubt ?? {};
+  const doubts = json.isLedgerUnreadable ? losses : claims;
   if (json.doubt)
-    claims.push({ ...lossOf(id, String(why)), transactions: transactions!.map(String) });
+    doubts.push({ ...lossOf(id, String(why)), transactions: transactions!.map(String) });
   return { id, blocks, hasMore: json.hasMore === true && isBelieved };
 }
 
@@ -155,12 +163,25 @@ async function check(
   const needed = passedOn === undefined ? quorum : Math.min(quorum, peers.length);
   const tooFew = `a block needs the signatures of ${quorum} consenters, and ${peers.length} are left`;
   const { signable, why } = verdicts.at(-needed) ?? { signable: 0, why: tooFew };
-  // One of b+1 orderers is correct, so the blocks from here on were never answered.
+  // One of b+1 orderers is correct, so the blocks from here on were never answered. But its clock may be slow, or a
+  // client's certificate may have expired since, so the signatures of a decision count for more.
   const invalid = verdicts.filter(({ isInvalid }) => isInvalid)[b];
-  if (invalid === undefined || report.id === undefined) return { ...report, signable, why };
+  if (
+    invalid === undefined ||
+    report.id === undefined ||
+    isSigned(config, report, invalid.signable)
+  )
+    return { ...report, signable, why };
   claims.push({ ...lossOf(report.id, invalid.why), blocks: blocks.slice(invalid.signable) });
   const valid = report.blocks.slice(0, invalid.signable);
   return { id: report.id, blocks: valid, hasMore: false, signable, why };
+}
+
+/** True if b+1 consenters have signed this block of the report, which may be malformed or missing. */
+function isSigned(config: ChannelConfig, { blocks }: Report, index: number): boolean {
+  const { bytes = empty, signatures = [] } = blocks[index] ?? {};
+  const signerCount = attempt(() => validSignatures(config, parseBlock(bytes)!, signatures).size);
+  return (signerCount ?? 0) > config.faultModel.b;
 }
 
 export const refusalOf = ({ message }: Error): Answer => ({ why: message });

@@ -21,6 +21,8 @@ export type Chain = {
   readonly blocks: readonly BlockEnvelopeIds[];
 };
 
+type Unassembled = { readonly obstacle: string; readonly isInLedger: boolean };
+
 /** Returns a function that assembles the next sequence, or says why it cannot. */
 export function createSecondAssembler(channel: Channel, { state, duplicates, blocks }: Chain) {
   const { services, epoch } = channel;
@@ -40,12 +42,13 @@ export function createSecondAssembler(channel: Channel, { state, duplicates, blo
     ? new StaleBatches({ ...settings, n: faultModel.n }, dependencies, duplicates)
     : undefined;
   const assembler = new Assembler(dependencies, duplicates, () => state, staleBatches);
-  return async (proposal: Proposal): Promise<AssemblyResult | { readonly obstacle: string }> => {
+  return async (proposal: Proposal): Promise<AssemblyResult | Unassembled> => {
     assembler.add({ sequence: proposal.sequence, digest: '', proposal });
     for (;;) {
-      if (assembler.missingBatches().length > 0) return { obstacle: 'it lacks a batch' };
+      if (assembler.missingBatches().length > 0)
+        return { obstacle: 'it lacks a batch', isInLedger: false };
       const obstacle = staleBatches?.obstacleAt(state.chain);
-      if (obstacle !== undefined) return { obstacle };
+      if (obstacle !== undefined) return { obstacle, isInLedger: true };
       const woken = new Promise<void>((resolve) => {
         wake = resolve;
       });

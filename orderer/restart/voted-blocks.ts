@@ -31,8 +31,12 @@ type VotedBlock = Pick<DecidedBlock, 'number' | 'headerHash' | 'envelopeIds'> & 
   readonly rank: number;
 };
 
-/** Where the assembly ended before the last proposal. */
-type Obstacle = { readonly why: string; readonly sequence: Sequence };
+/** Where the assembly ended before the last proposal. If the cause `isInLedger`, an earlier process may have got further. */
+type Obstacle = {
+  readonly why: string;
+  readonly sequence: Sequence;
+  readonly isInLedger?: boolean;
+};
 
 export async function reportVotedBlocks(channel: Channel): Promise<VotedBlocksJson> {
   const { store } = channel.services;
@@ -74,7 +78,11 @@ export async function reportVotedBlocks(channel: Channel): Promise<VotedBlocksJs
     ({ sequence }) => sequence > settled && sequence >= (obstacle?.sequence ?? last + 1),
   );
   const transactions = transactionsOf(channel, [...open, ...(order.doubt?.proposals ?? [])]);
-  return { ...report, doubt: { why, transactions } };
+  return {
+    ...report,
+    isLedgerUnreadable: obstacle?.isInLedger === true,
+    doubt: { why, transactions },
+  };
 }
 
 function storedSignatures({ services, config }: Channel, number: number) {
@@ -103,7 +111,11 @@ async function assembleOrder(
   if (order.proposals.length === 0) return undefined;
   const duplicates = await readDuplicates(channel, Math.min(height, state.chain.height), blocks);
   if (duplicates === undefined)
-    return { why: 'the newest blocks of its ledger are damaged or pruned', sequence: 0 };
+    return {
+      why: 'the newest blocks of its ledger are damaged or pruned',
+      sequence: 0,
+      isInLedger: true,
+    };
   const assemble = createSecondAssembler(channel, { state, duplicates, blocks });
   for (const proposal of order.proposals) {
     const { sequence } = proposal;
@@ -116,7 +128,11 @@ async function assembleOrder(
       };
     const result = await assemble(proposal);
     if ('obstacle' in result)
-      return { why: `it cannot assemble sequence ${sequence}: ${result.obstacle}`, sequence };
+      return {
+        why: `it cannot assemble sequence ${sequence}: ${result.obstacle}`,
+        sequence,
+        isInLedger: result.isInLedger,
+      };
     if (result.block === undefined) continue;
     const rank = sequence <= order.decided ? decidedRank : (order.chainView ?? 0);
     const block = copyOf(result.block, rank);

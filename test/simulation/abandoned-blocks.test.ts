@@ -22,7 +22,7 @@ async function restoreAll(
   const [abandoned] = await started.administrator.during(
     scenario.channelOf(0).services.store.blocks(2, 1, 1),
   );
-  const copy = orderers[0]!.storage.snapshot();
+  const laterBackups = orderers.map(({ storage }) => storage.snapshot());
   // The checker knows no abandoned blocks, so these tests compare the ledgers.
   for (const { id } of orderers) cluster.faultyIds.add(id);
   async function restore(...ids: number[]): Promise<void> {
@@ -34,11 +34,12 @@ async function restoreAll(
   return {
     ...started,
     restore,
+    laterBackups,
     abandoned: abandoned!,
     tipOf: (id: number) => toHex(scenario.channelOf(id).services.store.tip),
     async bringBackCopy(): Promise<void> {
       orderers[0]!.kill();
-      copy('image');
+      laterBackups[0]!('image');
       await scenario.startAndWait(0);
     },
   };
@@ -154,3 +155,20 @@ t.test(
     t.equal(scenario.heightOf(1), 53);
   },
 );
+
+t.test('restart: backups of an abandoned chain do not outvote the intact orderer', async (t) => {
+  const { scenario, administrator, answer, restore, laterBackups } = await restoreAll(
+    'byzantine',
+    3,
+  );
+  await administrator.restart();
+  await scenario.advance(500);
+  await answer(1, 'certified');
+  await scenario.advance(500);
+  for (const id of [0, 2, 3]) scenario.orderers[id]!.kill();
+  for (const id of [0, 2, 3]) laterBackups[id]!('files');
+  for (const id of [0, 2, 3]) await scenario.startAndWait(id);
+  await t.rejects(administrator.restart(), /consenters 1 and 2 .* an earlier restart has parted/);
+  await restore(0, 2, 3);
+  t.match(await administrator.restart(), { next: 'restart', losses: { length: 0 } });
+});

@@ -1,0 +1,175 @@
+/** A restart goes on without an orderer that may be a liar. So no mishap may make a correct one look like that. */
+import t from 'tap';
+import { toBase64 } from '../../base/text.ts';
+import { Contact, type Line } from '../../cli/restart/contact.ts';
+import { Surveyor } from '../../cli/restart/survey.ts';
+import { encodeBlock, parseBlock } from '../../ledger/block.ts';
+import { addSignatures, decodeSignatures } from '../../orderer/restart/certify-blocks.ts';
+import { planRestart } from '../../orderer/restart/restart-plan.ts';
+import { switchHardened } from './reconfigure.ts';
+import {
+  changeAnswer,
+  changeState,
+  forgeBlock,
+  reportInstead,
+  restartLies,
+} from './restart-lies.ts';
+import { startChannel } from './restart-scenario.ts';
+
+t.test('restart: stops while the intact orderer cannot rebuild what it has answered', async (t) => {
+  const { scenario, administrator, answer, crashAllAndKeep, expectKept } = await startChannel(
+    'byzantine',
+    { settings: { checkpointInterval: 4, window: 8, depth: 4 } },
+  );
+  // After a checkpoint, the journal no longer has block 1.
+  for (let count = 0; count < 5; count++) await answer(1, 'certified');
+  await scenario.advance(500);
+  await answer(1, 'certified');
+  crashAllAndKeep(1);
+  await administrator.findStoppedChannel();
+  const { store } = scenario.channelOf(1).services;
+  const { block, blocks } = store;
+  store.block = async (number) => (number === 1 ? { kind: 'damaged', why: '' } : block(number));
+  store.blocks = async (from, ...rest) => (from <= 1 ? [] : blocks(from, ...rest));
+  t.match(await administrator.restart(), { next: 'stop', losses: [{ id: 2, why: /damaged/ }] });
+  Object.assign(store, { block, blocks });
+  await expectKept(t);
+});
+
+for (const isProved of [true, false]) {
+  t.test(
+    `restart: a liar and a slow clock drop no ${isProved ? 'proved' : 'unproved'} block`,
+    async (t) => {
+      const { scenario, administrator, answer, crashAllAndKeep, expectKept } =
+        await startChannel('byzantine');
+      const { cluster, orderers, clients } = scenario;
+      // After this pause, the slow clock is not behind the ledger.
+      if (isProved) await scenario.advance(10_000);
+      else
+        administrator.lies.set(
+          1,
+          changeAnswer('report', ({ report }) => ({
+            report: { blocks: report!.blocks.map(({ block, rank }) => ({ block, rank })) },
+          })),
+        );
+      await answer(1, 'certified');
+      crashAllAndKeep(1);
+      const clocks = cluster.profile.clocks as number[];
+      clocks[2] = -10_000;
+      administrator.lies.set(0, restartLies['calls every block invalid']!(orderers[0]!, clients));
+      t.match(await administrator.restart(), { next: 'stop', losses: [{ id: 2, why: /clock/ }] });
+      clocks[2] = 0;
+      await expectKept(t);
+    },
+  );
+}
+
+t.test('restart: an orderer that has just started again abstains before its report', async (t) => {
+  const { scenario, administrator, crashAllAndKeep } = await startChannel('hybrid');
+  const { cluster, orderers } = scenario;
+  crashAllAndKeep(1);
+  let [hasCrashed, mayVote] = [false, true];
+  administrator.relays.set(1, async (request, { kind }) => {
+    if (kind === 'abstain' && !hasCrashed) {
+      hasCrashed = true;
+      orderers[1]!.kill(true);
+      cluster.eventQueue.schedule(10, () => orderers[1]!.start());
+    }
+    const answer = await administrator.send(1, request);
+    mayVote = answer.report?.mayVote ?? mayVote;
+    return answer;
+  });
+  t.match(await administrator.restart(), { next: 'restart' });
+  t.notOk(mayVote);
+});
+
+t.test('restart: a ledger that grows during the reports is not left behind', async (t) => {
+  const { scenario, administrator, crashAllAndKeep } = await startChannel('hybrid');
+  const { orderers, clients } = scenario;
+  crashAllAndKeep(1);
+  const forge = () => forgeBlock(orderers[0]!, [clients.createEnvelope()]);
+  administrator.lies.set(0, reportInstead(forge));
+  // An interrupted command has given only the liar the certificate of a kept block.
+  const stopped = await administrator.findStoppedChannel();
+  const { kept } = await administrator.during(planRestart(stopped, []));
+  const signatures = [];
+  for (const { ask } of stopped.peers.slice(0, 2)) {
+    await administrator.during(ask({ kind: 'abstain' }));
+    const { verdict } = await administrator.during(ask({ kind: 'sign', blocks: kept }));
+    signatures.push(...decodeSignatures(verdict!.signatures));
+  }
+  const { bytes } = addSignatures(stopped.config, parseBlock(kept[0]!)!, signatures);
+  let reports = 0;
+  administrator.lies.set(0, async (step, truthful) => {
+    if (step.kind !== 'report') return truthful();
+    if (++reports === 2) await orderers[1]!.epochs!.restart.appendIfPromised(bytes);
+    return { report: { blocks: [] } };
+  });
+  t.match(await administrator.restart(), { next: 'restart' });
+  await scenario.recover();
+});
+
+t.test('restart: a block that no request can carry does not stop it', async (t) => {
+  const { scenario, administrator, crashAllAndKeep } = await startChannel('byzantine');
+  crashAllAndKeep(1);
+  const stopped = await administrator.findStoppedChannel();
+  const block = encodeBlock({
+    ...parseBlock(await administrator.during(forgeBlock(scenario.orderers[0]!, [])))!,
+    data: [new Uint8Array(25 << 20)],
+  });
+  const report = { blocks: [{ block: Buffer.from(block).toString('base64'), rank: 0 }] };
+  for (const id of [1, 2, 3])
+    administrator.lies.set(id, (step, truthful) =>
+      step.kind === 'check' ? Promise.reject(new Error('the body is too large')) : truthful(),
+    );
+  const peers = [{ id: 1, ask: async () => ({ report }) }, ...stopped.peers.slice(1)];
+  t.ok((await administrator.during(planRestart({ ...stopped, peers }, []))).mayGoOn);
+});
+
+t.test('restart: goes on if a liar claims to have its votes, and does not use them', async (t) => {
+  const { scenario, administrator, killAllAndKeep } = await startChannel('byzantine');
+  killAllAndKeep(1, 2);
+  administrator.lies.set(0, changeState({ isRecovering: false }));
+  t.match(await administrator.restart(), { next: 'restart' });
+  await scenario.recover();
+});
+
+for (const isHardened of [true, false]) {
+  const when = isHardened ? 'after' : 'before';
+  t.test(
+    `restart: ${when} the switch to hardened, an unsigned answer displaces no signed one`,
+    async (t) => {
+      const { scenario, administrator, answer } = await startChannel('byzantine', {
+        settings: { hardened: false },
+      });
+      const { cluster } = scenario;
+      if (isHardened) switchHardened(cluster);
+      await scenario.advance(1_000);
+      await answer(1, 'certified');
+      await scenario.advance(500);
+      const { surveyor } = administrator.open();
+      const { members, height } = await administrator.during(surveyor.survey());
+      const pretended: Line = {
+        address: 'liar',
+        send: async () => undefined,
+        askEarlierVersion: async () => ({
+          state: { ...members[1]!.state, height: 1 },
+          blocks: [toBase64(cluster.genesisBlock)],
+        }),
+      };
+      const intact: Line = {
+        ...pretended,
+        address: 'intact',
+        send: (request) => administrator.send(1, request),
+      };
+      const contacts = [pretended, intact, pretended].map(
+        (line) => new Contact(line, surveyor.options, []),
+      );
+      const found = await administrator.during(new Surveyor(surveyor.options, contacts).survey());
+      t.strictSame(
+        [found.height, found.config.settings.hardened, found.members[0]!.address],
+        [height, isHardened, 'intact'],
+      );
+    },
+  );
+}
