@@ -106,7 +106,7 @@ export function submitEnvelope(
     const isCertified = result.status === 'certified';
     if (places === undefined || (!isCertified && hasTimedOut())) return result;
     const confirmed = isCertified && (await places.confirm(orderer, result, envelope, rest[0]));
-    if (confirmed) return confirmed;
+    if (confirmed) return { id: result.id, status: 'certified', ...confirmed };
     throw new ResponseError(unconfirmedPlace);
   };
   return hedgedRequest(ranking, attempt, retryMs, signal).catch((error) => {
@@ -142,13 +142,11 @@ export async function submitEnvelopes(
     });
     if (!areResultsOf(items, sent))
       throw new ResponseError('the response does not have a result for each transaction');
-    for (const [at, item] of places ? items.entries() : []) {
-      if (item.status >= 400 || (item.status === 202 && hasTimedOut())) continue;
-      const confirmed =
-        item.status === 200 && (await places?.confirm(orderer, item, sent[at]!, rest[0]));
-      const problem = { code: 'catching-up', detail: unconfirmedPlace } as const;
-      items[at] = confirmed || { index: at, status: 503, problem };
-    }
+    if (places !== undefined)
+      for (const [at, item] of items.entries()) {
+        const needsPlace = item.status === 200 || (item.status === 202 && !hasTimedOut());
+        if (needsPlace) items[at] = await confirmItem(places, orderer, item, sent[at]!, rest[0]);
+      }
     unanswered.delete(indexes);
     ranking.hasResponded = true;
     for (const [at, item] of items.entries()) {
@@ -179,6 +177,23 @@ export async function submitEnvelopes(
       ? unknownItem(item, idOf(envelopes[item.index] as Uint8Array))
       : item,
   );
+}
+
+/** An item without a confirmed place gets a result with which it is sent again. */
+async function confirmItem(
+  places: PlaceCheck,
+  orderer: string,
+  item: ItemJson,
+  envelope: Uint8Array,
+  signal: AbortSignal,
+): Promise<ItemJson> {
+  const { index, status, id = '' } = item;
+  const confirmed = status === 200 && (await places.confirm(orderer, item, envelope, signal));
+  if (!confirmed)
+    return { index, status: 503, problem: { code: 'catching-up', detail: unconfirmedPlace } };
+  // The places in a list have no hash and no time.
+  const { hash, time, ...block } = confirmed.block;
+  return { index, status, id, ...confirmed, block };
 }
 
 /** In the form in which an orderer reports an unknown outcome. */

@@ -17,7 +17,7 @@ import type { VerifiedConfig } from './light/configs.ts';
 import { witnessCount } from './light/witnesses.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
 import { type Fetch, fetchBody, ProblemError, ResponseError, totalFailure } from './request.ts';
-import { readEnvelope } from './verified-reads.ts';
+import { readPlace } from './verified-reads.ts';
 
 export type LogReaderOptions = {
   readonly ranking: OrdererRanking;
@@ -96,7 +96,8 @@ export class LogReader {
       );
       if (await this.#chain.mayHaveAbandonedBlocks()) {
         const place = { number: String(block), index };
-        if (!equalBytes(envelope, await readEnvelope(this.#chain, orderer, id, place, signal)))
+        const found = await readPlace(this.#chain, orderer, id, place, signal);
+        if (!equalBytes(envelope, found.envelope))
           throw new ResponseError('the proof is of a history that a restart has abandoned');
       }
       return proof;

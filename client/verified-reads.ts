@@ -12,7 +12,7 @@ import { isBlockNumber } from './arguments.ts';
 import type { VerifiedHeader } from './chain-verifier.ts';
 import { rebuildHeader } from './chain-verifier.ts';
 import type { CurrentChain, StoredBlock } from './current-chain.ts';
-import { ResponseError, verdictOf } from './request.ts';
+import { ResponseError } from './request.ts';
 
 export function blockNumberOf(json: { readonly number?: string } | undefined): number {
   if (isBlockNumber(json?.number)) return Number(json?.number);
@@ -35,33 +35,25 @@ export async function verifyHeader(
   return chain.verify(number, (verifier) => verifier.verifyHeader(event));
 }
 
-/** The envelope with this id at this place. */
-export async function readEnvelope(
+/** The envelope with this id at the place that an orderer names, and that place as the verified block has it. */
+export async function readPlace(
   chain: CurrentChain,
   orderer: string,
   id: string,
-  place: PlaceJson | undefined,
+  named: PlaceJson | undefined,
   signal: AbortSignal,
-): Promise<Uint8Array> {
-  return envelopeIn(
-    chain,
-    await chain.readBlock(orderer, blockNumberOf(place), signal),
-    id,
-    place!,
-  );
+) {
+  const block = await chain.readBlock(orderer, blockNumberOf(named), signal);
+  const found = findInBlock(block, named!.index);
+  if (found && toHex(computeEnvelopeId(chain.trust.crypto.sha256, found.envelope)) === id)
+    return found;
+  throw new ResponseError('the transaction is not at the place that the orderer names');
 }
 
-export function envelopeIn(
-  chain: CurrentChain,
-  block: StoredBlock,
-  id: string,
-  place: PlaceJson,
-): Uint8Array {
-  const { index, hash = block.hash, time = block.time } = place;
-  const envelope = Number.isInteger(index) ? block.envelopes[index] : undefined;
-  const isThere = envelope && toHex(computeEnvelopeId(chain.trust.crypto.sha256, envelope)) === id;
-  if (isThere && hash === block.hash && time === (block.time ?? time)) return envelope;
-  throw new ResponseError('the transaction is not at the place that the orderer names');
+function findInBlock({ number, hash, time, envelopes }: StoredBlock, index: number) {
+  const envelope = Number.isInteger(index) ? envelopes[index] : undefined;
+  const place: PlaceJson = { number: String(number), index, hash, ...(time && { time }) };
+  return envelope && { envelope, place };
 }
 
 /** The members that `?decode=` adds to a transaction. */
@@ -120,7 +112,7 @@ export async function checkFirstOfTime(
 export class PlaceCheck {
   readonly #chain: CurrentChain;
   readonly #witnessCount: number;
-  /** The orderers that have named a place, and the first answer. In the later ones, the envelope is a duplicate. */
+  /** By id and place, the orderers that have named it. Only the first can tell whether the envelope is a duplicate. */
   readonly #named = new Map<string, { readonly by: Set<string>; readonly first: Placed }>();
   /** The block that was last read from each orderer. Undefined after a failure: it is asked for no further one. */
   readonly #blocks = new Map<string, StoredBlock | undefined>();
@@ -130,27 +122,23 @@ export class PlaceCheck {
     this.#witnessCount = witnessCount;
   }
 
-  /** The answer to report, if the place is confirmed. */
-  async confirm<Result extends Placed>(
-    orderer: string,
-    result: Result,
-    envelope: Uint8Array,
-    signal: AbortSignal,
-  ): Promise<Result | undefined> {
-    const { id = '', block: place } = result;
-    if (!place || !isBlockNumber(place.number)) return undefined;
-    const key = verdictOf('certified', result);
-    const named = this.#named.get(key) ?? { by: new Set(), first: result };
+  /** The members of the answer that can be reported; undefined if its place is not confirmed. */
+  async confirm(orderer: string, answer: Placed, envelope: Uint8Array, signal: AbortSignal) {
+    let { block } = answer;
+    if (!block || !isBlockNumber(block.number)) return undefined;
+    const key = JSON.stringify([answer.id, block]);
+    const named = this.#named.get(key) ?? { by: new Set(), first: answer };
     this.#named.set(key, named);
-    const answer = { ...result, ...(named.first.duplicate === false && { duplicate: false }) };
-    if (named.by.add(orderer).size >= this.#witnessCount) {
-      const { hash, time, ...agreed } = place;
-      const isSame = hash === named.first.block?.hash && time === named.first.block?.time;
-      return isSame ? answer : { ...answer, block: agreed };
+    named.by.add(orderer);
+    if (named.by.size < this.#witnessCount) {
+      const stored = await this.#read(orderer, Number(block.number), signal);
+      const found = stored && findInBlock(stored, block.index);
+      if (!found || !equalBytes(found.envelope, new Uint8Array(envelope))) return undefined;
+      block = found.place;
     }
-    const block = await this.#read(orderer, Number(place.number), signal);
-    const found = block && attempt(() => envelopeIn(this.#chain, block, id, place));
-    return found && equalBytes(found, new Uint8Array(envelope)) ? answer : undefined;
+    const isResubmitted = named.by.size > 1 && named.first.duplicate === false;
+    const duplicate = isResubmitted ? false : answer.duplicate;
+    return { ...(typeof duplicate === 'boolean' && { duplicate }), block };
   }
 
   async #read(orderer: string, number: number, signal: AbortSignal) {

@@ -21,7 +21,7 @@ import {
   blockNumberOf,
   checkFirstOfTime,
   decodeEnvelope,
-  readEnvelope,
+  readPlace,
   verifyHeader,
 } from './verified-reads.ts';
 
@@ -120,16 +120,17 @@ export class VerifiedRequests {
     let isFirst = true;
     const read: Read<TransactionJson> = async ({ body }, orderer, signal) => {
       const { status, block } = Object(parseJson(body)) as TransactionJson;
-      const answer = { id, status, ...(block && { block }) };
       if (status === 'admitted' || status === 'decided') {
         pending.add(orderer);
-        if (isFirst || pending.size >= this.#transport.ranking.witnessCount) return answer;
+        if (isFirst || pending.size >= this.#transport.ranking.witnessCount)
+          return { id, status, ...(block && { block }) };
         throw new ResponseError('the transaction is not certified');
       }
-      const envelope = await readEnvelope(this.#chain, orderer, id, block, signal);
+      const { envelope, place } = await readPlace(this.#chain, orderer, id, block, signal);
       return {
-        ...answer,
+        id,
         status: 'certified',
+        block: place,
         ...(decode && decodeEnvelope(this.#chain, envelope, decode)),
       };
     };
@@ -145,8 +146,8 @@ export class VerifiedRequests {
     const path = `transactions/${id}`;
     const read: Read<Uint8Array> = async ({ body }, orderer, signal) => {
       const { block } = await this.transaction(path, id, undefined);
-      if (equalBytes(body, await readEnvelope(this.#chain, orderer, id, block, signal)))
-        return body;
+      const { envelope } = await readPlace(this.#chain, orderer, id, block, signal);
+      if (equalBytes(body, envelope)) return body;
       throw new ResponseError('the envelope is not the one in the block');
     };
     return this.#transport.request(path, read, octetStreamType);

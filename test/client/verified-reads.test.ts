@@ -214,3 +214,20 @@ t.test('client: waits a moment until enough orderers have a new config', async (
   });
   t.match(await client().block(2), { kind: 'config' });
 });
+
+t.test('client: one orderer neither changes, omits nor adds a member of a place', async (t) => {
+  const chain = hardened();
+  const { client, lie } = await start(t, chain);
+  const envelope = envelopeAt(chain, 1);
+  const truth = await client().transaction(transactionIdOf(envelope));
+  for (const id of [2, 3]) lie(id, /wait/, () => Response.json(truth));
+  for (const canRead of [true, false]) {
+    for (const change of [{ hash: truth.id }, { time: undefined }, { number: '01' }, { more: 1 }]) {
+      const block = { ...truth.block, ...change };
+      lie(1, /transactions/, () => Response.json({ ...truth, block, data: 'false' }));
+      t.strictSame(await client().submit(envelope), truth);
+      if (canRead) t.strictSame(await client().transaction(truth.id), truth);
+    }
+    for (const id of [1, 2, 3]) lie(id, /blocks/, () => problemResponse(401, 'no-credentials'));
+  }
+});

@@ -78,8 +78,8 @@ export const lightClientBugs: readonly Mutant[] = [
     id: 'M369',
     bug: 'reports the place that one orderer names for a submission',
     file: 'client/verified-reads',
-    was: '.size >= this.#witnessCount',
-    becomes: '.size >= 1',
+    was: '.size < this.#witnessCount',
+    becomes: '.size < 1',
     tests: ['client/verified-reads'],
   },
   {
@@ -89,5 +89,13 @@ export const lightClientBugs: readonly Mutant[] = [
     was: 'differences.length + shorter.length >= neededCount',
     becomes: 'true',
     tests: ['api/proofs'],
+  },
+  {
+    id: 'M646',
+    bug: 'reports a place as one orderer has worded it',
+    file: 'client/verified-reads',
+    was: 'block = found.place;',
+    becomes: '',
+    tests: ['client/verified-reads'],
   },
 ];
