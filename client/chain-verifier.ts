@@ -20,6 +20,7 @@ import type { Crypto } from '../ledger/crypto-interface.ts';
 import { computeEnvelopeId } from '../ledger/envelope.ts';
 import { equalBytes } from '../ledger/protobuf.ts';
 import { auditBlock, auditHeader, type ChainHead, readGenesis } from '../ledger/verify/audit.ts';
+import { requireValid } from './light/source.ts';
 
 /** `genesis`: block 0 in stored form, from a source that the application trusts. */
 export type Trust = { readonly crypto: Crypto; readonly genesis: Uint8Array };
@@ -108,7 +109,7 @@ export class ChainVerifier {
         head = after;
       } else {
         this.#checkSuccession(signed);
-        head = valid(auditHeader(this.#trust.crypto, this.#head.config, signed));
+        head = requireValid(auditHeader(this.#trust.crypto, this.#head.config, signed));
       }
       const header = this.#describe(signed, head, json);
       this.#head = head;
@@ -125,7 +126,7 @@ export class ChainVerifier {
       return [block, this.#head];
     }
     this.#checkSuccession(block);
-    return [block, valid(auditBlock(crypto, this.#head.config, bytes)).head];
+    return [block, requireValid(auditBlock(crypto, this.#head.config, bytes)).head];
   }
 
   #checkSuccession({ header: { number, previousHash } }: Signed): void {
@@ -228,11 +229,6 @@ const listOf = (value: unknown, name: string): readonly unknown[] =>
 
 function malformed(name: string): never {
   throw new Error(`the member ${name} is missing or malformed`);
-}
-
-function valid<T>(result: T | string): T {
-  if (typeof result === 'string') throw new Error(result);
-  return result;
 }
 
 function toVerdict<Verified>(verify: () => Verified): ChainVerdict<Verified> {

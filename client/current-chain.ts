@@ -13,16 +13,16 @@ import {
 } from './chain-verifier.ts';
 import { type HttpSource, httpSource, systemRuntime } from './http-source.ts';
 import { configsUpTo, findEpoch, rootOf, type VerifiedConfig } from './light/configs.ts';
-import { LightClient, type Survey } from './light/light-client.ts';
+import { LightClient } from './light/light-client.ts';
 import { isPruned, VerificationError } from './light/source.ts';
-import { isRestartInDoubt } from './light/witnesses.ts';
+import type { Survey } from './light/survey.ts';
 import { type Fetch, isRejection, isTemporary, ResponseError, totalFailure } from './request.ts';
 import { pause, retryPauseMs } from './retry-pause.ts';
 
 /** A survey is used for this long. A restore and a restart take longer. */
 const surveyAgeMsMax = 1_000;
-/** A block does not depend on later configs, so the wait for an orderer that could show one is short. */
-const objectionMs = 200;
+/** A survey that lacks witnesses is used for this long while the next one runs, which may wait for a silent orderer. */
+const doubtfulAgeMsMax = 15_000;
 /** One orderer has a new config block a moment before enough of them do. */
 const newConfigPausesMs = [20, 100, 400];
 
@@ -56,7 +56,7 @@ export class CurrentChain {
     const root = rootOf(crypto, genesis);
     this.trust = trust;
     this.#sources = sources;
-    this.light = new LightClient({ crypto, root, sources, runtime: systemRuntime, lateMs: 0 });
+    this.light = new LightClient({ crypto, root, sources, runtime: systemRuntime });
   }
 
   sourceAt(orderer: string): HttpSource {
@@ -93,25 +93,27 @@ export class CurrentChain {
   }
 
   /** False if the chain has had no restart, so that all valid signatures are for its blocks. */
-  async mayHaveAbandonedBlocks(): Promise<boolean> {
-    return (this.#recent(surveyAgeMsMax) ?? (await this.#survey())).configs.some(
-      (each) => each.isRestart,
-    );
+  mayHaveAbandonedBlocks(): Promise<boolean> {
+    return this.withConfigs(async ({ configs }) => configs.some(({ isRestart }) => isRestart));
   }
 
   /** Throws a ResponseError unless `check` verifies the block that has this number in the current chain. */
-  async verify<Verified extends VerifiedHeader>(
+  verify<Verified extends VerifiedHeader>(
     number: number,
     check: Check<Verified>,
-    ageMsMax = surveyAgeMsMax,
+    ageMsMax?: number,
   ): Promise<Verified> {
+    return this.withConfigs((known) => this.#verifyIn(known, number, check), ageMsMax);
+  }
+
+  /** Calls `use` with a recent survey. If it fails, the chain may have got another config, so it gets a new one. */
+  async withConfigs<T>(use: (known: Known) => Promise<T>, ageMsMax = surveyAgeMsMax): Promise<T> {
     const recent = this.#recent(ageMsMax);
-    // It fails also if the chain has got another config since.
-    const verified = recent && (await this.#verifyIn(recent, number, check).catch(() => undefined));
-    if (verified !== undefined) return verified;
+    const result = recent && (await use(recent).catch(() => undefined));
+    if (result !== undefined) return result;
     for (let round = 0; ; await pause(newConfigPausesMs[round++]!)) {
       try {
-        return await this.#verifyIn(await this.#survey(), number, check);
+        return await use(await this.#survey());
       } catch (error) {
         const mayPass = error instanceof ResponseError && error.isTemporary;
         if (!mayPass || round === newConfigPausesMs.length) throw error;
@@ -124,7 +126,7 @@ export class CurrentChain {
     number: number,
     check: Check<Verified>,
   ): Promise<Verified> {
-    const { config, next, mayBeReplaced } = findEpoch(configs, number);
+    const { config, next, needsWitnesses } = findEpoch(configs, number);
     const fail = (why: string, isTemporary = false) =>
       new ResponseError(`verification failed: ${why}`, isTemporary);
     const verifier = new ChainVerifier(this.trust, config);
@@ -132,11 +134,13 @@ export class CurrentChain {
     if (!verdict.ok) throw fail(verdict.why, number >= survey.height);
     if (verdict.number !== number) throw fail(`expected block ${number}, got ${verdict.number}`);
     const abandoned = `block ${number} is not in the chain that the orderers have`;
-    if (number === next?.block) {
-      if (verdict.hash !== toHex(next.hash)) throw fail(abandoned);
-    } else if (verifier.lastConfigBlock !== config.block) throw fail(abandoned, next === undefined);
+    const isNextConfig = number === next?.block;
+    if (isNextConfig && verdict.hash !== toHex(next.hash)) throw fail(abandoned);
+    // A config block that the survey lacks can only be a new one, at the end of the chain.
+    if (!isNextConfig && verifier.lastConfigBlock !== config.block)
+      throw fail(abandoned, next === undefined);
     // The hash of one orderer is all there is if the others are down, or have pruned the block.
-    if (mayBeReplaced && survey.doubt === undefined && this.#sources.length > 1) {
+    if (needsWitnesses && survey.doubt === undefined && this.#sources.length > 1) {
       const hash = await this.light
         .hashAt(survey, number)
         .catch((error) => (isPruned(error) ? verdict.hash : throwAsResponse(error)));
@@ -146,15 +150,21 @@ export class CurrentChain {
   }
 
   #recent(ageMsMax: number): Known | undefined {
-    return this.#known && performance.now() - this.#known.atMs < ageMsMax ? this.#known : undefined;
+    const known = this.#known;
+    if (known === undefined) return undefined;
+    const ageMs = performance.now() - known.atMs;
+    if (ageMs < ageMsMax) return known;
+    if (known.survey.doubt === undefined || ageMs >= doubtfulAgeMsMax) return undefined;
+    this.#survey().catch(() => (this.#known = undefined));
+    return known;
   }
 
   #survey(): Promise<Known> {
     this.#surveying ??= this.light
-      .survey(undefined, objectionMs)
+      .survey(undefined, 'blocks')
       .then((survey) => {
-        if (isRestartInDoubt(survey)) throw new ResponseError(survey.doubt!, true);
-        this.#known = { survey, configs: configsUpTo(survey.config), atMs: performance.now() };
+        if (survey.undisputed === undefined) throw new ResponseError(survey.doubt!, true);
+        this.#known = { survey, configs: configsUpTo(survey.undisputed), atMs: performance.now() };
         return this.#known;
       }, throwAsResponse)
       .finally(() => (this.#surveying = undefined));

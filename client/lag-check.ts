@@ -23,9 +23,9 @@ export async function isBlockElsewhere(
 }
 
 /**
- * Returns a function for each block of one stream, which takes the time for which the client has waited for it. It is
- * true if the stream has not reached, within two more times of silence, the height that another orderer has offered.
- * So an orderer that sends each block just before a timeout gets only its share of the time.
+ * Notices an orderer that sends each block of a stream just before the timeout. Call the result after each block, with
+ * the time that the client has waited for it. Whenever these times add up to twice the time of silence, another
+ * orderer is asked for its height. The result is true if the stream has not reached that height by the next time.
  */
 export function watchPace(ranking: OrdererRanking, fetch: Fetch, orderer: string) {
   let [waitedMs, offeredHeight] = [0, 0];

@@ -32,8 +32,6 @@ const timeoutMs = 10_000;
 
 export class LogReader {
   readonly #options: LogReaderOptions;
-  /** The newest policy that was derived. It is derived again when a response does not fit it. */
-  #policy: string | undefined;
 
   constructor(options: LogReaderOptions) {
     this.#options = options;
@@ -70,10 +68,8 @@ export class LogReader {
   }
 
   /** All configs up to the one in force. */
-  async readConfigs(): Promise<VerifiedConfig[]> {
-    const configs = await this.#chain.readConfigs(this.#options.getRetryMs());
-    this.#policy = formatPolicy(this.trust.crypto.sha256, configs);
-    return configs;
+  readConfigs(): Promise<VerifiedConfig[]> {
+    return this.#chain.readConfigs(this.#options.getRetryMs());
   }
 
   async readPolicy(block = Number.POSITIVE_INFINITY): Promise<string> {
@@ -160,14 +156,15 @@ export class LogReader {
     return this.#fetch(url, 'application/octet-stream', servedBytesOf(tile), signal);
   }
 
-  async #verify<Valid extends { readonly ok: true }>(
+  #verify<Valid extends { readonly ok: true }>(
     verify: (policy: string) => Valid | Rejected,
   ): Promise<Valid> {
-    const known = this.#policy === undefined ? undefined : verify(this.#policy);
-    const verdict = known?.ok ? known : verify(await this.readPolicy());
-    if (verdict.ok) return verdict;
-    // After a change of members, an orderer signs under the previous config for a moment.
-    throw new ResponseError(`verification failed: ${verdict.why}`, true);
+    return this.#chain.withConfigs(async ({ configs }) => {
+      const verdict = verify(formatPolicy(this.trust.crypto.sha256, configs) ?? throwNotLogged());
+      if (verdict.ok) return verdict;
+      // After a change of members, an orderer signs under the previous config for a moment.
+      throw new ResponseError(`verification failed: ${verdict.why}`, true);
+    });
   }
 
   async #fetch(url: string, accept: string, bytesMax: number, signal: AbortSignal) {

@@ -2,7 +2,6 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { isPruned } from '../../client/light/source.ts';
-import { isRestartInDoubt } from '../../client/light/witnesses.ts';
 import { reasonOf } from '../../client/request.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -109,7 +108,7 @@ async function auditOrderers(
 async function surveyForAudit(urls: readonly string[], genesis: Uint8Array): Promise<ChainSurvey> {
   const chain = await surveyChain(urls, genesis);
   const { answers, config, light } = chain;
-  if (isRestartInDoubt(chain)) throw verificationFailure(chain.doubt!);
+  if (chain.undisputed === undefined) throw verificationFailure(chain.doubt!);
   if (chain.doubt === undefined && answers.length > 2 * config.faultModel.b) return chain;
   for (const { height, config } of answers.toSorted((a, b) => b.height - a.height)) {
     const longer = { ...chain, height, ...(chain.doubt && { config }) };

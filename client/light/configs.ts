@@ -2,6 +2,7 @@
  * Verifies the configs that a source shows, each under the one before it. That proves that a config was once
  * signed. Whether the orderers still have it is another question, which `witnesses.ts` answers.
  */
+import { toHex } from '../../base/text.ts';
 import { headerHash, parseBlock, parseRawDataBlock } from '../../ledger/block.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
 import { extendHistory } from '../../ledger/claim.ts';
@@ -50,11 +51,13 @@ export function configAt(newest: VerifiedConfig, block: number): VerifiedConfig 
 export const descendsFrom = (later: VerifiedConfig, earlier: VerifiedConfig): boolean =>
   configAt(later, earlier.block + 1).history === earlier.history;
 
+/** True if the liars that today's config allows may have been a quorum of an old one, as in a chain that began with one orderer. */
+export const isForgeable = (old: ChannelConfig, today: ChannelConfig): boolean =>
+  Math.max(1, old.faultModel.quorum) <= today.faultModel.b;
+
 /**
  * The config under which a block is signed, and the one that ends its epoch. `configs`: a result of `configsUpTo`.
- *
- * A restart keeps blocks from the journals, which reach at most two windows back. `mayBeReplaced` is true there:
- * a restore may have abandoned another block with this number, whose signatures are just as valid.
+ * `needsWitnesses`: another block with this number may have valid signatures, too.
  */
 export function findEpoch(configs: readonly VerifiedConfig[], block: number) {
   let row = 0;
@@ -64,16 +67,15 @@ export function findEpoch(configs: readonly VerifiedConfig[], block: number) {
     else end = middle;
   }
   const [config, next] = [configs[row]!, configs[row + 1]];
+  // A restart keeps up to two windows of blocks from the journals, and the abandoned chain may have others in their
+  // place. The last kept block may be a config. In Fabric's channels, any config may be a restart.
   const reach = 2 * config.settings.window;
-  // The last block that a restart keeps may be a config. In Fabric's channels, any config may be a restart.
-  const mayBeReplaced = configs
+  const isBeforeRestart = configs
     .slice(row + 1, row + 3)
     .some((later) => (later.isRestart || later.kind === 'fabric') && later.block - block <= reach);
-  return {
-    config,
-    next,
-    mayBeReplaced: mayBeReplaced && block !== next?.block && block > config.block,
-  };
+  const isConfig = block === config.block || block === next?.block;
+  const needsWitnesses = !isConfig && (isBeforeRestart || isForgeable(config, configs.at(-1)!));
+  return { config, next, needsWitnesses };
 }
 
 /** The configs that sources have shown. They form a tree, because a restore abandons some. Each is verified once. */
@@ -198,6 +200,17 @@ export async function readBlock(
   if (parseRawDataBlock(bytes)?.header.number === number) return bytes;
   const fault = bytes.length === 0 ? 'is missing or pruned' : 'is malformed, or another block';
   throw new VerificationError(`block ${number} ${fault}`);
+}
+
+/** The header hash of the block that the source sends, in hex. */
+export async function readHash(
+  { sha256 }: Crypto,
+  source: ConfigSource,
+  number: number,
+  signal: AbortSignal,
+): Promise<string> {
+  const { header } = parseRawDataBlock(await readBlock(source, number, signal))!;
+  return toHex(headerHash(sha256, header));
 }
 
 export const lastConfigOf = (bytes: Uint8Array): number | undefined =>

@@ -1,5 +1,5 @@
 /** Asks sources at the same time, or one after the other. No source can make a reader wait for long. */
-import type { Runtime } from './source.ts';
+import type { Runtime, Source } from './source.ts';
 
 /** Requests that run at the same time, and that end together. */
 export class Requests {
@@ -117,3 +117,8 @@ export class SourcePicker<S> {
 
 export const noResponse = (): Error =>
   Object.assign(new Error('the orderer has not responded in time'), { name: 'TimeoutError' });
+
+export function allFailed(what: string, errors: ReadonlyMap<Source, unknown>): AggregateError {
+  const reasons = [...errors].map(([{ url }, error]) => `${url}: ${(error as Error).message}`);
+  return new AggregateError(errors.values(), [what, ...reasons].join('; '));
+}

@@ -26,6 +26,11 @@ export type Verdict = {
   readonly config: VerifiedConfig;
   /** Why that config may not be in force. */
   readonly doubt: string | undefined;
+  /**
+   * The config under which blocks can be verified. Without a doubt it is `config`. With one, as while most orderers
+   * are down, it is the newest that any has shown, unless they show different chains or an unconfirmed restart.
+   */
+  readonly undisputed: VerifiedConfig | undefined;
   /** True if no further answer can change the verdict. */
   readonly isFinal: boolean;
 };
@@ -42,7 +47,10 @@ export function provenId(
   return consenter.key.verify(claimMessage(nonce, claim), signature) ? claim.id : undefined;
 }
 
-/** In no fault model are half of the orderers faulty. Two addresses may be a part of a larger network. */
+/**
+ * How many of these sources include a correct one, whatever the config is: in every fault model, fewer than half
+ * of the orderers lie. Of two, both are needed, because they may be a part of a larger network.
+ */
 export const witnessesAmong = (sourceCount: number): number =>
   sourceCount === 2 ? 2 : faultModelOf('hybrid', sourceCount).b + 1;
 
@@ -76,10 +84,14 @@ export const areEnough = (
   answers.length === sourceCount ||
   countOrderers(answers, config) >= witnessCount(config, sourceCount);
 
-/** `shown`: the newest valid config of each source, even if it has not finished its answer. */
+/**
+ * `shown`: the newest valid config of each source, even if it has not finished its answer.
+ * `known`: the config that had enough witnesses last time, or the root of trust.
+ */
 export function judge(
   answers: readonly Answer[],
   shown: readonly VerifiedConfig[],
+  known: VerifiedConfig,
   sourceCount: number,
 ): Verdict {
   const holdersOf = (config: VerifiedConfig) =>
@@ -89,7 +101,10 @@ export function judge(
   );
   const witnessed = candidates.filter((each) => areEnough(holdersOf(each), each, sourceCount));
   const config = witnessed[0] ?? candidates[0]!;
-  const doubtful = (doubt: string): Verdict => ({ config, doubt, isFinal: false });
+  const doubtful = (doubt: string): Verdict => {
+    const undisputed = findUndisputed(shown, [known, ...witnessed]);
+    return { config, doubt, undisputed, isFinal: false };
+  };
   const needed = witnessCount(config, sourceCount);
   const describe = (each: VerifiedConfig): string =>
     `${countOrderers(holdersOf(each), each)} of the orderers can show that they have the config of block ${each.block}, and ${needed} must`;
@@ -100,41 +115,48 @@ export function judge(
       `the orderers have different chains, with the configs of blocks ${config.block} and ${rival.block}`,
     );
 
-  // A liar and an orderer that lags are enough witnesses of an outdated config. But a quorum has signed the next
-  // one, so only n − quorum + b orderers can deny it, unless they were restored.
+  // A liar and an orderer that lags are enough witnesses of an outdated config. But a quorum has signed its
+  // successor, so at most n − quorum orderers lack that, and b more can pretend to. If more end with this config,
+  // it has no successor, or a restore has abandoned that.
   const { n, quorum, b } = config.faultModel;
-  const deniers = answers.filter((answer) => answer.config.history === config.history);
-  const denierCount = countOrderers(deniers, config);
-  const isFinal = denierCount >= needed && denierCount > Math.max(n - quorum + b, sourceCount / 2);
+  const endingHere = answers.filter((answer) => answer.config.history === config.history);
+  const endCount = countOrderers(endingHere, config);
+  const isFinal = endCount >= needed && endCount > Math.max(n - quorum + b, sourceCount / 2);
   const successor = shown
     .flatMap((later) => findSuccessor(config, later) ?? [])
     // No consenter has signed a restart, so it is no reason to doubt enough witnesses.
-    .find(({ isRestart }) => !isRestart || denierCount < needed);
+    .find(({ isRestart }) => !isRestart || endCount < needed);
   if (successor !== undefined && !isFinal) return doubtful(describe(successor));
-  return { config, doubt: undefined, isFinal };
+  return { config, doubt: undefined, undisputed: config, isFinal };
 }
 
-/** Without any restart, signatures suffice for a block. So blocks can be read while most orderers are down. */
-export const isRestartInDoubt = (
-  survey: Pick<Verdict, 'doubt'> & { readonly answers: readonly Answer[] },
-): boolean =>
-  survey.doubt !== undefined &&
-  survey.answers.some(({ config }) => configsUpTo(config).some(({ isRestart }) => isRestart));
+function findUndisputed(shown: readonly VerifiedConfig[], witnessed: readonly VerifiedConfig[]) {
+  const all = [...shown, ...witnessed];
+  const newest = all.find((later) => all.every((earlier) => descendsFrom(later, earlier)));
+  const restart = newest && configsUpTo(newest).findLast(({ isRestart }) => isRestart);
+  return !restart || witnessed.some((each) => descendsFrom(each, restart)) ? newest : undefined;
+}
 
 const findSuccessor = (config: VerifiedConfig, later: VerifiedConfig) =>
   configsUpTo(later).find(({ previous }) => previous?.history === config.history);
 
-/** The greatest height that enough of these holders of a config have reached under it. */
-export function witnessedHeight(
-  holders: readonly Answer[],
+/** The greatest height under this config, and the greatest oldest block, that enough orderers have reached. */
+export function witnessedRange(
+  answers: readonly Answer[],
   config: VerifiedConfig,
   sourceCount: number,
-): number {
-  const heightOf = (answer: Answer): number =>
-    findSuccessor(config, answer.config)?.block ?? answer.height;
-  const highest = holders.toSorted((a, b) => heightOf(b) - heightOf(a));
-  const last = highest.find((_, row) => areEnough(highest.slice(0, row + 1), config, sourceCount));
-  return last === undefined ? config.block + 1 : heightOf(last);
+) {
+  const findReached = (among: readonly Answer[], numberOf: (answer: Answer) => number) => {
+    const sorted = among.toSorted((a, b) => numberOf(b) - numberOf(a));
+    const last = sorted.find((_, row) => areEnough(sorted.slice(0, row + 1), config, sourceCount));
+    return last && numberOf(last);
+  };
+  const holders = answers.filter((answer) => descendsFrom(answer.config, config));
+  const heightOf = (answer: Answer) => findSuccessor(config, answer.config)?.block ?? answer.height;
+  return {
+    height: findReached(holders, heightOf) ?? config.block + 1,
+    oldest: findReached(answers, ({ oldest }) => oldest) ?? 0,
+  };
 }
 
 /** True if the orderer has signed that it is at this URL, or at one of which this names a channel. */

@@ -3,8 +3,8 @@ import { withTimeout } from '../../base/signals.ts';
 import { toHex } from '../../base/text.ts';
 import { systemRuntime } from '../../client/http-source.ts';
 import { configAt, configsUpTo, rootOf } from '../../client/light/configs.ts';
-import { type ChainBlock, LightClient, type Survey } from '../../client/light/light-client.ts';
-import { areEnough } from '../../client/light/witnesses.ts';
+import { type ChainBlock, LightClient } from '../../client/light/light-client.ts';
+import type { Survey } from '../../client/light/survey.ts';
 import { headerDer, parseRawDataBlock } from '../../ledger/block.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { ChainHead } from '../../ledger/verify/audit.ts';
@@ -22,7 +22,6 @@ const readTimeoutMs = 10_000;
 
 export class ChainReader {
   readonly light: LightClient<OrdererConnection>;
-  readonly #sourceCount: number;
 
   constructor({ credentials: { crypto, genesis }, orderers: sources }: ChainSources) {
     this.light = new LightClient({
@@ -31,17 +30,11 @@ export class ChainReader {
       sources,
       runtime: systemRuntime,
     });
-    this.#sourceCount = sources.length;
   }
 
   /** Rejects unless enough orderers have the same chain. The signal also ends all reads of the result. */
   async open(signal = new AbortController().signal): Promise<CurrentChain> {
-    return new CurrentChain(
-      this.light,
-      await this.light.current(signal),
-      this.#sourceCount,
-      signal,
-    );
+    return new CurrentChain(this.light, await this.light.current(signal), signal);
   }
 }
 
@@ -52,19 +45,11 @@ export class CurrentChain {
   readonly #light: ChainReader['light'];
   readonly #signal: AbortSignal;
 
-  constructor(
-    light: ChainReader['light'],
-    survey: CurrentChain['survey'],
-    sourceCount: number,
-    signal: AbortSignal,
-  ) {
+  constructor(light: ChainReader['light'], survey: CurrentChain['survey'], signal: AbortSignal) {
     this.#light = light;
     this.survey = survey;
     this.#signal = signal;
-    const sorted = survey.answers.toSorted((a, b) => b.oldest - a.oldest);
-    this.oldest =
-      sorted.find((_, row) => areEnough(sorted.slice(0, row + 1), survey.config, sourceCount))
-        ?.oldest ?? 0;
+    this.oldest = survey.oldest;
   }
 
   /** Verified blocks. The error satisfies `isPruned` if no orderer sends one, and a correct one has pruned it. */

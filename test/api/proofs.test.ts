@@ -193,3 +193,26 @@ t.test(
     }
   },
 );
+
+t.test('client: a proof needs only one of two orderers, and the present policy', async (t) => {
+  const chain = createChain();
+  const old = await serveLog(t, chain.fork());
+  const id = old.ids[1]![0]!;
+  let urlOf = (path: string) => `${old.urls[0]}${path}`;
+  const client = new Client({
+    orderers: ['/up', '/down'],
+    retryMs: 0,
+    trust: { crypto, genesis: chain.blocks[0]! },
+    fetch: (url, init) =>
+      url.startsWith('/up')
+        ? fetch(urlOf(url.slice(3)), init)
+        : Promise.reject(new TypeError('down')),
+  });
+  await t.resolves(client.proof(id));
+  chain.reconfigure(7, { proofs: true });
+  const { urls } = await serveLog(t, chain);
+  urlOf = (path) => `${path.endsWith('/proof') ? old.urls[0] : urls[0]}${path}`;
+  const now = performance.now.bind(performance);
+  t.intercept(performance, 'now', { value: () => now() + 20_000 });
+  await t.rejects(client.proof(id), { message: /other members/ });
+});

@@ -1,8 +1,9 @@
 /** The light client against orderers that lie, lag, hang, or run version 0.4. */
 import t from 'tap';
 import { configsUpTo, descendsFrom, readConfigBlocks, rootOf } from '../../client/light/configs.ts';
-import { LightClient, type Survey } from '../../client/light/light-client.ts';
+import { LightClient } from '../../client/light/light-client.ts';
 import { isPruned, type Source } from '../../client/light/source.ts';
+import type { Survey } from '../../client/light/survey.ts';
 import { encodeBlock, parseBlock } from '../../ledger/block.ts';
 import { certificateMetadata, metadataValue } from '../../ledger/certificate.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
@@ -350,3 +351,29 @@ t.test(
     t.same(await readAll(light, await light.current(), 1), chain.blocks.slice(1));
   },
 );
+
+t.test('light client: reads the unchanged configs of version 0.4 only once', async (t) => {
+  const chain = hardened().reconfigure().reconfigure();
+  const restarted = chain.fork().restart();
+  const source = earlier(sourceOf(chain.reconfigure().extend(), 1));
+  const light = open(chain, [source]);
+  await light.current();
+  const requests = t.capture(source, 'blocks', source.blocks);
+  await light.current();
+  t.equal(requests.calls.length, 2);
+  chain.blocks.splice(0, Infinity, ...restarted.blocks);
+  t.ok((await light.current()).config.isRestart, 'another config in the same block');
+});
+
+t.test('light client: lets orderers finish that have begun to show later configs', async (t) => {
+  const old = hardened();
+  const chain = old.fork();
+  for (let count = 0; count < 6; count++) chain.reconfigure();
+  const slow = at(chain, 3, 4).map(
+    (source): Source => ({
+      ...source,
+      configs: (...request) => runtime.sleep(1_500).then(() => source.configs(...request)),
+    }),
+  );
+  t.same(await inForce(chain, [...at(old, 1, 2), ...slow]), blockOf(chain));
+});

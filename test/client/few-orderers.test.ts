@@ -1,0 +1,74 @@
+/** A client with `trust` that hears from too few orderers to confirm a config, or whose chain once had too few. */
+import t, { type Test } from 'tap';
+import { Client } from '../../client/client.ts';
+import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
+import { members } from '../support/model-chain.ts';
+import { TwinChain } from '../support/twin-chain.ts';
+import { mockOrderers, urlOf } from './mock-orderers.ts';
+
+async function start(t: Test, chains: readonly TwinChain[]) {
+  const mock = await mockOrderers(t, chains);
+  const trust = { crypto, genesis: chains[0]!.genesis };
+  const client = new Client({ orderers: mock.urls, trust, retryMs: 0, silenceMs: 60_000 });
+  const stop = (...ids: number[]) => ids.map((id) => mock.handlers.delete(urlOf(id)));
+  const outdateSurvey = (): void => {
+    const now = performance.now.bind(performance);
+    t.intercept(performance, 'now', { value: () => now() + 1_500 });
+  };
+  return { ...mock, client, stop, outdateSurvey };
+}
+
+const hardened = (n = 4) => new TwinChain({ hardened: true, n }).extend();
+const grow = (chain: TwinChain) => chain.reconfigure({ consenters: members.slice(0, 4) });
+
+t.test('client: reads new blocks while one of its two orderers lacks a config', async (t) => {
+  const old = hardened();
+  const { client } = await start(t, [old.fork().reconfigure().extend(), old]);
+  t.match(await client.header(3), { number: '3' });
+});
+
+t.test('client: goes on with one orderer after a restart that was confirmed', async (t) => {
+  const chain = hardened().restart().extend();
+  const { client, stop, outdateSurvey } = await start(t, [chain, chain]);
+  await client.header(3);
+  stop(2);
+  outdateSurvey();
+  t.match(await client.header(3), { number: '3' });
+});
+
+t.test('client: does not forget a restart when only the liar answers', async (t) => {
+  const chain = hardened();
+  const chains = [chain.fork().extend(5), chain.restart(), chain, chain];
+  const { client, stop, outdateSurvey } = await start(t, chains);
+  await client.header(2);
+  stop(2, 3, 4);
+  outdateSurvey();
+  await t.rejects(client.header(5), AggregateError);
+});
+
+t.test('client: does not wait again and again for an orderer that hangs', async (t) => {
+  const chain = hardened();
+  const { client, stop, handlers, outdateSurvey } = await start(t, [chain, chain]);
+  stop(2);
+  await client.header(1);
+  let request: RequestInit | undefined;
+  handlers.set(urlOf(2), (_, init) => new Promise(() => (request = init)));
+  outdateSurvey();
+  await client.header(1);
+  t.equal(request?.signal?.aborted, false);
+});
+
+t.test('client: the orderer that once was the only one cannot forge old blocks', async (t) => {
+  const chain = hardened(1);
+  const forged = chain.fork().extend(2);
+  const { client } = await start(t, [forged, grow(chain.extend(2)), chain, chain]);
+  const { hash } = await new Client({ orderers: [urlOf(2)] }).header(2);
+  t.match(await client.header(2), { hash });
+});
+
+t.test('client: of two chains without enough witnesses, it believes neither', async (t) => {
+  const chain = hardened(1);
+  const forged = chain.fork().reconfigure().reconfigure().extend();
+  const { client } = await start(t, [forged, grow(chain).extend(2)]);
+  await t.rejects(client.header(4), AggregateError);
+});
