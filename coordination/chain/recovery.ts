@@ -9,29 +9,30 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { withTimeout } from '../../base/signals.ts';
+import { configsUpTo, isForgeable } from '../../client/light/configs.ts';
+import { witnessesAmong } from '../../client/light/witnesses.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { isOperatorRestart } from '../../ledger/config/operator-restart.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { ChainHead } from '../../ledger/verify/audit.ts';
 import type { AppliedChain } from './applied-chain.ts';
-import type { ChainReader, CurrentChain } from './current-chain.ts';
+import type { ChainReader, ChainSources, CurrentChain } from './current-chain.ts';
 import { fetchSnapshot } from './fetch-snapshot.ts';
 import { describeError, escapeControls, type Log } from './log.ts';
 import type { OrdererSelector, Refusal } from './orderer-selector.ts';
-import type { Credentials } from './snapshot-file.ts';
 import { lastStopName, type Snapshots, saveSnapshot } from './snapshots.ts';
 
-export type RecoveryPort = Reopening & {
-  readonly credentials: Credentials;
-  readonly reader: ChainReader;
-  readonly snapshotFolder?: string | undefined;
-  readonly appliedChain: AppliedChain;
-  readonly selector: OrdererSelector;
-  readonly snapshots: Snapshots;
-  readonly log: Log;
-};
+export type RecoveryPort = Reopening &
+  ChainSources & {
+    readonly reader: ChainReader;
+    readonly snapshotFolder?: string | undefined;
+    readonly appliedChain: AppliedChain;
+    readonly selector: OrdererSelector;
+    readonly snapshots: Snapshots;
+    readonly log: Log;
+  };
 
-/** What is known of the current chain. `tips`: hashes by height, near the places where abandoned chains part from it. */
+/** What is known of the current chain. `tips`: hashes by height, where a liar may have other blocks with valid signatures. */
 type Witnessed = { readonly chain: CurrentChain; readonly tips: Map<number, Uint8Array> };
 
 /** The options that a follower passes on to the next one. */
@@ -46,6 +47,8 @@ export type Reopening = {
 const pauseMsMin = 1_000;
 /** A follower that a liar leads astray before these blocks learns as many earlier ones the next time. */
 const tipsPerFork = 64;
+/** So many hashes of forgeable blocks are learned at a time. */
+const forgeableTipsMax = 10_000;
 
 export class Recovery {
   /** Resolves when a new follower would get further than this one. */
@@ -98,6 +101,11 @@ export class Recovery {
 
   /** Why the follower must not apply this valid block, which leads to `head`. */
   refuse(block: Uint8Array, head: ChainHead): Refusal | undefined {
+    if (this.#isNextForgeable && !this.#witnessed?.tips.has(head.height))
+      return {
+        kind: 'unconfirmed',
+        why: `too few orderers have signed or confirmed block ${head.height - 1}`,
+      };
     if (this.#witnessed !== undefined && head.height <= this.#witnessed.chain.survey.height) {
       const { chain, tips } = this.#witnessed;
       if (chain.hasConfigOf(head) && equalBytes(head.tip, tips.get(head.height) ?? head.tip))
@@ -119,6 +127,14 @@ export class Recovery {
       kind: 'unconfirmed',
       why: `too few orderers have confirmed the restart in block ${head.config.block}`,
     };
+  }
+
+  /** The first orderer of a chain that began with one could sign a whole other chain, with the gateway's own bundles. */
+  get #isNextForgeable(): boolean {
+    const { config } = this.#port.appliedChain.head;
+    const today = this.#witnessed?.chain.survey.config;
+    if (today !== undefined) return config.block < today.block && isForgeable(config, today);
+    return config.faultModel.quorum < witnessesAmong(this.#port.orderers.length);
   }
 
   /** Call when the selector has left an orderer. */
@@ -161,7 +177,19 @@ export class Recovery {
     if (this.obstacle === undefined) this.#failure = undefined;
     if (this.#isAbandoned || (await chain.hasAbandoned(appliedChain)))
       return this.#goBack(this.#witnessed);
+    if (this.#isNextForgeable) await this.#learnForgeable(this.#witnessed);
     return appliedChain.head.height < chain.oldest ? this.#skipAhead() : undefined;
+  }
+
+  /** Has the light client confirm the next blocks. After a failure, the next comparison tries again. */
+  async #learnForgeable({ chain, tips }: Witnessed): Promise<void> {
+    const { height } = this.#port.appliedChain.head;
+    const today = chain.survey.config;
+    const end =
+      configsUpTo(today).find((each) => each.block >= height && !isForgeable(each, today)) ?? today;
+    for (const passed of tips.keys()) if (passed <= height) tips.delete(passed);
+    const count = Math.min(forgeableTipsMax, end.block + 1 - height);
+    await chain.read(height, count, ({ head }) => tips.set(head.height, head.tip)).catch(() => {});
   }
 
   async #goBack({ chain, tips }: Witnessed): Promise<Reopening> {

@@ -31,6 +31,14 @@ export class MemoryChain {
   /** The agreed time of new blocks. */
   clock = Date.now;
   readonly #consenters = [1, 2, 3, 4].map((id) => ({ id, signer: newSigner() }));
+  readonly members = this.#consenters.map(({ id, signer }) => ({
+    id,
+    host: 'localhost',
+    port: 8000 + id,
+    mspId: 'OrdererMSP',
+    identity: signer.publicKeyPem,
+  }));
+  #signerCount: number;
   readonly #administrator = { id: 1, signer: newSigner() };
   /** Ascending. */
   #configBlocks = [0];
@@ -42,7 +50,9 @@ export class MemoryChain {
   /** Envelopes that wait during a pause. */
   #held: Uint8Array[] | undefined;
 
-  constructor(settings: Partial<ChannelSettings> = {}) {
+  /** `consenterCount`: how many of the four `members` block 0 lists. */
+  constructor(settings: Partial<ChannelSettings> = {}, consenterCount = 4) {
+    this.#signerCount = consenterCount;
     const signers = {
       ClientMSP: newSigner(),
       OrdererMSP: this.#consenters[0]!.signer,
@@ -54,13 +64,7 @@ export class MemoryChain {
     }));
     const genesis = makeGenesis({
       channel: 'main',
-      consenters: this.#consenters.map(({ id, signer }) => ({
-        id,
-        host: 'localhost',
-        port: 8000 + id,
-        mspId: 'OrdererMSP',
-        identity: signer.publicKeyPem,
-      })),
+      consenters: this.members.slice(0, consenterCount),
       writers: [client!.creator, orderer!.creator, other!.creator],
       administrators: [serializedIdentity('AdminMSP', this.#administrator.signer.publicKeyPem)],
       settings,
@@ -76,7 +80,8 @@ export class MemoryChain {
   /** Appends a block, also if the chain has these envelopes already. */
   append(...envelopes: readonly Uint8Array[]): void {
     const options = { lastConfig: this.#configBlocks.at(-1)!, timeMs: this.clock() };
-    this.blocks.push(certifiedBlock(this.blocks.at(-1)!, envelopes, this.#consenters, options));
+    const signers = this.#consenters.slice(0, this.#signerCount);
+    this.blocks.push(certifiedBlock(this.blocks.at(-1)!, envelopes, signers, options));
     for (const read of this.#readers) setImmediate(read);
   }
 
@@ -87,6 +92,7 @@ export class MemoryChain {
     const options = { timestampMs: this.clock(), nonce: randomBytes(24) };
     this.#configBlocks.push(this.blocks.length);
     this.append(configUpdate(fastestCrypto, current, change, [approver], options));
+    this.#signerCount = change.consenters?.length ?? this.#signerCount;
   }
 
   /** Appends transactions that are not of the service, each in a block. */

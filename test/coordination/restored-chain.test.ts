@@ -177,3 +177,17 @@ t.test('restored chain: a watch from the past gets no abandoned change', async (
   for await (const { data } of reader.watch('/counter', { from: 0 }))
     if (++count > 41) return void t.equal(textOf({ data: data! }), 'restored');
 });
+
+t.test('gateway: applies no block that the once only orderer has forged', async (t) => {
+  const chain = new MemoryChain({}, 1);
+  chain.extend(2);
+  const forger = chain.connectAbandoned();
+  chain.blocks.length = 1;
+  chain.extend(5);
+  chain.reconfigure({ consenters: chain.members });
+  const orderers = [forger, ...[2, 3, 4].map(() => chain.connect())];
+  const { gateways, whenServing } = keepGateway(t, chain, { orderers });
+  await until(() => gateways.some(({ follower }) => follower.appliedChain.head.height > 1));
+  const { appliedChain } = gateways[0]!.follower;
+  if (t.ok(appliedChain.head.height > 3)) await whenServing();
+});

@@ -131,6 +131,14 @@ export const lightClientBugs: readonly Mutant[] = [
     tests: ['client/few-orderers'],
   },
   {
+    id: 'M645',
+    bug: 'lets a gateway apply a block that one liar can have signed',
+    file: 'coordination/chain/recovery',
+    was: 'config.faultModel.quorum < witnessesAmong',
+    becomes: '0 > witnessesAmong',
+    tests: ['coordination/restored-chain'],
+  },
+  {
     id: 'M646',
     bug: 'reports a place as one orderer has worded it',
     file: 'client/verified-reads',
