@@ -19,8 +19,8 @@ export type Responder = {
   readonly cluster: ClusterJson;
 };
 
-/** `isAtHome`: the member has signed that this is its address. */
-type Candidate = Responder & { readonly isProven: boolean; readonly isAtHome: boolean };
+/** `isSignedAddress`: the member has signed that this is its address. */
+type Candidate = Responder & { readonly isProven: boolean; readonly isSignedAddress: boolean };
 
 /** The members that respond, at `urls` or at those of `urlsOf`. Orderers of version 0.4 have no proof. */
 export async function findResponders(
@@ -45,7 +45,7 @@ export async function findResponders(
     // An orderer that only follows the chain proves nothing, but its URL has the scheme and the channel of all.
     const namers = candidates.length === 0 && first ? [first] : candidates;
     next = config.consenters
-      .filter(({ id }) => !found.some((each) => each.id === id && each.isAtHome))
+      .filter(({ id }) => !found.some((each) => each.id === id && each.isSignedAddress))
       .flatMap((member) => urlsOf(member, namers, config))
       .filter((url) => !asked.has(url));
   }
@@ -60,7 +60,7 @@ async function identify(url: string, config: ChannelConfig): Promise<Candidate> 
   const [cluster, claim] = await Promise.all([fetchCluster(url), proving.catch(() => undefined)]);
   const id = cluster.self;
   const isProven = Number.isInteger(id) && provenId(config, nonce, claim) === id;
-  return { id, url, cluster, isProven, isAtHome: isProven && isOwnAddress(url, claim) };
+  return { id, url, cluster, isProven, isSignedAddress: isProven && isOwnAddress(url, claim) };
 }
 
 /**
@@ -73,11 +73,15 @@ function selectAddresses(candidates: readonly Candidate[], config: ChannelConfig
   );
   const allListed = [...listed.values()].flat();
   return [...listed].flatMap(([id, urls]) => {
-    const rank = ({ isProven, isAtHome, url }: Candidate): number =>
-      4 * Number(isAtHome) + 2 * Number(isProven) + Number(urls.includes(url));
+    // A signed address outweighs a proof, and a proof outweighs an address that others name. A tie gives none.
+    const rank = ({ isProven, isSignedAddress, url }: Candidate): number =>
+      4 * Number(isSignedAddress) + 2 * Number(isProven) + Number(urls.includes(url));
     const [best, second] = candidates
       .filter((each) => each.id === id)
-      .filter(({ url, isAtHome }) => isAtHome || urls.includes(url) || !allListed.includes(url))
+      .filter(
+        ({ url, isSignedAddress }) =>
+          isSignedAddress || urls.includes(url) || !allListed.includes(url),
+      )
       .sort((a, b) => rank(b) - rank(a));
     return best && (second === undefined || rank(best) > rank(second)) ? best : [];
   });
