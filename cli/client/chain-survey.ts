@@ -14,18 +14,20 @@ import { type Source, VerificationError } from '../../client/light/source.ts';
 import { SourcePicker } from '../../client/light/source-picker.ts';
 import type { Survey } from '../../client/light/survey.ts';
 import { witnessesAmong } from '../../client/light/witnesses.ts';
+import { isRejection } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import { fetchChain } from '../network/health.ts';
 import { channelFile, genesisFile, networkHome } from '../network/home.ts';
 import { watchStarts } from '../network/starting-orderers.ts';
 import { Failure } from '../terminal/failure.ts';
-import { channelOfUrl, createClient, ordererUrls } from './connection.ts';
+import { channelOfUrl, createClient, findDefaultGenesis, ordererUrls } from './connection.ts';
 import { findResponders } from './responders.ts';
 
 /**
- * The root of trust for the channel at these URLs. The block 0 on this machine counts if one orderer has it; it may
- * also be that of another network. Otherwise enough orderers must agree on one, or, without such a file, all that respond.
+ * The root of trust for the channel at these URLs. The block 0 on this machine counts as soon as one orderer has it.
+ * If none has, the URLs are those of another network, and enough orderers must agree on its block 0. On a machine
+ * without any, it also suffices that all that respond agree.
  */
 export async function findRoot(urls: readonly string[]): Promise<VerifiedConfig> {
   const [home, channel] = [networkHome(), channelOfUrl(urls[0]!)];
@@ -41,11 +43,13 @@ export async function findRoot(urls: readonly string[]): Promise<VerifiedConfig>
   const ask = async (url: string): Promise<string> => {
     const { genesis } = await fetchChain(url);
     reported.push(genesis);
-    if (genesis === (local ? toHex(local.hash) : (findAgreed(needed) ?? null))) return genesis;
+    const expected = local ? toHex(local.hash) : findAgreed(needed);
+    if (expected !== undefined && genesis === expected) return genesis;
     throw new VerificationError('block 0 is not confirmed');
   };
   const hash = await Promise.any(distinct.map(ask)).catch((error) => {
-    if (reported.length === 0) throw error;
+    // A listed writer needs no token. If correct orderers refuse to let it read, the only one that answers may be a liar.
+    if (reported.length === 0 || error.errors.filter(isAccessDenied).length >= needed) throw error;
     return findAgreed(local ? needed : reported.length);
   });
   if (typeof hash !== 'string')
@@ -57,6 +61,9 @@ export async function findRoot(urls: readonly string[]): Promise<VerifiedConfig>
   if ((channel ?? root.channel) === root.channel) return root;
   throw new Failure('unverified', `The blocks at ${urls[0]} are those of channel ${root.channel}.`);
 }
+
+const isAccessDenied = (error: unknown): boolean =>
+  isRejection(error) && [401, 403].includes(error.problem.status);
 
 async function fetchRoot(urls: readonly string[], hash: string): Promise<VerifiedConfig> {
   const read = async (url: string, signal: AbortSignal): Promise<VerifiedConfig> => {
@@ -78,10 +85,14 @@ export async function openClient(): Promise<Client> {
   return createClient(root ? { genesis: root.bytes } : {});
 }
 
+/** For receipts and proofs, which must be of the local network if there is one. */
+export const openProvingClient = async (): Promise<Client> =>
+  findDefaultGenesis() ? createClient() : openClient();
+
 /** A command reads the config many times, and verifies each once. */
 const lightClients = new Map<string, LightClient>();
 
-export function openLightClient(urls: readonly string[], root: VerifiedConfig): LightClient {
+function openLightClient(urls: readonly string[], root: VerifiedConfig): LightClient {
   const key = [root.history, ...urls].join(' ');
   const sources: Source[] = [...new Set(urls)].map((url) => httpSource(url));
   if (!lightClients.has(key))

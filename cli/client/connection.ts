@@ -113,14 +113,13 @@ type ClientChoices = {
   readonly urls?: readonly string[];
 };
 
-/**
- * Creates a client. It verifies receipts and proofs if it is given a block 0, or if the local network has one and no
- * URL names another channel. It fails at once if no orderer is running, but waits for orderers that restart later.
- */
+/** Block 0 of the local network, unless a URL names another channel. */
+export const findDefaultGenesis = (): Uint8Array | undefined =>
+  channelInUrls() === undefined ? findLocalGenesis() : undefined;
+
+/** Creates a client, which verifies if it has a block 0. It fails at once if no orderer is running, but waits for orderers that restart later. */
 export function createClient(options: ClientChoices = {}): Client {
-  const { urls = networkUrls() } = options;
-  const isLocal = channelInUrls() === undefined;
-  const genesis = options.genesis ?? (isLocal ? findLocalGenesis() : undefined);
+  const { urls = networkUrls(), genesis = findDefaultGenesis() } = options;
   const channel = channelToAppend();
   return new Client({
     orderers: urls,

@@ -7,6 +7,7 @@ import { parsePolicy, policyBytesMax } from '../../proofs/policy.ts';
 import { proofBytesMax, verifyProof } from '../../proofs/proof.ts';
 import { noteBytesMax } from '../../proofs/signed-note.ts';
 import { verificationFailure } from '../client/block-source.ts';
+import { openProvingClient } from '../client/chain-survey.ts';
 import { createClient, parseUrl, readTrustedGenesis } from '../client/connection.ts';
 import { openInput } from '../client/envelopes.ts';
 import { provenTransactionJson, provenTransactionLines } from '../client/proven-transaction.ts';
@@ -20,15 +21,15 @@ const getCommand = (name: string) =>
     "trusted block 0 of the chain (default: the network's)",
   );
 
-const clientFor = (genesis: string | undefined) =>
-  createClient(genesis === undefined ? {} : { genesis: readTrustedGenesis(genesis) });
+const clientFor = async (file: string | undefined) =>
+  file === undefined ? openProvingClient() : createClient({ genesis: readTrustedGenesis(file) });
 
 export const getProof = getCommand('proof')
   .description('print the proof of one transaction, which discloses no other one')
   .argument('<id>')
   .addHelpText('after', exampleHelp('verbatim get proof 5f0c… > event.tlog-proof'))
   .action(async (id, { genesis }) => {
-    process.stdout.write(await clientFor(genesis).proof(id));
+    process.stdout.write(await (await clientFor(genesis)).proof(id));
   });
 
 export const getCheckpoint = getCommand('checkpoint')
@@ -40,7 +41,7 @@ export const getCheckpoint = getCommand('checkpoint')
     exampleHelp('verbatim get checkpoint > monday', 'verbatim verify chain --since monday'),
   )
   .action(async ({ genesis }) => {
-    process.stdout.write(await clientFor(genesis).checkpoint());
+    process.stdout.write(await (await clientFor(genesis)).checkpoint());
   });
 
 export const getPolicy = getCommand('policy')

@@ -12,7 +12,7 @@ import { computeEnvelopeId, parseHeaders } from '../../ledger/envelope.ts';
 import { getBytes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
-import { openClient } from '../client/chain-survey.ts';
+import { openClient, openProvingClient } from '../client/chain-survey.ts';
 import {
   channelOfUrl,
   createClient,
@@ -140,7 +140,7 @@ const getReceipt = new Command('receipt')
   .argument('<id>')
   .addHelpText('after', exampleHelp('verbatim get receipt 5f0c… | verbatim verify receipt'))
   .action(async (id) => {
-    const receipt = await createClient().receipt(id);
+    const receipt = await (await openProvingClient()).receipt(id);
     printJson(receipt);
     // Without block 0 the receipt is not verified, and may lack any member.
     const others = (receipt?.inclusion?.envelopes?.length ?? 1) - 1;

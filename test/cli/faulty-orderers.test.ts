@@ -5,6 +5,7 @@ import t, { type Test } from 'tap';
 import type { ProblemJson } from '../../api/json-types.ts';
 import { fetchConfig } from '../../cli/channel/config-change.ts';
 import { verifyChain } from '../../cli/client/block-source.ts';
+import { findRoot, openClient } from '../../cli/client/chain-survey.ts';
 import { requestFailure } from '../../cli/client/connection.ts';
 import { ProblemError } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -143,4 +144,13 @@ t.test('tail: one orderer does not hide the newest blocks', async (t) => {
   const urls = [behind, ahead, await startTestApi(t, ahead.port)].map(({ url }) => url);
   const environment = { VERBATIM_HOME: await makeTempFolder(t), VERBATIM_API: urls.join() };
   t.match(await verbatim(['tail', '-n', '1', '--json'], environment), { stdout: /"number":"1"/ });
+});
+
+t.test('block 0: the one orderer that lets a writer read does not choose it', async (t) => {
+  const { urls, lie } = await mockOrderers(t, [new TwinChain(), whole, whole, whole]);
+  for (const id of [2, 3, 4]) lie(id, /./, () => problemResponse(401, 'no-credentials'));
+  process.env['VERBATIM_API'] = urls.join();
+  await t.rejects(findRoot(urls));
+  writeFileSync(join(process.env['VERBATIM_HOME']!, 'genesis.block'), whole.genesis);
+  await t.resolves(openClient(), 'nor does it keep the writer from submitting');
 });

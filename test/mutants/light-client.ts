@@ -154,4 +154,20 @@ export const lightClientBugs: readonly Mutant[] = [
     becomes: 'previous.block === last',
     tests: ['client/light-client'],
   },
+  {
+    id: 'M648',
+    bug: 'takes block 0 from the only orderer that lets a writer read',
+    file: 'cli/client/chain-survey',
+    was: 'error.errors.filter(isAccessDenied).length >= needed',
+    becomes: 'false',
+    tests: ['cli/faulty-orderers'],
+  },
+  {
+    id: 'M649',
+    bug: 'prints the checkpoint of one orderer on a machine without block 0',
+    file: 'cli/client/chain-survey',
+    was: 'createClient() : openClient()',
+    becomes: 'createClient() : createClient()',
+    tests: ['api/proofs'],
+  },
 ];
