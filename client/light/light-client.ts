@@ -68,14 +68,21 @@ export class LightClient<S extends Source = Source> {
     const requests = new Requests(runtime, signal);
     const hashes = new Map<S, string>();
     const errors = new Map<S, unknown>();
+    const completed = { ...survey, answers: [...survey.answers] };
     let agreed: string | undefined;
     for (const source of sources) {
+      const read = async (signal: AbortSignal): Promise<string> => {
+        // A liar can end each survey before a distant orderer answers, and then refuse to be a witness.
+        if (survey.failures.has(source))
+          completed.answers.push(await this.#surveyor.askLate(survey, source, signal));
+        return readHash(crypto, source, number, signal);
+      };
       const onHash = (hash: string): void => {
         hashes.set(source, hash);
-        if (this.#areWitnesses(survey, (each) => hashes.get(each) === hash)) agreed ??= hash;
+        if (this.#areWitnesses(completed, (each) => hashes.get(each) === hash)) agreed ??= hash;
       };
       const onError = (error: unknown) => errors.set(source, error);
-      requests.start((signal) => readHash(crypto, source, number, signal), onHash, onError);
+      requests.start(read, onHash, onError);
     }
     try {
       const endMs = runtime.now() + patienceMs;
@@ -83,7 +90,7 @@ export class LightClient<S extends Source = Source> {
     } finally {
       requests.close();
     }
-    return agreed ?? this.#fail(survey, `too few orderers confirm block ${number}`, errors);
+    return agreed ?? this.#fail(completed, `too few orderers confirm block ${number}`, errors);
   }
 
   /** The chain up to the height of the survey. Throws like `blocks`. */
@@ -101,6 +108,7 @@ export class LightClient<S extends Source = Source> {
   async *blocks(survey: Survey<S>, from: number, signal?: AbortSignal): AsyncGenerator<ChainBlock> {
     const configs = configsUpTo(survey.config);
     const config = configAt(survey.config, from);
+    const answered = survey.answers.map(({ source }) => source);
     let head: ChainHead = {
       height: from,
       tip: from === config.block + 1 ? config.hash : empty,
@@ -108,17 +116,19 @@ export class LightClient<S extends Source = Source> {
     };
     while (head.height < survey.height) {
       const before = head;
-      const result = await this.picker.ask(
-        survey.answers.map(({ source }) => source),
-        (source, signal) =>
-          this.#readRange(survey, source, before, configs, signal).catch((error) => {
-            if (error instanceof VerificationError) this.faults.set(source, error.message);
-            throw error;
-          }),
-        signal,
-      );
-      if (result instanceof Map)
-        this.#fail(survey, `no orderer sends block ${head.height}`, result);
+      const read = (source: S, signal: AbortSignal) =>
+        this.#readRange(survey, source, before, configs, signal).catch((error) => {
+          if (error instanceof VerificationError) this.faults.set(source, error.message);
+          throw error;
+        });
+      let result = await this.picker.ask(answered, read, signal);
+      if (result instanceof Map) {
+        const errors = result;
+        // The only orderer that keeps all blocks may be too distant for the survey.
+        result = await this.picker.ask([...survey.failures.keys()], read, signal);
+        if (result instanceof Map)
+          this.#fail(survey, `no orderer sends block ${head.height}`, errors);
+      }
       yield* result.value;
       head = result.value.at(-1)!.head;
     }

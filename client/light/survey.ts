@@ -122,6 +122,12 @@ export class Surveyor<S extends Source> {
     };
   }
 
+  /** The answer of a source for which a survey has not waited. */
+  async askLate({ config }: Survey<S>, source: S, signal: AbortSignal) {
+    const answer = await this.#ask(source, () => {}, signal);
+    return { ...answer, id: answer.idIn(config) };
+  }
+
   async #ask(source: S, onConfig: OnConfig, signal: AbortSignal): Promise<Answer<S>> {
     const nonce = this.#options.runtime.nonce();
     const claim = await source.claim?.(nonce, signal);

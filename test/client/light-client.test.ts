@@ -377,3 +377,19 @@ t.test('light client: lets orderers finish that have begun to show later configs
   );
   t.same(await inForce(chain, [...at(old, 1, 2), ...slow]), blockOf(chain));
 });
+
+t.test('light client: an orderer that was too late for the survey is a witness', async (t) => {
+  const chain = hardened();
+  const liar = { ...sourceOf(chain, 1), blocks: never };
+  const distant = at(chain.extend().restart(), 3, 4).map((source) => late(source, 3_000));
+  const light = open(chain, [liar, sourceOf(chain, 2), ...distant]);
+  const { previousHash } = parseBlock(chain.blocks[2]!)!.header;
+  t.equal(await light.hashAt(await light.current(), 1), Buffer.from(previousHash).toString('hex'));
+});
+
+t.test('light client: reads pruned blocks from an orderer that was too late', async (t) => {
+  const chain = hardened().extend(3);
+  const pruning = [1, 2, 3].map((id) => sourceOf(chain, id, 3));
+  const light = open(chain, [...pruning, late(sourceOf(chain, 4))]);
+  t.same(await readAll(light, await light.current(), 1), chain.blocks.slice(1));
+});

@@ -170,4 +170,20 @@ export const lightClientBugs: readonly Mutant[] = [
     becomes: 'createClient() : createClient()',
     tests: ['api/proofs'],
   },
+  {
+    id: 'M650',
+    bug: 'takes no witness that was too late for the survey',
+    file: 'client/light/light-client',
+    was: 'survey.failures.has(source)',
+    becomes: 'false',
+    tests: ['client/light-client'],
+  },
+  {
+    id: 'M651',
+    bug: 'calls blocks pruned that a distant orderer has',
+    file: 'client/light/light-client',
+    was: '[...survey.failures.keys()]',
+    becomes: '[]',
+    tests: ['client/light-client'],
+  },
 ];
