@@ -141,9 +141,11 @@ export class CurrentChain {
       throw fail(abandoned, next === undefined);
     // The hash of one orderer is all there is if the others are down, or have pruned the block.
     if (needsWitnesses && survey.doubt === undefined && this.#sources.length > 1) {
-      const hash = await this.light
-        .hashAt(survey, number)
-        .catch((error) => (isPruned(error) ? verdict.hash : throwAsResponse(error)));
+      const hash = await this.light.hashAt(survey, number).catch((error) => {
+        if (isPruned(error)) return verdict.hash;
+        // The problem that a witness has sent must not pass for a rejection by the orderer that has sent the block.
+        throw fail(error.message, true);
+      });
       if (hash !== verdict.hash) throw fail(abandoned);
     }
     return verdict;

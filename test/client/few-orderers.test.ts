@@ -4,7 +4,7 @@ import { Client } from '../../client/client.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
 import { members } from '../support/model-chain.ts';
 import { TwinChain } from '../support/twin-chain.ts';
-import { mockOrderers, urlOf } from './mock-orderers.ts';
+import { mockOrderers, problemResponse, urlOf } from './mock-orderers.ts';
 
 async function start(t: Test, chains: readonly TwinChain[]) {
   const mock = await mockOrderers(t, chains);
@@ -71,4 +71,12 @@ t.test('client: of two chains without enough witnesses, it believes neither', as
   const forged = chain.fork().reconfigure().reconfigure().extend();
   const { client } = await start(t, [forged, grow(chain).extend(2)]);
   await t.rejects(client.header(4), AggregateError);
+});
+
+t.test('client: the 404 of a witness does not count as that of other orderers', async (t) => {
+  const chain = hardened(3).restart();
+  const { client, lie, ports } = await start(t, [chain, chain, chain]);
+  lie(1, /blocks/, () => problemResponse(404, 'no-such-block'));
+  ports[2]!.main.oldest = 2;
+  await t.rejects(client.header(1), { code: 'pruned' });
 });

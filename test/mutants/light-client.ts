@@ -186,4 +186,12 @@ export const lightClientBugs: readonly Mutant[] = [
     becomes: '[]',
     tests: ['client/light-client'],
   },
+  {
+    id: 'M652',
+    bug: 'reports the 404 of a lying witness as that of a correct orderer',
+    file: 'client/current-chain',
+    was: 'throw fail(error.message, true);',
+    becomes: 'throwAsResponse(error);',
+    tests: ['client/few-orderers'],
+  },
 ];
