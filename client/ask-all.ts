@@ -3,6 +3,7 @@
 import { anySignal } from '../base/signals.ts';
 import { sleep } from '../base/waits.ts';
 import { type Attempt, hedgedRequest } from './hedged-request.ts';
+import { witnessedNumber } from './light/witnesses.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
 import { groupProblems, isRejection, ResponseError, totalFailure } from './request.ts';
 
@@ -41,19 +42,28 @@ export async function askAll<T>(
   return responses;
 }
 
-/** The median of several responses. Of fewer than three, that of the preferred orderer counts. */
+/**
+ * The median of 2b+1 responses, which lies between those of two correct orderers. Of fewer responses, only one of
+ * these bounds can be had: a `low` result is at most that of a correct orderer, and a `high` one at least. Without
+ * a `bias`, the preferred one of two orderers counts.
+ */
 export async function askMedian(
   ranking: OrdererRanking,
   attempt: Attempt<number>,
-  retryMs: number,
-  signal?: AbortSignal,
+  { retryMs, signal }: Pick<Limits, 'retryMs' | 'signal'>,
+  bias: Bias | undefined,
 ): Promise<number> {
   const { witnessCount, defaultSilenceMs } = ranking;
   const limits = { retryMs, othersMs: defaultSilenceMs, count: 2 * witnessCount - 1, signal };
   const numbers = [...(await askAll(ranking, attempt, limits)).values()];
-  if (numbers.length < 3) return numbers[0] as number;
-  return numbers.sort((a, b) => b - a)[Math.floor(numbers.length / 2)] as number;
+  if (bias === 'low') return witnessedNumber(numbers, witnessCount - 1);
+  if (bias === 'high') return witnessedNumber(numbers, Math.max(0, numbers.length - witnessCount));
+  return numbers.length < 3
+    ? numbers[0]!
+    : witnessedNumber(numbers, Math.floor(numbers.length / 2));
 }
+
+export type Bias = 'low' | 'high';
 
 /**
  * Yields the items of a list on which `witnessCount` orderers agree, one by one, because their pages may end at

@@ -24,7 +24,7 @@ import {
   requireBytes,
   requireUrls,
 } from './arguments.ts';
-import { askAll, askMedian } from './ask-all.ts';
+import { askAll, askMedian, type Bias } from './ask-all.ts';
 import type { StreamOptions } from './block-stream.ts';
 import type { VerifiedTransaction } from './chain-verifier.ts';
 import { CurrentChain } from './current-chain.ts';
@@ -60,7 +60,7 @@ import {
   readPage,
   type TransactionQuery,
 } from './transaction-pages.ts';
-import { blockNumberOf, checkReceipt, PlaceCheck } from './verified-reads.ts';
+import { blockNumberOf, checkReceipt, PlaceCheck, verifyHeader } from './verified-reads.ts';
 import { type Read, VerifiedRequests } from './verified-requests.ts';
 
 export type SubmitOptions = {
@@ -145,7 +145,7 @@ export class Client {
             AbortSignal.timeout(this.#ranking.defaultSilenceMs),
           ),
         list: (query, ranking) => this.#list(query, ranking),
-        askNumber: (name) => this.#askNumber(name, {}),
+        askNumber: (name, bias) => this.#askNumber(name, {}, bias),
       })
     );
   }
@@ -337,10 +337,20 @@ export class Client {
     };
   }
 
-  #askNumber(name: string, { signal, retryMs = this.#retryMs }: StreamOptions): Promise<number> {
-    const read: Read<number> = ({ body }) => blockNumberOf(parseJson(body));
+  /** With `trust`, a liar cannot hide blocks at either end of the chain, even if only one other orderer responds. */
+  #askNumber(
+    name: 'oldest' | 'latest',
+    { signal, retryMs = this.#retryMs }: StreamOptions,
+    bias: Bias = name === 'latest' ? 'high' : 'low',
+  ): Promise<number> {
+    const chain = this.#chain;
+    const read: Read<number> = async ({ body }, orderer, signal) => {
+      const header = parseJson<HeaderJson>(body);
+      if (chain && name === 'latest') await verifyHeader(chain, orderer, header, signal);
+      return blockNumberOf(header);
+    };
     const attempt = this.#attempt(`blocks/${name}/header`, {}, read);
-    return askMedian(this.#ranking, attempt, retryMs, signal);
+    return askMedian(this.#ranking, attempt, { retryMs, signal }, chain && bias);
   }
 
   /** What one orderer says about its chain. `header('latest')` is verified. */

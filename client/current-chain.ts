@@ -97,6 +97,13 @@ export class CurrentChain {
     return this.withConfigs(async ({ configs }) => configs.some(({ isRestart }) => isRestart));
   }
 
+  /** False if no config has allowed pruning. */
+  mayBePruned(): Promise<boolean> {
+    return this.withConfigs(async ({ configs }) =>
+      configs.some(({ settings }) => settings.pruning === 'allowed'),
+    );
+  }
+
   /** Throws a ResponseError unless `check` verifies the block that has this number in the current chain. */
   verify<Verified extends VerifiedHeader>(
     number: number,

@@ -9,7 +9,7 @@ import { anySignal } from '../base/signals.ts';
 import { parseRawDataBlock } from '../ledger/block.ts';
 import { equalBytes } from '../ledger/protobuf.ts';
 import { type BlockName, encodeBlockName } from './arguments.ts';
-import { agreeOnItems } from './ask-all.ts';
+import { agreeOnItems, type Bias } from './ask-all.ts';
 import type { StreamOptions } from './block-stream.ts';
 import type { VerifiedHeader } from './chain-verifier.ts';
 import type { CurrentChain } from './current-chain.ts';
@@ -43,7 +43,7 @@ type Transport = {
     ranking: OrdererRanking,
   ): AsyncIterator<ListedTransactionJson, void>;
   /** The number of that block, on which a single faulty orderer has no influence. */
-  askNumber(name: 'oldest' | 'latest'): Promise<number>;
+  askNumber(name: 'oldest' | 'latest', bias?: Bias): Promise<number>;
 };
 
 const octetStreamType = 'application/octet-stream';
@@ -153,14 +153,20 @@ export class VerifiedRequests {
     return this.#transport.request(path, read, octetStreamType);
   }
 
-  /** Both ends of the list are fixed first, because orderers differ in the blocks that they have. */
+  /**
+   * Both ends of the list are fixed first, because orderers differ in the blocks that they have. Its oldest block
+   * is one that enough of them have not pruned.
+   */
   async *transactions(query: TransactionQuery): AsyncGenerator<ListedTransactionJson, void, void> {
     const { ranking, askNumber, list } = this.#transport;
     const [first, last] = query.order === 'desc' ? ['latest', 'oldest'] : ['oldest', 'latest'];
+    const resolve = async (name: BlockName): Promise<BlockName> => {
+      if (name !== 'oldest') return name === 'latest' ? askNumber(name) : name;
+      const confirmable = await askNumber(name, 'high');
+      return confirmable === 0 || (await this.#chain.mayBePruned()) ? confirmable : askNumber(name);
+    };
     const [from, until] = await Promise.all(
-      [query.from ?? first, query.until ?? last].map((name) =>
-        name === 'latest' || name === 'oldest' ? askNumber(name) : name,
-      ),
+      [query.from ?? first, query.until ?? last].map(resolve),
     );
     const finished = new AbortController();
     const fixed = { ...query, from, until, signal: anySignal(query.signal, finished.signal) };

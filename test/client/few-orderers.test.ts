@@ -80,3 +80,29 @@ t.test('client: the 404 of a witness does not count as that of other orderers', 
   ports[2]!.main.oldest = 2;
   await t.rejects(client.header(1), { code: 'pruned' });
 });
+
+t.test('client: one of two orderers that respond hides neither end of the chain', async (t) => {
+  const chain = hardened().extend(2);
+  const { client, stop, lie } = await start(t, [chain, chain, chain]);
+  stop(3);
+  lie(1, /oldest|latest/, (truth) => truth('/v1/blocks/2/header'));
+  t.match(await client.headers({ from: 'oldest', until: 3 }).next(), { value: { number: '0' } });
+  t.match(await client.header('latest'), { number: '3' });
+  lie(1, /latest/, () => Response.json({ number: '99' }));
+  t.match(await client.header('latest'), { number: '3' });
+});
+
+t.test('client: lists transactions from two orderers that have pruned differently', async (t) => {
+  const chain = hardened().extend(2);
+  const { client, stop, ports } = await start(t, [chain, chain, chain]);
+  stop(3);
+  ports[1]!.main.oldest = 2;
+  t.match(await client.transactions().next(), { value: { block: { number: '2' } } });
+});
+
+t.test('client: no orderer shortens a list by pruning that the channel forbids', async (t) => {
+  const chain = new TwinChain({ pruning: 'forbidden' }).extend(3);
+  const { client, lie } = await start(t, [chain, chain]);
+  lie(1, /oldest/, (truth) => truth('/v1/blocks/2/header'));
+  t.match(await client.transactions().next(), { value: { block: { number: '0' } } });
+});

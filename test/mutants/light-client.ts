@@ -194,4 +194,28 @@ export const lightClientBugs: readonly Mutant[] = [
     becomes: 'throwAsResponse(error);',
     tests: ['client/few-orderers'],
   },
+  {
+    id: 'M653',
+    bug: 'takes the ends of the chain from the preferred one of two orderers',
+    file: 'client/client',
+    was: 'chain && bias',
+    becomes: 'undefined',
+    tests: ['client/few-orderers'],
+  },
+  {
+    id: 'M654',
+    bug: 'takes the newest block from a header that is not verified',
+    file: 'client/client',
+    was: "chain && name === 'latest'",
+    becomes: 'false',
+    tests: ['client/few-orderers'],
+  },
+  {
+    id: 'M655',
+    bug: 'believes in pruning that the channel forbids',
+    file: 'client/verified-requests',
+    was: 'confirmable === 0',
+    becomes: 'true',
+    tests: ['client/few-orderers'],
+  },
 ];

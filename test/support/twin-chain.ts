@@ -17,6 +17,8 @@ export type TwinOptions = {
   /** The number of consenters. Default 4. */
   readonly n?: number;
   readonly faultModel?: FaultModelName;
+  /** Default `allowed`. */
+  readonly pruning?: 'allowed' | 'forbidden';
   /** True if its signatures name no epoch. */
   readonly isOfEarlierVersion?: boolean;
   /** The time of all its blocks. */
@@ -51,7 +53,7 @@ export class TwinChain {
     this.configBlock = makeGenesis({
       ...{ channel, consenters: members.slice(0, options.n ?? 4), writers: 'anyone' },
       administrators: [administrator.identity],
-      settings: { strictBlocks, hardened, faultModel, pruning: 'allowed' },
+      settings: { strictBlocks, hardened, faultModel, pruning: options.pruning ?? 'allowed' },
       ...{ timestampMs: 0, nonce: randomBytes(24) },
     });
     this.blocks = [this.configBlock];
