@@ -134,7 +134,9 @@ export async function confirmChain(
 ): Promise<ChainSurvey> {
   const first = await whileStarting(given, () => surveyChain(given, genesis));
   const { config, doubt, root } = first;
-  if (acceptsDoubt || (doubt === undefined && given.length > config.faultModel.b)) return first;
+  // The fault model must not decide this: a liar can show an old config, in which all orderers were trusted.
+  const areEnoughGiven = new Set(given).size >= witnessesAmong(config.faultModel.n);
+  if (acceptsDoubt || (doubt === undefined && areEnoughGiven)) return first;
   const asked = first.answers.map(({ id }) => id);
   const others = (await findResponders(given, config)).filter(({ id }) => !asked.includes(id));
   const urls = [...new Set([...given, ...others.map(({ url }) => url)])];

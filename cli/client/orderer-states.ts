@@ -1,6 +1,6 @@
 /** The state of each orderer as it reports it itself, beside the config that the light client has found. */
 import type { ClusterJson, HealthJson, MemberJson } from '../../api/json-types.ts';
-import { witnessedNumber } from '../../client/light/witnesses.ts';
+import { witnessedNumber, witnessesAmong } from '../../client/light/witnesses.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { fetchCluster, fetchHealth, fetchJson, notReadyReasons } from '../network/health.ts';
 import { inChannelOf } from '../network/home.ts';
@@ -92,8 +92,9 @@ export async function fetchNetworkStatus(
     responders.map((each) => fetchOrdererStatus(each, withReasons)),
   );
   const reachable = reports.filter((state) => !!state);
+  // A config that is in doubt may be an old one, in which all orderers were trusted.
   const witnessCount = Math.min(
-    1 + (config?.faultModel.b ?? 0),
+    Math.max(1 + (config?.faultModel.b ?? 0), doubt ? witnessesAmong(new Set(urls).size) : 0),
     Math.max(urls.length, reachable.length),
   );
   const height = witnessedNumber(

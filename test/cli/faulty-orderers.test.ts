@@ -7,6 +7,8 @@ import { fetchConfig } from '../../cli/channel/config-change.ts';
 import { verifyChain } from '../../cli/client/block-source.ts';
 import { findRoot, openClient } from '../../cli/client/chain-survey.ts';
 import { requestFailure } from '../../cli/client/connection.ts';
+import { fetchNetworkStatus } from '../../cli/client/orderer-states.ts';
+import { isOrdering } from '../../cli/client/status-report.ts';
 import { ProblemError } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { concat, toUtf8 } from '../../ledger/protobuf.ts';
@@ -153,4 +155,13 @@ t.test('block 0: the one orderer that lets a writer read does not choose it', as
   await t.rejects(findRoot(urls));
   writeFileSync(join(process.env['VERBATIM_HOME']!, 'genesis.block'), whole.genesis);
   await t.resolves(openClient(), 'nor does it keep the writer from submitting');
+});
+
+t.test('config: an old one in which all were trusted makes no liar trusted', async (t) => {
+  const old = new TwinChain({ hardened: true, faultModel: 'crash' });
+  const chain = old.fork().reconfigure({ settings: { faultModel: 'byzantine' } });
+  const { urls, handlers } = await mockOrderers(t, [old, chain, chain, chain]);
+  t.match(await fetchConfig(urls.slice(0, 1)), { block: 1 });
+  for (const url of urls.slice(1)) handlers.delete(url);
+  t.notOk(isOrdering(await fetchNetworkStatus(urls)));
 });

@@ -218,4 +218,20 @@ export const lightClientBugs: readonly Mutant[] = [
     becomes: 'true',
     tests: ['client/few-orderers'],
   },
+  {
+    id: 'M656',
+    bug: 'asks no other member if one orderer shows an old config of the fault model crash',
+    file: 'cli/client/chain-survey',
+    was: '>= witnessesAmong(config.faultModel.n)',
+    becomes: '> config.faultModel.b',
+    tests: ['cli/faulty-orderers'],
+  },
+  {
+    id: 'M657',
+    bug: 'takes the number of liars in the status from a config that is in doubt',
+    file: 'cli/client/orderer-states',
+    was: 'doubt ? witnessesAmong',
+    becomes: 'false ? witnessesAmong',
+    tests: ['cli/faulty-orderers'],
+  },
 ];
