@@ -76,11 +76,14 @@ async function fetchRoot(urls: readonly string[], hash: string): Promise<Verifie
   return result instanceof Map ? throwFailure(new AggregateError(result.values())) : result.value;
 }
 
-/** A client that verifies what it reads, also in a network whose block 0 is not on this machine. */
-export async function openClient(): Promise<Client> {
+/**
+ * A client that verifies what it reads, also in a network whose block 0 is not on this machine. Only one that
+ * submits can do without any block 0, because a listed writer needs no right to read.
+ */
+export async function openClient({ isSubmitting = false } = {}): Promise<Client> {
   const root = await findRoot(ordererUrls()).catch((error) => {
-    // No orderer lets this client read. Its first request says why, unless that is a submission.
-    if (!(error instanceof AggregateError)) throw error;
+    const canGoOn = isSubmitting || findDefaultGenesis() !== undefined;
+    if (!canGoOn || !(error instanceof AggregateError)) throw error;
   });
   return createClient(root ? { genesis: root.bytes } : {});
 }

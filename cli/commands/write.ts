@@ -121,7 +121,7 @@ const submit = signingCommand('submit')
     const inputs = readInputs(flags.file ?? [], flags);
     let repeated = 0;
     for await (const [input, result] of submitInputs(
-      await openClient(),
+      await openClient({ isSubmitting: true }),
       inputs,
       signEnvelope,
       flags,

@@ -234,4 +234,12 @@ export const lightClientBugs: readonly Mutant[] = [
     becomes: 'false ? witnessesAmong',
     tests: ['cli/faulty-orderers'],
   },
+  {
+    id: 'M658',
+    bug: 'reads unverified if the orderers do not name block 0',
+    file: 'cli/client/chain-survey',
+    was: '!canGoOn ||',
+    becomes: '',
+    tests: ['cli/faulty-orderers'],
+  },
 ];
