@@ -36,7 +36,10 @@ export function createFetch(credentials: Credentials): Fetch {
   const load = async (): Promise<Fetch> => {
     const { Agent, fetch } = await importUndici();
     const dispatcher = new Agent({ connect });
-    return (url, init) => fetch(url, { ...init, dispatcher }) as unknown as Promise<Response>;
+    // A faulty orderer could redirect a request to another route of a correct one, which would get the certificate.
+    const redirect = credentials.certificate === undefined ? 'follow' : 'manual';
+    return (url, init) =>
+      fetch(url, { ...init, dispatcher, redirect }) as unknown as Promise<Response>;
   };
   return withToken(credentials.token, async (url, init) => {
     loading ??= load();

@@ -1,12 +1,13 @@
 /** Tests TLS, client certificates and HTTP/2. */
 import { once } from 'node:events';
+import { createServer } from 'node:http';
 import {
   type ClientHttp2Session,
   connect as connectHttp2,
   constants,
   type OutgoingHttpHeaders,
 } from 'node:http2';
-import { connect } from 'node:net';
+import { type AddressInfo, connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { connect as connectTls } from 'node:tls';
 import t, { type Test } from 'tap';
@@ -242,4 +243,14 @@ t.test('HTTP/2: a shutdown ends streams with their position', async (t) => {
   const [body] = await Promise.all([text(stream), app.close()]);
   t.match(body, '"reason":"restart"');
   t.strictSame(warnings, []);
+});
+
+t.test('TLS: an orderer cannot borrow a client certificate by a redirect', async (t) => {
+  const location = `${(await start(t)).url}/v1/chain`;
+  const liar = createServer((_, response) => response.writeHead(307, { location }).end());
+  await once(liar.listen(0, '127.0.0.1'), 'listening');
+  t.teardown(() => liar.close().closeAllConnections());
+  const send = createFetch({ ca, ...authority.issue('audit.example.com') });
+  t.equal((await send(location, {})).status, 200);
+  t.equal((await send(`http://127.0.0.1:${(liar.address() as AddressInfo).port}`, {})).status, 307);
 });

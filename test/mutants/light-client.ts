@@ -242,4 +242,12 @@ export const lightClientBugs: readonly Mutant[] = [
     becomes: '',
     tests: ['cli/faulty-orderers'],
   },
+  {
+    id: 'M659',
+    bug: 'shows a client certificate wherever an orderer redirects it',
+    file: 'client/credentials',
+    was: "'manual'",
+    becomes: "'follow'",
+    tests: ['api/tls'],
+  },
 ];
