@@ -18,7 +18,13 @@ import { fromHex } from '../encoding/bytes.ts';
 import type { Services } from '../services/services.ts';
 import { fetchSummary, type PrunedSource } from './proven-start.ts';
 import { createDraft, type Draft, hasSummaries, pieceBytes, type Summary } from './summary.ts';
-import { needsSummary, readSummaryFile, writeSummaryFile } from './summary-file.ts';
+import {
+  describeUnfit,
+  fitsLedger,
+  needsSummary,
+  readSummaryFile,
+  writeSummaryFile,
+} from './summary-file.ts';
 import { type SigningPort, SummarySigning } from './summary-signing.ts';
 
 type Source = PrunedSource & { close(): void };
@@ -75,19 +81,15 @@ export class Summaries implements SigningPort {
   }
 
   /**
-   * The summary that the blocks of the ledger continue. While this orderer catches up, the ledger may not have reached
-   * its height yet. One of a chain that a restart has abandoned does not count.
+   * The summary that the blocks of the ledger continue. It counts only once the ledger has reached its height. Until then
+   * it may be of another or an abandoned chain, and would keep this orderer from fetching the one that it needs.
    */
   get current(): Summary | undefined {
     return this.#ifContinued(this.#stored);
   }
 
   #ifContinued(summary: Summary | undefined): Summary | undefined {
-    const { store } = this.#dependencies;
-    if (summary === undefined || summary.height <= store.oldest) return undefined;
-    return store.conflictsWith({ number: summary.height - 1, headerHash: summary.tip })
-      ? undefined
-      : summary;
+    return summary && fitsLedger(summary, this.#dependencies.store) ? summary : undefined;
   }
 
   /** The height of a summary that is signed now. It is rounded, so that orderers often ask for the same one. */
@@ -170,12 +172,12 @@ export class Summaries implements SigningPort {
       if (current === undefined) {
         if (!this.#isConsenter || !(await needsSummary(this.#dependencies))) return undefined;
         this.want(store.oldest + 1);
-      } else {
-        const found = await readSummaryFile(crypto, home);
-        if (found !== undefined && equalBytes(found.digest, current.digest)) return undefined;
-        await writeSummaryFile(home, current);
+        return describeUnfit(this.#stored);
       }
-      return 'it is missing or damaged';
+      const found = await readSummaryFile(crypto, home);
+      if (found !== undefined && equalBytes(found.digest, current.digest)) return undefined;
+      await writeSummaryFile(home, current);
+      return describeUnfit(found);
     });
   }
 

@@ -29,6 +29,18 @@ export async function needsSummary({
   );
 }
 
+/** True if the ledger has the last block of this summary. */
+export const fitsLedger = ({ height, tip }: Summary, store: Services['store']): boolean =>
+  height > store.oldest &&
+  height <= store.height &&
+  !store.conflictsWith({ number: height - 1, headerHash: tip });
+
+/** What `scrub` says of a file that does not have the needed summary. */
+export const describeUnfit = (found: Summary | undefined): string =>
+  found === undefined
+    ? 'it is missing or damaged'
+    : 'it is an older version, that of another chain, or ahead of the ledger';
+
 /** Undefined if the file is missing or damaged. */
 export async function readSummaryFile(
   crypto: Pick<Crypto, 'sha256'>,

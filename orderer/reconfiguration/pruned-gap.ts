@@ -175,7 +175,7 @@ export class PrunedGap {
     height: number,
     claimants: number,
   ): Promise<string | undefined> {
-    const { crypto, configs, store, summaries, log } = this.#dependencies;
+    const { crypto, configs, store, summaries, confirm, log } = this.#dependencies;
     if (configs.unreadableBlocks.length > 0) return 'a config block in the ledger is damaged';
     const [from, oldest] = [store.height, source.oldest!];
     const start = await readStart(
@@ -188,6 +188,12 @@ export class PrunedGap {
     if (!(await this.#isCurrent(source, start))) return `too few orderers confirm block ${oldest}`;
     const summary = await fetchSummaryFor(crypto, source, start);
     const hasSummary = typeof summary !== 'string';
+    if (hasSummary && confirm !== undefined) {
+      // With the summary of abandoned blocks, a liar could prove a start that no summary of the present chain covers.
+      const last = { number: summary.height - 1, headerHash: summary.tip };
+      if ((await confirm([last], start.configs)) === 0)
+        return `too few orderers confirm block ${last.number}`;
+    }
     const claim = { height, hasSummary, claimants };
     const doubt = await proveStart(this.#dependencies, source, start, claim);
     if (doubt !== undefined) return doubt;

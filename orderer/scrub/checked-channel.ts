@@ -17,7 +17,12 @@ import { readStoredFormat } from '../files/stored-format.ts';
 import type { Owner } from '../journal/group.ts';
 import { readMarkedGroups } from '../journal/position-mark.ts';
 import { createAllocator, verifyJournal } from '../journal/verify-journal.ts';
-import { needsSummary, readSummaryFile } from '../pruning/summary-file.ts';
+import {
+  describeUnfit,
+  fitsLedger,
+  needsSummary,
+  readSummaryFile,
+} from '../pruning/summary-file.ts';
 import { hasReportedQuorum } from '../reconfiguration/amnesia-recovery.ts';
 import type { EpochManager } from '../reconfiguration/epoch-manager.ts';
 import { markFolderName } from '../recovery/height-mark.ts';
@@ -150,8 +155,5 @@ async function checkStoppedSummary({
 }: Pick<CheckedChannel, 'home' | 'store' | 'configs'>): Promise<string | undefined> {
   if (!(await needsSummary({ store, configs }))) return undefined;
   const summary = await readSummaryFile(crypto, home);
-  if (summary === undefined) return 'it is missing or damaged';
-  const { height, tip: headerHash } = summary;
-  const fits = height > store.oldest && !store.conflictsWith({ number: height - 1, headerHash });
-  return fits ? undefined : 'it is an older version, or that of another chain';
+  return summary && fitsLedger(summary, store) ? undefined : describeUnfit(summary);
 }

@@ -204,3 +204,17 @@ t.test('summaries: a newer one does not spoil the pieces of one that is being re
   store.oldest = 20;
   t.strictSame(summaries.readPiece(10, 0), newer.bytes);
 });
+
+t.test(
+  'summaries: one of a longer chain is reported, and gives way to the right one',
+  async (t) => {
+    const { summaries, advance } = await start(t, {
+      oldest: 19,
+      sources: [serve(await signed(20))],
+    });
+    await summaries.keep(sign(chain, { ...(await draftOf(chain, 24)), height: 41 }));
+    t.match(await summaries.check(), /ahead of the ledger/);
+    await advance(3_000);
+    t.strictSame([summaries.current?.height, await summaries.check()], [20, undefined]);
+  },
+);

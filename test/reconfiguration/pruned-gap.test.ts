@@ -42,7 +42,14 @@ const source = (oldest: number, { blocks } = usual): PrunedSource => ({
 async function closeGap(
   t: Test,
   sources: readonly PrunedSource[],
-  { mayPrune = true, chain = usual, height = 60, ticks = 150, blockTicks = Infinity } = {},
+  {
+    mayPrune = true,
+    chain = usual,
+    height = 60,
+    ticks = 150,
+    blockTicks = Infinity,
+    firstAbandoned = Infinity,
+  } = {},
 ) {
   const home = diskFolder(t.testdir());
   await createStore(home);
@@ -69,6 +76,7 @@ async function closeGap(
       mayPrune,
       port,
       summaries,
+      confirm: async (blocks) => blocks.filter(({ number }) => number < firstAbandoned).length,
       log: ({ why }) => why && reasons.push(why),
     },
     () => gap.close(),
@@ -203,4 +211,14 @@ t.test('pruned gap: one claim does not count after a lone orderer has been joine
   t.match(await closeGap(t, [source(50, chain)], { chain }), { oldest: 0 });
   const sources = [12, 0, 0].map((oldest) => source(oldest, chain));
   t.match(await closeGap(t, sources, { chain }), { oldest: 0, wasBusy: false });
+});
+
+t.test('pruned gap: the summary of abandoned blocks proves no start before them', async (t) => {
+  const chain = createChain(hardened);
+  const liar = { ...source(30, chain), summary: serve(sign(chain, await draftOf(chain, 44))) };
+  t.match(await closeGap(t, [liar], { chain, firstAbandoned: 44 }), { oldest: 30 });
+  t.match(await closeGap(t, [liar], { chain, firstAbandoned: 43 }), {
+    oldest: 0,
+    reasons: [/too few orderers confirm block 43/],
+  });
 });
