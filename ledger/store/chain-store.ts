@@ -137,6 +137,11 @@ export class ChainStore implements ChainWriter {
     const entry = verifiedEntry(crypto, block);
     if (this.conflictsWith(block)) throw new Error(`the ledger has another block ${number}`);
     if (this.isPruned(number) || this.waiting.has(number)) return;
+    // `conflictsWith` knows no hash while the database is opened again or rebuilt. This read waits for that.
+    const [own, next] = await chain.records(number, Math.min(number + 2, this.durableHeight));
+    const hash = own?.hash ?? (next && toHex(next.header.previousHash));
+    if (hash !== undefined && hash !== toHex(block.headerHash))
+      throw new Error(`the ledger has another block ${number}`);
     await chain.storeCopies([entry]);
     this.damagedBlocks.delete(number);
     index.addRepaired(number, envelopeIds);

@@ -5,6 +5,7 @@
 import { strict as assert } from 'node:assert';
 import { cp, readdir, rename, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { diskFolder } from '../../../base/io/disk.ts';
 import { createStore } from '../../../ledger/store/disk-store.ts';
@@ -235,5 +236,16 @@ t.test('open: accepts other blocks in place of lost ones that the tip file names
   await append(other, nextBlock(other, [namedEnvelope('last')]));
   const store = await openLedger(home);
   t.equal(store.height, 5);
+  await store.close();
+});
+
+t.test('damage: no other block repairs one while a check has the database closed', async (t) => {
+  const store = await openLedger(await createLedger(t));
+  const other = nextBlock(chain[19], [namedEnvelope('abandoned')]);
+  const check = store.checkFiles();
+  const repairs: Promise<unknown>[] = [];
+  do repairs.push(store.repair(other).catch(({ message }) => message));
+  while ((await Promise.race([check, nextTurn()])) === undefined);
+  t.strictSame(new Set(await Promise.all(repairs)), new Set(['the ledger has another block 20']));
   await store.close();
 });
