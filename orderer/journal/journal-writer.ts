@@ -128,7 +128,7 @@ export class JournalWriter implements Journal {
       });
     }
     if (this.#state === 'closing') await this.#segmentLog.writeMarker(markers.closed, this.#arena);
-    await this.#mark?.flush();
+    await this.#mark?.close();
     await this.#segmentLog.close();
   }
 

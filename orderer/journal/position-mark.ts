@@ -81,6 +81,12 @@ export class PositionMark {
     return this.#renames;
   }
 
+  /** The last flush. It writes a lost mark again, because the journal may have been replaced at the same time. */
+  async close(): Promise<void> {
+    await this.flush();
+    if (this.#name === undefined) await this.flush();
+  }
+
   async #rename(): Promise<void> {
     const { folder, onError } = this.#options;
     const name = nameOf(this.#lastGroup!());

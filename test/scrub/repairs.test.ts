@@ -1,6 +1,6 @@
 /** A pruned orderer with several damaged files at once. `every-file.test.ts` damages them one by one. */
 import { strict as assert } from 'node:assert';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { filesIn, uncheckedFilesIn } from '../recovery/file-damage.ts';
@@ -145,3 +145,22 @@ t.test('scrub: a damaged journal is replaced only while the others are a quorum'
   t.match(await cluster.scrub(), { damaged: 0, messages: [/journal/, /journal was repaired/] });
   t.equal(cluster.damaged.epochs.channel.consensus.recovering, false);
 });
+
+t.test(
+  'scrub: an older journal is noticed although a running orderer has lost its marks with it',
+  async (t) => {
+    const cluster = copyCluster(t);
+    const [journal, copy] = [join(cluster.homeOf(), 'journal'), join(cluster.folder, 'journal')];
+    await cluster.start();
+    await cluster.order(1);
+    cpSync(journal, copy, { recursive: true });
+    await cluster.order(1);
+    await cluster.stop([1, 2, liar]);
+    await cluster.scrub();
+    rmSync(journal, { recursive: true });
+    renameSync(copy, journal);
+    damage(cluster, /^mark\//, remove);
+    await cluster.stop();
+    t.match((await cluster.scrub()).messages.join('\n'), /it had been written up to/);
+  },
+);
