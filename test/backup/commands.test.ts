@@ -104,6 +104,17 @@ t.test('restore: the backup of format 7 has the pruned chain of format 4', async
   });
 });
 
+t.test('restore: the backup of format 18 has the summary of its pruned blocks', async (t) => {
+  const [home, folder] = [await makeTempFolder(t), join(await makeTempFolder(t), 'orderer1')];
+  await unpackReleased('format-18', home);
+  const file = join(root, 'test/vectors/released/format-18.backup');
+  t.match(await verbatim(['restore', file, '--home', folder], {}), { code: 0 });
+  t.strictSame(
+    readFileSync(join(folder, 'ledger/summary')),
+    readFileSync(join(home, 'orderer1/ledger/summary')),
+  );
+});
+
 t.test('backup and restore: what is refused changes nothing', async (t) => {
   const [home, other, files] = [
     await makeTempFolder(t),

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import { Client } from '../../client/client.ts';
 import { verbatim } from '../support/command-line.ts';
 import { releasedFormats, unpackReleased } from '../support/released-network.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
@@ -49,6 +50,10 @@ for (const format of releasedFormats) {
     t.match(await run('submit', 'new'), new RegExp(`block ${next}, index 0`));
     for (let port = base; port < base + orderers.length; port++)
       await run(`verify chain --from localhost:${port}`);
+    if (contents.remembered !== undefined) {
+      const client = new Client({ orderers: [`http://127.0.0.1:${base}`] });
+      await t.rejects(client.submit(Buffer.from(contents.remembered, 'base64')), /pruned/);
+    }
     if (contents.checkpoint !== undefined) {
       await writeFile(join(home, 'checkpoint'), contents.checkpoint);
       await run(`verify chain --since ${join(home, 'checkpoint')}`);

@@ -16,6 +16,8 @@ export type ReleasedContents = {
   }[];
   /** A checkpoint of its transparency log, which the chain must extend. */
   readonly checkpoint?: string;
+  /** In Base64: an envelope of a pruned block, whose ID is in the summary. */
+  readonly remembered?: string;
   /** Further channels, by their names. */
   readonly channels?: Readonly<Record<string, ReleasedContents>>;
 };
