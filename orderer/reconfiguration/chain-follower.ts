@@ -64,7 +64,8 @@ export class ChainFollower {
   constructor(dependencies: ChainFollowerDependencies) {
     this.#dependencies = dependencies;
     const { port, log, crypto, confirm } = dependencies;
-    const ledger = ledgerPort(dependencies, port);
+    const mustWait = () => this.#prunedGap.isSkipping || port.mustWait?.() === true;
+    const ledger = ledgerPort(dependencies, { ...port, mustWait });
     this.#download = new Download<RemoteChain>({
       ...ledger,
       confirm:

@@ -83,6 +83,11 @@ export class PrunedGap {
     return this.#isSkipping || this.#isConfirmed;
   }
 
+  /** True while the ledger may have its new height, and the configs of the skipped blocks are not in force yet. */
+  get isSkipping(): boolean {
+    return this.#isSkipping;
+  }
+
   /** True while the pace of the other sources is measured in ticks. */
   get isMeasuring(): boolean {
     return [...this.#gaps.values()].some(({ ticks }) => ticks < closing.ticksMax);

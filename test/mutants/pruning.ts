@@ -258,4 +258,12 @@ export const pruningBugs: readonly Mutant[] = [
     becomes: 'async close() { return this.flush();',
     tests: ['scrub/repairs'],
   },
+  {
+    id: 'M724',
+    bug: 'accuses correct sources while it skips a config',
+    file: 'orderer/reconfiguration/chain-follower',
+    was: 'this.#prunedGap.isSkipping',
+    becomes: 'false',
+    tests: ['reconfiguration/chain-follower'],
+  },
 ];

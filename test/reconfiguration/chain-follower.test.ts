@@ -9,6 +9,7 @@ import { inlineBlockVerifier } from '../support/inline-block-verifier.ts';
 import { memoryStore } from '../support/memory-store.ts';
 import { SignedChain } from '../support/signed-chain.ts';
 import { startTestApi } from '../support/test-api.ts';
+import { toNewBlock } from '../support/unsigned-chain.ts';
 
 /** Serves these blocks, which may be extended later. */
 function createRemote(blocks: readonly Uint8Array[]): RemoteChain {
@@ -26,7 +27,12 @@ type Chains = Readonly<Record<string, RemoteChain>>;
  * A follower with this ledger, or with one that has only block 0. The remote chain named `n` is
  * known from config `n` on, and `0 only` in config 0. Those named `#id` and `#id again` belong to that consenter.
  */
-async function startFollower(genesis: Uint8Array, chains: Chains, store = memoryStore(crypto)) {
+async function startFollower(
+  genesis: Uint8Array,
+  chains: Chains,
+  store = memoryStore(crypto),
+  mayPrune = false,
+) {
   const { config, hash } = readGenesis(crypto, genesis);
   const envelopeIds = new Uint8Array(0);
   store.append({ number: 0, headerHash: hash, parts: [genesis], envelopeIds });
@@ -38,6 +44,7 @@ async function startFollower(genesis: Uint8Array, chains: Chains, store = memory
     crypto,
     configs,
     genesis: hash,
+    mayPrune,
     summaries: { async keep() {}, want() {} },
     store,
     blockVerifier: inlineBlockVerifier(crypto),
@@ -241,3 +248,28 @@ t.test('chain follower: waits for a silent orderer only until a quorum has answe
     t.equal(follower.isBehind, third !== '#3');
   }
 });
+
+t.test(
+  'chain follower: judges no block by the old config while a skip deletes files',
+  async (t) => {
+    const chain = new SignedChain(4, 0, { pruning: 'allowed' });
+    chain.reconfigure(4);
+    for (let i = 0; i < 4; i++) chain.extend(`${i}`);
+    const createPruned = (name: string): RemoteChain => ({
+      ...createRemote(chain.blocks),
+      ...{ name, oldest: 4 },
+      // It gives the kept blocks one by one.
+      blocks: async (from, count) =>
+        from < 4 && count > 1 ? [] : chain.blocks.slice(from, from + count),
+    });
+    const store = memoryStore(crypto);
+    store.prune = async ({ oldest }) => {
+      for (const block of chain.blocks.slice(1, oldest)) store.append(toNewBlock(block));
+      for (let tick = 0; tick < 50; tick++) await new Promise(setImmediate);
+    };
+    const chains = { '#1': createPruned('#1'), '#2': createPruned('#2') };
+    const { reach, reasons } = await startFollower(chain.blocks[0]!, chains, store, true);
+    await reach(chain.height);
+    t.strictSame(reasons, []);
+  },
+);
