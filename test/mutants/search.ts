@@ -29,8 +29,9 @@ function randomSearch(faultModel: string, seed = 1, cpuSeconds = seconds): Searc
   return { name: `random in ${faultModel}, from seed ${seed}`, program: simulator, args };
 }
 
+/** Commands wait for timeouts most of the time, so they get three times as long by the clock. */
 function httpLiar(situation: string, use = ''): Search {
-  const args = [situation, '--use', use, '--bail', '--minutes', `${seconds / 60}`];
+  const args = [situation, '--use', use, '--bail', '--minutes', `${(3 * seconds) / 60}`];
   return { name: `HTTP liar, ${situation}`, program: 'test/http-liar/main.js', args };
 }
 
