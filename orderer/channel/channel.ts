@@ -123,6 +123,7 @@ export class Channel implements Receiver {
   onConnection(peer: PeerId, isUp: boolean): void {
     if (!isUp) this.#outdatedStatuses[peer] = this.consensus.peers[peer]?.status;
     const { replica, blocks, peers } = this.#stages;
+    peers.onConnection(peer, isUp);
     replica.onConnection(peer);
     blocks.certification.demand.onConnection(peer);
     if (isUp) peers.sendDemand([peer], blocks.certification.demand.encode());

@@ -11,6 +11,12 @@ import { ConsensusReporter } from '../observability/consensus-reporter.ts';
 import type { PeerId } from '../transport/transport.ts';
 import type { ChannelDependencies } from './dependencies.ts';
 
+/**
+ * The transport replaces each TCP connection at this age, to renew its keys (`transport/connections.ts`). It takes one
+ * after the other, so the age can differ by the tolerance. The next connection is awaited for the gap.
+ */
+const renewalMs = { age: 4 * 3600_000, tolerance: 60_000, gap: 1000 } as const;
+
 export class Peers {
   readonly self: ReplicaId;
   readonly others: readonly ReplicaId[];
@@ -18,6 +24,9 @@ export class Peers {
   readonly equivocationDetector: EquivocationDetector;
   readonly #consensus: ConsensusStatus;
   readonly #dependencies: ChannelDependencies;
+  /** By peer, on the monotonic clock. */
+  readonly #connectedAtMs: number[] = [];
+  readonly #renewingUntilMs: number[] = [];
 
   constructor(consensus: ConsensusStatus, dependencies: ChannelDependencies) {
     const { config, configBlock, protocol } = dependencies.epoch;
@@ -37,6 +46,24 @@ export class Peers {
       },
       config.consenters.map((consenter) => counterKeyOf(dependencies.crypto, consenter)),
     );
+  }
+
+  onConnection(peer: PeerId, isUp: boolean): void {
+    const nowMs = this.#dependencies.timers.nowMs();
+    if (isUp) this.#connectedAtMs[peer] = nowMs;
+    const ageMs = nowMs - (this.#connectedAtMs[peer] ?? nowMs);
+    const isRenewal = Math.abs(ageMs - renewalMs.age) < renewalMs.tolerance;
+    this.#renewingUntilMs[peer] = isRenewal ? nowMs + renewalMs.gap : 0;
+  }
+
+  /**
+   * True also while the connection is being renewed. A correct primary would otherwise be suspected for that, and a
+   * suspicion is never withdrawn. One that fails just then is replaced after the view timeout.
+   */
+  isReachable(peer: PeerId): boolean {
+    const { transport, timers } = this.#dependencies;
+    if (peer === this.self || transport.isConnected(peer)) return true;
+    return timers.nowMs() < (this.#renewingUntilMs[peer] ?? 0);
   }
 
   broadcast(kind: number, bytes: Uint8Array): void {

@@ -19,11 +19,9 @@ export function tickStages(
   dependencies: ChannelDependencies,
   missedTicks: number,
 ): void {
-  const { consensus, blocks } = stages;
-  const { epoch, transport, clock, counter } = dependencies;
-  const connected = epoch.config.consenters.map(
-    (_, peer) => peer === consensus.self || transport.isConnected(peer),
-  );
+  const { peers, blocks } = stages;
+  const { epoch, clock, counter } = dependencies;
+  const connected = epoch.config.consenters.map((_, peer) => peers.isReachable(peer));
   const { diskTicks, roundTicks } = measureDelays(stages, options, dependencies, missedTicks);
   const clockMs = clock();
   stages.replica.input({
@@ -40,7 +38,7 @@ export function tickStages(
   stages.catchUp.tick();
   if (stages.deliver.hasReaders) blocks.certification.demand.demandAllBlocks();
   blocks.certification.tick(clockMs);
-  stages.peers.equivocationDetector.tick();
+  peers.equivocationDetector.tick();
   stages.pool.openBatch.ageTicks++;
   stages.admission.tick();
   stages.carriers.tick();
