@@ -46,7 +46,7 @@ export class ProposedConfigs {
    * The same for an envelope in a peer's batch. The origin's clock may be ahead of the local one. The origin has
    * checked the versions of all orderers, unless its own is an earlier one.
    *
-   * `vouchers`: the origin and the replicas that attest the batch. Any one of them suffices. A faulty origin can
+   * `vouchers`: the origin and the replicas that attest the batch or vote for it. Any one suffices. A faulty origin can
    * announce another version to each replica, and the others must be able to follow one that has believed it.
    */
   checkFromPeer(

@@ -51,7 +51,7 @@ export type Effect<Message, Record, Signed = Message> =
   /**
    * Fetch batches that are not ready here from any of these replicas. Answered by `ready` or `votable`
    * for each batch, even if it was held already. Repeated with a longer list as more replicas show that they
-   * hold them.
+   * hold them. For a config, the list has only those that propose it or vote for it.
    */
   | {
       readonly kind: 'fetch';

@@ -4,13 +4,14 @@
  * and able, its push would have arrived.
  *
  * A faulty replica may offer or propose batches that do not exist, or name the digest of a real batch with another
- * number. So a request is for a whole batch ID, and each holder has limits of its own.
+ * number or size. So the offers of a batch ID have one request, and each needed reference has another: a false claim
+ * changes neither the time nor the holders of a true one. Each holder has limits of its own.
  */
 
-import type { FaultModel } from '../../ledger/fault-model.ts';
-import { comesBefore, isSameReference } from '../consensus/references.ts';
+import { comesBefore } from '../consensus/references.ts';
 import type { Trace } from '../consensus/trace.ts';
 import type { BatchId, Digest, Reference, ReplicaId } from '../consensus/types.ts';
+import type { PayloadOptions } from './port.ts';
 
 export type FetcherPort = {
   /** False if the holder is not connected. */
@@ -30,15 +31,16 @@ export type FetcherPort = {
 };
 
 type Request = {
+  readonly key: string;
   readonly id: BatchId;
   /** The replicas that may have the batch. The first is asked next. */
   readonly holders: ReplicaId[];
-  /** The replica against whose limit the request counts. Undefined if it began with a proposal. */
+  /** The replica against whose limit the request counts. Undefined if it is for a proposal. */
   readonly offeredBy: ReplicaId | undefined;
   /** `isVoted`: b+1 replicas have voted for the proposal. */
   need: { readonly reference: Reference; readonly isVoted: boolean; untilTick: number } | undefined;
-  /** When a proposal first needed the batch, on the monotonic clock. */
-  neededAtMs: number;
+  /** On the monotonic clock. */
+  readonly sinceMs: number;
   attempts: number;
   /** The ticks of the last attempt, and of the next one. */
   askedTick: number | undefined;
@@ -71,8 +73,12 @@ const offersMax = 1024;
 const keyOf = ({ origin, incarnation, number, digest }: BatchId): string =>
   `${origin} ${incarnation} ${number} ${digest}`;
 
+const neededKeyOf = (reference: Reference): string =>
+  `${keyOf(reference)} ${reference.count} ${reference.bytes}`;
+
 export class BatchFetcher {
   readonly #liarsMax: number;
+  readonly #batchBytesMax: number;
   readonly #port: FetcherPort;
   readonly #requests = new Map<string, Request>();
   /** By replica. */
@@ -82,8 +88,9 @@ export class BatchFetcher {
   readonly #fetchedTicks: number[];
   #ticks = 0;
 
-  constructor({ n, b }: FaultModel, port: FetcherPort) {
-    this.#liarsMax = b;
+  constructor({ n, faultModel, batchBytesMax }: PayloadOptions, port: FetcherPort) {
+    this.#liarsMax = faultModel.b;
+    this.#batchBytesMax = batchBytesMax;
     this.#port = port;
     this.#offerCounts = Array.from({ length: n }, () => 0);
     this.#fetchedTicks = Array.from({ length: n }, () => Number.NEGATIVE_INFINITY);
@@ -98,20 +105,12 @@ export class BatchFetcher {
     return false;
   }
 
-  #find(id: BatchId): Request | undefined {
-    return this.#requests.get(keyOf(id));
+  isRequested(reference: Reference): boolean {
+    return this.#requests.has(keyOf(reference)) || this.isNeeded(reference);
   }
 
-  isRequested(id: BatchId): boolean {
-    return this.#find(id) !== undefined;
-  }
-
-  /** A faulty primary can name a large batch with a small size, so a batch that has arrived must match in that, too. */
   #needOf(batch: BatchId | Reference): Request['need'] {
-    const need = this.#find(batch)?.need;
-    return need && (!('bytes' in batch) || isSameReference(need.reference, batch))
-      ? need
-      : undefined;
+    return 'bytes' in batch ? this.#requests.get(neededKeyOf(batch))?.need : undefined;
   }
 
   isNeeded(batch: BatchId | Reference): boolean {
@@ -128,71 +127,70 @@ export class BatchFetcher {
   }
 
   onOffer(id: BatchId, holder: ReplicaId, waitTicks = this.#ticksForPush(id)): void {
-    const existing = this.#find(id);
+    const existing = this.#requests.get(keyOf(id));
     // Faulty origins can make a correct holder reach its limit, by batches that they give to that holder only.
     const isFull = this.#offerCounts[holder]! >= offersMax;
     if (existing === undefined && isFull && !this.#port.isCertain(id)) {
       this.#explain('too many batches that this replica offers are missing', id, holder);
       return;
     }
-    const request = existing ?? this.#create(id, holder, waitTicks);
+    const request = existing ?? this.#create(keyOf(id), id, holder, waitTicks);
     if (request.holders.includes(holder)) return;
     // Faulty replicas that offered the batch before must not have used up the attempts of a correct one.
     request.attempts = 0;
     request.nextTick = Math.min(request.nextTick, this.#ticks + waitTicks);
-    // An offer must not put a faulty replica before the primary, which has all that it proposes.
-    if (holder === id.origin || request.need !== undefined) request.holders.push(holder);
+    if (holder === id.origin) request.holders.push(holder);
     else request.holders.unshift(holder);
   }
 
   /** A proposal names the batch. Repeat the call while that is so. `holders`: the likeliest first. */
   onNeeded(reference: Reference, holders: readonly ReplicaId[], isVoted: boolean): void {
-    const request = this.#find(reference) ?? this.#create(reference, undefined, 0);
+    const key = neededKeyOf(reference);
+    const request =
+      this.#requests.get(key) ??
+      this.#create(key, reference, undefined, this.#ticksForPush(reference));
     const isNew = request.need === undefined;
-    if (isNew) {
-      request.neededAtMs = this.#port.nowMs();
-      request.attempts = 0;
-      request.nextTick = this.#ticks + this.#ticksForPush(reference);
-      request.holders.length = 0;
-    }
     request.need = { reference, isVoted, untilTick: this.#ticks + neededTicks };
     for (const holder of holders)
       if (!request.holders.includes(holder)) request.holders.push(holder);
     if (isNew && this.#isDue(request)) this.#askNextHolder(request);
   }
 
-  #create(id: BatchId, offeredBy: ReplicaId | undefined, waitTicks: number): Request {
+  #create(key: string, id: BatchId, offeredBy: ReplicaId | undefined, waitTicks: number): Request {
     const nextTick = this.#ticks + waitTicks;
     const request = {
+      key,
       id,
       holders: [],
       offeredBy,
       need: undefined,
-      neededAtMs: Number.POSITIVE_INFINITY,
+      sinceMs: this.#port.nowMs(),
       attempts: 0,
       askedTick: undefined,
       nextTick,
     };
-    this.#requests.set(keyOf(id), request);
+    this.#requests.set(key, request);
     if (offeredBy !== undefined) this.#offerCounts[offeredBy]!++;
     return request;
   }
 
   /** The batch has arrived: by a push, or from a holder. False if it was not requested. */
   onArrived(reference: Reference, isPushed: boolean): boolean {
-    const request = this.#find(reference);
-    if (request === undefined) return false;
+    if (this.#requests.size === 0) return false;
+    const offered = this.#requests.get(keyOf(reference));
+    const needed = this.#requests.get(neededKeyOf(reference));
+    if (offered === undefined && needed === undefined) return false;
     const isLate =
-      this.#port.nowMs() > request.neededAtMs + pushMsMax + pushMsPerByte * reference.bytes;
+      needed !== undefined &&
+      this.#port.nowMs() > needed.sinceMs + pushMsMax + pushMsPerByte * reference.bytes;
     if (!isPushed || isLate) this.#fetchedTicks[reference.origin] = this.#ticks;
-    this.#cancel(reference);
+    for (const request of [offered, needed]) if (request !== undefined) this.#cancel(request);
     return true;
   }
 
-  #cancel(id: BatchId): void {
-    const offeredBy = this.#find(id)?.offeredBy;
+  #cancel({ key, offeredBy }: Request): void {
     if (offeredBy !== undefined) this.#offerCounts[offeredBy]!--;
-    this.#requests.delete(keyOf(id));
+    this.#requests.delete(key);
   }
 
   tick(): void {
@@ -202,8 +200,11 @@ export class BatchFetcher {
     const open = [...this.#requests.values()].filter((request) => this.#staysOpen(request));
     const due = open.filter((request) => this.#isDue(request));
     for (const request of due) if (request.need !== undefined) this.#askNextHolder(request);
+    // A backup does not fetch twice what is needed and offered. The primary does, because it is blamed for offers.
+    const needed = this.#port.isPrimary() ? [] : open.filter(({ need }) => need !== undefined);
+    const paused = new Set(needed.map(({ id }) => keyOf(id)));
+    const offers = due.filter(({ key, need }) => need === undefined && !paused.has(key));
     // There may be room only for the first responses, and the backups wait for the lowest numbers.
-    const offers = due.filter(({ need }) => need === undefined);
     offers.sort((a, b) => (comesBefore(a.id, b.id) ? -1 : 1));
     for (const request of offers) this.#askNextHolder(request);
   }
@@ -211,11 +212,11 @@ export class BatchFetcher {
   /** Ends the request if it is of no further use. */
   #staysOpen(request: Request): boolean {
     const { id, need } = request;
-    if (need !== undefined && need.untilTick <= this.#ticks) request.need = undefined;
-    const isOffered = request.offeredBy !== undefined && request.attempts < attemptsMax;
+    const isWanted =
+      need === undefined ? request.attempts < attemptsMax : this.#ticks < need.untilTick;
     const canTakeEffect = this.#port.canTakeEffect(id);
-    if (canTakeEffect && (request.need !== undefined || isOffered)) return true;
-    this.#cancel(id);
+    if (canTakeEffect && isWanted) return true;
+    this.#cancel(request);
     this.#explain(canTakeEffect ? 'no holder returned it' : 'its number has taken effect', id);
     if (!canTakeEffect && need !== undefined) this.#port.onObsolete(need.reference);
     return false;
@@ -239,7 +240,8 @@ export class BatchFetcher {
       request.attempts = 0;
     request.askedTick = this.#ticks;
     const rounds = Math.min(Math.floor(request.attempts++ / holders.length), attemptsMax);
-    const transferTicks = Math.floor((need?.reference.bytes ?? 0) * responseTicksPerByte);
+    const bytes = Math.min(need?.reference.bytes ?? 0, this.#batchBytesMax);
+    const transferTicks = Math.floor(bytes * responseTicksPerByte);
     request.nextTick =
       this.#ticks + responseTicksMin + this.#port.roundTicks() + transferTicks + rounds;
     // The backups would suspect a primary that waited for one faulty holder after the other.

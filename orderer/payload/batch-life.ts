@@ -104,13 +104,14 @@ export class BatchLife {
    * the batch is verified only in the next tick.
    *
    * `isVoted`: b+1 replicas have voted for the proposal, so a correct one has found it valid. That counts for a config
-   * that is not valid here, because its origin can occupy the register in which the others would attest it.
+   * that is not valid here, because its origin can occupy the register in which the others would attest it. For the
+   * same reason, the `voters` of the proposal vouch for a config like its attesters.
    */
-  onNeeded(stored: StoredBatch, isVoted: boolean): void {
+  onNeeded(stored: StoredBatch, isVoted: boolean, voters?: readonly ReplicaId[]): void {
     stored.isNeeded = true;
     const { state, batch } = stored;
     const isHeldConfig = state === 'held' && batch.isConfig;
-    if (isHeldConfig && !isVoted) this.#verify(stored);
+    if (isHeldConfig && !isVoted) this.#verify(stored, voters);
     else if (isHeldConfig || state === 'valid' || state === 'ready') this.#allowVotes(stored);
   }
 
@@ -209,8 +210,8 @@ export class BatchLife {
     return !isRefused && this.#dependencies.port.canTakeEffectNext(reference);
   }
 
-  #verify(stored: StoredBatch): void {
-    const verdict = this.#verifier.verify(stored);
+  #verify(stored: StoredBatch, voters: readonly ReplicaId[] = []): void {
+    const verdict = this.#verifier.verify(stored, voters);
     if (!(verdict instanceof Promise)) {
       this.#onVerdict(stored, verdict);
       return;

@@ -138,8 +138,11 @@ export class BatchVerifier {
     return isNeeded || this.#schedule.isDue(batch, attesters);
   }
 
-  verify({ batch, isNeeded }: StoredBatch): Verdict | Promise<Verdict> {
-    if (batch.isConfig) return this.#validateConfig(batch);
+  verify(
+    { batch, isNeeded }: StoredBatch,
+    voters: readonly ReplicaId[],
+  ): Verdict | Promise<Verdict> {
+    if (batch.isConfig) return this.#validateConfig(batch, voters);
     const { reference, envelopes, lengths } = batch;
     const source = isNeeded ? 'proposals' : reference.origin;
     const verify = () => this.#dependencies.signatureVerifiers?.verify(source, envelopes, lengths);
@@ -164,9 +167,9 @@ export class BatchVerifier {
    * may have been valid by the clock of that replica. So the others must be able to vote for it, too, unless
    * their verdict is one that changes with time.
    */
-  #validateConfig(batch: Batch): Verdict {
+  #validateConfig(batch: Batch, voters: readonly ReplicaId[]): Verdict {
     const { origin, digest } = batch.reference;
-    const vouchers = [origin, ...this.#attestations.attestersOf(digest)];
+    const vouchers = [origin, ...voters, ...this.#attestations.attestersOf(digest)];
     const rejection = this.#dependencies.port.validateConfig(batch.envelopes, vouchers);
     if (rejection === undefined) return 'valid';
     this.#explain('config not valid', rejection, batch);

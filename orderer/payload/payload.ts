@@ -35,7 +35,7 @@ export class PayloadStage {
     const { transport, port, timers, trace } = dependencies;
     const store = new BatchStore(options, dependencies);
     const attestations = new Attestations(options.n, options.window);
-    const fetcher = new BatchFetcher(options.faultModel, {
+    const fetcher = new BatchFetcher(options, {
       sendRequest: (holder, digest) => {
         if (holder === options.self || !transport.isConnected(holder)) return false;
         const request = new ByteWriter(32).digest(digest).finish();
@@ -127,7 +127,7 @@ export class PayloadStage {
       if (!port.canTakeEffect(reference)) port.onVotable(reference, 'any');
       else if (stored === undefined) this.#request(reference, from, areVoted);
       else if (!isSameReference(stored.batch.reference, reference)) continue;
-      else if (stored.state !== 'unsigned') this.life.onNeeded(stored, areVoted);
+      else if (stored.state !== 'unsigned') this.life.onNeeded(stored, areVoted, from);
       else if (!areVoted) this.#request(reference, from, areVoted);
       else {
         this.#store.keepForWindow(stored);

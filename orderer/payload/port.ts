@@ -59,7 +59,7 @@ export interface PayloadPort {
   scheduleTurn(): void;
   /**
    * Undefined if the config in force permits this config envelope now. `hazard`: it does, but the
-   * channel could not work afterwards. `vouchers`: its origin, and the replicas that attest it.
+   * channel could not work afterwards. `vouchers`: its origin, and the replicas that attest it or vote for it.
    */
   validateConfig(
     envelope: Uint8Array,

@@ -38,8 +38,8 @@ export const unequalReplicas: readonly Mutant[] = [
     id: 'M327',
     bug: 'makes room for a batch whose size a proposal understates',
     file: 'orderer/payload/batch-fetcher',
-    was: 'isSameReference(need.reference, batch)',
-    becomes: 'true',
+    was: 'this.#requests.get(neededKeyOf(batch))',
+    becomes: '[...this.#requests.values()].find(({ id }) => keyOf(id) === keyOf(batch))',
     tests: ['payload/batch-receiver'],
   },
   {

@@ -201,3 +201,39 @@ t.test(
     t.equal(asked().filter((holder) => holder === 2).length, 40);
   },
 );
+
+t.test('batch fetcher: a false size neither delays nor displaces the true one', async (t) => {
+  const { payload, respond, tick, asked, votable } = createReplica({ verify: 'none' });
+  const created = createBatch();
+  payload.fetch([created.reference], [2], true);
+  payload.fetch([{ ...created.reference, bytes: 2 ** 32 - 1 }], [2], false);
+  tick(4);
+  t.strictSame(asked(), [0, 0, 2]);
+  respond(2, created);
+  t.ok(votable.includes(`batches ${created.digest}`));
+});
+
+t.test('batch fetcher: a false size delays an offer little, and not at the primary', async (t) => {
+  for (const [primary, ticks] of [
+    [0, 12],
+    [1, 2],
+  ] as const) {
+    const { payload, tick, asked } = createReplica({ primary });
+    const { reference, attestation } = createBatch();
+    payload.fetch([{ ...reference, bytes: 2 ** 32 - 1 }], [0, 2], false);
+    payload.onAttestation(2, attestation);
+    tick(ticks);
+    t.strictSame(asked(), [0, 2]);
+  }
+});
+
+t.test('batch fetcher: an offer outlasts an abandoned proposal with its batch', async (t) => {
+  const { payload, respond, tick } = createReplica();
+  const created = createBatch();
+  payload.fetch([created.reference], [], false);
+  tick(49);
+  payload.onAttestation(2, created.attestation);
+  tick(5);
+  respond(2, created);
+  t.ok(payload.get(created.digest));
+});

@@ -292,6 +292,8 @@ t.test(
           { ready: [], banned: [], attested: [], votable: getsVote ? [`config ${digest}`] : [] },
           `${model}, ${verdict}`,
         );
+        payload.fetch([reference], [], true);
+        t.equal(votable.at(-1), `config ${digest}`, 'b+1 votes replace the verdict');
       }
     }
   },

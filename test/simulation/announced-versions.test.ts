@@ -15,19 +15,25 @@ import { Scenario } from './scenario.ts';
 
 const [origin, accomplice, favoured] = [0, 1, 2];
 
-/** The replicas behind the favoured one take the origin for an orderer of an earlier version. */
-const environment = (honest: Environment): Environment => ({
-  ...honest,
-  transport(epoch, position, signer) {
-    const transport = honest.transport(epoch, position, signer);
-    const peerInfo = transport.peerInfo.bind(transport);
-    if (position > favoured) {
-      const earlier = { protocol: 8 };
-      transport.peerInfo = (peer) => ({ ...peerInfo(peer), ...(peer === origin && earlier) });
-    }
-    return transport;
-  },
-});
+/** The misled replicas take the origin for an orderer of an earlier version. */
+const announceEarlierTo =
+  (isMisled: (position: number) => boolean) =>
+  (honest: Environment): Environment => ({
+    ...honest,
+    transport(epoch, position, signer) {
+      const transport = honest.transport(epoch, position, signer);
+      const peerInfo = transport.peerInfo.bind(transport);
+      if (isMisled(position)) {
+        const earlier = { protocol: 8 };
+        transport.peerInfo = (peer) => ({ ...peerInfo(peer), ...(peer === origin && earlier) });
+      }
+      return transport;
+    },
+  });
+
+const environment = announceEarlierTo((position) => position > favoured);
+
+const silence = (): AttackHooks => ({ transformSent: () => [] });
 
 /** Votes, but neither attests a batch nor signs a block. */
 const onlyVote = ({ epoch }: AttackSetup) => ({
@@ -85,3 +91,56 @@ t.test(
     }
   },
 );
+
+for (const [n, believer, outcome] of [
+  [4, favoured, 'is ordered if one of four has voted for it'],
+  [5, favoured, 'is ordered if one of five has voted for it'],
+  [4, origin, 'is refused if only an earlier version has voted for it'],
+] as const) {
+  t.test(`config: without attestations, it ${outcome}`, async (t) => {
+    const liars = n === 5 ? [origin, accomplice] : [origin];
+    const scenario = await Scenario.start({
+      profile: {
+        faultModel: 'hybrid',
+        n,
+        honestMs: 0,
+        settings: { strictBlocks: false, hardened: false },
+      },
+      attacks: new Map(liars.map((id) => [id, id === origin ? proposeOnce : silence])),
+      injectedBug: { environment: announceEarlierTo((position) => position !== believer) },
+    });
+    t.ok(submitStrictBlocks(scenario.cluster, scenario.orderers[origin]!));
+    await scenario.advance(100);
+    scenario.submit(3);
+    await scenario.advance(1500);
+    t.equal(scenario.clients.uncertifiedEnvelopes, 0);
+    t.equal(scenario.channelOf(3).config.settings.strictBlocks, believer === favoured);
+
+    /** As above, a batch takes the register of the config. The origin proposes the config, and falls silent. */
+    function proposeOnce(setup: AttackSetup): AttackHooks {
+      return {
+        shouldDeliver: (_from, message) => !isAttestation(setup, message),
+        transformSent(to, message) {
+          if (message.lane !== 'payload' || to !== favoured) return [];
+          const config = { ...message, bytes: Uint8Array.from(message.bytes) };
+          const { reference } = readBatch(setup.bulk, setup.epoch.id, config.bytes, {
+            ...setup.settings,
+            n,
+          })!;
+          const proposal = {
+            content: 'config',
+            sequence: 1,
+            time: 0,
+            references: [reference],
+          } as const;
+          pushBatch(setup, [to], reference, scenario.clients.createEnvelope());
+          setup.schedule(55, () => {
+            for (const each of [config, ...setup.forger.propose(setup, 0, proposal)])
+              setup.send(to, each);
+          });
+          return [];
+        },
+      };
+    }
+  });
+}

@@ -83,7 +83,9 @@ export function recordDecision(state: SharedState, slot: SharedSlot, proposal: P
   state.decided = sequence;
   state.accepted = Math.max(state.accepted, sequence);
   state.agreedTime = Math.max(state.agreedTime, proposal.time);
-  for (const { bytes } of proposal.references) slot.payloadBytes += bytes;
+  // Nobody checks the size of an obsolete batch, and uncertified bytes pause the timers that watch the primary.
+  for (const { bytes } of proposal.references)
+    slot.payloadBytes += Math.min(bytes, state.config.batchBytesMax ?? bytes);
   state.uncertifiedBytes += slot.payloadBytes;
   awaitReturningClients(state, proposal);
   state.timers.undecided = 0;

@@ -47,12 +47,23 @@ export function requestMissing(state: Replica, out: Effect[]): void {
 export function requestPayload(state: Replica, out: Effect[]): void {
   const { linksWithoutPayload, requestedHeads, config } = state;
   if (linksWithoutPayload.size === 0) return;
-  const from = [...state.peers.keys()].filter((replica) => replica !== config.self);
-  for (const { head, proposal, missing: references } of linksWithoutPayload.values()) {
-    const areVoted = findSlot(state, proposal.sequence)?.decidedHead === head;
-    if (!requestedHeads.has(head)) out.push({ kind: 'fetch', references, from, areVoted });
+  const others = [...state.peers.keys()].filter((replica) => replica !== config.self);
+  for (const link of linksWithoutPayload.values()) {
+    const { head, proposal, missing: references } = link;
+    if (requestedHeads.has(head)) continue;
     requestedHeads.add(head);
+    const areVoted = findSlot(state, proposal.sequence)?.decidedHead === head;
+    const from =
+      proposal.content === 'config'
+        ? others.filter((replica) => hasVotedFor(state, replica, link))
+        : others;
+    out.push({ kind: 'fetch', references, from, areVoted });
   }
+}
+
+function hasVotedFor(state: Replica, replica: ReplicaId, { head, proposal }: Link): boolean {
+  const chain = [...linksOf(state, state.reports[replica]!, proposal.sequence - 1)];
+  return chain.at(-1)?.head === head;
 }
 
 /**
