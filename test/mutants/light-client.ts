@@ -3,8 +3,16 @@ import type { Mutant } from './mutant.ts';
 
 export const lightClientBugs: readonly Mutant[] = [
   {
+    id: 'M348',
+    bug: 'R3: asks all orderers, and takes the highest config that verifies without any doubt',
+    file: 'client/light/witnesses',
+    was: 'const config = witnessed[0] ?? candidates[0];',
+    becomes: 'const [config] = candidates; return { config, undisputed: config, isFinal: false };',
+    tests: ['cli/faulty-orderers'],
+  },
+  {
     id: 'M360',
-    bug: 'R3: takes the highest config that verifies, although one orderer alone has it',
+    bug: 'prefers the highest config that verifies to one that enough orderers have',
     file: 'client/light/witnesses',
     was: 'witnessed[0] ?? candidates[0]',
     becomes: 'candidates[0]',
