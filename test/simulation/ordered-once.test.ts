@@ -51,6 +51,8 @@ async function startWithReplay(profile: Parameters<typeof Scenario.start>[0] & {
     };
   };
   const scenario = await Scenario.start({ ...profile, attacks: new Map([[n - 1, attack]]) });
+  // No queue of verifiers is full, because these tests submit each list only once.
+  scenario.cluster.areFaultsOver = true;
   function replay(): void {
     const { settings, sequence } = scenario.channelOf(0).config;
     // With `strictBlocks`, this field has the height up to which the origin has searched the ledger.
