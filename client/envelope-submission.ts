@@ -72,6 +72,11 @@ class Attempts {
     return same.length >= witnessCount;
   }
 
+  /** True if all orderers that have rejected the envelope may be liars, which can still have it ordered. */
+  hasDoubtfulRejection({ byzantineMax }: OrdererRanking): boolean {
+    return this.#verdicts.size > 0 && this.#verdicts.size <= byzantineMax;
+  }
+
   mayBeOrdered({ witnessCount }: OrdererRanking): boolean {
     return this.unconfirmedCount > 0 && this.#judgedBy.size < witnessCount;
   }
@@ -172,11 +177,12 @@ export async function submitEnvelopes(
   });
   for (const indexes of unanswered)
     for (const index of indexes) attemptsOf(index).unconfirmedCount++;
-  return results.map((item) =>
-    item.status >= 400 && failed.get(item.index)?.mayBeOrdered(ranking)
+  return results.map((item) => {
+    const attempts = item.status >= 400 ? failed.get(item.index) : undefined;
+    return attempts?.mayBeOrdered(ranking) || attempts?.hasDoubtfulRejection(ranking)
       ? unknownItem(item, idOf(envelopes[item.index] as Uint8Array))
-      : item,
-  );
+      : item;
+  });
 }
 
 /** An item without a confirmed place gets a result with which it is sent again. */

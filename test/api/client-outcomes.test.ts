@@ -74,3 +74,16 @@ t.test('submitData: the rejection of a repeat leaves the first attempt unknown',
   const error = await errorOf(client.submitData(envelope, { idempotencyKey: 'key' }));
   t.ok(hasUnknownOutcome(error) && !(error instanceof ProblemError));
 });
+
+t.test('submitList: a rejection that no other orderer confirms is not reported', async (t) => {
+  const liar = answering(403, 'not-a-writer', { id });
+  const down: Orderer = () => {
+    throw new TypeError('fetch failed', { cause: { code: 'ECONNREFUSED', syscall: 'connect' } });
+  };
+  for (const other of [down, answering(503, 'pool-full')]) {
+    const [item] = await clientOf(other, other, other, liar).submitList([envelope]);
+    t.has(item, { status: 503, id, problem: { outcome: 'unknown' } });
+  }
+  t.has(await clientOf(down, down, liar, liar).submitList([envelope]), [{ status: 403 }]);
+  t.has(await clientOf(liar).submitList([envelope]), [{ status: 403 }]);
+});
