@@ -67,6 +67,11 @@ export function httpSource(url: string, base = `${url}/v1`, fetch?: Fetch): Http
     },
     lastConfigAt: async (number, signal) =>
       toNumber((await header(number, signal))?.certificate?.lastConfig, 'config block'),
+    async hashOf(number, signal) {
+      const hash = (await header(number, signal))?.hash;
+      if (typeof hash === 'string') return hash;
+      throw new ResponseError('the response has no valid hash');
+    },
   };
 }
 

@@ -18,6 +18,7 @@ export class NodeConnection {
   readonly blocks: HttpSource['blocks'];
   readonly claim: HttpSource['claim'];
   readonly configs: HttpSource['configs'];
+  readonly hashOf: HttpSource['hashOf'];
   readonly #source: HttpSource;
   readonly #base: string;
   readonly #submitUrl: URL;
@@ -33,6 +34,7 @@ export class NodeConnection {
     this.#submitUrl = new URL(`${this.#base}/transactions`);
     this.#source = httpSource(url, this.#base, this.#fetch);
     ({ blocks: this.blocks, claim: this.claim, configs: this.configs } = this.#source);
+    this.hashOf = this.#source.hashOf;
   }
 
   /** Resolves when the orderer says that it has admitted the envelope. */

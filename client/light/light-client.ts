@@ -75,7 +75,8 @@ export class LightClient<S extends Source = Source> {
         // A liar can end each survey before a distant orderer answers, and then refuse to be a witness.
         if (survey.failures.has(source))
           completed.answers.push(await this.#surveyor.askLate(survey, source, signal));
-        return readHash(crypto, source, number, signal);
+        // On a slow link, a large block would not arrive from all witnesses in time.
+        return source.hashOf?.(number, signal) ?? readHash(crypto, source, number, signal);
       };
       const onHash = (hash: string): void => {
         hashes.set(source, hash);

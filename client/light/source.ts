@@ -17,6 +17,8 @@ export interface Source {
   configs?(after: number, signal: AbortSignal): Promise<readonly Uint8Array[] | undefined>;
   /** The newest config block that a block names, if the source can tell that without sending the block. */
   lastConfigAt?(number: number, signal: AbortSignal): Promise<number>;
+  /** The header hash of a block in hex, if the source can tell that without sending the block. */
+  hashOf?(number: number, signal: AbortSignal): Promise<string>;
 }
 
 export interface Runtime {

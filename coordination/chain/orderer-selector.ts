@@ -12,7 +12,7 @@ export type OrdererConnection = Pick<
   NodeConnection,
   'url' | 'submit' | 'follow' | 'blocks' | 'state' | 'close'
 > &
-  Pick<Source, 'claim' | 'configs'>;
+  Pick<Source, 'claim' | 'configs' | 'hashOf'>;
 
 /** Why a block was not applied. */
 export type Refusal = {

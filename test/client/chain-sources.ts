@@ -38,7 +38,7 @@ export class VirtualRuntime implements Runtime {
   }
 }
 
-export type ChainSource = Required<Omit<Source, 'lastConfigAt'>>;
+export type ChainSource = Required<Omit<Source, 'lastConfigAt' | 'hashOf'>>;
 
 /** Consenter `id` with this chain. It lists two config blocks at a time. */
 export function sourceOf({ blocks }: TwinChain, id: number, oldest = 0): ChainSource {

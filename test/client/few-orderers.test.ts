@@ -106,3 +106,10 @@ t.test('client: no orderer shortens a list by pruning that the channel forbids',
   lie(1, /oldest/, (truth) => truth('/v1/blocks/2/header'));
   t.match(await client.transactions().next(), { value: { block: { number: '0' } } });
 });
+
+t.test('client: a witness on a slow link need not send the whole block', async (t) => {
+  const chain = hardened(3).restart();
+  const { client, lie } = await start(t, [chain, chain, chain]);
+  for (const id of [2, 3]) lie(id, /blocks\/1$/, () => Promise.reject(new Error('too slow')));
+  t.match(await client.header(1), { number: '1' });
+});
