@@ -3,6 +3,7 @@
  * administrator's key is often valid in several channels. So a faulty orderer that could pass off the config of
  * another channel would get an update that it could submit there.
  */
+import { chain as chainSchema } from '../../api/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { toHex } from '../../base/text.ts';
 import { sleep } from '../../base/waits.ts';
@@ -12,12 +13,12 @@ import { readBlock, rootOf, type VerifiedConfig } from '../../client/light/confi
 import { LightClient } from '../../client/light/light-client.ts';
 import { type Source, VerificationError } from '../../client/light/source.ts';
 import { SourcePicker } from '../../client/light/source-picker.ts';
-import type { Survey } from '../../client/light/survey.ts';
+import { patienceMs, type Survey } from '../../client/light/survey.ts';
 import { witnessesAmong } from '../../client/light/witnesses.ts';
 import { isRejection } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
-import { fetchChain } from '../network/health.ts';
+import { fetchJson, requestTimeoutMs } from '../network/health.ts';
 import { channelFile, genesisFile, networkHome } from '../network/home.ts';
 import { watchStarts } from '../network/starting-orderers.ts';
 import { Failure } from '../terminal/failure.ts';
@@ -40,8 +41,10 @@ export async function findRoot(urls: readonly string[]): Promise<VerifiedConfig>
   const reported: string[] = [];
   const findAgreed = (count: number) =>
     reported.find((hash) => reported.filter((other) => other === hash).length >= count);
+  // Without a block 0 on this machine, a liar would choose it if the others are too late.
+  const timeoutMs = local ? requestTimeoutMs : patienceMs;
   const ask = async (url: string): Promise<string> => {
-    const { genesis } = await fetchChain(url);
+    const { genesis } = await fetchJson(`${url}/v1/chain`, chainSchema, timeoutMs);
     reported.push(genesis);
     const expected = local ? toHex(local.hash) : findAgreed(needed);
     if (expected !== undefined && genesis === expected) return genesis;

@@ -12,10 +12,12 @@ export const requestTimeoutMs = 2_000;
 const responseBytesMax = 1 << 20;
 
 /** An answer with wrong types is an error, so that a faulty orderer cannot crash the command that replaces it. */
-export async function fetchJson<T>(url: string, schema: Typed<T> = {}): Promise<T> {
-  const body = await readJson<T>(
-    await request(url, { signal: AbortSignal.timeout(requestTimeoutMs) }),
-  );
+export async function fetchJson<T>(
+  url: string,
+  schema: Typed<T> = {},
+  timeoutMs = requestTimeoutMs,
+): Promise<T> {
+  const body = await readJson<T>(await request(url, { signal: AbortSignal.timeout(timeoutMs) }));
   if (hasTypesOf(schema, body)) return body;
   throw new ResponseError(`the response of ${new URL(url).origin} is malformed`);
 }

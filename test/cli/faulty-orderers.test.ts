@@ -1,6 +1,7 @@
 /** Commands that read the chain, with an orderer that lies. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import type { ProblemJson } from '../../api/json-types.ts';
 import { fetchConfig } from '../../cli/channel/config-change.ts';
@@ -9,6 +10,7 @@ import { findRoot, openClient } from '../../cli/client/chain-survey.ts';
 import { requestFailure } from '../../cli/client/connection.ts';
 import { fetchNetworkStatus } from '../../cli/client/orderer-states.ts';
 import { isOrdering } from '../../cli/client/status-report.ts';
+import { requestTimeoutMs } from '../../cli/network/health.ts';
 import { ProblemError } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { concat, toUtf8 } from '../../ledger/protobuf.ts';
@@ -166,4 +168,17 @@ t.test('config: an old one in which all were trusted makes no liar trusted', asy
   t.match(await fetchConfig(urls.slice(0, 1)), { block: 1 });
   for (const url of urls.slice(1)) handlers.delete(url);
   t.notOk(isOrdering(await fetchNetworkStatus(urls)));
+});
+
+t.test('block 0: the one orderer with a fast link does not choose it', async (t) => {
+  const { urls, handlers } = await mockOrderers(t, [new TwinChain(), whole, whole]);
+  for (const url of urls.slice(1)) {
+    const answer = handlers.get(url)!;
+    handlers.set(url, async (path, init) => {
+      if (path === '/v1/chain') await sleep(requestTimeoutMs + 100);
+      init.signal?.throwIfAborted();
+      return answer(path, init);
+    });
+  }
+  t.same((await findRoot(urls)).hash, whole.config.hash);
 });
