@@ -56,24 +56,21 @@ export async function changeConsenters(access: ChannelAccess, change: CreateChan
   const update = await checkChange(access, change);
   if (update === undefined) return;
   const { config, envelope, next } = update;
-  // A faulty orderer may reject the update, or accept and drop it. One of these is correct.
-  const { addresses = [], needed = 0 } = access.witnesses ?? {};
-  const errors: unknown[] = [];
-  let isAccepted = false;
+  // A rejection is final. The next orderer may have an earlier version, and accept a setting that it does not know.
+  await broadcast(access, envelope);
   const waitUntilInForce = (timeoutMs: number) =>
     waitOut(timeoutMs, async () =>
       hasChanges(await fetchConfig(access), config, next)
         ? undefined
         : `The config update was accepted, and is not in force after ${updateTimeoutMs / 1000} s. Run the same command again to continue.`,
     );
-  for (const address of [access.address, ...addresses.slice(0, needed)]) {
-    const error = await broadcast({ ...access, address }, envelope).catch((error) => error);
-    isAccepted ||= error === undefined;
-    if (error !== undefined) errors.push(error);
-    else if ((await waitUntilInForce(resubmitMs)) === undefined) return;
+  // A faulty orderer may accept the update and drop it.
+  const { addresses = [], needed = 0 } = access.witnesses ?? {};
+  for (const address of addresses.slice(0, needed)) {
+    if ((await waitUntilInForce(resubmitMs)) === undefined) return;
+    await broadcast({ ...access, address }, envelope).catch(() => {});
   }
-  if (!isAccepted) throw errors[0];
-  const problem = await waitUntilInForce(updateTimeoutMs - resubmitMs);
+  const problem = await waitUntilInForce(updateTimeoutMs);
   if (problem !== undefined) throw new Failure('timeout', problem);
 }
 

@@ -5,10 +5,9 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
-import { setTimeout } from 'node:timers/promises';
 import { makeDurable } from '../../base/io/durable-folder.ts';
 import { toHex } from '../../base/text.ts';
-import { witnessedNumber } from '../../client/light/witnesses.ts';
+import { witnessedNumber, witnessesAmong } from '../../client/light/witnesses.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
@@ -25,7 +24,7 @@ import {
 } from '../members/procedure.ts';
 import type { Tip } from '../members/same-chain.ts';
 import { fetchCluster } from '../network/health.ts';
-import { requireVersions } from '../network/versions.ts';
+import { requireVersions, type VersionReport } from '../network/versions.ts';
 import { Failure } from '../terminal/failure.ts';
 import {
   addConsenter,
@@ -141,16 +140,28 @@ export async function changeSwitch(
   setting: Switch,
   isOn: boolean,
 ): Promise<void> {
-  if (isOn && network.hosts === undefined) {
-    // An orderer of this version rejects the update if another one is too old. An earlier version would accept it.
+  // An orderer of this version rejects the update if another one is too old. An earlier version would accept it.
+  if (isOn) {
     const reports = network.orderers.map((id) =>
-      fetchCluster(`http://${restUrl(network, id)}`).catch(() => []),
+      fetchVersionReports(network, id, setting).catch(() => []),
     );
     requireVersions((await Promise.all(reports)).flat(), setting);
   }
   await inEach(await openChannels(network), ({ access }) =>
     changeConsenters(access, (config) => switchSetting(config, setting, isOn)),
   );
+}
+
+/** Other machines offer only the admin port, which does not report the fast path. */
+async function fetchVersionReports(
+  network: FabricNetwork,
+  id: number,
+  setting: Switch,
+): Promise<VersionReport[]> {
+  if (network.hosts === undefined) return [await fetchCluster(`http://${restUrl(network, id)}`)];
+  const state =
+    setting !== 'fastPath' && (await participationClient(network, id).state(network.channel));
+  return state ? [{ ...state, self: id }] : [];
 }
 
 async function retire(network: FabricNetwork, id: number): Promise<void> {
@@ -212,12 +223,16 @@ export async function openChannels(network: FabricNetwork, id = noOrderer): Prom
     network,
     network.orderers.filter((other) => other !== id),
   );
-  const lists = await askOthers(network, id, (other) => participationClient(network, other).list());
+  const lists = await askOthers(
+    network,
+    id,
+    async (other) => new Set(await participationClient(network, other).list()),
+  );
   // A faulty orderer can invent a channel, or hide one in which another orderer would then keep its old place.
   const isListed = (name: string) =>
-    2 * lists.filter((list) => list.includes(name)).length >= lists.length;
+    2 * lists.filter((list) => list.has(name)).length >= lists.length;
   const further: Channel[] = [];
-  for (const name of [...new Set(lists.flat())].filter(
+  for (const name of [...new Set(lists.flatMap((list) => [...list]))].filter(
     (name) => name !== network.channel && isListed(name),
   )) {
     const verdicts = await askOthers(network, id, async (other) => {
@@ -238,7 +253,7 @@ export async function openChannels(network: FabricNetwork, id = noOrderer): Prom
   return [...further, openChannel(network, id, ready, undefined)];
 }
 
-/** After the first answer, the other orderers have this long. */
+/** Once a correct orderer is among those that have answered, the others have this long. */
 const lateAnswerMs = 5_000;
 
 /** The answers of the orderers other than `id`. Throws the first error if there is none. */
@@ -249,9 +264,14 @@ async function askOthers<T>(
 ): Promise<T[]> {
   const requests = network.orderers.filter((other) => other !== id).map(ask);
   const answers: T[] = [];
-  const all = Promise.allSettled(requests.map(async (request) => answers.push(await request)));
-  await Promise.any(requests).catch(({ errors }: AggregateError) => Promise.reject(errors[0]));
-  await Promise.race([all, setTimeout(lateAnswerMs, undefined, { ref: false })]);
+  await new Promise((resolve) => {
+    const collect = async (request: Promise<T>): Promise<void> => {
+      if (answers.push(await request) === witnessesAmong(network.orderers.length))
+        setTimeout(resolve, lateAnswerMs).unref();
+    };
+    void Promise.allSettled(requests.map(collect)).then(resolve);
+  });
+  if (answers.length === 0) await requests[0];
   return [...answers];
 }
 

@@ -58,7 +58,7 @@ export function fetchConfigBlock(
   access: ChannelAccess,
   timeoutMs = requestTimeoutMs,
 ): Promise<Uint8Array> {
-  return fetchConfirmedBlock(access, timeoutMs, async (address, signal) => {
+  const fetchNewest = async (address: string, signal?: AbortSignal): Promise<Uint8Array> => {
     const orderer = { ...access, address };
     const newest = await fetchBlock(orderer, 'newest', signal);
     const block = await fetchBlock(orderer, lastConfigOf(newest), signal);
@@ -68,7 +68,10 @@ export function fetchConfigBlock(
       'unverified',
       `The orderer at ${address} delivers the config of another channel than "${access.channel}".`,
     );
-  });
+  };
+  return fetchConfirmedBlock(access, timeoutMs, fetchNewest, (address, position, signal) =>
+    fetchBlock({ ...access, address }, position, signal),
+  );
 }
 
 /** From one orderer, and not verified. */

@@ -98,14 +98,14 @@ export class ParticipationClient {
   /** The names of the channels that the orderer has joined. */
   async list(): Promise<string[]> {
     const { channels } = this.#parse<{ channels: { name: string }[] | null }>(
-      await this.#send('GET', ''),
+      await this.#getSmall(''),
     );
     return channels?.map(({ name }) => name) ?? [];
   }
 
   /** Undefined if the orderer has not joined the channel. */
   async find(channel: string): Promise<ChannelInfo | undefined> {
-    const response = await this.#send('GET', `/${channel}`);
+    const response = await this.#getSmall(`/${channel}`);
     return response.status === 404 ? undefined : this.#parse(response);
   }
 
@@ -120,7 +120,7 @@ export class ParticipationClient {
 
   /** Undefined if the orderer has not joined the channel, or its version does not report this. */
   async state(channel: string): Promise<ChannelState | undefined> {
-    const response = await this.#send('GET', `/${channel}/restart`);
+    const response = await this.#getSmall(`/${channel}/restart`);
     return response.status === 404 ? undefined : this.#parse(response);
   }
 
@@ -199,7 +199,17 @@ export class ParticipationClient {
     throw new Failure('rejected', `${this.address} answered: ${reason || `HTTP status ${status}`}`);
   }
 
-  async #send(method: string, path: string, upload?: Upload): Promise<Response> {
+  /** Limits the time of the whole request. Commands wait for the states of all orderers, and a liar could send its own without end. */
+  #getSmall(path: string): Promise<Response> {
+    return this.#send('GET', path, undefined, AbortSignal.timeout(requestTimeoutMs));
+  }
+
+  async #send(
+    method: string,
+    path: string,
+    upload?: Upload,
+    signal?: AbortSignal,
+  ): Promise<Response> {
     // Loaded only here: it takes a tenth of a second.
     const { Client, FormData } = await import('undici');
     const form = new FormData();
@@ -211,7 +221,7 @@ export class ParticipationClient {
       maxResponseSize: responseBytesMax,
     });
     try {
-      const target = { method, path: `/participation/v1/channels${path}` };
+      const target = { method, path: `/participation/v1/channels${path}`, signal: signal ?? null };
       const { statusCode, body } = await client.request({ ...target, body: upload ? form : null });
       return { status: statusCode, body: Buffer.from(await body.arrayBuffer()) };
     } catch (error) {

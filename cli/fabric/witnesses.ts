@@ -6,7 +6,11 @@
  */
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { type ConfigSource, ConfigTree, lastConfigOf } from '../../client/light/configs.ts';
+import type { SeekBound } from '../../fabric/channels/seek-info.ts';
 import { encodeBlock, parseBlock } from '../../ledger/block.ts';
+import { channelConfig } from '../../ledger/config/config.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { Failure } from '../terminal/failure.ts';
@@ -17,7 +21,16 @@ export type Witnesses = { readonly addresses: readonly string[]; readonly needed
 
 type Source = { readonly address: string; readonly witnesses?: Witnesses };
 
+type FetchNewest = (address: string, signal?: AbortSignal) => Promise<Uint8Array>;
+type FetchBlock = (
+  address: string,
+  position: SeekBound,
+  signal: AbortSignal,
+) => Promise<Uint8Array>;
+
 const pollIntervalMs = 200;
+/** The time in which an orderer can show that a config is outdated. */
+const objectionMs = 2_000;
 
 /**
  * The witnesses for orderer `id`. The fault model is not known before the config is, so this assumes the model
@@ -41,13 +54,57 @@ export function isSameBlock(a: Uint8Array, b: Uint8Array): boolean {
 }
 
 /**
+ * The config block that the source and enough witnesses have, once no orderer shows a later one. A liar and an orderer
+ * that lags agree on an outdated config, in which a command would not find the consenter that it is to remove.
+ */
+export async function fetchConfirmedBlock(
+  source: Source,
+  timeoutMs: number,
+  fetchNewest: FetchNewest,
+  fetchBlock: FetchBlock,
+): Promise<Uint8Array> {
+  for (const endMs = performance.now() + timeoutMs; ; await sleep(pollIntervalMs)) {
+    const block = await fetchWitnessedBlock(source, timeoutMs, fetchNewest);
+    const ahead = await findOrdererAhead(block, source.witnesses?.addresses ?? [], fetchBlock);
+    if (ahead === undefined) return block;
+    if (performance.now() >= endMs)
+      throw new Failure(
+        'unverified',
+        `The config of the orderer at ${source.address} is not confirmed: the orderer at ${ahead} has a later one. Stop or replace one that keeps differing from the rest.`,
+      );
+  }
+}
+
+/** An orderer with later configs that the light client verifies, with this config block as its root of trust. */
+async function findOrdererAhead(
+  bytes: Uint8Array,
+  addresses: readonly string[],
+  fetchBlock: FetchBlock,
+): Promise<string | undefined> {
+  const signal = AbortSignal.timeout(objectionMs);
+  setMaxListeners(0, signal);
+  const requireAhead = async (address: string): Promise<string> => {
+    const last = lastConfigOf(await fetchBlock(address, 'newest', signal)) ?? 0;
+    if (last <= parseBlock(bytes)!.header.number) throw new Error('it has no later config');
+    const config = channelConfig(nodeCrypto, bytes);
+    const root = { ...config, bytes, isRestart: false, history: '', previous: undefined };
+    const blocks: ConfigSource['blocks'] = async (from) => [
+      await fetchBlock(address, from, signal),
+    ];
+    await new ConfigTree(nodeCrypto, root).read({ blocks }, last, signal);
+    return address;
+  };
+  return Promise.any(addresses.map(requireAhead)).catch(() => undefined);
+}
+
+/**
  * The newest config block of the source, as soon as it is the newest of enough witnesses. Any of them may
  * lag or hang, so each is asked again at its own pace.
  */
-export async function fetchConfirmedBlock(
+async function fetchWitnessedBlock(
   { address: source, witnesses: { addresses, needed } = { addresses: [], needed: 0 } }: Source,
   timeoutMs: number,
-  fetchNewest: (address: string, signal?: AbortSignal) => Promise<Uint8Array>,
+  fetchNewest: FetchNewest,
 ): Promise<Uint8Array> {
   let block = await fetchNewest(source);
   if (needed === 0) return block;

@@ -7,7 +7,7 @@ import {
   checkChange,
   switchFaultModel,
 } from '../../../cli/fabric/change-consenters.ts';
-import { openChannels } from '../../../cli/fabric/change-orderers.ts';
+import { changeSwitch, openChannels } from '../../../cli/fabric/change-orderers.ts';
 import { prepareCounter } from '../../../cli/fabric/counters.ts';
 import {
   broadcast,
@@ -18,7 +18,7 @@ import {
 import { participationClient } from '../../../cli/fabric/orderers.ts';
 import { ParticipationClient } from '../../../cli/fabric/participation.ts';
 import { restartChannel } from '../../../cli/fabric/restart.ts';
-import { witnessesOf } from '../../../cli/fabric/witnesses.ts';
+import { fetchConfirmedBlock, witnessesOf } from '../../../cli/fabric/witnesses.ts';
 import { idsUpTo, orderersMax } from '../../../cli/machine/orderer-ids.ts';
 import { orderResult, toSubmissionResult } from '../../../fabric/channels/order-result.ts';
 import { encodeBlock, parseBlock } from '../../../ledger/block.ts';
@@ -28,6 +28,7 @@ import { wrapConfig } from '../../../ledger/fabric/update.ts';
 import { faultModelNames, faultModelOf } from '../../../ledger/fault-model.ts';
 import { empty, equalBytes } from '../../../ledger/protobuf.ts';
 import { encodeMessage } from '../../../ledger/protobuf-messages.ts';
+import { TwinChain } from '../../support/twin-chain.ts';
 import { createScriptedNetwork } from '../support/scripted-network.ts';
 
 const { network, genuine, config, play, forge } = await createScriptedNetwork(t);
@@ -147,4 +148,41 @@ t.test('witnesses: even a trusted orderer cannot answer for another channel', as
   play({ block: () => genuine });
   const { witnesses: _, ...alone } = access;
   await t.rejects(fetchConfigBlock({ ...alone, channel: 'trade' }), /config of another channel/);
+});
+
+t.test('config update: one that an orderer has rejected goes to no other', async (t) => {
+  let count = 0;
+  const broadcastResult = { status: 400, info: 'orderer 2 runs an earlier version' } as const;
+  play({ block: () => genuine, onBroadcast: () => count++, broadcastResult });
+  await t.rejects(changeSwitch(network, 'hardened', false), /earlier version/);
+  t.equal(count, 1);
+});
+
+t.test('hardened: is refused while an orderer on another machine has version 0.4', async (t) => {
+  play({
+    block: () => genuine,
+    state: (id) => ({ checks: [], ...(id > 1 && { hardened: false }) }),
+  });
+  await t.rejects(changeSwitch(network, 'hardened', true), /earlier version: 1\./);
+});
+
+t.test('witnesses: a liar and an orderer that lags confirm no outdated config', async (t) => {
+  const old = new TwinChain({ hardened: true }).reconfigure();
+  const source = { address: '1', witnesses: { addresses: ['2', '3'], needed: 1 } };
+  const confirmBeside = (third: TwinChain) => {
+    const chainAt = (address: string) => (address === '3' ? third : old);
+    return fetchConfirmedBlock(
+      source,
+      200,
+      async (address) => chainAt(address).configBlock,
+      async (address, position) =>
+        chainAt(address).blocks.at(position === 'newest' ? -1 : position)!,
+    );
+  };
+  await t.rejects(
+    confirmBeside(old.fork().extend().reconfigure().reconfigure()),
+    /at 3 has a later one/,
+  );
+  const foreign = new TwinChain({ hardened: true }).reconfigure().reconfigure();
+  t.equal(await confirmBeside(foreign), old.configBlock, 'a later config needs valid signatures');
 });
