@@ -1,7 +1,7 @@
 /** The requests of a restart to Fabric's admin ports, and the config from which their chains are verified. */
 import { attempt } from '../../base/attempt.ts';
 import { toBase64, toHex } from '../../base/text.ts';
-import type { VerifiedConfig } from '../../client/light/configs.ts';
+import { lastConfigOf, type VerifiedConfig } from '../../client/light/configs.ts';
 import { headerHash, parseBlockHeader } from '../../ledger/block.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -23,6 +23,8 @@ type Ports = {
 
 /** An orderer refuses while it opens the channel. */
 const openingTimeoutMs = 60_000;
+/** For the way back to a config that all have. A liar could delay each step of it. */
+const searchTimeoutMs = 30_000;
 
 export async function openSurveyor(ports: Ports): Promise<Surveyor> {
   const { channel, orderers, acceptedLosses } = ports;
@@ -38,31 +40,38 @@ export async function openSurveyor(ports: Ports): Promise<Surveyor> {
 /**
  * The commands for Fabric have no block 0. So they trust the newest config that more than half of the orderers have
  * which the operator has named. A single one could forge it, and list its own key as that of its counter.
+ *
+ * But those may have been restored from a backup of an abandoned chain, and the intact orderer could then show no
+ * chain at all. With `hardened` the restart would go on without it, so the root goes back to a config that all have.
  */
 async function findRoot({ channel, orderers }: Ports) {
   const askAll = (fetch: (client: ParticipationClient) => Promise<Uint8Array>) =>
     Promise.all(orderers.map((client) => fetch(client).catch(() => empty)));
   const fetchCommon = async (number: number) => {
     const blocks = await askAll((client) => client.block(channel, number));
-    return blocks.find(
-      (block) => 2 * blocks.filter((each) => isSameBlock(each, block)).length > orderers.length,
-    );
+    const count = (block: Uint8Array) => blocks.filter((each) => isSameBlock(each, block)).length;
+    const bytes = blocks.find((block) => 2 * count(block) > orderers.length);
+    return bytes && { bytes, isUnanimous: count(bytes) === orderers.length };
+  };
+  const fetchConfig = async (number: number) => {
+    const found = await fetchCommon(number);
+    return found && attempt(() => ({ ...channelConfig(nodeCrypto, found.bytes), ...found }));
   };
   const first = await fetchCommon(0);
   const newest = await askAll((client) => client.configBlock(channel));
   const numbers = newest.flatMap((block) => parseBlockHeader(block)?.number ?? []);
   for (const number of new Set([...numbers.sort((a, b) => b - a), 0])) {
-    const bytes = await fetchCommon(number);
-    const config = bytes && attempt(() => channelConfig(nodeCrypto, bytes));
-    if (first === undefined || bytes === undefined || config === undefined) continue;
-    const root: VerifiedConfig = {
-      ...config,
-      bytes,
-      isRestart: false,
-      history: '',
-      previous: undefined,
-    };
-    return { root, genesis: toHex(headerHash(nodeCrypto.sha256, parseBlockHeader(first)!)) };
+    let config = await fetchConfig(number);
+    if (first === undefined || config === undefined) continue;
+    const deadlineMs = performance.now() + searchTimeoutMs;
+    while (!config.isUnanimous && config.block > 0 && performance.now() < deadlineMs) {
+      const before = await fetchCommon(config.block - 1);
+      const earlier = await fetchConfig(lastConfigOf(before?.bytes ?? empty) ?? 0);
+      if (!earlier?.settings.hardened || earlier.block >= config.block) break;
+      config = earlier;
+    }
+    const root: VerifiedConfig = { ...config, isRestart: false, history: '', previous: undefined };
+    return { root, genesis: toHex(headerHash(nodeCrypto.sha256, parseBlockHeader(first.bytes)!)) };
   }
   throw new Failure(
     'rejected',

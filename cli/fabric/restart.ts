@@ -15,6 +15,7 @@ import {
   signaturesIn,
   withoutSignatures,
 } from '../../orderer/restart/certify-blocks.ts';
+import { isLossAccepted } from '../../orderer/restart/choose-blocks.ts';
 import { refusalsMax } from '../../orderer/restart/restart-plan.ts';
 import type { NamedCounters } from '../channel/counters.ts';
 import { writeDurably } from '../machine/durable-files.ts';
@@ -164,13 +165,14 @@ async function signBlock(options: RestartOptions, chain: CommonChain) {
   throw failure;
 }
 
-async function collectSignatures(
+/** Returns the block with the signatures of the chain's peers. Throws a Failure if it must not leave this command. */
+export async function collectSignatures(
   options: RestartOptions,
   { config, height, tip, peers }: CommonChain,
   proposed: Uint8Array,
   counters: readonly CounterEntry[],
 ) {
-  const { channel, blockFile } = options;
+  const { channel, blockFile, acceptedLosses } = options;
   // Each consenter gets the block without signatures. With those of the others, a liar could complete it in secret.
   const unsigned = withoutSignatures(proposed) ?? empty;
   const block = parseBlock(unsigned);
@@ -192,7 +194,12 @@ async function collectSignatures(
     }
   }
   const isEnough = blockFile !== undefined || signed.signers.length >= config.faultModel.quorum;
-  if (isEnough && refusals.length <= refusalsMax(config, peers.length)) return signed;
+  // In `hybrid`, one that refuses may have signed the block of an interrupted command, and been a quorum with the liars.
+  const mayHaveRival =
+    config.faultModel.name === 'hybrid' &&
+    refusals.some(({ id }) => !isLossAccepted(acceptedLosses, id));
+  if (isEnough && !mayHaveRival && refusals.length <= refusalsMax(config, peers.length))
+    return signed;
   throw refusalFailure(channel, 'signed the restart block', refusals);
 }
 

@@ -1,6 +1,6 @@
 /** The wait before each step of a restart: until the remaining orderers of a channel have the same newest block. */
 import { toUtf8 } from '../../ledger/protobuf.ts';
-import { isLossAccepted } from '../../orderer/restart/choose-blocks.ts';
+import { type AcceptedLosses, isLossAccepted } from '../../orderer/restart/choose-blocks.ts';
 import {
   dissentersMax,
   refusalsMax,
@@ -24,8 +24,8 @@ const lackBlocks =
 const hasVotes =
   'No quorum is voting, but enough orderers still have their votes, so a restart would not help. Their status shows why they do not vote.';
 
-export type CommonChain = Omit<StoppedChannel, 'peers'> &
-  ChannelSurvey & { readonly peers: readonly Member[] };
+export type CommonChain = Omit<StoppedChannel, 'peers' | 'laggards'> &
+  ChannelSurvey & { readonly peers: readonly Member[]; readonly laggards: readonly Member[] };
 
 export type WaitOptions = {
   print(text: string): void;
@@ -52,7 +52,7 @@ export class ChainWait {
 
   /** Undefined if the channel is ordering. */
   async wait(): Promise<CommonChain | undefined> {
-    const { runtime } = this.#surveyor.options;
+    const { runtime, acceptedLosses } = this.#surveyor.options;
     const { print, mayOthersVote = false } = this.#options;
     let [progress, progressMs, reportMs] = [0, runtime.now(), runtime.now()];
     for (let firstHeight: number | undefined; ; ) {
@@ -60,7 +60,7 @@ export class ChainWait {
       const blocks = chain.members.reduce((sum, each) => sum + countBlocks(each, chain.height), 0);
       if (blocks > progress) [progress, progressMs] = [blocks, runtime.now()];
       const idleMs = runtime.now() - progressMs;
-      const voting = judgeVoting(chain, mayOthersVote);
+      const voting = judgeVoting(chain, mayOthersVote, acceptedLosses);
       const isStopped = voting === 'stopped' || (voting === 'claimed' && this.#isQuorumPretended);
       if (voting === 'claimed') firstHeight ??= chain.height;
       if (voting === 'ordering' || (voting === 'claimed' && chain.height > firstHeight!))
@@ -91,15 +91,14 @@ export class ChainWait {
 
   /** Tells the laggards where the chain ends. True if there is nobody left to wait for. */
   async #bringTogether(chain: CommonChain, idleMs: number): Promise<boolean> {
-    const { config, height, tip, members, peers, laggards, followers, absent, problems } = chain;
+    const { config, members, peers, laggards, followers, absent, problems } = chain;
     const { runtime, acceptedLosses } = this.#surveyor.options;
     const needed = absent.filter((id) => !isLossAccepted(acceptedLosses, id));
     const mayAnswer = absent.length > 0 && problems.length + followers.length > 0;
     const isAwaited = mayAnswer && idleMs < (needed.length > 0 ? timeoutMs : laggardMs);
     // An absent one may be the only one to show that the longest chain was abandoned. The plan stops at its absence.
     if (needed.length > (this.#options.absentMax ?? 0) + followers.length) return !isAwaited;
-    const step = { kind: 'follow', number: height - 1, tip } as const;
-    await Promise.allSettled([...laggards, ...followers].map((each) => each.ask(step)));
+    await this.#orderToFollow(chain);
     if (isAwaited || peers.length === 0) return false;
     const since = this.#laggingSinceMs;
     for (const { id } of peers) since.delete(id);
@@ -108,6 +107,19 @@ export class ChainWait {
     if (peers.length < config.faultModel.quorum) return idleMs >= timeoutMs;
     for (const { id } of laggards) since.set(id, since.get(id) ?? runtime.now());
     return laggards.every(({ id }) => runtime.now() - since.get(id)! >= laggardMs);
+  }
+
+  /** The chain of the earlier operators comes first. A liar here may show a longer one that was abandoned. */
+  async #orderToFollow(chain: CommonChain): Promise<void> {
+    const { givenEnd = chain } = this.#options;
+    const stepFrom = (reached: number) => {
+      const { height, tip } = reached < givenEnd.height ? givenEnd : chain;
+      return { kind: 'follow', number: height - 1, tip } as const;
+    };
+    await Promise.allSettled([
+      ...chain.laggards.map(({ ask, state }) => ask(stepFrom(state.height))),
+      ...chain.followers.map((each) => each.ask(stepFrom(0))),
+    ]);
   }
 
   /** Throws a Failure, unless only liars may have the newest block and the operator has accepted their loss. */
@@ -132,9 +144,14 @@ const countBlocks = ({ state, end }: Member, height: number): number =>
 
 /**
  * `disconnected`: a quorum has its votes, and continues by itself. `claimed`: a quorum says that it has them, but has not
- * given a recovering orderer its new epoch yet. If it never does, a liar in it only pretends.
+ * given a recovering orderer its new epoch yet. If it never does, a liar in it only pretends. If an orderer is lost
+ * and none is recovering, only the operator can tell that from an idle channel, and says so by accepting that loss.
  */
-function judgeVoting({ config, members, problems }: ChannelSurvey, mayOthersVote: boolean) {
+function judgeVoting(
+  { config, members, problems }: ChannelSurvey,
+  mayOthersVote: boolean,
+  accepted: AcceptedLosses,
+) {
   const { n, b, quorum } = config.faultModel;
   const states = members.map(({ state }) => state);
   const voters = states.filter(
@@ -144,7 +161,13 @@ function judgeVoting({ config, members, problems }: ChannelSurvey, mayOthersVote
   const isWitnessed =
     witnesses > Math.min(b, members.length + problems.length - 1) && witnesses > 0;
   const needsLiar = voters >= quorum && voters - dissentersMax(config, n) < quorum;
-  if (needsLiar && voters < members.length) return 'claimed';
+  const isAwaitingEpoch = voters < members.length;
+  const isDoubted =
+    accepted !== 'all' &&
+    config.consenters.some(
+      ({ id }) => accepted.includes(id) && !members.some((each) => each.id === id),
+    );
+  if (needsLiar && (isAwaitingEpoch || isDoubted)) return 'claimed';
   if (isWitnessed && voters + n - members.length >= quorum) return 'ordering';
   return voters >= quorum || (mayOthersVote && voters === members.length)
     ? 'disconnected'

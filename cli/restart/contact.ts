@@ -60,6 +60,8 @@ export class Contact {
 
   /** Later orders are for this consenter, process and epoch. Its number must be proved, unless it is 0. */
   bind(state: RestartStateJson): void {
+    // A liar could name the highest serial as its own, then relay for another orderer, and so use up that one's serials.
+    if (state.consenter !== this.#state.consenter) this.#serial = 0;
     this.#state = state;
     this.#serial = Math.max(this.#serial, state.serial);
   }

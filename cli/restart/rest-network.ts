@@ -80,13 +80,14 @@ export async function restartNetwork(
   const earlier = await surveyUnder(left, first.config);
   const further = await fetchFurtherChannels(earlier);
   await waitForChannels(first.survivors, further);
+  const urls = [...new Set([...left.urls, ...first.sources])];
   const channels: (ChannelToRestart & Pick<StoppedChannel, 'name'>)[] = [];
   let named: NamedCounters | undefined;
   // The first channel comes last, as in each change of the members.
   await inEach(
     [...further, undefined].map((name) => ({ name })),
     async ({ name }) => {
-      const access = { ...left, urls: left.urls.map((url) => channelUrl(url, name)) };
+      const access = { ...left, urls: urls.map((url) => channelUrl(url, name)) };
       const restart =
         name === undefined ? first.restart : await openChannelRestart(access, name, options);
       const { config, members } = await restart.surveyor.survey();

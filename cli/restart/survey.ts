@@ -40,6 +40,8 @@ export type Member = RestartPeer & {
 
 export type ChannelSurvey = ChainEnd & {
   readonly members: readonly Member[];
+  /** The addresses of those that have the whole chain, also if it has removed them. */
+  readonly sources: readonly string[];
   /** Orderers that answer, and are no consenters by their own ledgers. Nothing that they say is used. */
   readonly followers: readonly Contact[];
   /** Consenters that are neither members nor named as lost. */
@@ -62,7 +64,7 @@ type Found = Pick<Member, 'state' | 'end'> & {
   isIn(config: VerifiedConfig): boolean;
 };
 
-type Shown = ChainEnd & { readonly id: number };
+type Shown = ChainEnd & { readonly id: number; readonly address: string };
 
 /** A liar could serve true config blocks slowly. */
 const chainTimeoutMs = 300_000;
@@ -96,10 +98,16 @@ export class Surveyor {
     // This command lacks the role operator. With `hardened` each later step fails, so it needs `--accept-loss`.
     if (!found.some(({ isSigned }) => isSigned)) for (const each of found) each.isIn = () => true;
     this.#ends = found.flatMap(({ end }) => end ?? []);
+    // The chain of an intact orderer may have removed it, while the backups of the others still list it.
+    const isListedByOthers = ({ isSigned, isIn }: Found) =>
+      isSigned && this.#ends.some(({ config }) => isIn(config));
     // One number may come twice: under an old config, a liar may have the key of another consenter, or need none.
-    const shown = found.flatMap(({ state: { consenter: id }, end, isIn }) =>
-      end && isIn(end.config) && !this.givenUp.has(id) ? { id, ...end } : [],
-    );
+    const shown = found.flatMap((each) => {
+      const [id, { contact, end, isIn }] = [each.state.consenter, each];
+      if (end === undefined || this.givenUp.has(id)) return [];
+      const isProved = isIn(end.config) || isListedByOthers(each);
+      return isProved ? { id, address: contact.line.address, ...end } : [];
+    });
     const end = chooseChain(shown, this.options.acceptedLosses) ?? endAt(root);
     const [members, missing]: [Member[], number[]] = [[], []];
     for (const { id } of end.config.consenters) {
@@ -117,6 +125,7 @@ export class Surveyor {
     return {
       ...end,
       members,
+      sources: shown.filter(({ tip }) => tip === end.tip).map(({ address }) => address),
       missing,
       problems,
       followers: followers.map(({ contact }) => contact),

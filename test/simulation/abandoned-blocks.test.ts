@@ -1,6 +1,7 @@
 /** A liar has kept blocks that a restart has abandoned, and offers them to a restored orderer. */
 import t from 'tap';
 import { toHex } from '../../base/text.ts';
+import { ChainWait } from '../../cli/restart/common-chain.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { SimulatedAdministrator } from './operator-restart.ts';
 import { forgeBlock, ignore, reportInstead } from './restart-lies.ts';
@@ -171,4 +172,22 @@ t.test('restart: backups of an abandoned chain do not outvote the intact orderer
   await t.rejects(administrator.restart(), /consenters 1 and 2 .* an earlier restart has parted/);
   await restore(0, 2, 3);
   t.match(await administrator.restart(), { next: 'restart', losses: { length: 0 } });
+});
+
+t.test('restart: the chain of an earlier operator comes before a longer one', async (t) => {
+  const { scenario, administrator, restore, bringBackCopy, tipOf } = await restoreAll(
+    'byzantine',
+    3,
+  );
+  const { cluster, orderers } = scenario;
+  await administrator.restart();
+  await scenario.advance(500);
+  await bringBackCopy();
+  await restore(2, 3);
+  // The operator of the intact orderer 1 has begun. The next one reaches only the liar and orderer 2.
+  const givenEnd = { height: scenario.heightOf(1), tip: tipOf(1) };
+  const next = new SimulatedAdministrator(cluster, [orderers[0]!, orderers[2]!]);
+  new ChainWait(next.open().surveyor, { print() {}, givenEnd }).wait().catch(() => {});
+  await scenario.waitUntil('it has a further block', () => scenario.heightOf(2) > 2);
+  t.equal(tipOf(2), givenEnd.tip);
 });

@@ -157,7 +157,7 @@ export function forgeConfig(cluster: SimulatedCluster, { channel }: SimulatedOrd
 }
 
 /** Submits a config update to an orderer that knows the newest config. */
-function submitChange(
+export function submitChange(
   cluster: SimulatedCluster,
   changer: ConfigChanger,
   dice: number,

@@ -6,7 +6,8 @@ import { Surveyor } from '../../cli/restart/survey.ts';
 import { encodeBlock, parseBlock } from '../../ledger/block.ts';
 import { addSignatures, decodeSignatures } from '../../orderer/restart/certify-blocks.ts';
 import { planRestart } from '../../orderer/restart/restart-plan.ts';
-import { switchHardened } from './reconfigure.ts';
+import { SimulatedAdministrator } from './operator-restart.ts';
+import { submitChange, switchHardened } from './reconfigure.ts';
 import {
   changeAnswer,
   changeState,
@@ -173,3 +174,52 @@ for (const isHardened of [true, false]) {
     },
   );
 }
+
+t.test(
+  'restart: keeps the blocks of an intact orderer that its own chain has removed',
+  async (t) => {
+    const { scenario, administrator, answer, killAllAndKeep } = await startChannel('byzantine', {
+      n: 5,
+    });
+    await answer(4, 'certified');
+    submitChange(
+      scenario.cluster,
+      (_, { consenters }) => ({ consenters: consenters.slice(0, 4) }),
+      0,
+    );
+    await scenario.waitUntil('it is removed', () => scenario.channelOf(4).config.block > 0);
+    await scenario.advance(500);
+    const height = scenario.heightOf(4);
+    killAllAndKeep(4);
+    // A real orderer that is no consenter takes its number from its settings.
+    administrator.lies.set(4, changeState({ consenter: 5 }));
+    t.match(await administrator.restart(), { next: 'restart', losses: { length: 0 } });
+    t.equal(scenario.heightOf(0), height + 1);
+  },
+);
+
+t.test(
+  'restart: goes on without a lost orderer on request, although the rest claims to vote',
+  async (t) => {
+    const { cluster, orderers } = (await startChannel('hybrid')).scenario;
+    orderers[2]!.endForGood('dead');
+    const administrator = new SimulatedAdministrator(cluster, orderers.slice(0, 2));
+    t.match(await administrator.restart(), { next: 'nothing' });
+    t.match(await administrator.restart([3]), { next: 'restart' });
+  },
+);
+
+t.test('restart: a liar that relays cannot use up the serials of another orderer', async (t) => {
+  const { administrator, killAllAndKeep } = await startChannel('byzantine');
+  killAllAndKeep(1);
+  await administrator.findStoppedChannel();
+  const { surveyor } = administrator.open();
+  administrator.lies.set(0, changeState({ serial: Number.MAX_SAFE_INTEGER - 1 }));
+  await administrator.during(surveyor.survey());
+  administrator.relays.set(0, (request) => administrator.send(1, request));
+  const { members } = await administrator.during(surveyor.survey());
+  await administrator.during(members[0]!.ask({ kind: 'abstain' }));
+  administrator.relays.clear();
+  administrator.lies.clear();
+  t.match(await administrator.restart(), { next: 'restart' });
+});
