@@ -57,8 +57,8 @@ async function findRoot({ channel, orderers }: Ports) {
     const found = await fetchCommon(number);
     return found && attempt(() => ({ ...channelConfig(nodeCrypto, found.bytes), ...found }));
   };
-  const first = await fetchCommon(0);
   const newest = await askAll((client) => client.configBlock(channel));
+  const first = await fetchCommon(0);
   const numbers = newest.flatMap((block) => parseBlockHeader(block)?.number ?? []);
   for (const number of new Set([...numbers.sort((a, b) => b - a), 0])) {
     let config = await fetchConfig(number);
@@ -74,7 +74,7 @@ async function findRoot({ channel, orderers }: Ports) {
     return { root, genesis: toHex(headerHash(nodeCrypto.sha256, parseBlockHeader(first.bytes)!)) };
   }
   throw new Failure(
-    'rejected',
+    newest.some((block) => block.length === 0) ? 'rejected' : 'unverified',
     `No more than half of the named orderers serve the same config of "${channel}".`,
   );
 }

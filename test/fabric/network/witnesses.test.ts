@@ -128,20 +128,26 @@ t.test('restart: the first orderer cannot pass off a key as the one in force', a
       const own = config.countersInForce[id - 1]!;
       const counter = { key: toHex(id === 1 ? key : own.key), instance: toHex(own.instance) };
       const chain = { height: 1, tip: '00', isConfigInForce: true, quorum: 2 };
-      return { ...chain, consenter: id, isRecovering: true, checks: [], counter };
+      const reached = { ...counter, isReachable: true };
+      return { ...chain, consenter: id, isRecovering: true, checks: [], counter: reached };
     },
   });
-  const restart = restartChannel({
-    channel: 'mychannel',
-    orderers: network.orderers.map((id) => participationClient(network, id)),
-    tls: undefined,
-    peers: [],
-    counters: new Map(),
-    acceptedLosses: [],
-    isDryRun: false,
-    confirm: async () => false,
+  const restartAt = (...ids: number[]) =>
+    restartChannel({
+      channel: 'mychannel',
+      orderers: ids.map((id) => participationClient(network, id)),
+      tls: undefined,
+      peers: [],
+      counters: new Map(),
+      acceptedLosses: [],
+      isDryRun: false,
+      confirm: async () => false,
+    });
+  await t.rejects(restartAt(1, 2), { kind: 'unverified', message: /serve the same config/ });
+  const listed = toHex(config.countersInForce[0]!.key);
+  await t.rejects(restartAt(1, 2, 3), {
+    message: new RegExp(`Orderer 1 .* key ${toHex(key)}, and the config would list ${listed}`),
   });
-  await t.rejects(restart, { kind: 'unverified', message: /has another config/ });
 });
 
 t.test('witnesses: even a trusted orderer cannot answer for another channel', async (t) => {

@@ -78,7 +78,7 @@ export async function createScriptedNetwork(t: Test) {
     t.teardown(() => server.forceShutdown());
   }
   const answer = (
-    method: 'list' | 'find' | 'state' | 'configBlock',
+    method: 'list' | 'find' | 'state' | 'configBlock' | 'block' | 'takeRestartStep',
     get: (id: number) => unknown,
   ) =>
     t.capture(ParticipationClient.prototype, method, async function (this: ParticipationClient) {
@@ -90,6 +90,9 @@ export async function createScriptedNetwork(t: Test) {
   answer('find', () => ({ consensusRelation: 'consenter', status: 'active', height: 1 }));
   answer('state', (id) => script.state?.(id));
   answer('configBlock', (id) => script.block(id));
+  answer('block', (id) => script.block(id));
+  // As version 0.4, which signs no answers.
+  answer('takeRestartStep', () => undefined);
   return {
     network,
     genuine,
