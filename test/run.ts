@@ -123,22 +123,17 @@ const longTests = [
   'reconfiguration/updates/hazards-in-order',
   'reconfiguration/updates/own-updates',
   'recovery/damaged-files',
-  'simulation/byzantine/attacks',
   'simulation/byzantine/impact',
   'simulation/catch-up',
   'simulation/costs',
   'simulation/crash',
   'simulation/enumeration/part',
-  'simulation/fast-path',
   'simulation/reconfigure',
   'simulation/regression-case',
-  'simulation/restart',
   'simulation/restart-lies',
-  'simulation/restart-mishaps',
   'simulation/restart-run',
   'simulation/simulate',
   'simulation/spare-copies',
-  'simulation/state-size',
 ].map((name) => `${name}.test.js`);
 
 const here = import.meta.dirname;
