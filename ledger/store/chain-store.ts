@@ -5,8 +5,9 @@
 
 import type { DualSlotFile } from '../../base/io/dual-slot-file.ts';
 import { fromHex, toHex } from '../../base/text.ts';
+import { headerHash as hashHeader, parseBlockHeader } from '../block.ts';
 import type { Crypto } from '../crypto-interface.ts';
-import type { BlockNumber } from '../types.ts';
+import type { BlockNumber, Digest } from '../types.ts';
 import { assertFollows, verifiedEntry } from './block-integrity.ts';
 import type { HashIndex } from './hash-index.ts';
 import { isStored, type StoredRange } from './pruning-marks.ts';
@@ -115,10 +116,17 @@ export class ChainStore implements ChainWriter {
 
   conflictsWith({ number, headerHash }: Pick<NewBlock, 'number' | 'headerHash'>): boolean {
     if (number >= this.height || this.isPruned(number)) return false;
-    const waiting = this.waiting.get(number);
-    const hash = waiting ? toHex(headerHashOf(waiting)) : this.#dependencies.chain.hashSync(number);
+    const hash = this.#hashOf(number);
     // Without a hash there is nothing to compare. The damage is repaired when the block is read.
     return hash !== undefined && hash !== toHex(headerHash);
+  }
+
+  /** The memory comes first, because the database answers nothing while it is opened again or rebuilt. */
+  #hashOf(number: BlockNumber): Digest | undefined {
+    const { crypto, chain } = this.#dependencies;
+    const bytes = this.waiting.get(number)?.bytes ?? this.recent.peek(number);
+    if (bytes === undefined) return chain.hashSync(number);
+    return toHex(hashHeader(crypto.sha256, parseBlockHeader(bytes)!));
   }
 
   isPruned(number: BlockNumber): boolean {
@@ -137,7 +145,7 @@ export class ChainStore implements ChainWriter {
     const entry = verifiedEntry(crypto, block);
     if (this.conflictsWith(block)) throw new Error(`the ledger has another block ${number}`);
     if (this.isPruned(number) || this.waiting.has(number)) return;
-    // `conflictsWith` knows no hash while the database is opened again or rebuilt. This read waits for that.
+    // A damaged block is seldom in memory. Unlike `conflictsWith`, this read waits until the database is open.
     const [own, next] = await chain.records(number, Math.min(number + 2, this.durableHeight));
     const hash = own?.hash ?? (next && toHex(next.header.previousHash));
     if (hash !== undefined && hash !== toHex(block.headerHash))

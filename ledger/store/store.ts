@@ -79,7 +79,10 @@ export interface ChainWriter {
    * 30–100 ms or after some MiB. A failed write ends the process.
    */
   append(block: NewBlock): void;
-  /** True if the store has another block with this number. */
+  /**
+   * True if the store has another block with this number. While the database is opened again or rebuilt, it knows
+   * only the newest blocks that this process has appended.
+   */
   conflictsWith(block: Pick<NewBlock, 'number' | 'headerHash'>): boolean;
   /** Appended bytes that are not written yet. The orderer stops deciding blocks above a limit. */
   readonly waitingBytes: number;

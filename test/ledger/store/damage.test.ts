@@ -249,3 +249,21 @@ t.test('damage: no other block repairs one while a check has the database closed
   t.strictSame(new Set(await Promise.all(repairs)), new Set(['the ledger has another block 20']));
   await store.close();
 });
+
+t.test(
+  'damage: a rival of a new block is noticed while a check has the database closed',
+  async (t) => {
+    const store = await openLedger(await createLedger(t));
+    const [kept, rival] = ['kept', 'rival'].map((name) =>
+      nextBlock(chain.at(-1), [namedEnvelope(name)]),
+    );
+    store.append(kept!);
+    await new Promise((resolve) => store.onDurable(resolve));
+    const check = store.checkFiles();
+    const answers = new Set<boolean>();
+    do answers.add(store.conflictsWith(rival!));
+    while ((await Promise.race([check, nextTurn()])) === undefined);
+    t.strictSame([...answers], [true]);
+    await store.close();
+  },
+);
