@@ -153,9 +153,10 @@ export class Channel implements Receiver {
 
   /** Called every tick while `isBusy`, and at longer intervals otherwise. It is late by `missedTicks`. */
   tick(missedTicks: number): void {
-    const { epochHandover } = this.#stages;
+    const { epochHandover, peers } = this.#stages;
     const { configs, store, onEpochEnd } = this.#dependencies;
     tickStages(this.#stages, this.#options, this.#dependencies, missedTicks);
+    if (!this.#isClosed) peers.reporter.reportCluster();
     this.turn();
     // The next config came with blocks from other orderers. End this epoch even if its remaining
     // sequences cannot be fetched: their holders may be gone.

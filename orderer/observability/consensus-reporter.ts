@@ -89,15 +89,21 @@ export class ConsensusReporter {
     this.#view = view;
     this.#requestedView = requestedView;
     this.#suspectedView = suspectedView;
-    if (this.#onClusterReport !== undefined) this.#reportCluster();
+    const last = this.#cluster;
+    if (last?.view !== view || last.primary !== this.#activePrimary) this.reportCluster();
   }
 
-  #reportCluster(): void {
-    const { view, requestedView, isAwaitingPeerHistory, isQuorumConnected, peers } = this.#status;
-    const primaryOfView = this.#status.primary;
+  get #activePrimary(): ReplicaId | undefined {
+    const { view, requestedView, isAwaitingPeerHistory, isQuorumConnected, peers, primary } =
+      this.#status;
     const isActive = view === requestedView && !isAwaitingPeerHistory;
-    const isConnected = isQuorumConnected && peers[primaryOfView]?.connected === true;
-    const primary = isActive && isConnected ? primaryOfView : undefined;
+    return isActive && isQuorumConnected && peers[primary]?.connected ? primary : undefined;
+  }
+
+  /** Call after each tick, which tells the core who is connected. Reports nothing if nothing has changed. */
+  reportCluster(): void {
+    const { view, peers, primary: primaryOfView } = this.#status;
+    const primary = this.#activePrimary;
     const last = this.#cluster;
     const isSame =
       last?.view === view &&
