@@ -38,7 +38,7 @@ export type StreamOptions = {
   readonly signal?: AbortSignal;
 };
 
-export type StreamSource = {
+type StreamSource = {
   readonly ranking: OrdererRanking;
   readonly fetch: Fetch;
   readonly firstRetryMs: number;

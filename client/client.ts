@@ -17,17 +17,10 @@ import type {
 } from '../api/json-types.ts';
 import type { Evidence } from '../ledger/verify/evidence.ts';
 import type { Receipt } from '../ledger/verify/receipt.ts';
-import {
-  type BlockName,
-  channelBases,
-  encodeBlockName,
-  requireBytes,
-  requireUrls,
-} from './arguments.ts';
-import { askAll, askMedian, type Bias } from './ask-all.ts';
+import { type BlockName, encodeBlockName, requireBytes } from './arguments.ts';
+import { askAll } from './ask-all.ts';
 import type { StreamOptions } from './block-stream.ts';
 import type { VerifiedTransaction } from './chain-verifier.ts';
-import { CurrentChain } from './current-chain.ts';
 import { submitToOne } from './data-submission.ts';
 import { type Submission, submitEnvelope, submitEnvelopes } from './envelope-submission.ts';
 import { mergeEvidence, readEvidence } from './evidence-lists.ts';
@@ -35,33 +28,18 @@ import { type Attempt, hedgedRequest, slowResponseMsMax } from './hedged-request
 import { checkHistory, type HistoryVerdict } from './history-check.ts';
 import { LogReader } from './log-reader.ts';
 import type { ClientOptions } from './options.ts';
-import { OrdererRanking } from './orderer-ranking.ts';
-import {
-  type Fetch,
-  fetchBody,
-  parseJson,
-  type RequestOptions,
-  type ResponseContent,
-  ResponseError,
-  withToken,
-} from './request.ts';
+import { parseJson, type ResponseContent, ResponseError } from './request.ts';
+import { asBytes, Requester } from './requester.ts';
 import { fetchStoredBlocks } from './stored-blocks.ts';
 import {
-  type ClientStreams,
   streamBlocks,
   streamHeaders,
   streamTransactions,
   type TransactionStreamOptions,
 } from './streams.ts';
-import {
-  firstPageStart,
-  type PageStart,
-  pagePath,
-  readPage,
-  type TransactionQuery,
-} from './transaction-pages.ts';
-import { blockNumberOf, checkReceipt, PlaceCheck, verifyHeader } from './verified-reads.ts';
-import { type Read, VerifiedRequests } from './verified-requests.ts';
+import type { TransactionQuery } from './transaction-pages.ts';
+import { checkReceipt, PlaceCheck } from './verified-reads.ts';
+import { VerifiedRequests } from './verified-requests.ts';
 
 export type SubmitOptions = {
   readonly wait?: TransactionStage;
@@ -75,84 +53,24 @@ export type DataOptions = SubmitOptions & {
   readonly idempotencyKey?: string;
 };
 
-type RequestContent = Pick<RequestOptions, 'accept' | 'type' | 'body'>;
-
-const octetStreamType = 'application/octet-stream';
-/** A block with all envelopes in base64 is the largest response. */
-const responseBytesMax = 128 << 20;
-/**
- * Time without any data after which a request counts as failed: its connection may be dead. Doubles
- * with each attempt at the same orderer.
- */
-const responseTimeoutMs = 10_000;
-
 /**
  * All methods throw a ProblemError if the request is rejected, and an AggregateError if no orderer
  * returns a valid response. The error of a submission that may be ordered nevertheless has the member
  * `outcome: 'unknown'`.
  */
 export class Client {
-  readonly #ranking: OrdererRanking;
-  readonly #limits: { readonly retryMs: number; readonly firstRetryMs: number };
-  readonly #fetch: Fetch;
-  readonly #trust: ClientOptions['trust'];
+  readonly #requester: Requester;
   readonly #log: LogReader;
-  #currentChain: CurrentChain | undefined;
 
-  constructor({
-    orderers,
-    channel,
-    silenceMs = 2_000,
-    retryMs = 30_000,
-    firstRetryMs = retryMs,
-    token,
-    fetch,
-    trust,
-  }: ClientOptions) {
-    requireUrls(orderers);
-    this.#ranking = new OrdererRanking(channelBases(orderers, channel), silenceMs);
-    this.#limits = { retryMs, firstRetryMs };
-    this.#fetch = withToken(token, fetch);
-    this.#trust = trust;
-    const getRetryMs = () => this.#retryMs;
-    this.#log = new LogReader({
-      ranking: this.#ranking,
-      fetch: this.#fetch,
-      getChain: () => this.#chain,
-      getRetryMs,
-    });
+  constructor(options: ClientOptions) {
+    this.#requester = new Requester(options);
+    this.#log = new LogReader(this.#requester);
   }
 
-  /** Undefined without `trust`. An invalid block 0 is an error of the first call that needs it. */
-  get #chain(): CurrentChain | undefined {
-    this.#currentChain ??=
-      this.#trust && new CurrentChain(this.#trust, this.#ranking.orderers, this.#fetch);
-    return this.#currentChain;
-  }
-
+  /** Undefined without `trust`. */
   get #verified(): VerifiedRequests | undefined {
-    const chain = this.#chain;
-    return (
-      chain &&
-      new VerifiedRequests(chain, {
-        ranking: this.#ranking,
-        request: (path, read, accept) => this.#request(path, accept ? { accept } : {}, read),
-        tryEach: (path, read) =>
-          hedgedRequest(
-            new OrdererRanking(this.#ranking.list(), this.#ranking.shortSilenceMs),
-            this.#attempt(path, {}, read),
-            0,
-            AbortSignal.timeout(this.#ranking.defaultSilenceMs),
-          ),
-        list: (query, ranking) => this.#list(query, ranking),
-        askNumber: (name, bias) => this.#askNumber(name, {}, bias),
-      })
-    );
-  }
-
-  get #retryMs(): number {
-    const { retryMs, firstRetryMs } = this.#limits;
-    return this.#ranking.hasResponded ? retryMs : firstRetryMs;
+    const { chain } = this.#requester;
+    return chain && new VerifiedRequests(chain, this.#requester);
   }
 
   /** Submits one signed envelope (common.Envelope). With `trust`, the place of a certified one is confirmed. */
@@ -182,9 +100,9 @@ export class Client {
     if (typeof data === 'object' && !((data as unknown) instanceof ArrayBuffer)) requireBytes(data);
     const { timeoutSeconds = 30, signal, idempotencyKey } = options;
     const path = `transactions?sign=orderer&${submitQuery(options)}`;
-    const request = { fetch: this.#fetch, signal };
+    const { ranking, fetch, retryMs } = this.#requester;
     const submission = { path, data, idempotencyKey, waitMs: 1000 * timeoutSeconds };
-    return submitToOne(this.#ranking, request, submission, this.#retryMs);
+    return submitToOne(ranking, { fetch, signal }, submission, retryMs);
   }
 
   /** With `decode`, a certified transaction has its `data`, `type` and `creator`. */
@@ -200,19 +118,7 @@ export class Client {
   async *transactions(
     query: TransactionQuery = {},
   ): AsyncGenerator<ListedTransactionJson, void, void> {
-    yield* this.#verified?.transactions(query) ?? this.#list(query, this.#ranking);
-  }
-
-  async *#list(query: TransactionQuery, ranking: OrdererRanking) {
-    let next: PageStart | undefined = firstPageStart(query);
-    while (next !== undefined) {
-      const start: PageStart = next;
-      const read = (response: ResponseContent) => readPage(response, start, query.order);
-      const attempt = this.#attempt(pagePath(query, start), {}, read);
-      const page = await hedgedRequest(ranking, attempt, this.#retryMs, query.signal);
-      yield* page.items;
-      next = page.next;
-    }
+    yield* this.#verified?.transactions(query) ?? this.#requester.list(query);
   }
 
   async envelope(id: string): Promise<Uint8Array> {
@@ -221,9 +127,10 @@ export class Client {
 
   /** With `trust`, an invalid receipt counts as a failed request, and the next orderer is tried. */
   receipt(id: string): Promise<Receipt> {
-    return this.#request(`transactions/${id}/receipt`, {}, async ({ body }) => {
+    return this.#requester.request(`transactions/${id}/receipt`, {}, async ({ body }) => {
       const receipt = parseJson<Receipt>(body);
-      if (this.#chain !== undefined) await checkReceipt(this.#chain, id, receipt);
+      const { chain } = this.#requester;
+      if (chain !== undefined) await checkReceipt(chain, id, receipt);
       return receipt;
     });
   }
@@ -259,8 +166,9 @@ export class Client {
    * one can add false items: check each with `verbatim verify evidence`.
    */
   async evidence(): Promise<Evidence[]> {
-    const limits = { retryMs: this.#retryMs, othersMs: slowResponseMsMax };
-    const lists = await askAll(this.#ranking, this.#attempt('evidence', {}, readEvidence), limits);
+    const { ranking, retryMs } = this.#requester;
+    const attempt = this.#requester.attempt('evidence', {}, readEvidence);
+    const lists = await askAll(ranking, attempt, { retryMs, othersMs: slowResponseMsMax });
     return mergeEvidence(lists.values());
   }
 
@@ -287,17 +195,14 @@ export class Client {
 
   /** Stored blocks from a number on, as many as fit into one response (1,000, or about 4 MiB). */
   storedBlocks(from: number): Promise<Uint8Array[]> {
+    const { ranking, fetch, retryMs } = this.#requester;
     const attempt: Attempt<Uint8Array[]> = async (orderer, signal) => {
-      const blocks = await fetchStoredBlocks(orderer, from, {
-        fetch: this.#fetch,
-        countMax: 1000,
-        signal,
-      });
+      const blocks = await fetchStoredBlocks(orderer, from, { fetch, countMax: 1000, signal });
       for (const [row, bytes] of blocks.entries())
-        await this.#chain?.verify(from + row, (verifier) => verifier.verifyBlock(bytes));
+        await this.#requester.chain?.verify(from + row, (verifier) => verifier.verifyBlock(bytes));
       return blocks;
     };
-    return hedgedRequest(this.#ranking, attempt, this.#retryMs);
+    return hedgedRequest(ranking, attempt, retryMs);
   }
 
   /**
@@ -306,14 +211,14 @@ export class Client {
    * verifies each block, and for that reads the envelopes, whatever `transactions` says.
    */
   blocks(options: StreamOptions = {}): AsyncGenerator<BlockJson, void, void> {
-    return streamBlocks(this.#streams, options);
+    return streamBlocks(this.#requester, options);
   }
 
   /** Like `blocks`, with only headers and certificates, and the whole of each config block. */
   headers(
     options: Omit<StreamOptions, 'transactions'> = {},
   ): AsyncGenerator<HeaderEventJson, void, void> {
-    return streamHeaders(this.#streams, options);
+    return streamHeaders(this.#requester, options);
   }
 
   /**
@@ -324,33 +229,7 @@ export class Client {
   transactionStream(
     options: TransactionStreamOptions = {},
   ): AsyncGenerator<VerifiedTransaction, void, void> {
-    return streamTransactions(this.#streams, options);
-  }
-
-  get #streams(): ClientStreams {
-    return {
-      ranking: this.#ranking,
-      fetch: this.#fetch,
-      firstRetryMs: this.#limits.firstRetryMs,
-      chain: this.#chain,
-      askNumber: (name, options) => this.#askNumber(name, options),
-    };
-  }
-
-  /** With `trust`, a liar cannot hide blocks at either end of the chain, even if only one other orderer responds. */
-  #askNumber(
-    name: 'oldest' | 'latest',
-    { signal, retryMs = this.#retryMs }: StreamOptions,
-    bias: Bias = name === 'latest' ? 'high' : 'low',
-  ): Promise<number> {
-    const chain = this.#chain;
-    const read: Read<number> = async ({ body }, orderer, signal) => {
-      const header = parseJson<HeaderJson>(body);
-      if (chain && name === 'latest') await verifyHeader(chain, orderer, header, signal);
-      return blockNumberOf(header);
-    };
-    const attempt = this.#attempt(`blocks/${name}/header`, {}, read);
-    return askMedian(this.#ranking, attempt, { retryMs, signal }, chain && bias);
+    return streamTransactions(this.#requester, options);
   }
 
   /** What one orderer says about its chain. `header('latest')` is verified. */
@@ -376,45 +255,20 @@ export class Client {
     };
     const path = `transactions?${submitQuery(options)}`;
     const post: Submission['post'] = (type, body) =>
-      this.#attempt(path, { type, body }, read, 1000 * timeoutSeconds);
-    const chain = (wait ?? 'certified') === 'certified' ? this.#chain : undefined;
-    const places = chain && new PlaceCheck(chain, this.#ranking.witnessCount);
+      this.#requester.attempt(path, { type, body }, read, 1000 * timeoutSeconds);
+    const chain = (wait ?? 'certified') === 'certified' ? this.#requester.chain : undefined;
+    const { ranking } = this.#requester;
+    const places = chain && new PlaceCheck(chain, ranking.witnessCount);
     const hasTimedOut = (): boolean => performance.now() >= deadline;
-    return {
-      ranking: this.#ranking,
-      post,
-      places,
-      hasTimedOut,
-      retryMs: () => this.#retryMs,
-      signal,
-    };
+    return { ranking, post, places, hasTimedOut, retryMs: () => this.#requester.retryMs, signal };
   }
 
   #getJson<T>(path: string): Promise<T> {
-    return this.#request(path, {}, ({ body }) => parseJson<T>(body));
+    return this.#requester.request(path, {}, ({ body }) => parseJson<T>(body));
   }
 
   #getBytes(path: string): Promise<Uint8Array> {
-    return this.#request(path, { accept: octetStreamType }, ({ body }) => body);
-  }
-
-  #request<T>(path: string, content: RequestContent, read: Read<T>): Promise<T> {
-    return hedgedRequest(this.#ranking, this.#attempt(path, content, read), this.#retryMs);
-  }
-
-  /** The orderer may wait for `waitMs` before it responds. */
-  #attempt<T>(path: string, content: RequestContent, read: Read<T>, waitMs = 0): Attempt<T> {
-    return async (orderer, signal, failedAttempts) => {
-      const timeoutMs = waitMs + responseTimeoutMs * 2 ** failedAttempts;
-      const options = {
-        ...content,
-        fetch: this.#fetch,
-        signal,
-        bytesMax: responseBytesMax,
-        timeoutMs,
-      };
-      return read(await fetchBody(`${orderer}/${path}`, options), orderer, signal);
-    };
+    return this.#requester.request(path, asBytes, ({ body }) => body);
   }
 }
 

@@ -15,31 +15,23 @@ import type { CurrentChain } from './current-chain.ts';
 import { type Attempt, hedgedRequest, slowResponseMsMax } from './hedged-request.ts';
 import type { VerifiedConfig } from './light/configs.ts';
 import { witnessCount } from './light/witnesses.ts';
-import type { OrdererRanking } from './orderer-ranking.ts';
-import { type Fetch, fetchBody, ProblemError, ResponseError, totalFailure } from './request.ts';
+import { fetchBody, ProblemError, ResponseError, totalFailure } from './request.ts';
+import type { Requester } from './requester.ts';
 import { readPlace } from './verified-reads.ts';
-
-export type LogReaderOptions = {
-  readonly ranking: OrdererRanking;
-  readonly fetch: Fetch;
-  /** Undefined without `trust`. */
-  readonly getChain: () => CurrentChain | undefined;
-  readonly getRetryMs: () => number;
-};
 
 /** Time without any data after which a request counts as failed. */
 const timeoutMs = 10_000;
 
 export class LogReader {
-  readonly #options: LogReaderOptions;
+  readonly #requester: Requester;
 
-  constructor(options: LogReaderOptions) {
-    this.#options = options;
+  constructor(requester: Requester) {
+    this.#requester = requester;
   }
 
   /** Throws unless the client has a valid block 0. */
   get #chain(): CurrentChain {
-    const chain = this.#options.getChain();
+    const chain = this.#requester.chain;
     if (chain === undefined) throw new TypeError('this call needs the option trust, with block 0');
     return chain;
   }
@@ -50,26 +42,26 @@ export class LogReader {
 
   /** Returns the first valid response of an orderer. */
   askOne<T>(attempt: Attempt<T>): Promise<T> {
-    const { ranking, getRetryMs } = this.#options;
-    return hedgedRequest(ranking, attempt, getRetryMs(), AbortSignal.timeout(slowResponseMsMax));
+    const { ranking, retryMs } = this.#requester;
+    return hedgedRequest(ranking, attempt, retryMs, AbortSignal.timeout(slowResponseMsMax));
   }
 
   /** Returns the valid responses of up to `count` orderers. */
   async askSeveral<T>(attempt: Attempt<T>, count = Number.POSITIVE_INFINITY): Promise<T[]> {
-    const { ranking, getRetryMs } = this.#options;
-    const limits = { retryMs: getRetryMs(), othersMs: ranking.defaultSilenceMs, count };
+    const { ranking, retryMs } = this.#requester;
+    const limits = { retryMs, othersMs: ranking.defaultSilenceMs, count };
     return [...(await askAll(ranking, attempt, limits)).values()];
   }
 
   /** So many orderers include a correct one, or are all that the client was given. */
   witnessCount(config: VerifiedConfig): number {
-    const { length } = this.#options.ranking.orderers;
+    const { length } = this.#requester.ranking.orderers;
     return Math.min(length, witnessCount(config, length));
   }
 
   /** All configs up to the one in force. */
   readConfigs(): Promise<VerifiedConfig[]> {
-    return this.#chain.readConfigs(this.#options.getRetryMs());
+    return this.#chain.readConfigs(this.#requester.retryMs);
   }
 
   async readPolicy(block = Number.POSITIVE_INFINITY): Promise<string> {
@@ -83,7 +75,7 @@ export class LogReader {
       const proof = fromUtf8(await this.#fetch(url, 'text/plain', proofBytesMax, signal));
       const { envelope, checkpoint } = requireValid(toVerdict(() => parseProof(proof)));
       requireValid(toVerdict(() => parseCheckpoint(checkpoint)));
-      const trust = this.#options.getChain()?.trust;
+      const trust = this.#requester.chain?.trust;
       if (trust === undefined) return proof;
       if (toHex(computeEnvelopeId(trust.crypto.sha256, envelope)) !== id)
         throw new ResponseError('the proof is for another transaction');
@@ -102,7 +94,7 @@ export class LogReader {
 
   /** A faulty orderer can serve an outdated checkpoint, so the largest of several is taken. */
   async readCheckpoint(): Promise<string> {
-    const { witnessCount } = this.#options.ranking;
+    const { witnessCount } = this.#requester.ranking;
     return (
       await this.selectLargest(await this.askSeveral(this.fetchCheckpoint, 2 * witnessCount - 1))
     ).text;
@@ -111,7 +103,7 @@ export class LogReader {
   /** After a restart, the largest may be of the abandoned history. Then enough of the others must extend it. */
   async selectLargest<Each extends Checkpoint>(checkpoints: readonly Each[]): Promise<Each> {
     const descending = checkpoints.toSorted((a, b) => b.size - a.size);
-    if (!(await this.#options.getChain()?.mayHaveAbandonedBlocks())) return descending[0]!;
+    if (!(await this.#requester.chain?.mayHaveAbandonedBlocks())) return descending[0]!;
     for (const candidate of descending) {
       const longer = descending.filter(({ size }) => size >= candidate.size);
       const results = await Promise.allSettled(
@@ -120,7 +112,7 @@ export class LogReader {
       const extending = results.filter(
         (each) => each.status === 'fulfilled' && each.value.kind !== 'replaced',
       );
-      if (extending.length >= this.#options.ranking.witnessCount) return candidate;
+      if (extending.length >= this.#requester.ranking.witnessCount) return candidate;
     }
     const why = new ResponseError('too few orderers have the same history', true);
     throw totalFailure('no checkpoint is confirmed', [why]);
@@ -145,7 +137,7 @@ export class LogReader {
     const url = `${orderer}/log/checkpoint`;
     const text = fromUtf8(await this.#fetch(url, 'text/plain', noteBytesMax, signal));
     const { origin, size, root } = requireValid(toVerdict(() => parseCheckpoint(text)));
-    const trust = this.#options.getChain()?.trust;
+    const trust = this.#requester.chain?.trust;
     if (trust) await this.#verify((policy) => verifyCheckpoint(trust.crypto, text, policy));
     return { origin, size, root, text };
   };
@@ -168,7 +160,7 @@ export class LogReader {
   }
 
   async #fetch(url: string, accept: string, bytesMax: number, signal: AbortSignal) {
-    const { fetch } = this.#options;
+    const { fetch } = this.#requester;
     return (await fetchBody(url, { fetch, accept, bytesMax, signal, timeoutMs })).body;
   }
 }

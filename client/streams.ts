@@ -2,14 +2,9 @@
 import { matchesFilter } from '../api/envelope-content.ts';
 import type { BlockJson, FullTransactionJson, HeaderEventJson } from '../api/json-types.ts';
 import { type KnownBlock, parsePosition } from '../api/positions.ts';
-import {
-  defaultStallMs,
-  followChain,
-  type StreamOptions,
-  type StreamSource,
-} from './block-stream.ts';
+import { defaultStallMs, followChain, type StreamOptions } from './block-stream.ts';
 import type { VerifiedTransaction } from './chain-verifier.ts';
-import type { CurrentChain } from './current-chain.ts';
+import type { Requester } from './requester.ts';
 import { StreamVerifier } from './stream-verifier.ts';
 
 export type TransactionStreamOptions = Pick<
@@ -26,16 +21,10 @@ export type TransactionStreamOptions = Pick<
   readonly type?: string | undefined;
 };
 
-export type ClientStreams = StreamSource & {
-  readonly chain: CurrentChain | undefined;
-  /** The number of that block, on which a single faulty orderer has no influence. */
-  readonly askNumber: (name: 'oldest' | 'latest', options: StreamOptions) => Promise<number>;
-};
-
 type From = NonNullable<StreamOptions['from']>;
 
 export async function* streamBlocks(
-  client: ClientStreams,
+  client: Requester,
   options: StreamOptions,
 ): AsyncGenerator<BlockJson, void, void> {
   const { from = 'latest', transactions = 'ids' } = options;
@@ -52,7 +41,7 @@ export async function* streamBlocks(
 }
 
 export async function* streamHeaders(
-  client: ClientStreams,
+  client: Requester,
   options: StreamOptions,
 ): AsyncGenerator<HeaderEventJson, void, void> {
   const known = blockBefore(options);
@@ -65,7 +54,7 @@ export async function* streamHeaders(
 }
 
 export async function* streamTransactions(
-  client: ClientStreams,
+  client: Requester,
   { position, from = 'oldest', creator, type, ...options }: TransactionStreamOptions,
 ): AsyncGenerator<VerifiedTransaction, void, void> {
   if (client.chain === undefined)
@@ -90,7 +79,7 @@ export async function* streamTransactions(
  * The number of `latest` is fixed at the start: after an interruption, it would be a later block. A stream
  * that verifies also fixes `oldest`, because one orderer could skip blocks by calling them pruned.
  */
-async function begin(client: ClientStreams, from: From, options: StreamOptions) {
+async function begin(client: Requester, from: From, options: StreamOptions) {
   const { chain } = client;
   const { stallMs: timeoutMs = defaultStallMs, signal } = options;
   const time = from instanceof Date ? from : undefined;

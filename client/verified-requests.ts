@@ -9,12 +9,13 @@ import { anySignal } from '../base/signals.ts';
 import { parseRawDataBlock } from '../ledger/block.ts';
 import { equalBytes } from '../ledger/protobuf.ts';
 import { type BlockName, encodeBlockName } from './arguments.ts';
-import { agreeOnItems, type Bias } from './ask-all.ts';
+import { agreeOnItems } from './ask-all.ts';
 import type { StreamOptions } from './block-stream.ts';
 import type { VerifiedHeader } from './chain-verifier.ts';
 import type { CurrentChain } from './current-chain.ts';
 import { OrdererRanking } from './orderer-ranking.ts';
-import { parseJson, type ResponseContent, ResponseError } from './request.ts';
+import { parseJson, ResponseError } from './request.ts';
+import { asBytes, type Read, type Requester } from './requester.ts';
 import { withDetail } from './streams.ts';
 import type { TransactionQuery } from './transaction-pages.ts';
 import {
@@ -25,36 +26,13 @@ import {
   verifyHeader,
 } from './verified-reads.ts';
 
-/** Throws if the response is invalid. */
-export type Read<T> = (
-  response: ResponseContent,
-  orderer: string,
-  signal: AbortSignal,
-) => T | Promise<T>;
-
-type Transport = {
-  readonly ranking: OrdererRanking;
-  /** Asks one orderer after the other. */
-  request<T>(path: string, read: Read<T>, accept?: string): Promise<T>;
-  /** The same for a short time, and without an effect on the order in which they are asked later. */
-  tryEach<T>(path: string, read: Read<T>): Promise<T>;
-  list(
-    query: TransactionQuery,
-    ranking: OrdererRanking,
-  ): AsyncIterator<ListedTransactionJson, void>;
-  /** The number of that block, on which a single faulty orderer has no influence. */
-  askNumber(name: 'oldest' | 'latest', bias?: Bias): Promise<number>;
-};
-
-const octetStreamType = 'application/octet-stream';
-
 export class VerifiedRequests {
   readonly #chain: CurrentChain;
-  readonly #transport: Transport;
+  readonly #requester: Requester;
 
-  constructor(chain: CurrentChain, transport: Transport) {
+  constructor(chain: CurrentChain, requester: Requester) {
     this.#chain = chain;
-    this.#transport = transport;
+    this.#requester = requester;
   }
 
   /** Only the envelopes prove the ids and the count. */
@@ -80,18 +58,19 @@ export class VerifiedRequests {
       const number = parseRawDataBlock(body)?.header.number ?? 0;
       return [await this.#chain.verify(number, (each) => each.verifyBlock(body)), body];
     };
-    return this.#readNamed(name, '', read, octetStreamType);
+    return this.#readNamed(name, '', read, asBytes);
   }
 
   async #readNamed<T>(
     name: BlockName,
     suffix: string,
     read: Read<[VerifiedHeader, T]>,
-    accept?: string,
+    content = {},
   ): Promise<T> {
-    const { ranking, askNumber } = this.#transport;
+    const { ranking } = this.#requester;
     const isEnd = name === 'latest' || name === 'oldest';
-    const end = isEnd && ranking.orderers.length > 1 ? await askNumber(name) : undefined;
+    const end =
+      isEnd && ranking.orderers.length > 1 ? await this.#requester.askNumber(name) : undefined;
     const isNamed = ({ number, hash }: VerifiedHeader): boolean => {
       if (!isEnd) return name === hash || `${name}` === `${number}`;
       return end === undefined || (name === 'latest' ? number >= end : number <= end);
@@ -104,7 +83,7 @@ export class VerifiedRequests {
         throw new ResponseError(`block ${verified.number} is not block ${name}`);
       return value;
     };
-    return this.#transport.request(`blocks/${encodeBlockName(name)}${suffix}`, check, accept);
+    return this.#requester.request(`blocks/${encodeBlockName(name)}${suffix}`, content, check);
   }
 
   /**
@@ -122,7 +101,7 @@ export class VerifiedRequests {
       const { status, block } = Object(parseJson(body)) as TransactionJson;
       if (status === 'admitted' || status === 'decided') {
         pending.add(orderer);
-        if (isFirst || pending.size >= this.#transport.ranking.witnessCount)
+        if (isFirst || pending.size >= this.#requester.ranking.witnessCount)
           return { id, status, ...(block && { block }) };
         throw new ResponseError('the transaction is not certified');
       }
@@ -134,11 +113,11 @@ export class VerifiedRequests {
         ...(decode && decodeEnvelope(this.#chain, envelope, decode)),
       };
     };
-    const first = await this.#transport.request(path, read);
+    const first = await this.#requester.request(path, {}, read);
     isFirst = false;
     return first.status === 'certified'
       ? first
-      : this.#transport.tryEach(path, read).catch(() => first);
+      : this.#requester.tryEach(path, read).catch(() => first);
   }
 
   /** The id covers only creator and nonce, so the block has to show the rest. */
@@ -150,7 +129,7 @@ export class VerifiedRequests {
       if (equalBytes(body, envelope)) return body;
       throw new ResponseError('the envelope is not the one in the block');
     };
-    return this.#transport.request(path, read, octetStreamType);
+    return this.#requester.request(path, asBytes, read);
   }
 
   /**
@@ -158,12 +137,15 @@ export class VerifiedRequests {
    * is one that enough of them have not pruned.
    */
   async *transactions(query: TransactionQuery): AsyncGenerator<ListedTransactionJson, void, void> {
-    const { ranking, askNumber, list } = this.#transport;
+    const requester = this.#requester;
+    const { ranking } = requester;
     const [first, last] = query.order === 'desc' ? ['latest', 'oldest'] : ['oldest', 'latest'];
     const resolve = async (name: BlockName): Promise<BlockName> => {
-      if (name !== 'oldest') return name === 'latest' ? askNumber(name) : name;
-      const confirmable = await askNumber(name, 'high');
-      return confirmable === 0 || (await this.#chain.mayBePruned()) ? confirmable : askNumber(name);
+      if (name !== 'oldest') return name === 'latest' ? requester.askNumber(name) : name;
+      const confirmable = await requester.askNumber(name, {}, 'high');
+      return confirmable === 0 || (await this.#chain.mayBePruned())
+        ? confirmable
+        : requester.askNumber(name);
     };
     const [from, until] = await Promise.all(
       [query.from ?? first, query.until ?? last].map(resolve),
@@ -171,7 +153,7 @@ export class VerifiedRequests {
     const finished = new AbortController();
     const fixed = { ...query, from, until, signal: anySignal(query.signal, finished.signal) };
     const lists = ranking.orderers.map((orderer) =>
-      list(fixed, new OrdererRanking([orderer], ranking.defaultSilenceMs)),
+      requester.list(fixed, new OrdererRanking([orderer], ranking.defaultSilenceMs)),
     );
     try {
       yield* agreeOnItems(lists, ranking.witnessCount);

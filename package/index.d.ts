@@ -650,7 +650,7 @@ type SubmitOptions = {
  */
 declare class Client {
     #private;
-    constructor({ orderers, channel, silenceMs, retryMs, firstRetryMs, token, fetch, trust, }: ClientOptions);
+    constructor(options: ClientOptions);
     /** Submits one signed envelope (common.Envelope). With `trust`, the place of a certified one is confirmed. */
     submit(envelope: Uint8Array, options?: SubmitOptions): Promise<TransactionJson>;
     /**

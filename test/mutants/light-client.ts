@@ -205,7 +205,7 @@ export const lightClientBugs: readonly Mutant[] = [
   {
     id: 'M653',
     bug: 'takes the ends of the chain from the preferred one of two orderers',
-    file: 'client/client',
+    file: 'client/requester',
     was: 'chain && bias',
     becomes: 'undefined',
     tests: ['client/few-orderers'],
@@ -213,7 +213,7 @@ export const lightClientBugs: readonly Mutant[] = [
   {
     id: 'M654',
     bug: 'takes the newest block from a header that is not verified',
-    file: 'client/client',
+    file: 'client/requester',
     was: "chain && name === 'latest'",
     becomes: 'false',
     tests: ['client/few-orderers'],
