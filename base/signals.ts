@@ -38,3 +38,14 @@ export async function withTimeout<T>(
     closed.removeEventListener('abort', onClosed);
   }
 }
+
+/** Like `withTimeout`, but the time doubles whenever it runs out, so that repeated work succeeds on a slow link. */
+export function growingTimeout(timeoutMs: number) {
+  return <T>(closed: AbortSignal, work: (signal: AbortSignal) => Promise<T>): Promise<T> =>
+    withTimeout(closed, timeoutMs, (signal) => {
+      const doubledMs = 2 * timeoutMs;
+      return work(signal).finally(() => {
+        if (signal.aborted && !closed.aborted) timeoutMs = doubledMs;
+      });
+    });
+}

@@ -19,6 +19,7 @@ export class NodeConnection {
   readonly claim: HttpSource['claim'];
   readonly configs: HttpSource['configs'];
   readonly hashOf: HttpSource['hashOf'];
+  readonly lastConfigAt: HttpSource['lastConfigAt'];
   readonly #source: HttpSource;
   readonly #base: string;
   readonly #submitUrl: URL;
@@ -34,7 +35,7 @@ export class NodeConnection {
     this.#submitUrl = new URL(`${this.#base}/transactions`);
     this.#source = httpSource(url, this.#base, this.#fetch);
     ({ blocks: this.blocks, claim: this.claim, configs: this.configs } = this.#source);
-    this.hashOf = this.#source.hashOf;
+    ({ hashOf: this.hashOf, lastConfigAt: this.lastConfigAt } = this.#source);
   }
 
   /** Resolves when the orderer says that it has admitted the envelope. */

@@ -18,7 +18,6 @@ type OnBlock = (bytes: Uint8Array, number: number) => void;
 
 /** How often the orderers may prune the next block of an audit. Faulty ones could claim that without end. */
 const skipsMax = 10;
-const tipTimeoutMs = 10_000;
 
 /**
  * `source`: a folder with one block per file, or an orderer's address. Default: the local network.
@@ -113,8 +112,7 @@ async function surveyForAudit(urls: readonly string[], genesis: Uint8Array): Pro
   for (const { height, config } of answers.toSorted((a, b) => b.height - a.height)) {
     const longer = { ...chain, height, ...(chain.doubt && { config }) };
     if (height <= chain.height) break;
-    if (await light.head(longer, AbortSignal.timeout(tipTimeoutMs)).catch(() => false))
-      return longer;
+    if (await light.head(longer).catch(() => false)) return longer;
   }
   return chain;
 }

@@ -20,6 +20,10 @@ export class Requests {
     return this.#pending.size > 0;
   }
 
+  get pendingCount(): number {
+    return this.#pending.size;
+  }
+
   /** Neither callback is called after `close`. */
   start<T>(
     request: (signal: AbortSignal) => Promise<T>,
@@ -58,7 +62,7 @@ export class Requests {
 
 /** After this time without a result, the next source is asked as well. */
 const silenceMs = 2_000;
-/** The time that the last source has. A faulty one could send its response without end. */
+/** The time for one response. A faulty source could send its response without end. */
 export const responseMsMax = 120_000;
 
 /**
@@ -104,7 +108,8 @@ export class SourcePicker<S> {
         await requests.waitUntil(runtime.now() + silenceMs);
         if (result !== undefined) return result;
       }
-      const endMs = runtime.now() + responseMsMax;
+      // The pending responses share the link of the reader, so each of them slows the others down.
+      const endMs = runtime.now() + responseMsMax * requests.pendingCount;
       while (result === undefined && requests.isPending && (await requests.waitUntil(endMs)));
       return result ?? new Map(sources.map((each) => [each, errors.get(each) ?? noResponse()]));
     } finally {

@@ -9,7 +9,14 @@ import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { ConfigTree, readHash, readLastConfig, type VerifiedConfig } from './configs.ts';
 import { type Runtime, type Source, VerificationError } from './source.ts';
 import { allFailed, noResponse, Requests, responseMsMax } from './source-picker.ts';
-import { type Answer, judge, provenId, type Verdict, witnessedRange } from './witnesses.ts';
+import {
+  type Answer,
+  judge,
+  provenId,
+  type Verdict,
+  witnessedRange,
+  witnessesAmong,
+} from './witnesses.ts';
 
 export type SurveyOptions<S extends Source> = {
   readonly crypto: Crypto;
@@ -33,8 +40,13 @@ export type Survey<S extends Source = Source> = Verdict & {
 export const patienceMs = 10_000;
 
 /**
- * How long a survey waits for the remaining sources when its verdict is final, when it has enough witnesses, and when
- * it is only undisputed among half of the sources. A block does not depend on later configs, so its reader waits less.
+ * How long a survey waits for the remaining sources, by the state of its verdict:
+ *
+ * - `final`: no further answer can change it.
+ * - `witnessed`: enough orderers have the config, but another one may still show a later config.
+ * - `undisputed`: too few have it, but half of the sources have answered, and none shows another chain.
+ *
+ * A block does not depend on later configs, so its reader waits less.
  */
 const waitsMs = {
   config: { final: 200, witnessed: 2_000, undisputed: patienceMs },
@@ -88,10 +100,11 @@ export class Surveyor<S extends Source> {
     const findEndMs = (): number => {
       if (verdict === undefined || verdict.doubt !== undefined) {
         const isUsable = verdict?.undisputed !== undefined && 2 * answers.length >= sources.length;
-        return Math.min(
-          startMs + responseMsMax,
-          progressMs + (isUsable ? waits.undisputed : patienceMs),
-        );
+        const latestMs = startMs + responseMsMax;
+        if (isUsable) return Math.min(latestMs, progressMs + waits.undisputed);
+        // So many sources include a correct one, whose configs may be under way on a slow link.
+        if (requests.pendingCount >= witnessesAmong(sources.length)) return latestMs;
+        return Math.min(latestMs, progressMs + patienceMs);
       }
       // Progress does not prolong this wait, because a liar may be able to make up configs without end.
       const waitMs = verdict.isFinal ? waits.final : waits.witnessed;

@@ -1,5 +1,5 @@
 /** The chain that the orderers have at one moment, as the light client has established it. */
-import { withTimeout } from '../../base/signals.ts';
+import { growingTimeout } from '../../base/signals.ts';
 import { toHex } from '../../base/text.ts';
 import { systemRuntime } from '../../client/http-source.ts';
 import { configAt, configsUpTo, rootOf } from '../../client/light/configs.ts';
@@ -17,11 +17,10 @@ export type ChainSources = {
   readonly orderers: readonly OrdererConnection[];
 };
 
-/** An orderer that alone has a block could send it without end. */
-const readTimeoutMs = 10_000;
-
 export class ChainReader {
   readonly light: LightClient<OrdererConnection>;
+  /** A liar that alone has kept some blocks could send them slowly without end. */
+  readonly withReadTimeout = growingTimeout(10_000);
 
   constructor({ credentials: { crypto, genesis }, orderers: sources }: ChainSources) {
     this.light = new LightClient({
@@ -34,7 +33,7 @@ export class ChainReader {
 
   /** Rejects unless enough orderers have the same chain. The signal also ends all reads of the result. */
   async open(signal = new AbortController().signal): Promise<CurrentChain> {
-    return new CurrentChain(this.light, await this.light.current(signal), signal);
+    return new CurrentChain(this, await this.light.current(signal), signal);
   }
 }
 
@@ -42,11 +41,11 @@ export class CurrentChain {
   readonly survey: Survey<OrdererConnection>;
   /** A correct orderer has pruned the blocks below this one. Others may still have some of them. */
   readonly oldest: number;
-  readonly #light: ChainReader['light'];
+  readonly #reader: ChainReader;
   readonly #signal: AbortSignal;
 
-  constructor(light: ChainReader['light'], survey: CurrentChain['survey'], signal: AbortSignal) {
-    this.#light = light;
+  constructor(reader: ChainReader, survey: CurrentChain['survey'], signal: AbortSignal) {
+    this.#reader = reader;
     this.survey = survey;
     this.#signal = signal;
     this.oldest = survey.oldest;
@@ -55,12 +54,12 @@ export class CurrentChain {
   /** Verified blocks. The error satisfies `isPruned` if no orderer sends one, and a correct one has pruned it. */
   blocks(from: number, countMax = Number.POSITIVE_INFINITY, signal = this.#signal) {
     const height = Math.min(this.survey.height, from + countMax);
-    return this.#light.blocks({ ...this.survey, height }, from, signal);
+    return this.#reader.light.blocks({ ...this.survey, height }, from, signal);
   }
 
-  /** What `select` takes from each of a few blocks. Rejects like `blocks`, and if the orderers are slow. */
+  /** What `select` takes from each of a few blocks. Rejects like `blocks`, or after a timeout, which then doubles. */
   read<T>(from: number, countMax: number, select: (block: ChainBlock) => T): Promise<T[]> {
-    return withTimeout(this.#signal, readTimeoutMs, async (signal) => {
+    return this.#reader.withReadTimeout(this.#signal, async (signal) => {
       const selected: T[] = [];
       for await (const block of this.blocks(from, countMax, signal)) selected.push(select(block));
       return selected;
@@ -68,7 +67,7 @@ export class CurrentChain {
   }
 
   head(): Promise<ChainHead> {
-    return this.#light.head(this.survey, this.#signal);
+    return this.#reader.light.head(this.survey, this.#signal);
   }
 
   /** Without block 0, as a snapshot has them. */

@@ -80,7 +80,8 @@ export class Follower {
     const height = (): number => appliedChain.head.height;
     const append = (block: Uint8Array) => this.#append(block);
     const onLeft = (): void => this.recovery.onLeft();
-    const port = { height, append, onLeft, picker: this.reader.light.picker };
+    const isNextBlockAvailable = (): boolean => this.recovery.isNextBlockAvailable;
+    const port = { height, append, onLeft, isNextBlockAvailable, picker: this.reader.light.picker };
     this.selector = new OrdererSelector(options.orderers, port, options.log);
     this.sequencer = new Sequencer({
       height,

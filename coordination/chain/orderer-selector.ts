@@ -12,7 +12,7 @@ export type OrdererConnection = Pick<
   NodeConnection,
   'url' | 'submit' | 'follow' | 'blocks' | 'state' | 'close'
 > &
-  Pick<Source, 'claim' | 'configs' | 'hashOf'>;
+  Pick<Source, 'claim' | 'configs' | 'hashOf' | 'lastConfigAt'>;
 
 /** Why a block was not applied. */
 export type Refusal = {
@@ -26,11 +26,13 @@ export type ChainPort = {
   append(block: Uint8Array): Refusal | undefined;
   /** An orderer was left for the next one. */
   onLeft(): void;
+  /** True if a correct orderer is known to have the next block. */
+  isNextBlockAvailable(): boolean;
   readonly picker: SourcePicker<OrdererConnection>;
 };
 
 /** Time for an envelope to appear in a block. It doubles: all orderers may be slow. */
-const timeoutMs = { first: 300, max: 3_000 } as const;
+const timeoutMs = { first: 300, max: 3_000, slowLinkMax: 120_000 } as const;
 /** Pause before an orderer is tried again that has just failed. */
 const retryPauseMs = 100;
 /** A reason may be the text of a Byzantine orderer. */
@@ -127,7 +129,10 @@ export class OrdererSelector {
   #onTimeout(): void {
     if (this.#envelope === undefined) return;
     const why = `a transaction is in no block after ${this.#timeoutMs} ms`;
-    this.#timeoutMs = Math.min(timeoutMs.max, 2 * this.#timeoutMs);
+    // Leaving an orderer drops the block that is under way, so a large one would never arrive over a slow link.
+    const isLinkSlow = this.isStuck && this.#port.isNextBlockAvailable();
+    const limitMs = isLinkSlow ? timeoutMs.slowLinkMax : timeoutMs.max;
+    this.#timeoutMs = Math.min(limitMs, 2 * this.#timeoutMs);
     // Also if blocks arrive: a Byzantine orderer could send old ones slowly for ever.
     const hasProgressed = this.#port.height() > this.#sentAtHeight;
     this.#leave(this.#attempt, why, hasProgressed);

@@ -8,7 +8,7 @@
  *   on meanwhile, because another orderer may have all blocks. The snapshot is used if it is still ahead.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { withTimeout } from '../../base/signals.ts';
+import { growingTimeout } from '../../base/signals.ts';
 import { configsUpTo, isForgeable } from '../../client/light/configs.ts';
 import { witnessesAmong } from '../../client/light/witnesses.ts';
 import { parseBlock } from '../../ledger/block.ts';
@@ -45,7 +45,10 @@ export type Reopening = {
 
 /** The least pause between two comparisons. */
 const pauseMsMin = 1_000;
-/** A follower that a liar leads astray before these blocks learns as many earlier ones the next time. */
+/**
+ * After a restore, the hashes of this many blocks below the abandoned head are learned. If the chains part
+ * earlier, and a liar serves the abandoned one again, the next comparison goes back by as many more.
+ */
 const tipsPerFork = 64;
 /** So many hashes of forgeable blocks are learned at a time. */
 const forgeableTipsMax = 10_000;
@@ -61,7 +64,7 @@ export class Recovery {
   #isDue = false;
   #isRunning = false;
   /** A liar can drip blocks that only it has kept. The time doubles, because a large tree may need more. */
-  #fetchTimeoutMs = 30_000;
+  readonly #withFetchTimeout = growingTimeout(30_000);
   /** Why the last attempt has failed. */
   #failure: string | undefined;
   #hasLoggedFailure = false;
@@ -97,6 +100,13 @@ export class Recovery {
   /** True if there is an obstacle, and an attempt to remove it has failed. The attempts go on. */
   get hasFailed(): boolean {
     return this.#failure !== undefined && this.obstacle !== undefined;
+  }
+
+  /** True if the last comparison has found the next block at a correct orderer. */
+  get isNextBlockAvailable(): boolean {
+    const { height } = this.#port.appliedChain.head;
+    const survey = this.#witnessed?.chain.survey;
+    return survey !== undefined && survey.oldest <= height && height < survey.height;
   }
 
   /** Why the follower must not apply this valid block, which leads to `head`. */
@@ -223,17 +233,9 @@ export class Recovery {
         message: 'fetching a snapshot',
         why: `orderers have pruned block ${height}`,
       });
-    const fetched = await withTimeout(this.#closed.signal, this.#fetchTimeoutMs, async (signal) => {
-      try {
-        return await fetchSnapshot(
-          await reader.open(signal),
-          { credentials, snapshotFolder },
-          height,
-        );
-      } finally {
-        if (signal.aborted) this.#fetchTimeoutMs *= 2;
-      }
-    });
+    const fetched = await this.#withFetchTimeout(this.#closed.signal, async (signal) =>
+      fetchSnapshot(await reader.open(signal), { credentials, snapshotFolder }, height),
+    );
     if (fetched === undefined) this.#failure = 'their other blocks have no snapshot';
     if (fetched === undefined || fetched.head.height <= appliedChain.head.height) return undefined;
     const saved = await saveSnapshot(snapshotFolder, fetched, credentials);

@@ -393,3 +393,19 @@ t.test('light client: reads pruned blocks from an orderer that was too late', as
   const light = open(chain, [...pruning, late(sourceOf(chain, 4))]);
   t.same(await readAll(light, await light.current(), 1), chain.blocks.slice(1));
 });
+
+t.test(
+  'light client: reads configs and blocks over a slow link that all sources share',
+  async (t) => {
+    const chain = hardened().reconfigure().extend();
+    const slow = at(chain, 1, 2, 3, 4).map(
+      (source): Source => ({
+        ...source,
+        configs: (...request) => runtime.sleep(4 * 10_000).then(() => source.configs(...request)),
+        blocks: (...request) => runtime.sleep(4 * 60_000).then(() => source.blocks(...request)),
+      }),
+    );
+    const light = open(chain, slow);
+    t.same(await readAll(light, await light.current(), 1), chain.blocks.slice(1));
+  },
+);

@@ -14,6 +14,7 @@ const createPort = () => ({
   height: () => 1,
   append: () => undefined,
   onLeft() {},
+  isNextBlockAvailable: () => false,
   picker: new SourcePicker<OrdererConnection>(systemRuntime),
 });
 
