@@ -1,6 +1,8 @@
 /** Reads and verifies a chain, from a folder or from orderers, for `verbatim verify chain`. */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { toHex } from '../../base/text.ts';
+import { configAt, descendsFrom } from '../../client/light/configs.ts';
 import { isPruned } from '../../client/light/source.ts';
 import { reasonOf } from '../../client/request.ts';
 import { parseBlock } from '../../ledger/block.ts';
@@ -9,7 +11,7 @@ import { equalBytes } from '../../ledger/protobuf.ts';
 import { auditNextBlock, type ChainHead, readGenesis } from '../../ledger/verify/audit.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import { Failure } from '../terminal/failure.ts';
-import { type ChainSurvey, surveyChain } from './chain-survey.ts';
+import { type ChainSurvey, surveyChain, warnUnconfirmed, widenSurvey } from './chain-survey.ts';
 import { ordererUrls, parseUrl } from './connection.ts';
 
 /** The blocks from `oldest` up to `head` are valid. */
@@ -83,7 +85,7 @@ async function auditOrderers(
       }
       for (const fault of listFaults())
         console.error(`An orderer has sent an invalid block. ${fault}.`);
-      return { head, oldest };
+      return (await compareWithMembers(chain, head)) ?? { head, oldest };
     } catch (error) {
       const next = Math.max(oldest, head.height);
       chain = await surveyForAudit(urls, genesis);
@@ -101,6 +103,24 @@ async function auditOrderers(
       return listFaults().join('; ');
     }
   }
+}
+
+/** Returns an error if the other members have another chain than the audited one, and warns unless they confirm it. */
+async function compareWithMembers(
+  audited: ChainSurvey,
+  { height, tip }: ChainHead,
+): Promise<string | undefined> {
+  const wide = await widenSurvey(audited);
+  if (wide.doubt !== undefined) warnUnconfirmed(wide.doubt);
+  if (wide.doubt !== undefined || wide === audited) return undefined;
+  const last = height - 1;
+  const abandoned = `block ${last} is not in the chain that the other orderers have`;
+  if (!descendsFrom(audited.config, configAt(wide.config, height))) return abandoned;
+  const hash = await wide.light.hashAt(wide, last).catch(() => undefined);
+  if (hash === undefined) warnUnconfirmed(`too few orderers confirm block ${last}`);
+  else if (hash !== toHex(tip)) return abandoned;
+  else if (wide.height > height) console.error(`The chain has ${wide.height} blocks by now.`);
+  return undefined;
 }
 
 /** Among fewer than 2b+1 answers, liars could hide blocks. Then the audit goes on to the highest block that is valid. */

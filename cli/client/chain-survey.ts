@@ -9,12 +9,17 @@ import { toHex } from '../../base/text.ts';
 import { sleep } from '../../base/waits.ts';
 import type { Client } from '../../client/client.ts';
 import { httpSource, systemRuntime } from '../../client/http-source.ts';
-import { readBlock, rootOf, type VerifiedConfig } from '../../client/light/configs.ts';
+import {
+  descendsFrom,
+  readBlock,
+  rootOf,
+  type VerifiedConfig,
+} from '../../client/light/configs.ts';
 import { LightClient } from '../../client/light/light-client.ts';
 import { type Source, VerificationError } from '../../client/light/source.ts';
 import { SourcePicker } from '../../client/light/source-picker.ts';
 import { patienceMs, type Survey } from '../../client/light/survey.ts';
-import { witnessesAmong } from '../../client/light/witnesses.ts';
+import { countOrderers, witnessesAmong } from '../../client/light/witnesses.ts';
 import { isRejection } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
@@ -133,19 +138,64 @@ export async function surveyChain(
   return { ...(await light.survey().catch(throwFailure)), light, root, urls };
 }
 
+/** The fault model must not decide this: a liar can show an old config, in which all orderers were trusted. */
+const hasEnoughUrls = ({ urls, config }: ChainSurvey): boolean =>
+  new Set(urls).size >= witnessesAmong(config.faultModel.n);
+
+/** The URLs of the survey, and those of the other members that respond. */
+async function addMemberUrls({ urls, config, answers }: ChainSurvey): Promise<string[]> {
+  const asked = answers.map(({ id }) => id);
+  const others = (await findResponders(urls, config)).filter(({ id }) => !asked.includes(id));
+  return [...new Set([...urls, ...others.map(({ url }) => url)])];
+}
+
+/** Asks the other members too if all URLs of the survey may be those of liars. The result has a doubt if too few answer. */
+export async function widenSurvey(first: ChainSurvey): Promise<ChainSurvey> {
+  if (hasEnoughUrls(first)) return first;
+  const wide = await surveyChain(await addMemberUrls(first), first.root.bytes).catch(() => first);
+  const { config, answers } = wide;
+  const holders = answers.filter((answer) => descendsFrom(answer.config, config));
+  const count = countOrderers(holders, config);
+  if (wide.doubt !== undefined || count >= witnessesAmong(config.faultModel.n)) return wide;
+  return {
+    ...wide,
+    doubt: `the chain was found at only ${count} of ${config.faultModel.n} orderers`,
+  };
+}
+
+export function warnUnconfirmed(why: string): void {
+  console.error(`The signatures are valid, but the chain may be outdated or abandoned: ${why}.`);
+}
+
+/** Reads what depends on the current chain. With a single URL, it asks the other members too, or else prints a warning. */
+export async function readConfirmed<T>(
+  genesis: Uint8Array | undefined,
+  read: (client: Client) => Promise<T>,
+): Promise<T> {
+  const given = ordererUrls();
+  const readGiven = async () =>
+    read(genesis ? createClient({ genesis }) : await openProvingClient());
+  if (new Set(given).size > 1) return readGiven();
+  const wide = await surveyChain(given, genesis ?? findDefaultGenesis()).then(
+    widenSurvey,
+    () => undefined,
+  );
+  if (wide !== undefined && wide.doubt === undefined)
+    return read(createClient({ genesis: wide.root.bytes, urls: wide.urls }));
+  const result = await readGiven();
+  warnUnconfirmed(wide?.doubt ?? 'no other orderer was asked');
+  return result;
+}
+
 /** Throws a Failure unless enough orderers have the config. If these are too few for that, it asks the other members. */
 export async function confirmChain(
   given: readonly string[],
   { genesis, acceptsDoubt }: SurveyOptions = {},
 ): Promise<ChainSurvey> {
   const first = await whileStarting(given, () => surveyChain(given, genesis));
-  const { config, doubt, root } = first;
-  // The fault model must not decide this: a liar can show an old config, in which all orderers were trusted.
-  const areEnoughGiven = new Set(given).size >= witnessesAmong(config.faultModel.n);
-  if (acceptsDoubt || (doubt === undefined && areEnoughGiven)) return first;
-  const asked = first.answers.map(({ id }) => id);
-  const others = (await findResponders(given, config)).filter(({ id }) => !asked.includes(id));
-  const urls = [...new Set([...given, ...others.map(({ url }) => url)])];
+  const { doubt, root } = first;
+  if (acceptsDoubt || (doubt === undefined && hasEnoughUrls(first))) return first;
+  const urls = await addMemberUrls(first);
   const light = openLightClient(urls, root);
   return {
     ...(await whileStarting(urls, () => light.current()).catch(throwFailure)),

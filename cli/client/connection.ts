@@ -110,6 +110,7 @@ export function parseUrl(text: string): string {
 
 type ClientChoices = {
   readonly genesis?: Uint8Array;
+  /** Those of the selected channel, as from `ordererUrls`. */
   readonly urls?: readonly string[];
 };
 
@@ -120,7 +121,7 @@ export const findDefaultGenesis = (): Uint8Array | undefined =>
 /** Creates a client, which verifies if it has a block 0. It fails at once if no orderer is running, but waits for orderers that restart later. */
 export function createClient(options: ClientChoices = {}): Client {
   const { urls = networkUrls(), genesis = findDefaultGenesis() } = options;
-  const channel = channelToAppend();
+  const channel = options.urls ? undefined : channelToAppend();
   return new Client({
     orderers: urls,
     ...(channel !== undefined && { channel }),

@@ -5,7 +5,7 @@ import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { fetchCluster, fetchHealth, fetchJson, notReadyReasons } from '../network/health.ts';
 import { inChannelOf } from '../network/home.ts';
 import type { Providers } from '../supervisor/orderer-state.ts';
-import { surveyChain } from './chain-survey.ts';
+import { surveyChain, widenSurvey } from './chain-survey.ts';
 import { findResponders, type Responder, urlsOf } from './responders.ts';
 
 /** Readiness shown for a failed check of `/readyz`. The first failed one of this list counts. */
@@ -75,7 +75,7 @@ export async function fetchNetworkStatus(
 ): Promise<NetworkStatus> {
   await Promise.any(urls.map(fetchCluster));
   // The status is needed most when something is broken, so it does without a config if it must.
-  const { config, doubt } = await surveyChain(urls).catch(({ message }: Error) => ({
+  const { config, doubt } = await surveyChain(urls).then(widenSurvey, ({ message }: Error) => ({
     config: undefined,
     doubt: message,
   }));

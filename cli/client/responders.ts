@@ -42,15 +42,16 @@ export async function findResponders(
     found = selectAddresses(candidates, config);
     // A liar that passes on the proof of another member gives up its own number, so that one is missing.
     if (found.length === config.consenters.length) break;
-    // An orderer that only follows the chain proves nothing, but its URL has the scheme and the channel of all.
+    // An orderer that only follows the chain proves nothing, but may name addresses that this machine knows.
     const namers = candidates.length === 0 && first ? [first] : candidates;
     next = config.consenters
       .filter(({ id }) => !found.some((each) => each.id === id && each.isSignedAddress))
-      .flatMap((member) => urlsOf(member, namers, config))
+      .flatMap((member) => urlsOf(member, namers, config, namers[0]?.url ?? urls[0]))
       .filter((url) => !asked.has(url));
   }
   // The only address may be that of a load balancer, which takes the proof from another orderer than the report.
-  if (found.length === 0 && urls.length === 1 && first) found = selectAddresses([first], config);
+  if (found.length === 0 && urls.length === 1 && first && first.url === urls[0])
+    found = selectAddresses([first], config);
   return found.map(({ id, url, cluster }) => ({ id, url, cluster }));
 }
 
@@ -89,15 +90,15 @@ function selectAddresses(candidates: readonly Candidate[], config: ChannelConfig
 
 /**
  * The API URLs of a member: those that b+1 orderers name and at least two, or that one names and this machine knows.
- * Otherwise its address in the config, which may be outdated.
+ * Otherwise its address in the config, which may be outdated. The scheme and the channel are those of `url`.
  */
 export function urlsOf(
   { id, host, port }: ConsenterEntry,
   others: readonly Responder[],
   { faultModel, kind }: ChannelConfig,
+  url = others[0]?.url,
 ): string[] {
-  if (others[0] === undefined) return [];
-  const { url } = others[0];
+  if (url === undefined) return [];
   const namers = new Map<string, Set<number>>();
   for (const other of others) {
     const endpoint = other.cluster.members.find((member) => member.id === id)?.endpoint;

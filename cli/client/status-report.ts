@@ -76,10 +76,10 @@ export function statusNotes(status: NetworkStatus, nowMs: number): string[] {
   const notAsked = states.filter(({ readiness }) => readiness === 'not asked').map(({ id }) => id);
   const notes = [
     ...(isOrdering(status) ? [] : [`Ordering has stopped: ${few}.`]),
-    ...(doubt ? [`The members and settings are not confirmed: ${doubt.replace(/\.$/, '')}.`] : []),
     ...reachable.flatMap((state) => notesOf(state, nowMs)),
     ...describeRefusedVersions(reachable, config),
     ...describeClientLists(reachable),
+    ...(doubt ? [`The members and settings are not confirmed: ${doubt.replace(/\.$/, '')}.`] : []),
     ...(notAsked.length > 0
       ? [
           `The orderers ${notAsked.join(', ')} were not asked. Add their URLs to VERBATIM_API, separated by commas.`,

@@ -1,5 +1,6 @@
 /** `verbatim get proof | checkpoint | policy`, and their counterparts under `verbatim verify`. */
 import { Command } from 'commander';
+import type { Client } from '../../client/client.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { ed25519Pem } from '../../ledger/public-key.ts';
 import { decodeText } from '../../orderer/files/text-file.ts';
@@ -7,8 +8,8 @@ import { parsePolicy, policyBytesMax } from '../../proofs/policy.ts';
 import { proofBytesMax, verifyProof } from '../../proofs/proof.ts';
 import { noteBytesMax } from '../../proofs/signed-note.ts';
 import { verificationFailure } from '../client/block-source.ts';
-import { openProvingClient } from '../client/chain-survey.ts';
-import { createClient, parseUrl, readTrustedGenesis } from '../client/connection.ts';
+import { openProvingClient, readConfirmed, warnUnconfirmed } from '../client/chain-survey.ts';
+import { createClient, ordererUrls, parseUrl, readTrustedGenesis } from '../client/connection.ts';
 import { openInput } from '../client/envelopes.ts';
 import { provenTransactionJson, provenTransactionLines } from '../client/proven-transaction.ts';
 import { Failure } from '../terminal/failure.ts';
@@ -41,7 +42,8 @@ export const getCheckpoint = getCommand('checkpoint')
     exampleHelp('verbatim get checkpoint > monday', 'verbatim verify chain --since monday'),
   )
   .action(async ({ genesis }) => {
-    process.stdout.write(await (await clientFor(genesis)).checkpoint());
+    const trusted = genesis === undefined ? undefined : readTrustedGenesis(genesis);
+    process.stdout.write(await readConfirmed(trusted, (client) => client.checkpoint()));
   });
 
 export const getPolicy = getCommand('policy')
@@ -56,7 +58,7 @@ export const getPolicy = getCommand('policy')
   .addHelpText('after', exampleHelp('verbatim get policy > policy'))
   .action(async ({ genesis, block }) => {
     process.stdout.write(
-      await createClient({ genesis: readTrustedGenesis(genesis) }).policy(block),
+      await readConfirmed(readTrustedGenesis(genesis), (client) => client.policy(block)),
     );
   });
 
@@ -84,9 +86,12 @@ export const verifyProofCommand = new Command('proof')
 /** `verbatim verify chain --since`. `from`: the address of the only orderer to ask. */
 export async function verifySince(file: string, genesis: Uint8Array, from: string | undefined) {
   const checkpoint = await readLines('checkpoint', file, noteBytesMax);
-  const client = createClient({ genesis, ...(from !== undefined && { urls: [parseUrl(from)] }) });
-  const verdict = await client.verifySince(checkpoint);
+  const check = (client: Client) => client.verifySince(checkpoint);
+  const verdict = await (from === undefined
+    ? readConfirmed(genesis, check)
+    : check(createClient({ genesis, urls: ordererUrls([parseUrl(from)]) })));
   if (!verdict.ok) throw verificationFailure(verdict.why);
+  if (from !== undefined) warnUnconfirmed('no other orderer was asked');
   const { earlierSize, size } = verdict;
   console.log(
     `The chain extends the checkpoint: it had ${earlierSize} transactions, and has ${size}.`,

@@ -67,7 +67,7 @@ export const witnessedNumber = (numbers: readonly number[], liarsMax: number): n
   0;
 
 /** Orderers of version 0.4 prove nothing, and count by their addresses. A hardened channel has none of them. */
-function countOrderers(answers: readonly Answer[], config: ChannelConfig): number {
+export function countOrderers(answers: readonly Answer[], config: ChannelConfig): number {
   const names = answers.flatMap<unknown>(({ source, idIn }) => {
     if (source.claim === undefined) return source;
     return idIn(config) ?? (config.settings.hardened ? [] : source.url);

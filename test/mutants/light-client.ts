@@ -230,8 +230,8 @@ export const lightClientBugs: readonly Mutant[] = [
     id: 'M656',
     bug: 'asks no other member if one orderer shows an old config of the fault model crash',
     file: 'cli/client/chain-survey',
-    was: '>= witnessesAmong(config.faultModel.n)',
-    becomes: '> config.faultModel.b',
+    was: 'size >= witnessesAmong(config.faultModel.n)',
+    becomes: 'size > config.faultModel.b',
     tests: ['cli/faulty-orderers'],
   },
   {
@@ -354,5 +354,21 @@ export const lightClientBugs: readonly Mutant[] = [
     was: '* requests.pendingCount',
     becomes: '',
     tests: ['client/light-client'],
+  },
+  {
+    id: 'M864',
+    bug: 'believes a single URL about the current chain',
+    file: 'cli/client/chain-survey',
+    was: 'if (hasEnoughUrls(first))',
+    becomes: 'if (true)',
+    tests: ['cli/single-url'],
+  },
+  {
+    id: 'M865',
+    bug: 'asks no other member if the only orderer withholds its report',
+    file: 'cli/client/responders',
+    was: '?? urls[0]',
+    becomes: '',
+    tests: ['cli/single-url'],
   },
 ];
