@@ -165,7 +165,7 @@ t.test(
     await page.goto(`${base}#/blocks/1`);
     await see(page, `curl '${base}/v1/blocks/1?`);
     t.equal(await page.evaluate('isSecureContext'), false);
-    t.match(await verify(page, port.main.chain().genesis), { verdict: /^Verified/ });
+    t.match(await verify(page, port.main.chain().genesis), { verdict: /^Signatures verified/ });
     await page.getByRole('button', { name: 'Copy the hash' }).click();
     await page.getByRole('searchbox').press('ControlOrMeta+v');
     t.equal(await page.getByRole('searchbox').inputValue(), port.main.chain().tip);

@@ -47,14 +47,14 @@ t.test(
       await page.goto(`${url}/#/blocks/${number}`);
       await see(page, `Block ${number}`, 'h1');
       const { verdict, states } = await verify(page, ` 0x${genesis.toUpperCase()}`);
-      t.match(verdict, /^Verified/);
+      t.match(verdict, /^Signatures verified.*Only this orderer says/);
       t.strictSame(Object.values(states), Array(6).fill('passed'), `block ${number}`);
     }
     await open(page, transactionPage);
     await page.reload();
     t.equal(await page.getByLabel('Genesis hash from').inputValue(), genesis, 'it is remembered');
     t.match(await verify(page, genesis), {
-      verdict: /^Verified.*creator is not proven/,
+      verdict: /^Signatures verified.*creator is not proven/,
       states: { inclusion: 'passed', creator: 'unproven' },
     });
     await see(page, 'after 2 config changes');
@@ -216,7 +216,7 @@ t.test(
     const { page } = await openTab(t);
     await page.goto(`${(await startTestApi(t, pruned)).url}/#/blocks/6`);
     t.match(await verify(page, genesis), {
-      verdict: /^Verified/,
+      verdict: /^Signatures verified/,
       states: { link: 'unproven', certificate: 'passed' },
     });
     await page.getByRole('link', { name: 'Previous block' }).click();
@@ -235,13 +235,13 @@ t.test(
     await see(page, 'Chaincode call');
     await see(page, 'Org1MSP');
     t.match(await verify(page, bft.hashes[0]!), {
-      verdict: /^Verified/,
+      verdict: /^Signatures verified/,
       states: { creator: 'passed' },
     });
     const raft = serveChain(raftChain, 'listed');
     await page.goto(`${(await startTestApi(t, raft.port)).url}/#/blocks/latest`);
     await see(page, 'Hyperledger Fabric');
-    t.match(await verify(page, raft.hashes[0]!), { verdict: /^Verified/ });
+    t.match(await verify(page, raft.hashes[0]!), { verdict: /^Signatures verified/ });
     t.strictSame(errors, []);
   },
 );
@@ -270,6 +270,7 @@ t.test(
     await check('consistent, but not proven');
     await verify(page, hashes[0]!);
     await check('The proof is valid.');
+    await see(page, 'Only this orderer says', '#proof');
     t.equal(await download('Download policy'), group.policy);
     t.match(verifyProof(nodeCrypto, await download('Download proof'), group.policy), {
       ok: true,

@@ -44,7 +44,11 @@ export function createProofCard(fileName: string, { signal, redraw }: PageContex
       : 'No genesis hash was verified above, so the orderer could have made up the keys.';
     return [
       doubt === undefined
-        ? notice('good', 'The proof is valid.', signed)
+        ? notice(
+            'good',
+            'The proof is valid.',
+            `${signed} Only this orderer says that the policy is current.`,
+          )
         : notice('warning', 'The proof is consistent, but not proven.', `${signed} ${doubt}`),
       h(
         'div.actions',

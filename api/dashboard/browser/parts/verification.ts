@@ -105,7 +105,7 @@ export function createVerification({ signal, redraw }: PageContext) {
       h(
         'p.note',
         prose(
-          'This page and its code came from the same orderer, which could have changed them, or show blocks that a restore has abandoned. For a proof that does not depend on it, check a proof or a receipt with `verbatim verify`.',
+          'This page and its code came from the same orderer, which could have changed them. For a proof that does not depend on it, check a proof or a receipt with `verbatim verify`.',
         ),
       ),
     );
@@ -136,8 +136,8 @@ function drawVerdict(results: Run['results']): Child {
   const isUnsigned = results.get('creator')?.state === 'unproven';
   return notice(
     'good',
-    'Verified.',
-    `This is part of the chain with your genesis hash.${isUnsigned ? ' Its creator is not proven.' : ''}`,
+    'Signatures verified.',
+    `This was certified in the chain with your genesis hash. Only this orderer says that no restore has abandoned it since.${isUnsigned ? ' Its creator is not proven.' : ''}`,
   );
 }
 
