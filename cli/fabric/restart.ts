@@ -56,6 +56,7 @@ export async function restartChannel(options: RestartOptions): Promise<string | 
   const { channel, blockFile, lostCount = 0 } = options;
   const restart = new ChannelRestart(await openSurveyor(options), {
     print: console.error,
+    isDryRun: options.isDryRun,
     absentMax: blockFile === undefined ? lostCount : Number.POSITIVE_INFINITY,
     mayOthersVote: blockFile === undefined,
     givenEnd: endInBlockFile(blockFile),

@@ -37,18 +37,11 @@ export const refusalTimeoutMs = 10_000;
 const dissentTimeoutMs = 2_000;
 /** An orderer that has started again refuses each order until the next survey has read its new challenge. */
 const abstentionAttemptsMax = 3;
+/** Time for an orderer to replace the damaged blocks of its ledger by copies from the others. */
+const repairTimeoutMs = 60_000;
 const saltBytes = 24;
 
-/** Where the administrator keeps the restart block that it has signed, until the orderers have it. */
-export type SignedRecord = {
-  /** The block, if it follows the one with this hash. */
-  find(tip: string): Uint8Array | undefined;
-  remember(block: Uint8Array): Promise<void>;
-  forget(): Promise<void>;
-};
-
 export type ChannelOptions = WaitOptions & {
-  readonly record?: SignedRecord;
   /** Defined if several operators sign one after another: the kept blocks with the signatures so far. */
   readonly passedOn?:
     | {
@@ -73,6 +66,8 @@ export class ChannelRestart {
   readonly surveyor: Surveyor;
   readonly #wait: ChainWait;
   readonly #options: ChannelOptions;
+  /** By consenter. Each gets the time for a repair once, so that a liar cannot delay every round. */
+  readonly #repairDeadlinesMs = new Map<number, number>();
 
   constructor(surveyor: Surveyor, options: ChannelOptions) {
     this.surveyor = surveyor;
@@ -86,16 +81,24 @@ export class ChannelRestart {
   }
 
   /** Changes nothing. */
-  plan(chain: CommonChain, round = 0): Promise<RestartPlan> {
-    const { record, passedOn } = this.#options;
+  async plan(chain: CommonChain, round = 0): Promise<RestartPlan> {
+    const { record, acceptedLosses, runtime } = this.surveyor.options;
+    const { passedOn, print } = this.#options;
     const earlier = passedOn?.read(chain.height).map((block) => withoutSignatures(block)!);
     // If an interrupted command has signed the restart block, no voted block may be kept in its place.
     const asked = record?.find(chain.tip) ? withoutJournals(chain) : chain;
-    return planRestart(
-      { ...asked, passedOn: earlier },
-      this.surveyor.options.acceptedLosses,
-      round,
-    );
+    const deadlines = this.#repairDeadlinesMs;
+    for (; ; await pause(runtime, 2_000)) {
+      const startMs = runtime.now();
+      const plan = await planRestart({ ...asked, passedOn: earlier }, acceptedLosses, round);
+      for (const id of plan.repairing.filter((each) => !deadlines.has(each))) {
+        print(
+          `Waiting up to ${repairTimeoutMs / 1000} s for consenter ${id} to repair its ledger.`,
+        );
+        deadlines.set(id, runtime.now() + repairTimeoutMs);
+      }
+      if (plan.repairing.every((id) => startMs >= deadlines.get(id)!)) return plan;
+    }
   }
 
   /**
@@ -124,6 +127,7 @@ export class ChannelRestart {
       const plan = await this.plan(hasMore ? chain : withoutJournals(chain), round++);
       const later = await this.findChain();
       if (later?.tip !== tip) continue;
+      // An orderer that has fallen silent since its report may have got a block meanwhile.
       if (later.absent.some((id) => all.some((peer) => peer.id === id)))
         await checkPlan(later, await this.plan(withoutJournals(later)));
       await checkPlan(chain, plan);
@@ -194,7 +198,7 @@ export class ChannelRestart {
     checkPlan: CheckPlan,
     createBlock: (chain: CommonChain) => Promise<Uint8Array>,
   ): Promise<number> {
-    const { record } = this.#options;
+    const { record } = this.surveyor.options;
     const signed = record?.find(chain.tip);
     const block = signed ?? (await createBlock(chain));
     if (signed === undefined) await this.#announce(chain, block);

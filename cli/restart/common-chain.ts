@@ -10,8 +10,9 @@ import { isHybrid } from '../channel/counters.ts';
 import { isUnusableCounter } from '../supervisor/orderer-state.ts';
 import { Failure } from '../terminal/failure.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
+import type { ChainEnd } from './choose-chain.ts';
 import { pause } from './contact.ts';
-import type { ChainEnd, ChannelSurvey, Member, Surveyor } from './survey.ts';
+import type { ChannelSurvey, Member, Surveyor } from './survey.ts';
 
 /** Maximum time without progress. */
 const timeoutMs = 60_000;
@@ -29,7 +30,9 @@ export type CommonChain = Omit<StoppedChannel, 'peers' | 'laggards'> &
 
 export type WaitOptions = {
   print(text: string): void;
-  /** So many consenters take no part as the operator intends, without being named by their numbers. */
+  /** True if no orderer may be told to copy blocks. That cannot be undone, and the real run may choose another chain. */
+  readonly isDryRun?: boolean | undefined;
+  /** How many consenters the operator has left out on purpose, without naming their numbers. */
   readonly absentMax?: number;
   /** True if those may be running, and may have kept their votes. */
   readonly mayOthersVote?: boolean;
@@ -53,7 +56,7 @@ export class ChainWait {
   /** Undefined if the channel is ordering. */
   async wait(): Promise<CommonChain | undefined> {
     const { runtime, acceptedLosses } = this.#surveyor.options;
-    const { print, mayOthersVote = false } = this.#options;
+    const { print, isDryRun, mayOthersVote = false } = this.#options;
     let [progress, progressMs, reportMs] = [0, runtime.now(), runtime.now()];
     for (let firstHeight: number | undefined; ; ) {
       const chain = this.#toChain(await this.#surveyor.survey());
@@ -65,7 +68,10 @@ export class ChainWait {
       if (voting === 'claimed') firstHeight ??= chain.height;
       if (voting === 'ordering' || (voting === 'claimed' && chain.height > firstHeight!))
         return undefined;
-      if (isStopped && (await this.#bringTogether(chain, idleMs))) return chain;
+      if (isStopped && isDryRun && chain.config.settings.hardened) {
+        if (idleMs >= laggardMs || chain.laggards.length + chain.absent.length === 0)
+          return this.#foresee(chain);
+      } else if (isStopped && (await this.#bringTogether(chain, idleMs))) return chain;
       if (idleMs >= timeoutMs) {
         if (isStopped) this.#giveUpNewestBlocks(chain);
         else if (voting === 'claimed') this.#isQuorumPretended = true;
@@ -89,6 +95,17 @@ export class ChainWait {
     return { ...survey, height, tip, peers, laggards, absent };
   }
 
+  /** For a dry run: assumes that each orderer that answers would copy the chain, and would then sign. */
+  #foresee(chain: CommonChain): CommonChain {
+    const { config, height, laggards, followers, absent } = chain;
+    const laterSigners = laggards.length + followers.length;
+    if (laterSigners > 0)
+      this.#options.print(
+        `Channel "${config.channel}": ${laterSigners} of the orderers would first copy the blocks up to ${height - 1}. Only then can they check the blocks of the journals.`,
+      );
+    return { ...chain, laterSigners, absent: absent.length > followers.length ? absent : [] };
+  }
+
   /** Tells the laggards where the chain ends. True if there is nobody left to wait for. */
   async #bringTogether(chain: CommonChain, idleMs: number): Promise<boolean> {
     const { config, members, peers, laggards, followers, absent, problems } = chain;
@@ -98,7 +115,7 @@ export class ChainWait {
     const isAwaited = mayAnswer && idleMs < (needed.length > 0 ? timeoutMs : laggardMs);
     // An absent one may be the only one to show that the longest chain was abandoned. The plan stops at its absence.
     if (needed.length > (this.#options.absentMax ?? 0) + followers.length) return !isAwaited;
-    await this.#orderToFollow(chain);
+    if (!this.#options.isDryRun) await this.#orderToFollow(chain);
     if (isAwaited || peers.length === 0) return false;
     const since = this.#laggingSinceMs;
     for (const { id } of peers) since.delete(id);
@@ -138,14 +155,19 @@ export class ChainWait {
   }
 }
 
-/** An orderer may have to read the chain twice (`anchor-search.ts`). */
+/** Measures progress. An orderer may read the whole chain before it appends a block (`anchor-search.ts`). */
 const countBlocks = ({ state, end }: Member, height: number): number =>
   (end?.height ?? 0) + Math.min(state.seenHeight, height);
 
 /**
- * `disconnected`: a quorum has its votes, and continues by itself. `claimed`: a quorum says that it has them, but has not
- * given a recovering orderer its new epoch yet. If it never does, a liar in it only pretends. If an orderer is lost
- * and none is recovering, only the operator can tell that from an idle channel, and says so by accepting that loss.
+ * Judges from the orderers' own words whether the channel needs a restart.
+ *
+ * - `ordering`: b+1 orderers see a quorum vote.
+ * - `disconnected`: a quorum still has its votes, and continues by itself when it is connected.
+ * - `claimed`: a quorum says that it has its votes, but a liar in it may only pretend. A true quorum soon orders the
+ *   new epoch of a recovering orderer. If none is recovering, the channel may just be idle, so the claim is doubted
+ *   only if the operator has accepted the loss of a missing orderer.
+ * - `stopped`: too few have their votes.
  */
 function judgeVoting(
   { config, members, problems }: ChannelSurvey,

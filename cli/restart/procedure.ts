@@ -12,12 +12,14 @@ import type { AcceptedLosses } from '../../orderer/restart/choose-blocks.ts';
 import type { RestartPlan } from '../../orderer/restart/restart-plan.ts';
 import {
   type CounterHolder,
+  hasSameKey,
   type NamedCounters,
   requireRunningCounter,
   withNamedCounters,
 } from '../channel/counters.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import type { ChannelRestart, CheckPlan } from './channel-restart.ts';
+import { isOutside } from './choose-chain.ts';
 import type { CommonChain } from './common-chain.ts';
 import { describeChanges, describePlan, lossFailure } from './losses.ts';
 import { describeRisks, findAbandonedLedgers, generalRisks, type LocalCopies } from './risks.ts';
@@ -114,7 +116,11 @@ async function showPlan(
   plan: RestartPlan,
   hasChanged: boolean,
 ): Promise<Failure[]> {
-  const { config, height } = channel.chain;
+  const { config, height, laggards } = channel.chain;
+  for (const { id } of laggards.filter(({ end }) => end && isOutside(end, channel.chain)))
+    print(
+      `Channel "${config.channel}": consenter ${id} has abandoned blocks. Stop it after the restart, and restore it from a new backup.`,
+    );
   const peerHeight = hasChanged ? 0 : (peers?.height ?? 0);
   print(describePlan(config.channel, plan, isDryRun).join('\n'));
   print(
@@ -135,17 +141,20 @@ async function showPlan(
 }
 
 /**
- * The entries with the counters that these members reach, in the fault model `hybrid`. Throws a Failure for one that
- * reaches none, unless the operator has accepted its loss by its number: it would not vote after the restart.
+ * The entries with the counters that these members reach, in the fault model `hybrid`. A member that reaches none
+ * keeps its entry, and does not vote until it has that counter. Throws a Failure if more than `tolerated` say so, or
+ * one whose new key the operator may have mistyped. A member does not count if its loss is accepted by its number.
  */
-export function withPresentCounters<Entry extends CounterHolder>(
+export async function withPresentCounters<Entry extends CounterHolder>(
   entries: readonly Entry[],
   named: NamedCounters,
   members: readonly Member[],
   accepted: AcceptedLosses,
+  tolerated = 0,
 ): Promise<Entry[]> {
-  return Promise.all(
-    withNamedCounters(entries, named).map(async (entry) => {
+  const failures = new Map<number, Failure>();
+  const present = await Promise.all(
+    withNamedCounters(entries, named).map(async (entry, index) => {
       const member = members.find(({ id }) => id === entry.id);
       if (member === undefined) return entry;
       const fetchCounter = async () =>
@@ -154,11 +163,17 @@ export function withPresentCounters<Entry extends CounterHolder>(
         { ...member, fetchCounter },
         entry.counter!,
       ).catch((error) => {
-        if (accepted === 'all' || !accepted.includes(entry.id)) throw error;
+        if (accepted !== 'all' && accepted.includes(entry.id)) return;
+        if (!hasSameKey(entry.counter, entries[index]!.counter)) throw error;
+        failures.set(entry.id, error);
       });
       return { ...entry, counter: counter ?? entry.counter };
     }),
   );
+  if (failures.size > tolerated) throwFailures([...failures.values()]);
+  for (const id of failures.keys())
+    console.error(`Orderer ${id} does not report its counter, and will not vote without it.`);
+  return present;
 }
 
 /** Most of what a round finds is the same as in the previous one. */

@@ -5,6 +5,7 @@ import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
+import { dissentersMax } from '../../orderer/restart/restart-plan.ts';
 import type { Administration } from '../channel/administration.ts';
 import { findAdministrator } from '../channel/config-change.ts';
 import { isHybrid, type NamedCounters, requireRunningCounter } from '../channel/counters.ts';
@@ -13,7 +14,7 @@ import { findRoot } from '../client/chain-survey.ts';
 import { replaceMember } from '../members/consenter-change.ts';
 import { Failure } from '../terminal/failure.ts';
 import { ChannelRestart } from './channel-restart.ts';
-import type { CommonChain } from './common-chain.ts';
+import type { CommonChain, WaitOptions } from './common-chain.ts';
 import { Contact, thisMachine } from './contact.ts';
 import { withPresentCounters } from './procedure.ts';
 import { restLine } from './rest-line.ts';
@@ -23,19 +24,21 @@ import { type SurveyOptions, Surveyor } from './survey.ts';
 /** An orderer that is left. `url`: the base URL of the channel there. */
 export type Survivor = { readonly id: number; readonly url: string };
 
-export type Exclusions = Pick<SurveyOptions, 'lost' | 'acceptedLosses'>;
+export type Exclusions = Pick<SurveyOptions, 'lost' | 'acceptedLosses'> &
+  Pick<WaitOptions, 'isDryRun'>;
 
 /** `urls`: the base URLs of the channel. `name`: undefined for the first one. */
 export async function openChannelRestart(
   { home, adminKey, urls }: Administration,
   name: string | undefined,
-  { lost, acceptedLosses }: Exclusions,
+  { lost, acceptedLosses, isDryRun }: Exclusions,
 ): Promise<ChannelRestart> {
   const [root, signer] = [await findRoot(urls), loadIdentity(adminKey)];
   const contacts = urls.map((url) => new Contact(restLine(url, signer), thisMachine, [signer]));
   const options = { ...thisMachine, root, genesis: toHex(root.hash), lost, acceptedLosses };
   const record = new SignedRestart(home, name);
-  return new ChannelRestart(new Surveyor(options, contacts), { print: console.error, record });
+  const surveyor = new Surveyor({ ...options, record }, contacts);
+  return new ChannelRestart(surveyor, { print: console.error, isDryRun });
 }
 
 /** Signs the block after this chain. `members`: new orderers that take the places of lost ones. */
@@ -58,6 +61,7 @@ export async function createRestartBlock(
       named,
       peers,
       restart.surveyor.options.acceptedLosses,
+      dissentersMax(config, peers.length),
     );
   }
   return restart.signBlock(chain, findAdministrator(config, adminKey), {
@@ -66,7 +70,10 @@ export async function createRestartBlock(
   });
 }
 
-/** True for early versions, and without the role operator. With `hardened`, one orderer alone could only pretend so. */
+/**
+ * True if the restart block must be handed over as a file: to early versions, or without the role operator. With
+ * `hardened` there are no early versions, so all orderers must say so.
+ */
 export function takesOnlyFiles({ config, peers }: CommonChain): boolean {
   const count = peers.filter(({ state }) => state.challenge === '').length;
   return config.settings.hardened ? count === peers.length : count > 0;

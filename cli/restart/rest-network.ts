@@ -7,7 +7,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { haveSameConfig } from '../../ledger/config/operator-restart.ts';
-import { refusalsMax } from '../../orderer/restart/restart-plan.ts';
+import { dissentersMax, refusalsMax } from '../../orderer/restart/restart-plan.ts';
 import type { Administration, Survey } from '../channel/administration.ts';
 import { isHybrid, type NamedCounters } from '../channel/counters.ts';
 import { fetchFurtherChannels } from '../channel/network-channels.ts';
@@ -94,7 +94,8 @@ export async function restartNetwork(
       if (isHybrid(config)) {
         // Without its counter, an orderer cannot find out whether it has lost votes.
         named = await nameCounters(administration.local, config, counters);
-        await withPresentCounters(config.consenters, named, members, acceptedLosses);
+        const tolerated = dissentersMax(config, members.length);
+        await withPresentCounters(config.consenters, named, members, acceptedLosses, tolerated);
       }
       const chain = await restart.findChain();
       if (chain)
@@ -290,16 +291,17 @@ async function handOverAsFile(
   { config, tip, peers: survivors }: CommonChain,
   wanted: Uint8Array,
 ): Promise<string[]> {
-  const record = new SignedRestart(home, undefined);
-  // With `hardened`, no orderer takes an earlier block from a liar, and that one may have been used.
-  const signed = config.settings.hardened ? undefined : record.find(tip);
+  // With `hardened`, no orderer takes this block from a liar. A record would also abandon all later blocks, although
+  // the orderers go on voting if the file is never used.
+  const record = config.settings.hardened ? undefined : new SignedRestart(home, undefined);
+  const signed = record?.find(tip);
   if (signed !== undefined && !haveSameConfig(signed, wanted))
     throw new Failure(
       'failed',
       'An interrupted command has signed a restart block with other members or counters. Repeat that command first.',
     );
   const block = signed ?? wanted;
-  await record.remember(block);
+  await record?.remember(block);
   if (local !== undefined) {
     await supervise(local).stop();
     for (const { id } of survivors)

@@ -12,36 +12,39 @@ import { equalBytes } from '../../ledger/protobuf.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { Failure } from '../terminal/failure.ts';
 
+/** The simulator keeps the record in memory. */
+export type SignedRecord = Pick<SignedRestart, keyof SignedRestart>;
+
 export class SignedRestart {
   readonly #home: string;
-  readonly #file: string;
+  readonly file: string;
 
   /** `channel`: undefined for the first one. */
   constructor(home: string, channel: string | undefined) {
     this.#home = home;
-    this.#file = join(home, `signed-restart${channel === undefined ? '' : `.${channel}`}.block`);
+    this.file = join(home, `signed-restart${channel === undefined ? '' : `.${channel}`}.block`);
   }
 
   /** The block, if it follows the one with this hash. Throws a Failure if the file is damaged. */
   find(tip: string): Uint8Array | undefined {
-    if (!existsSync(this.#file)) return undefined;
-    const bytes = readFileSync(this.#file);
+    if (!existsSync(this.file)) return undefined;
+    const bytes = readFileSync(this.file);
     const block = parseBlock(bytes);
     if (block !== undefined && isIntact(block))
       return toHex(block.header.previousHash) === tip ? bytes : undefined;
     throw new Failure(
       'failed',
-      `${this.#file} is damaged, and nothing was changed. It held a restart block that an interrupted command had signed. Without the file, this command signs another one, and a faulty orderer that got the first could serve a second chain. Remove the file only if you accept that.`,
+      `${this.file} is damaged, and nothing was changed. It held a restart block that an interrupted command had signed. Without the file, this command signs another one, and a faulty orderer that got the first could serve a second chain. Remove the file only if you accept that.`,
     );
   }
 
   async remember(block: Uint8Array): Promise<void> {
     await mkdir(this.#home, { recursive: true, mode: 0o700 });
-    await writeDurably(this.#file, block);
+    await writeDurably(this.file, block);
   }
 
   async forget(): Promise<void> {
-    await rm(this.#file, { force: true });
+    await rm(this.file, { force: true });
   }
 }
 

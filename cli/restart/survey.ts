@@ -8,8 +8,6 @@ import { attempt } from '../../base/attempt.ts';
 import { fromBase64, toHex } from '../../base/text.ts';
 import {
   ConfigTree,
-  configAt,
-  configsUpTo,
   lastConfigOf,
   readBlock,
   type VerifiedConfig,
@@ -17,19 +15,12 @@ import {
 import { requireValid, VerificationError } from '../../client/light/source.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import { auditBlock } from '../../ledger/verify/audit.ts';
-import { type AcceptedLosses, isLossAccepted } from '../../orderer/restart/choose-blocks.ts';
+import type { AcceptedLosses } from '../../orderer/restart/choose-blocks.ts';
 import { type RestartPeer, textOf } from '../../orderer/restart/restart-plan.ts';
 import type { Step } from '../../orderer/restart/steps.ts';
-import { Failure } from '../terminal/failure.ts';
+import { type ChainEnd, chooseChain, withoutAbandoned } from './choose-chain.ts';
 import type { Contact, Machine, Reply } from './contact.ts';
-
-/** The verified end of a chain. `tip` is the hash of `newestBlock`, in hex. */
-export type ChainEnd = {
-  readonly height: number;
-  readonly tip: string;
-  readonly newestBlock: Uint8Array;
-  readonly config: VerifiedConfig;
-};
+import type { SignedRecord } from './signed-restart.ts';
 
 /** A consenter that has proved its answers. `end` is undefined if it does not show the chain that it names. */
 export type Member = RestartPeer & {
@@ -56,6 +47,7 @@ export type SurveyOptions = Machine & {
   readonly genesis: string;
   readonly lost: readonly number[];
   readonly acceptedLosses: AcceptedLosses;
+  readonly record?: SignedRecord;
 };
 
 type Found = Pick<Member, 'state' | 'end'> & {
@@ -63,8 +55,6 @@ type Found = Pick<Member, 'state' | 'end'> & {
   isSigned: boolean;
   isIn(config: VerifiedConfig): boolean;
 };
-
-type Shown = ChainEnd & { readonly id: number; readonly address: string };
 
 /** A liar could serve true config blocks slowly. */
 const chainTimeoutMs = 300_000;
@@ -84,7 +74,7 @@ export class Surveyor {
   }
 
   async survey(): Promise<ChannelSurvey> {
-    const { root, lost } = this.options;
+    const { root, lost, record, acceptedLosses } = this.options;
     const problems: string[] = [];
     const answers = this.#contacts.map((contact) =>
       this.#examine(contact).catch(({ message }: Error) => {
@@ -95,7 +85,8 @@ export class Surveyor {
     const found = (await Promise.all(answers))
       .flat()
       .filter(({ state }) => !lost.includes(state.consenter));
-    // This command lacks the role operator. With `hardened` each later step fails, so it needs `--accept-loss`.
+    // If no orderer signs, they have an earlier version, or this command lacks the role operator. They then count by
+    // their addresses. With `hardened` their reports are still refused, so the restart needs `--accept-loss`.
     if (!found.some(({ isSigned }) => isSigned)) for (const each of found) each.isIn = () => true;
     this.#ends = found.flatMap(({ end }) => end ?? []);
     // The chain of an intact orderer may have removed it, while the backups of the others still list it.
@@ -108,7 +99,8 @@ export class Surveyor {
       const isProved = isIn(end.config) || isListedByOthers(each);
       return isProved ? { id, address: contact.line.address, ...end } : [];
     });
-    const end = chooseChain(shown, this.options.acceptedLosses) ?? endAt(root);
+    const candidates = withoutAbandoned(shown, record, acceptedLosses);
+    const end = chooseChain(candidates, acceptedLosses) ?? endAt(root);
     const [members, missing]: [Member[], number[]] = [[], []];
     for (const { id } of end.config.consenters) {
       const own = found.filter(({ state, isIn }) => state.consenter === id && isIn(end.config));
@@ -139,7 +131,7 @@ export class Surveyor {
     const ask = async (step: Step) => {
       const reply = await contact.ask(step);
       if ((reply.genesis ?? genesis) !== genesis) throw new Error('it has another block 0');
-      // An intact orderer with one damaged block must not lose all its others.
+      // A refusal counts as silence, and not as an invalid chain: an intact orderer may have one damaged block.
       if (reply.why !== undefined) throw new Error(textOf(reply.why));
       if (runtime.now() > deadlineMs) throw new Error('it shows its chain too slowly');
       proofs.push(reply.isFrom);
@@ -205,55 +197,4 @@ function toMember(id: number, found: readonly Found[], config: VerifiedConfig): 
   };
   const { contact, state, end } = found[0]!;
   return { id, ask, address: contact.line.address, state, end };
-}
-
-/**
- * The longest of the chains, by consenter, that no earlier restart has abandoned. Of two that have parted, the one
- * that b+1 consenters have counts, or else the one that has a restart block since then. But only the operator gives
- * up a chain with such a block: the b+1 may have been restored from a backup of the abandoned one.
- */
-function chooseChain(all: readonly Shown[], accepted: AcceptedLosses): ChainEnd | undefined {
-  const count = (matches: (each: Shown) => boolean): number =>
-    new Set(all.filter(matches).map(({ id }) => id)).size;
-  const strengthAgainst = (own: Shown, rival: Shown): number => {
-    const liars = Math.max(own.config.faultModel.b, rival.config.faultModel.b);
-    const isWitnessed = count((each) => haveParted(each, rival) && !haveParted(each, own)) > liars;
-    const isRestarted = hasOwnRestart(own, rival);
-    return (
-      4 * Number(isWitnessed) + 2 * Number(isRestarted) + Number(!isLossAccepted(accepted, own.id))
-    );
-  };
-  const left = all.filter((own) =>
-    all.every(
-      (rival) =>
-        !haveParted(own, rival) || strengthAgainst(own, rival) >= strengthAgainst(rival, own),
-    ),
-  );
-  const holders = ({ tip }: ChainEnd): number => count((each) => each.tip === tip);
-  const [longest] = left.sort((a, b) => b.height - a.height || holders(b) - holders(a));
-  if (longest === undefined) return undefined;
-  const rival = all.find(
-    (each) =>
-      haveParted(each, longest) &&
-      (left.includes(each) || hasOwnRestart(each, longest)) &&
-      !isLossAccepted(accepted, each.id),
-  );
-  if (rival === undefined) return longest;
-  throw new Failure(
-    'unverified',
-    `The consenters ${longest.id} and ${rival.id} have certified chains of "${rival.config.channel}" that an earlier restart has parted, with ${longest.height} and ${rival.height} blocks. Give the abandoned one up with --accept-loss <consenter>. If more orderers have it than may lie, restore them from a backup of the other one.`,
-  );
-}
-
-/** True if `own` has a restart block that `other` lacks. Under Fabric's rules, any config block may be one. */
-function hasOwnRestart(own: ChainEnd, other: ChainEnd): boolean {
-  const common = new Set(configsUpTo(other.config).map(({ history }) => history));
-  return configsUpTo(own.config).some(
-    ({ history, isRestart, fabricConfig }) => !common.has(history) && (isRestart || fabricConfig),
-  );
-}
-
-function haveParted(a: ChainEnd, b: ChainEnd): boolean {
-  const height = Math.min(a.height, b.height);
-  return configAt(a.config, height).history !== configAt(b.config, height).history;
 }

@@ -1,6 +1,7 @@
 /** Answers the requests of an operator's restart (`restart/steps.ts`), for REST and for Fabric's admin port. */
 import type { RestartAnswerJson, RestartStateJson } from '../../api/json-types.ts';
 import { toBase64, toHex } from '../../base/text.ts';
+import { parseRawDataBlock } from '../../ledger/block.ts';
 import { createClaim } from '../../ledger/claim.ts';
 import { countApprovers } from '../../ledger/config/operator-restart.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
@@ -47,11 +48,17 @@ export function createStepHandler(epochs: EpochManager, access: StepAccess) {
     const { crypto, store, configs, genesis } = epochs.channel.services;
     const request = parseRequest(crypto, bytes);
     if (request === undefined) return undefined;
-    const refusal = isOrder(request) ? admitOrder(request) : undefined;
+    // The restart block may have come from another orderer first, and has then ended the epoch of this order.
+    // Blocks that the ledger has are only compared, which needs no approval.
+    const isStored = (block: Uint8Array) =>
+      (parseRawDataBlock(block)?.header.number ?? store.height) < store.height;
+    const { kind, blocks } = request;
+    const isDone = kind === 'append' && blocks.length > 0 && blocks.every(isStored);
+    const refusal = isOrder(request) && !isDone ? admitOrder(request) : undefined;
     const result = refusal ?? (await take(epochs, request));
     const answer: Answer = {
       genesis: toHex(genesis),
-      ...(request.kind === 'state' && { state: describe(epochs, findSelf()?.id ?? 0, serial) }),
+      ...(kind === 'state' && { state: describe(epochs, findSelf()?.id ?? 0, serial) }),
       ...(typeof result === 'string' ? { why: result } : result),
     };
     const { height, tip, oldest } = store;

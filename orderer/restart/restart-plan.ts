@@ -4,8 +4,10 @@
  *
  * What is reported and not kept is a *loss*, which stops the restart unless the operator accepts it. But what a liar
  * could say without any evidence, such as that its journal has a gap, counts only if more orderers say such things
- * than may lie. Silence is always a loss: the silent orderer may be the only intact one. So is a ledger that
- * cannot be read now, as while a block is damaged, because that hides the blocks of the journal just as well.
+ * than may lie. Silence is always a loss: the silent orderer may be the only intact one.
+ *
+ * A damaged ledger may hide blocks of the journal. If b+1 others can read theirs, a correct orderer soon repairs it
+ * from them, so the caller waits for that, and then treats it like a gap. Otherwise it is a loss.
  */
 import type { VotedBlocksJson } from '../../api/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
@@ -35,6 +37,8 @@ export type StoppedChannel = {
   readonly peers: readonly RestartPeer[];
   /** These have not reached its end, or say so. Their journals count, too. */
   readonly laggards: readonly RestartPeer[];
+  /** Only in a dry run: how many further orderers would sign when they have copied the chain. */
+  readonly laterSigners?: number;
   /** Consenters that take no part, although the operator has not named them as lost. */
   readonly absent: readonly number[];
   /**
@@ -53,6 +57,8 @@ export type RestartPlan = {
   readonly mayGoOn: boolean;
   /** What orderers say without evidence. It is only shown to the operator. */
   readonly disregarded: readonly Loss[];
+  /** The consenters that may report more when they have repaired their ledgers. */
+  readonly repairing: readonly number[];
 };
 
 /** For how many rounds an orderer is believed that it has more blocks, after a small and after a large report. */
@@ -83,14 +89,17 @@ export async function planRestart(
   const [claims, invalid, disregarded]: [Loss[], Loss[], Loss[]] = [[], [], []];
   const blocks = passedOn.map((bytes) => ({ bytes, rank: 0, signatures: [] }));
   const reports: Report[] = [{ id: undefined, blocks, hasMore: false }];
+  const repairing: number[] = [];
   for (const { id, ask } of all) {
     const answer = await ask({ kind: 'report' }).catch(({ message }: Error) => {
       losses.push(lossOf(id, `its journal cannot be read (${message})`));
     });
     if (!answer) continue;
-    const report = attempt(() =>
-      readReport(id, answer.report!, { config, height, round }, { claims, losses }),
-    );
+    const isDamaged = answer.report?.isLedgerUnreadable === true;
+    const isRepairing = isDamaged && (await canOthersRead(channel, id));
+    if (isRepairing) repairing.push(id);
+    const doubts = isDamaged && !isRepairing ? losses : claims;
+    const report = attempt(() => readReport(id, answer.report!, { config, height, round }, doubts));
     if (report === undefined) claims.push(lossOf(id, 'its report is malformed'));
     else reports.push(report);
   }
@@ -104,15 +113,25 @@ export async function planRestart(
     (isOneTrue ? losses : disregarded).push(...ofOneKind);
   }
   const mayGoOn = losses.every(({ id }) => isLossAccepted(acceptedLosses, id));
-  return { ...choice, losses, mayGoOn, disregarded };
+  return { ...choice, losses, mayGoOn, disregarded, repairing };
 }
 
-/** Throws if the JSON has another form. Adds to `claims` and `losses`. */
+/** True if b+1 other orderers can read their newest blocks. They need those to check even an empty list. */
+async function canOthersRead({ config, peers }: StoppedChannel, id: number): Promise<boolean> {
+  const others = peers.filter((peer) => peer.id !== id);
+  const answers = await Promise.all(
+    others.map(({ ask }) => ask({ kind: 'check' }).catch(refusalOf)),
+  );
+  const readers = answers.filter(({ verdict }) => verdict && verdict.why === undefined);
+  return readers.length > config.faultModel.b;
+}
+
+/** Throws if the JSON has another form. Adds to `doubts` why the report may be incomplete. */
 function readReport(
   id: number,
   json: VotedBlocksJson,
   { config, height, round }: Pick<StoppedChannel, 'config' | 'height'> & { readonly round: number },
-  { claims, losses }: Record<'claims' | 'losses', Loss[]>,
+  doubts: Loss[],
 ): Report {
   const blocks = json.blocks
     .slice(0, reportMax.blocks)
@@ -128,9 +147,8 @@ function readReport(
   if (size > Math.max(reportMax.bytes, singleBytesMax)) throw new Error('the report is too large');
   const isLarge = blocks.length === reportMax.blocks || size > reportMax.bytes / 8;
   const isBelieved = blocks.length > 0 && round < roundsMax[isLarge ? 'large' : 'small'];
-  if (json.hasMore && !isBelieved) claims.push(lossOf(id, 'it has more blocks than it reports'));
+  if (json.hasMore && !isBelieved) doubts.push(lossOf(id, 'it has more blocks than it reports'));
   const { why, transactions } = json.doubt ?? {};
-  const doubts = json.isLedgerUnreadable ? losses : claims;
   if (json.doubt)
     doubts.push({ ...lossOf(id, String(why)), transactions: transactions!.map(String) });
   return { id, blocks, hasMore: json.hasMore === true && isBelieved };
@@ -138,7 +156,7 @@ function readReport(
 
 /** Finds out how many blocks of the report enough orderers would sign. Moves invalid ones to `claims`. */
 async function check(
-  { config, peers, passedOn }: StoppedChannel,
+  { config, peers, passedOn, laterSigners = 0 }: StoppedChannel,
   report: Report,
   claims: Loss[],
 ): Promise<CheckedReport> {
@@ -160,7 +178,8 @@ async function check(
     }),
   );
   verdicts.sort((one, other) => one.signable - other.signable);
-  const needed = passedOn === undefined ? quorum : Math.min(quorum, peers.length);
+  const needed =
+    passedOn === undefined ? Math.max(1, quorum - laterSigners) : Math.min(quorum, peers.length);
   const tooFew = `a block needs the signatures of ${quorum} consenters, and ${peers.length} are left`;
   const { signable, why } = verdicts.at(-needed) ?? { signable: 0, why: tooFew };
   // One of b+1 orderers is correct, so the blocks from here on were never answered. But its clock may be slow, or a

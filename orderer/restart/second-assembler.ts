@@ -5,7 +5,7 @@
 
 import { toHex } from '../../base/text.ts';
 import type { Store } from '../../ledger/store/store.ts';
-import type { Place } from '../../ledger/types.ts';
+import { type Place, unknownIndex } from '../../ledger/types.ts';
 import { validateUpdate } from '../../ledger/updates/update.ts';
 import { Assembler, type AssemblyResult } from '../blocks/assembler.ts';
 import type { ChannelState } from '../blocks/channel-state.ts';
@@ -24,30 +24,41 @@ export type Chain = {
 type Unassembled = { readonly obstacle: string; readonly isInLedger: boolean };
 
 /** Returns a function that assembles the next sequence, or says why it cannot. */
-export function createSecondAssembler(channel: Channel, { state, duplicates, blocks }: Chain) {
+export function createSecondAssembler(
+  channel: Channel,
+  { state, duplicates, blocks }: Chain,
+  readsLedger: boolean,
+) {
   const { services, epoch } = channel;
   const { settings, faultModel } = channel.config;
   let wake = (): void => {};
+  let damage: string | undefined;
+  // `StaleBatches` would wait for the repair. A single orderer gets none, and goes on.
+  const onDamage = (block: number): void => {
+    if (faultModel.n > 1) damage = `block ${block} is damaged`;
+    wake();
+  };
   const dependencies = {
     ...services,
     epoch,
-    store: extendLedger(services.store, blocks),
+    store: extendLedger(services.store, blocks, onDamage),
     validateConfig(envelope: Uint8Array, timeMs: number) {
       const verdict = validateUpdate(services.crypto, epoch.configBlock, envelope, timeMs);
       return verdict.kind === 'rejected' ? verdict.code : undefined;
     },
     port: { getBatch: (digest: string) => channel.getBatch(digest), scheduleTurn: () => wake() },
   };
-  const staleBatches = settings.strictBlocks
-    ? new StaleBatches({ ...settings, n: faultModel.n }, dependencies, duplicates)
-    : undefined;
+  const staleBatches =
+    readsLedger && settings.strictBlocks
+      ? new StaleBatches({ ...settings, n: faultModel.n }, dependencies, duplicates)
+      : undefined;
   const assembler = new Assembler(dependencies, duplicates, () => state, staleBatches);
   return async (proposal: Proposal): Promise<AssemblyResult | Unassembled> => {
     assembler.add({ sequence: proposal.sequence, digest: '', proposal });
     for (;;) {
       if (assembler.missingBatches().length > 0)
         return { obstacle: 'it lacks a batch', isInLedger: false };
-      const obstacle = staleBatches?.obstacleAt(state.chain);
+      const obstacle = damage ?? staleBatches?.obstacleAt(state.chain);
       if (obstacle !== undefined) return { obstacle, isInLedger: true };
       const woken = new Promise<void>((resolve) => {
         wake = resolve;
@@ -63,6 +74,7 @@ export function createSecondAssembler(channel: Channel, { state, duplicates, blo
 function extendLedger(
   store: Store,
   blocks: readonly BlockEnvelopeIds[],
+  onDamage: (block: number) => void,
 ): StaleBatchesDependencies['store'] {
   const places = new Map<string, Place>();
   let indexedCount = 0;
@@ -90,7 +102,9 @@ function extendLedger(
       indexBlocksBelow(to);
       const place = places.get(toHex(envelopeId));
       const isInRange = place !== undefined && place.block >= from && place.block < to;
-      return isInRange ? place : store.transaction(envelopeId, from, to);
+      const found = isInRange ? place : await store.transaction(envelopeId, from, to);
+      if (found?.index === unknownIndex) onDamage(found.block);
+      return found;
     },
   };
 }

@@ -39,6 +39,17 @@ type Obstacle = {
 };
 
 export async function reportVotedBlocks(channel: Channel): Promise<VotedBlocksJson> {
+  const exact = await buildReport(channel, true);
+  if (!exact.isLedgerUnreadable || !channel.config.settings.hardened) return exact;
+  // The ledger is needed to leave out repeated transactions. If there are none, the blocks are the same without it.
+  // If there are some, the other orderers refuse the block.
+  const unfiltered = await buildReport(channel, false);
+  return unfiltered.blocks.length > exact.blocks.length
+    ? { ...exact, blocks: unfiltered.blocks, hasMore: unfiltered.hasMore === true }
+    : exact;
+}
+
+async function buildReport(channel: Channel, readsLedger: boolean): Promise<VotedBlocksJson> {
   const { store } = channel.services;
   const { faultModel, settings } = channel.config;
   const state = ChannelState.decode(channel.state.encode(), faultModel.n, settings.window)!;
@@ -58,7 +69,7 @@ export async function reportVotedBlocks(channel: Channel): Promise<VotedBlocksJs
       doubt: { why, transactions: blocks.flatMap(({ envelopeIds }) => idsIn(envelopeIds)) },
     };
   }
-  const obstacle = await assembleOrder(channel, { state, order, height }, blocks);
+  const obstacle = await assembleOrder(channel, { state, order, height, readsLedger }, blocks);
   let bytes = 0;
   const fitting = blocks.filter((block, index) => {
     bytes += block.bytes.length;
@@ -99,24 +110,26 @@ type Start = {
   readonly order: JournalledOrder;
   /** Of the ledger. */
   readonly height: number;
+  readonly readsLedger: boolean;
 };
 
 /** Adds the blocks of the proposals to `blocks`, which has the decided ones that the ledger lacks. */
 async function assembleOrder(
   channel: Channel,
-  { state, order, height }: Start,
+  { state, order, height, readsLedger }: Start,
   blocks: VotedBlock[],
 ): Promise<Obstacle | undefined> {
   const { store, bufferPool } = channel.services;
   if (order.proposals.length === 0) return undefined;
-  const duplicates = await readDuplicates(channel, Math.min(height, state.chain.height), blocks);
+  const readHeight = readsLedger ? Math.min(height, state.chain.height) : 0;
+  const duplicates = await readDuplicates(channel, readHeight, blocks);
   if (duplicates === undefined)
     return {
       why: 'the newest blocks of its ledger are damaged or pruned',
       sequence: 0,
       isInLedger: true,
     };
-  const assemble = createSecondAssembler(channel, { state, duplicates, blocks });
+  const assemble = createSecondAssembler(channel, { state, duplicates, blocks }, readsLedger);
   for (const proposal of order.proposals) {
     const { sequence } = proposal;
     // Nothing is decided after a config block.

@@ -1,6 +1,7 @@
 /** A liar has kept blocks that a restart has abandoned, and offers them to a restored orderer. */
 import t from 'tap';
 import { toHex } from '../../base/text.ts';
+import { ChannelRestart } from '../../cli/restart/channel-restart.ts';
 import { ChainWait } from '../../cli/restart/common-chain.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { SimulatedAdministrator } from './operator-restart.ts';
@@ -190,4 +191,53 @@ t.test('restart: the chain of an earlier operator comes before a longer one', as
   new ChainWait(next.open().surveyor, { print() {}, givenEnd }).wait().catch(() => {});
   await scenario.waitUntil('it has a further block', () => scenario.heightOf(2) > 2);
   t.equal(tipOf(2), givenEnd.tip);
+});
+
+/** The orderers expect the restart block, and only the administrator's file and a liar have its signature. */
+async function interruptRestart(administrator: SimulatedAdministrator): Promise<Uint8Array> {
+  for (const id of [0, 1, 2, 3]) administrator.lies.set(id, ignore('append'));
+  await administrator.restart().catch(() => {});
+  administrator.lies.clear();
+  return administrator.signed!;
+}
+
+t.test('restart: a longer chain does not displace the block of an interrupted one', async (t) => {
+  const { scenario, administrator, restore, bringBackCopy, tipOf } = await restoreAll('hybrid', 3);
+  const signed = await interruptRestart(administrator);
+  await bringBackCopy();
+  // Now only orderer 1 expects the block.
+  await restore(2);
+  t.match(await administrator.restart(), { next: 'restart', losses: { length: 0 } });
+  await administrator.during(scenario.orderers[1]!.epochs!.restart.appendIfPromised(signed));
+  t.strictSame([tipOf(2), scenario.heightOf(2)], [tipOf(1), 4]);
+  t.match(administrator.printed.join(), 'consenter 1 has abandoned blocks');
+});
+
+t.test('restart: the outdated record of an interrupted one displaces no later chain', async (t) => {
+  const { scenario, administrator, restore, tipOf } = await restoreAll('byzantine', 1);
+  await interruptRestart(administrator);
+  // This command runs in another folder.
+  await new SimulatedAdministrator(scenario.cluster).restart();
+  await scenario.advance(500);
+  const survey = (...accepted: number[]) =>
+    administrator.during(administrator.open(accepted).surveyor.survey());
+  for (const id of [0, 1]) scenario.orderers[id]!.kill();
+  await restore(2, 3);
+  await scenario.startAndWait(1);
+  await t.rejects(survey(), /Consenter 2 has .* another restart/);
+  t.match(await survey(2), { height: 2 });
+  await scenario.startAndWait(0);
+  t.match([await survey(), scenario.heightOf(2)], [{ tip: tipOf(1) }, 2]);
+});
+
+t.test('restart: a dry run lets no orderer copy blocks, and foresees no false loss', async (t) => {
+  const { scenario, administrator, bringBackCopy } = await restoreAll('byzantine', 3);
+  const { orderers, clients } = scenario;
+  await bringBackCopy();
+  const forge = () => forgeBlock(orderers[0]!, [clients.createEnvelope()]);
+  administrator.lies.set(0, reportInstead(forge));
+  const restart = new ChannelRestart(administrator.open().surveyor, { print() {}, isDryRun: true });
+  const chain = (await administrator.during(restart.findChain()))!;
+  t.match(await administrator.during(restart.plan(chain)), { kept: { length: 1 }, mayGoOn: true });
+  t.strictSame([chain.height, scenario.heightOf(1)], [5, 2]);
 });

@@ -3,10 +3,11 @@
  * administrator and one line to each orderer, and has to find out all else from the answers.
  */
 import { toBase64, toHex } from '../../base/text.ts';
-import { ChannelRestart, type SignedRecord } from '../../cli/restart/channel-restart.ts';
+import { ChannelRestart } from '../../cli/restart/channel-restart.ts';
 import type { CommonChain } from '../../cli/restart/common-chain.ts';
 import { Contact, type Line, type Machine, pause } from '../../cli/restart/contact.ts';
 import { type PreparedChannel, prepareChannels } from '../../cli/restart/procedure.ts';
+import type { SignedRecord } from '../../cli/restart/signed-restart.ts';
 import { Surveyor } from '../../cli/restart/survey.ts';
 import { rootOf } from '../../client/light/configs.ts';
 import { parseBlock } from '../../ledger/block.ts';
@@ -35,7 +36,14 @@ export type Relay = (request: Uint8Array, step: Step) => ReturnType<Line['send']
 export type RestartOutcome = RestartPlan & { readonly next: 'restart' | 'stop' | 'nothing' };
 
 const timeoutMs = 600_000;
-const emptyPlan = { kept: [], losses: [], disregarded: [], hasMore: false, mayGoOn: true };
+const emptyPlan = {
+  kept: [],
+  losses: [],
+  disregarded: [],
+  repairing: [],
+  hasMore: false,
+  mayGoOn: true,
+};
 const handlers = new WeakMap<EpochManager, ReturnType<typeof createStepHandler>>();
 
 export class SimulatedAdministrator {
@@ -130,6 +138,7 @@ export class SimulatedAdministrator {
       ({ id }) => new Contact(this.#lineTo(id), this.#machine, [client]),
     );
     const record: SignedRecord = {
+      file: 'signed-restart.block',
       find: (tip) =>
         this.signed && toHex(parseBlock(this.signed)!.header.previousHash) === tip
           ? this.signed
@@ -143,7 +152,7 @@ export class SimulatedAdministrator {
     };
     const options = { ...this.#machine, root, genesis: toHex(root.hash), lost, acceptedLosses };
     const print = (text: string) => this.printed.push(text);
-    return new ChannelRestart(new Surveyor(options, contacts), { print, record });
+    return new ChannelRestart(new Surveyor({ ...options, record }, contacts), { print });
   }
 
   #lineTo(id: number): Line {

@@ -1,6 +1,7 @@
 /** No claim of a liar stops an operator's restart or displaces an answer, and no liar can speak for another orderer. */
 import t from 'tap';
 import { fromBase64, toBase64 } from '../../base/text.ts';
+import { withPresentCounters } from '../../cli/restart/procedure.ts';
 import {
   type Answer,
   encodeRequest,
@@ -154,6 +155,9 @@ t.test(
     challenge = await readChallenge();
     for (const kind of ['follow', 'abstain', 'announce', 'append'] as const)
       t.match(await send({ kind }, signers[0]), { why: /0 administrators/ });
+    const next = await administrator.during(forgeBlock(scenario.orderers[1]!, []));
+    const blocks = [scenario.cluster.genesisBlock, next];
+    t.match(await send({ kind: 'append', blocks }, signers[0]), { why: /0 administrators/ });
     t.match(await send({ consenter: 1 }), { why: /another orderer/ });
     t.match(await send({ challenge: ofEarlierStart }), { why: /another orderer/ });
     t.equal((await send({ kind: 'follow', serial: 6 })).why, undefined);
@@ -197,6 +201,7 @@ t.test('restart: a liar makes no loss of its own block by refusing it', async (t
 
 for (const name of [
   'reports a gap',
+  'says that it cannot read its ledger',
   'makes blocks up for ever',
   'calls every block invalid',
   'shows a block without a certificate',
@@ -213,3 +218,18 @@ for (const name of [
     await expectKept(t);
   });
 }
+
+t.test('restart: goes on if no more orderers lack their counters than may lie', async (t) => {
+  const { administrator, killAllAndKeep } = await startChannel('hybrid');
+  killAllAndKeep(1);
+  const { config, members } = await administrator.findStoppedChannel();
+  const { consenters } = config;
+  const choose = (named = new Map()) =>
+    administrator.during(withPresentCounters(consenters, named, members, [], 1));
+  const showOtherCounter = changeState({ counter: members[2]!.state.counter! });
+  administrator.lies.set(0, showOtherCounter);
+  t.equal((await choose())[0]!.counter, consenters[0]!.counter);
+  await t.rejects(choose(new Map([[1, consenters[1]!.counter]])), /Orderer 1/, 'a wrong --counter');
+  administrator.lies.set(1, showOtherCounter);
+  await t.rejects(choose(), /Orderer 1.*Orderer 2/s);
+});

@@ -88,6 +88,12 @@ const forEachKind = (
 export const restartLies: Readonly<Record<string, CreateLie>> = {
   'hides its journal': () => reportOnly({ blocks: [] }),
   'reports a gap': () => reportOnly({ blocks: [], doubt: { why: 'a gap', transactions: [] } }),
+  'says that it cannot read its ledger': () =>
+    reportOnly({
+      blocks: [],
+      isLedgerUnreadable: true,
+      doubt: { why: 'damage', transactions: [] },
+    }),
   'still votes': () => reportOnly({ blocks: [], mayVote: true }),
   'has more': () => reportOnly({ blocks: [], hasMore: true }),
   'reports nonsense': () => reportOnly({ blocks: [null as never] }),

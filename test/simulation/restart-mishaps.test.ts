@@ -4,6 +4,7 @@ import { toBase64 } from '../../base/text.ts';
 import { Contact, type Line } from '../../cli/restart/contact.ts';
 import { Surveyor } from '../../cli/restart/survey.ts';
 import { encodeBlock, parseBlock } from '../../ledger/block.ts';
+import { unknownIndex } from '../../ledger/types.ts';
 import { addSignatures, decodeSignatures } from '../../orderer/restart/certify-blocks.ts';
 import { planRestart } from '../../orderer/restart/restart-plan.ts';
 import { SimulatedAdministrator } from './operator-restart.ts';
@@ -17,7 +18,8 @@ import {
 } from './restart-lies.ts';
 import { startChannel } from './restart-scenario.ts';
 
-t.test('restart: stops while the intact orderer cannot rebuild what it has answered', async (t) => {
+/** Only the journal of orderer 1 has the last answer, and block 1 of its ledger is damaged. */
+async function damageIntactOrderer() {
   const { scenario, administrator, answer, crashAllAndKeep, expectKept } = await startChannel(
     'byzantine',
     { settings: { checkpointInterval: 4, window: 8, depth: 4 } },
@@ -28,14 +30,73 @@ t.test('restart: stops while the intact orderer cannot rebuild what it has answe
   await answer(1, 'certified');
   crashAllAndKeep(1);
   await administrator.findStoppedChannel();
-  const { store } = scenario.channelOf(1).services;
-  const { block, blocks } = store;
-  store.block = async (number) => (number === 1 ? { kind: 'damaged', why: '' } : block(number));
-  store.blocks = async (from, ...rest) => (from <= 1 ? [] : blocks(from, ...rest));
+  /** Returns the function that repairs the block. */
+  function damage(id: number) {
+    const { store } = scenario.channelOf(id).services;
+    const { block, blocks } = store;
+    store.block = async (number) => (number === 1 ? { kind: 'damaged', why: '' } : block(number));
+    store.blocks = async (from, ...rest) => (from <= 1 ? [] : blocks(from, ...rest));
+    return () => void Object.assign(store, { block, blocks });
+  }
+  return { scenario, administrator, expectKept, damage, repair: damage(1) };
+}
+
+t.test('restart: waits for the repair of a ledger, and stops if nobody has a copy', async (t) => {
+  const { scenario, administrator, expectKept, damage, repair } = await damageIntactOrderer();
+  // As if the journal repeated a transaction, so that its blocks depend on the ledger.
+  administrator.lies.set(
+    1,
+    changeAnswer('report', ({ report }) => ({
+      report: { ...report!, ...(report!.isLedgerUnreadable && { blocks: [] }) },
+    })),
+  );
+  const otherRepairs = [2, 3].map(damage);
   t.match(await administrator.restart(), { next: 'stop', losses: [{ id: 2, why: /damaged/ }] });
-  Object.assign(store, { block, blocks });
+  for (const each of otherRepairs) each();
+  scenario.cluster.eventQueue.schedule(5_000, repair);
   await expectKept(t);
 });
+
+t.test('restart: an orderer with a damaged ledger still reports its answer', async (t) => {
+  const { administrator } = await damageIntactOrderer();
+  const plan = await administrator.during(
+    planRestart(await administrator.findStoppedChannel(), []),
+  );
+  t.match(plan, { kept: { length: 1 }, mayGoOn: true, repairing: [2] });
+});
+
+t.test('restart: a report ends although the search for a repetition meets damage', async (t) => {
+  const { scenario, administrator, answer, crashAllAndKeep } = await startChannel('byzantine', {
+    settings: { blockEnvelopesMax: 10, duplicateWindow: 10 },
+  });
+  for (let count = 0; count < 12; count++) await answer(1, 'certified');
+  await scenario.advance(500);
+  await answer(1, 'certified');
+  crashAllAndKeep(1);
+  const { peers } = await administrator.findStoppedChannel();
+  const { store } = scenario.channelOf(1).services;
+  store.transaction = async () => ({ block: 1, index: unknownIndex });
+  const { report } = await administrator.during(peers[1]!.ask({ kind: 'report' }));
+  t.match(report, { isLedgerUnreadable: true, blocks: { length: 1 } });
+});
+
+t.test(
+  'restart: is finished if the orderers have begun the epoch before they answer',
+  async (t) => {
+    const { scenario, administrator, killAllAndKeep } = await startChannel('byzantine');
+    killAllAndKeep(1);
+    // Their first answers are lost, and the command repeats an order for the epoch that has ended.
+    for (const id of [1, 2])
+      administrator.relays.set(id, async (request, { kind }) => {
+        const answer = await administrator.send(id, request);
+        if (kind !== 'append') return answer;
+        administrator.relays.delete(id);
+        throw new Error('the connection is closed');
+      });
+    t.match(await administrator.restart(), { next: 'restart' });
+    await scenario.recover();
+  },
+);
 
 for (const isProved of [true, false]) {
   t.test(
