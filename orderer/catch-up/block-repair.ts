@@ -29,8 +29,11 @@ export type BlockRepairDependencies = RepairContext &
     readonly peers: readonly ReplicaId[];
   };
 
-/** After this time a request is repeated. A later response still counts, because large blocks may take longer. */
-const responseTimeoutTicks = 50;
+/**
+ * After this time a request is repeated, but a later response still counts. The time doubles with each repetition, or a
+ * slow link would fill with copies of the same blocks.
+ */
+const timeoutTicks = { first: 50, max: 800 };
 /** The pause of a peer that has been asked for all damaged blocks. */
 const retryTicks = 100;
 
@@ -40,6 +43,7 @@ type Source = {
   /** The first block of the request that it has not answered. */
   requested: BlockNumber | undefined;
   waitTicks: number;
+  timeoutTicks: number;
 };
 
 export class BlockRepair {
@@ -65,7 +69,12 @@ export class BlockRepair {
       this.#onFirstWait = resolve;
     });
     for (const peer of peers)
-      this.#sources.set(peer, { next: 0, requested: undefined, waitTicks: 0 });
+      this.#sources.set(peer, {
+        next: 0,
+        requested: undefined,
+        waitTicks: 0,
+        timeoutTicks: timeoutTicks.first,
+      });
     this.close = store.onDamage((number, why) => this.#onDamage(number, why));
     // The start of the orderer has found these, or the previous epoch.
     for (const [number, why] of store.damagedBlocks) this.#onDamage(number, why);
@@ -107,7 +116,9 @@ export class BlockRepair {
     this.#stillTicks = 0;
     for (const source of this.#sources.values()) {
       source.next = Math.min(source.next, number);
-      if (source.requested === undefined) source.waitTicks = 0;
+      if (this.#reported.size === 1) source.timeoutTicks = timeoutTicks.first;
+      source.waitTicks =
+        source.requested === undefined ? 0 : Math.min(source.waitTicks, source.timeoutTicks);
     }
     // Damage often affects adjacent blocks, and one request can fetch many. Reading them reports
     // their damage; it is rejected only if the store is closed.
@@ -141,7 +152,9 @@ export class BlockRepair {
     const request = new ByteWriter(16).u64(range.from).u64(range.to).finish();
     source.next = range.from;
     if (!this.#dependencies.transport.send(peer, frameKinds.blocksRequest, request)) return;
-    [source.requested, source.waitTicks] = [range.from, responseTimeoutTicks];
+    if (source.requested !== undefined)
+      source.timeoutTicks = Math.min(2 * source.timeoutTicks, timeoutTicks.max);
+    [source.requested, source.waitTicks] = [range.from, source.timeoutTicks];
   }
 
   /** Frame `blocksResponse`. False if a block is invalid; undefined if these were not requested. */

@@ -131,7 +131,7 @@ export class StateTransfer {
       trace?.('channel state ignored', { reason: 'the target has moved since the request' });
       return reader.isValid;
     }
-    const state = reader.raw(bytes.length - 8).slice();
+    const state = Uint8Array.from(reader.raw(bytes.length - 8));
     if (this.#port.stateDigest(state) !== transfer.certificate.state) {
       trace?.('channel state rejected', { reason: 'its hash is not the one in the checkpoint' });
       return false;

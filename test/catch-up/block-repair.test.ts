@@ -170,3 +170,17 @@ t.test('block repair: an orderer without peers reads the public chain of another
   await repairFrom(context, pruned);
   t.strictSame([...context.store.damagedBlocks.keys()], numbers.slice(1, 20));
 });
+
+t.test('block repair: repeated requests do not fill a slow connection', async (t) => {
+  let queuedTicks = 0;
+  const slow: Peer = (range) => {
+    queuedTicks += 120;
+    return { ...correct(range), delayTicks: queuedTicks };
+  };
+  const { run } = await createRepair(scattered, [slow]);
+  for (let tick = 0; tick < 2_000; tick++) {
+    await run(1);
+    queuedTicks = Math.max(0, queuedTicks - 1);
+  }
+  t.strictSame(await run(0), []);
+});

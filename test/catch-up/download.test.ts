@@ -1,5 +1,5 @@
 import t from 'tap';
-import { type BlockSource, Download } from '../../orderer/catch-up/download.ts';
+import { type BlockSource, Download, type DownloadPort } from '../../orderer/catch-up/download.ts';
 
 /** The content of a test block is its number. */
 const blockOf = (number: number) => Uint8Array.of(number % 200, 0);
@@ -36,20 +36,26 @@ class TestSource implements BlockSource {
 }
 
 /** Starts a download from one source per responder into a ledger of one block. */
-function startDownload(responders: readonly Respond[], height: number, blockBytes = 0) {
+function startDownload(
+  responders: readonly Respond[],
+  height: number,
+  blockBytes = 0,
+  confirm?: DownloadPort<TestSource>['confirm'],
+) {
   const store = { height: 1, waitingBytes: 0 };
   /** Last blocks of the runs that were appended. */
   const appended: number[] = [];
   const sources = responders.map((respond) => new TestSource(respond));
   const download = new Download<TestSource>({
     store,
+    confirm,
     blockBytesMax: () => 1000,
     async verify(from, run) {
       const firstInvalid = run.findIndex((block, i) => block[0] !== blockOf(from + i)[0]);
       const count = firstInvalid < 0 ? run.length : firstInvalid;
       const blocks = Array.from({ length: count }, (_, i) => ({
         number: from + i,
-        headerHash: none,
+        headerHash: run[i]!,
         parts: [new Uint8Array(blockBytes)],
         envelopeIds: none,
       }));
@@ -79,6 +85,25 @@ function startDownload(responders: readonly Respond[], height: number, blockByte
 
 /** A tick is 10 ms. */
 const ticksPerSecond = 100;
+
+/** Lets sources wait for the ticks of a download. */
+function createClock() {
+  let now = 0;
+  const due = new Map<() => void, number>();
+  const sleep = (ticks: number) => new Promise<void>((resolve) => due.set(resolve, now + ticks));
+  const after =
+    (ticks: number, respond: Respond): Respond =>
+    (...range) =>
+      sleep(ticks).then(() => respond(...range));
+  async function run(download: Download<TestSource>, seconds: number): Promise<void> {
+    for (; now < seconds * ticksPerSecond; now++) {
+      for (const [wake, tick] of due) if (tick === now) wake();
+      await new Promise(setImmediate);
+      download.tick();
+    }
+  }
+  return { sleep, after, run };
+}
 
 t.test(
   'download: blocks come from all sources in parallel and are appended in order',
@@ -183,12 +208,7 @@ t.test('download: a piece fits into one response, and is halved for a slow sourc
 });
 
 t.test('download: a liar cannot void the responses of a distant source', async (t) => {
-  let now = 0;
-  const due = new Map<() => void, number>();
-  const after =
-    (ticks: number, respond: Respond): Respond =>
-    (...range) =>
-      new Promise((resolve) => due.set(() => resolve(respond(...range)), now + ticks));
+  const { after, run } = createClock();
   let asked = 0;
   const distant: Respond = (from, countMax) => {
     asked = from;
@@ -196,11 +216,7 @@ t.test('download: a liar cannot void the responses of a distant source', async (
   };
   const overtaking: Respond = (from, countMax) => (from === asked ? slow : empty)(from, countMax);
   const { download, store } = startDownload([distant, overtaking], 2_000);
-  for (; now < 4 * ticksPerSecond; now++) {
-    for (const [respond, tick] of due) if (tick === now) respond();
-    await new Promise(setImmediate);
-    download.tick();
-  }
+  await run(download, 4);
   t.equal(store.height, 2_000);
 });
 
@@ -214,4 +230,55 @@ t.test('download: a refusal excludes a source for that block only, and for a whi
   t.equal(await ticks(), 40);
   download.tick();
   t.equal(download.hasRefusal, false);
+});
+
+t.test('download: a source whose responses take too long is asked for less', async (t) => {
+  const { after, run } = createClock();
+  // The link carries five blocks in a second, and HTTP gives up after 30 s.
+  const narrow: Respond = (from, count) =>
+    (count > 150 ? after(3_000, broken) : after(20 * count, honest))(from, count);
+  const { download, store } = startDownload([narrow], 300);
+  await run(download, 90);
+  t.equal(store.height, 300);
+});
+
+t.test('download: repeated requests do not fill a slow connection', async (t) => {
+  const { after, run } = createClock();
+  let last: ReturnType<Respond> = Promise.resolve([]);
+  // The responses follow each other, and each has one large block.
+  const queued: Respond = (...range) => (last = last.then(() => after(500, slow)(...range)));
+  const { download, store } = startDownload([queued], 11);
+  await run(download, 70);
+  t.equal(store.height, 11);
+});
+
+t.test('download: a source gets whole pieces again when it has become fast', async (t) => {
+  const counts: number[] = [];
+  const recovering: Respond = (from, count) =>
+    (counts.push(count) === 1 ? silent : honest)(from, count);
+  await startDownload([recovering], 513).ticks();
+  t.strictSame(counts, [256, 128, 128, 256]);
+});
+
+t.test('download: blocks that wait in vain for confirmation void no other response', async (t) => {
+  const { sleep, after, run } = createClock();
+  const abandoned: Respond = async (from, count) =>
+    rangeOf(from, count).map((block) => block.fill(1, 1));
+  const { download, store } = startDownload(
+    [after(150, honest), abandoned],
+    100,
+    0,
+    async ({ blocks }) =>
+      blocks[0]!.headerHash[1] === 0 ? blocks.length : sleep(200).then(() => 0),
+  );
+  await run(download, 60);
+  t.equal(store.height, 100);
+});
+
+t.test('download: a failed request does not end the pause for invalid blocks', async (t) => {
+  const { after, run } = createClock();
+  const liar: Respond = (from, count) => (from === 1 ? shifted : after(1, broken))(from, count);
+  const { download, sources } = startDownload([liar], 1_000);
+  await run(download, 2);
+  t.equal(sources[0]!.rejections, 1);
 });

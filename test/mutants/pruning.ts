@@ -61,7 +61,7 @@ export const pruningBugs: readonly Mutant[] = [
   {
     id: 'M457',
     bug: 'drops a response whose first block another source has sent',
-    file: 'orderer/catch-up/download',
+    file: 'orderer/catch-up/pieces',
     was: 'covered.find(',
     becomes: 'covered.filter((piece) => piece.from === from).find(',
     tests: ['catch-up/download'],
