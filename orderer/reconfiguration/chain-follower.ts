@@ -136,7 +136,7 @@ export class ChainFollower {
   get isBehind(): boolean {
     if (this.isBusy) return true;
     if ([...this.#polledChains.values()].every(({ isKnown }) => isKnown)) return false;
-    // The only consenter of an old config may be the liar of today.
+    // At least two must answer: the config may be an old one with a single consenter, which may lie by now.
     return (
       this.#countConsenters(({ height }) => height > 0) < Math.max(2, this.config.faultModel.quorum)
     );
@@ -158,7 +158,7 @@ export class ChainFollower {
       void this.#poll(polled);
     }
     this.#download.tick();
-    // Claims are counted, and an orderer that has moved must not claim at its old address, too.
+    // Only the present addresses count. Otherwise an orderer that has moved could claim twice to have pruned.
     const listed = this.#dependencies.port.addresses(this.config);
     const all = listed.flatMap((address) => this.#polledChains.get(address) ?? []);
     this.#prunedGap.tick(

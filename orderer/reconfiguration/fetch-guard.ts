@@ -35,8 +35,8 @@ export type FetchGuardDependencies = Pick<
   onRevoked(): void;
 };
 
-/** A liar can make each question take this long, but only if too few correct orderers have the block. */
-const witnessTimeoutMs = 2_000;
+/** A silent orderer makes a question take this long, but only if the answers of the others do not decide it. */
+const witnessTimeoutMsMin = 2_000;
 
 /** An old or an abandoned config may have had a fault model with fewer liars. */
 const liarsIn = (configs: readonly ChannelConfig[]): number =>
@@ -51,6 +51,8 @@ export class FetchGuard {
   /** `live`: b+1 others were seen to vote in this epoch, so no restart had ended it. `ended`: one ends it. */
   #epoch: 'unknown' | 'live' | 'ended' = 'unknown';
   #refusedHeight = 0;
+  /** A witness sends the whole block. So this grows to twice the time that witnesses have needed, even too late. */
+  #witnessTimeoutMs = witnessTimeoutMsMin;
   #isClosed = false;
 
   constructor(dependencies: FetchGuardDependencies) {
@@ -145,16 +147,29 @@ export class FetchGuard {
     const owners = new Map(
       others.flatMap((each) => remoteChains.addressesOf(each).map((url) => [url, each] as const)),
     );
-    return new Promise((resolve) => {
-      const cancel = timers.after(witnessTimeoutMs, () => resolve(false));
-      const questions = [...owners].map(async ([address, consenter]) => {
-        const [found] = await readHeaders(crypto, this.#chainAt(address), block.number, 1);
-        if (found !== undefined && toHex(found.hash) === block.hash) witnesses.add(consenter);
+    const startMs = timers.nowMs();
+    const verdict = new Promise<boolean>((resolve) => {
+      const decide = (): void => {
         if (witnesses.size > b) resolve(true);
-      });
-      void Promise.allSettled(questions).then(() => {
+        else if (new Set(owners.values()).size <= b) resolve(false);
+      };
+      for (const [address, consenter] of owners)
+        void readHeaders(crypto, this.#chainAt(address), block.number, 1)
+          .catch(() => [])
+          .then(([found]) => {
+            if (found !== undefined && toHex(found.hash) === block.hash) witnesses.add(consenter);
+            else owners.delete(address);
+            decide();
+          });
+      decide();
+    });
+    return new Promise((resolve) => {
+      const cancel = timers.after(this.#witnessTimeoutMs, () => resolve(false));
+      void verdict.then((isWitnessed) => {
+        const neededMs = isWitnessed ? timers.nowMs() - startMs : 0;
+        this.#witnessTimeoutMs = Math.max(this.#witnessTimeoutMs, 2 * neededMs);
         cancel();
-        resolve(false);
+        resolve(isWitnessed);
       });
     });
   }
@@ -182,6 +197,7 @@ export class FetchGuard {
   /** Call before the channel of the next epoch is created. That epoch may have other addresses and certificates. */
   onEpoch(): void {
     this.#epoch = 'unknown';
+    this.#witnessTimeoutMs = witnessTimeoutMsMin;
     for (const chain of this.#chains.values()) chain.close();
     this.#chains.clear();
   }

@@ -2,8 +2,9 @@
  * Continues the ledger at the oldest block of another orderer, if that one has pruned the next block that this orderer
  * needs (protocol.md §9). The chain follower then fetches all blocks from there on.
  *
- * A false claim could lead beyond what the assembly needs, so its source must prove it (`pruning/proven-start.ts`). Counting
- * claims cannot replace that: the config in this ledger may be so old that it allows for no liar.
+ * A liar could claim an oldest block so high that this orderer would lack the envelope IDs with which it finds duplicates.
+ * So the source must prove that the skip is safe (`pruning/proven-start.ts`). It would not suffice to count claims,
+ * because the config in this ledger may be so old that it allows for no liar.
  *
  * A skip also deletes the own blocks. So it happens at once only if b+1 orderers have pruned as far, and otherwise if the
  * others do not close the gap in time. Each source has its own attempt, so a slow one delays no other.
@@ -68,7 +69,8 @@ export class PrunedGap {
   /** The sources with a running attempt. */
   readonly #attempts = new Set<PrunedSource>();
   #isConfirmed = false;
-  #isSkipping = false;
+  /** The skip that is being written. It waits only for the disk, and for no source. */
+  #writing: Promise<void> | undefined;
   #isClosed = false;
   #hasWarned = false;
 
@@ -78,14 +80,14 @@ export class PrunedGap {
     this.#onSkipped = onSkipped;
   }
 
-  /** True while a skip is due that rests on more than the claims of liars. */
+  /** True during a skip, and while so many orderers have pruned the next block that one of them is correct. */
   get isBusy(): boolean {
-    return this.#isSkipping || this.#isConfirmed;
+    return this.isSkipping || this.#isConfirmed;
   }
 
   /** True while the ledger may have its new height, and the configs of the skipped blocks are not in force yet. */
   get isSkipping(): boolean {
-    return this.#isSkipping;
+    return this.#writing !== undefined;
   }
 
   /** True while the pace of the other sources is measured in ticks. */
@@ -204,15 +206,18 @@ export class PrunedGap {
     if (doubt !== undefined) return doubt;
     const own = await configs.readBlocksToKeep(crypto, store, from, start.configBlocks);
     if (own === undefined) return 'a block to keep is damaged in the ledger';
-    if (this.#isClosed || this.#isSkipping || store.height >= oldest) return undefined;
-    this.#isSkipping = true;
-    try {
+    // If this attempt ended instead, a liar could void it again and again by skips of one block.
+    while (this.isSkipping) await this.#writing;
+    if (this.#isClosed || store.height >= oldest) return undefined;
+    const write = async (): Promise<void> => {
       if (hasSummary) await summaries.keep(summary);
       await store.prune({ ...start, kept: [...own, ...start.kept] });
-    } finally {
-      this.#isSkipping = false;
-    }
-    for (const config of start.configs) configs.add(config);
+      for (const config of start.configs) configs.add(config);
+    };
+    this.#writing = write().finally(() => {
+      this.#writing = undefined;
+    });
+    await this.#writing;
     // A liar may have withheld the summary that the correct orderers have.
     summaries.want(oldest + 1);
     log({ level: 'info', message: 'chain follower: skipped pruned blocks', from, oldest });

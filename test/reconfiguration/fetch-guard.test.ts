@@ -4,6 +4,7 @@ import { toHex } from '../../base/text.ts';
 import { operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeEnvelope } from '../../ledger/envelope.ts';
+import { systemTimers } from '../../orderer/runtime/system-timers.ts';
 import { startLoneOrderer } from '../support/lone-orderer.ts';
 import { administrator, ModelChain, members } from '../support/model-chain.ts';
 import { toNewBlock } from '../support/unsigned-chain.ts';
@@ -28,23 +29,42 @@ async function follow(
   self: number,
   served: Record<string, readonly Uint8Array[]>,
   oldest: Record<string, number> = {},
+  delaysMs: Record<string, number> = {},
 ) {
+  let nowMs = 0;
+  const due = new Map<() => void, number>();
+  function after(ms: number, callback: () => void) {
+    due.set(callback, nowMs + ms);
+    return () => void due.delete(callback);
+  }
   const addresses = () => Object.keys(served);
   const { epochs, store, tick } = await startLoneOrderer(t, chain.blocks, {
     isSelf: ({ id }) => id === self,
     signer: () => members[self - 1]!.signer,
+    timers: { ...systemTimers, nowMs: () => nowMs, after },
     remoteChains: {
       addresses,
       addressesOf: ({ id }) => addresses().filter((address) => address.startsWith(`${id}`)),
       open: (name) => ({
         ...{ name, oldest: oldest[name] ?? 0, close() {} },
         height: async () => served[name]!.length,
-        blocks: async (from, count) =>
-          from < (oldest[name] ?? 0) ? [] : served[name]!.slice(from, from + count),
+        async blocks(from, count) {
+          if (name in delaysMs)
+            await new Promise<void>((resolve) => after(delaysMs[name]!, resolve));
+          return from < (oldest[name] ?? 0) ? [] : served[name]!.slice(from, from + count);
+        },
       }),
     },
   });
-  return { guard: epochs.fetchGuard, findTip: () => tick(600).then(() => toHex(store.tip)) };
+  async function findTip(ticks = 600): Promise<string> {
+    for (let left = ticks; left > 0; left--) {
+      nowMs += 10;
+      for (const [callback, ms] of due) if (ms <= nowMs && due.delete(callback)) callback();
+      await tick(1);
+    }
+    return toHex(store.tip);
+  }
+  return { guard: epochs.fetchGuard, findTip };
 }
 
 t.test('fetch guard: a consenter is one witness, however many addresses it has', async (t) => {
@@ -106,4 +126,15 @@ t.test('fetch guard: a channel that has shrunk needs no more witnesses than it h
     shrunk.appendConfig(shrunk.update({ consenters: entries.slice(0, count) }));
   const { findTip } = await follow(t, 6, { '1': shrunk.blocks });
   t.equal(await findTip(), tipOf(shrunk.blocks));
+});
+
+t.test('fetch guard: witnesses count although a block takes them three seconds', async (t) => {
+  const { findTip } = await follow(t, 5, { 1: kept, 2: kept }, {}, { 1: 3_000, 2: 3_000 });
+  t.equal(await findTip(2_000), tipOf(kept));
+});
+
+t.test('fetch guard: a silent liar is not waited for when the others deny its block', async (t) => {
+  const { guard } = await follow(t, 5, { 1: abandoned, 2: kept, 3: kept }, {}, { 1: Infinity });
+  const answer = guard.confirm([toNewBlock(abandoned[2]!)], []);
+  t.equal(await Promise.race([answer, new Promise(setImmediate)]), 0);
 });

@@ -49,6 +49,7 @@ async function closeGap(
     ticks = 150,
     blockTicks = Infinity,
     firstAbandoned = Infinity,
+    skipsMax = 1,
   } = {},
 ) {
   const home = diskFolder(t.testdir());
@@ -62,7 +63,11 @@ async function closeGap(
   const port = { addressesOf: ({ id }: { id: number }) => [`orderer ${id}`, `proxy of ${id}`] };
   const prune = store.prune.bind(store);
   let pruning: Promise<void> | undefined;
-  store.prune = (start) => (pruning = prune(start));
+  async function pruneSlowly(start: Parameters<typeof prune>[0]): Promise<void> {
+    for (let turn = 0; turn < 50; turn++) await new Promise(setImmediate);
+    await prune(start);
+  }
+  store.prune = (start) => (pruning = pruneSlowly(start));
   const summaries = {
     keep: async ({ height }: { height: number }) =>
       void events.push(`keep ${height} at ${store.oldest}`),
@@ -79,7 +84,7 @@ async function closeGap(
       confirm: async (blocks) => blocks.filter(({ number }) => number < firstAbandoned).length,
       log: ({ why }) => why && reasons.push(why),
     },
-    () => gap.close(),
+    () => --skipsMax === 0 && gap.close(),
   );
   let wasBusy = false;
   for (let tick = 1; tick <= ticks && pruning === undefined; tick++) {
@@ -92,6 +97,8 @@ async function closeGap(
     await new Promise(setImmediate);
   }
   await pruning;
+  do await new Promise(setImmediate);
+  while (gap.isSkipping);
   const reloaded = new ConfigHistory(config);
   await reloaded.load(crypto, store);
   const known = [configs, reloaded].map((history) => history.upTo(99).map(({ block }) => block));
@@ -222,3 +229,19 @@ t.test('pruned gap: the summary of abandoned blocks proves no start before them'
     reasons: [/too few orderers confirm block 43/],
   });
 });
+
+t.test(
+  'pruned gap: the short skip of a liar does not void the attempt of another source',
+  async (t) => {
+    const distant = (): PrunedSource => ({
+      ...source(50),
+      blocks: (...range) => new Promise(setImmediate).then(() => source(50).blocks(...range)),
+    });
+    const sources = [source(4), distant(), distant()];
+    t.match(await closeGap(t, sources, { ticks: 1, skipsMax: 3 }), {
+      oldest: 50,
+      kept: [0, 2, 3, 8, 9],
+      events: ['want 5', 'want 51'],
+    });
+  },
+);
