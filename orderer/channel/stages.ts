@@ -314,7 +314,7 @@ export class Stages {
         },
         port: {
           getBatch: (digest) => this.payload.get(digest),
-          onMissing: (references) => this.payload.fetch(references, this.peers.others, true),
+          onMissing: (references) => this.payload.fetch(references, [], true),
           onAssembled: (sequence) => outcomes.onAssembled(sequence),
           onCertified: (sequence) => outcomes.onCertified(sequence),
           onAppended: (sequence) => outcomes.onAppended(sequence),

@@ -49,14 +49,14 @@ export type Effect<Message, Record, Signed = Message> =
    */
   | { readonly kind: 'call-counter'; readonly call: CounterCall }
   /**
-   * Fetch batches that are not ready here from any of these replicas. Answered by `ready` or `votable`
-   * for each batch, even if it was held already. Repeated with a longer list as more replicas show that they
-   * hold them. For a config, the list has only those that propose it or vote for it.
+   * Fetch the batches of a proposal that are not ready here. Answered by `ready` or `votable` for each batch, even if
+   * it was held already. Repeated until then.
    */
   | {
       readonly kind: 'fetch';
       readonly references: readonly Reference[];
-      readonly from: readonly ReplicaId[];
+      /** The other replicas that are known to support the proposal. A correct one has its batches, or is fetching them. */
+      readonly voters: readonly ReplicaId[];
       /** True if b+1 replicas have voted for the proposal. */
       readonly areVoted: boolean;
     }

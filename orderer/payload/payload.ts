@@ -113,22 +113,22 @@ export class PayloadStage {
   }
 
   /**
-   * Gets batches that the core needs for a proposal. `from`: replicas that may have them. `areVoted`: b+1 replicas
-   * have voted for the proposal.
+   * Gets batches that the core needs for a proposal. `voters`: the replicas that are known to support that proposal.
+   * `areVoted`: b+1 replicas have voted for it.
    *
    * A batch whose number has taken effect adds nothing to a block, and perhaps no replica stores it any more. So it
    * gets a vote without its payload. That is why a faulty primary can get an *alias* decided: such a number with
    * the digest of another batch. Nothing that concerns an alias may touch that batch.
    */
-  fetch(references: readonly Reference[], from: readonly ReplicaId[], areVoted: boolean): void {
+  fetch(references: readonly Reference[], voters: readonly ReplicaId[], areVoted: boolean): void {
     const { port } = this.#dependencies;
     for (const reference of references) {
       const stored = this.#store.get(reference.digest);
       if (!port.canTakeEffect(reference)) port.onVotable(reference, 'any');
-      else if (stored === undefined) this.#request(reference, from, areVoted);
+      else if (stored === undefined) this.#request(reference, voters, areVoted);
       else if (!isSameReference(stored.batch.reference, reference)) continue;
-      else if (stored.state !== 'unsigned') this.life.onNeeded(stored, areVoted, from);
-      else if (!areVoted) this.#request(reference, from, areVoted);
+      else if (stored.state !== 'unsigned') this.life.onNeeded(stored, areVoted, voters);
+      else if (!areVoted) this.#request(reference, voters, areVoted);
       else {
         this.#store.keepForWindow(stored);
         port.onVotable(reference, stored.batch.isConfig ? 'config' : 'batches');
@@ -140,13 +140,13 @@ export class PayloadStage {
    * A correct primary has all that it proposes, so it is asked first. In the end every replica is asked: a faulty
    * primary may have given its own batch to all but this one.
    */
-  #request(reference: Reference, from: readonly ReplicaId[], areVoted: boolean): void {
+  #request(reference: Reference, voters: readonly ReplicaId[], areVoted: boolean): void {
     const { digest, origin } = reference;
     if (!this.#store.isMissing(digest)) return;
     const known = [
       this.#dependencies.port.primary(),
       ...this.#attestations.attestersOf(digest),
-      ...from,
+      ...voters,
     ];
     const holders = [
       ...known.filter((holder) => holder !== origin),

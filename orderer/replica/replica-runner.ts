@@ -31,7 +31,7 @@ import { RoundTimer } from './round-timer.ts';
 /** Callbacks to the other stages, for effects of the protocol and for received attestations. */
 export interface RunnerPort {
   decide(decision: Decision): void;
-  fetch(references: readonly Reference[], from: readonly ReplicaId[], areVoted: boolean): void;
+  fetch(references: readonly Reference[], voters: readonly ReplicaId[], areVoted: boolean): void;
   catchUp(certificate: CheckpointCertificate, from: readonly ReplicaId[]): void;
   onAttestation(from: ReplicaId, attestation: Attestation): void;
   /** Appends a record to the journal. */
@@ -234,7 +234,7 @@ export class ReplicaRunner {
         return;
       }
       case 'fetch':
-        port.fetch(effect.references, effect.from, effect.areVoted);
+        port.fetch(effect.references, effect.voters, effect.areVoted);
         return;
       case 'catch-up':
         port.catchUp(effect.certificate, effect.from);

@@ -306,7 +306,7 @@ export class TranscriptPlayer<State extends SharedState = SharedState> {
         return;
       case 'fetch': {
         const names = effect.references.map(batchName).join(' ');
-        this.#output.push(`${id}: fetch ${names} from ${effect.from.join(' ')}`);
+        this.#output.push(`${id}: fetch ${names} from ${effect.voters.join(' ') || 'any'}`);
         for (const reference of effect.references)
           if (this.#replica(id).ready.has(batchName(reference)))
             this.#inbox.push({ to: id, input: { kind: 'ready', reference } });

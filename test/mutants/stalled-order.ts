@@ -42,8 +42,8 @@ export const stalledOrderBugs: readonly Mutant[] = [
     id: 'M624',
     bug: 'refuses a config for which b+1 replicas have voted',
     file: 'orderer/payload/payload',
-    was: 'onNeeded(stored, areVoted, from)',
-    becomes: 'onNeeded(stored, false, from)',
+    was: 'onNeeded(stored, areVoted, voters)',
+    becomes: 'onNeeded(stored, false, voters)',
     tests: ['payload/batch-life'],
   },
   {

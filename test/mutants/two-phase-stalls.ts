@@ -187,7 +187,7 @@ export const twoPhaseStalls: readonly Mutant[] = [
     id: 'M255',
     bug: 'requests: a missing batch is not fetched',
     file: `${core}/requests`,
-    was: "out.push({ kind: 'fetch', references, from, areVoted });",
+    was: "out.push({ kind: 'fetch', references, voters, areVoted });",
     becomes: ';',
   },
   {

@@ -76,23 +76,23 @@ function requestMissingFor(state: Replica, slot: Slot, out: Effect[]): void {
   const isRepetition = requested?.digest === digest && requested.part === part;
   if (isRepetition && state.ticks - requested.at < state.config.statusTicks) return;
   slot.requested = { digest, part, at: state.ticks };
-  const from = findHolders(state, slot, digest);
+  const voters = findVoters(state, slot, digest);
   if (part === 'proposal') {
     const message = { kind: 'proposal-request', sequence, digest } as const;
-    for (const to of from) out.push({ kind: 'send', to, message });
+    for (const to of voters) out.push({ kind: 'send', to, message });
   } else {
     const areVoted = settled !== undefined && slot.missingFor === settled;
-    out.push({ kind: 'fetch', references: slot.missing, from, areVoted });
+    out.push({ kind: 'fetch', references: slot.missing, voters, areVoted });
   }
 }
 
-/** The primary, and all replicas whose messages show that they hold this proposal. */
-function findHolders(state: Replica, slot: Slot, digest: Digest): ReplicaId[] {
+/** The primary, and all replicas whose messages show that they have voted for this proposal or decided it. */
+function findVoters(state: Replica, slot: Slot, digest: Digest): ReplicaId[] {
   const { sequence, board, reportedDecisions } = slot;
   const { n, self } = state.config;
-  const holders: ReplicaId[] = [];
+  const voters: ReplicaId[] = [];
   for (let replica = 0; replica < n; replica++) {
-    const hasProposal =
+    const isVoter =
       votedDigest(board.prepares[replica], state.view, sequence) === digest ||
       reportedDecisions[replica] === digest ||
       replica === primaryOf(state, state.view) ||
@@ -100,9 +100,9 @@ function findHolders(state: Replica, slot: Slot, digest: Digest): ReplicaId[] {
         ({ from, prePrepared }) =>
           from === replica && prePrepared.some((entry) => entry.digest === digest),
       );
-    if (hasProposal && replica !== self) holders.push(replica);
+    if (isVoter && replica !== self) voters.push(replica);
   }
-  return holders;
+  return voters;
 }
 
 /** A replica gets at most K repeated proposals per status interval. Those above all that it has got are not limited. */

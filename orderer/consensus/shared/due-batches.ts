@@ -54,7 +54,7 @@ export function countDueTicks(state: SharedState, isPaused: boolean): number {
 }
 
 /**
- * They are of one incarnation and within one window of numbers. So they use different registers of the vote board,
+ * The due batches are of one incarnation and within one window of numbers. So they use different registers of the vote board,
  * and this replica can offer all of them to the primary at once.
  */
 function* dueBatchesOf(

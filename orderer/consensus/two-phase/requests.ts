@@ -53,16 +53,15 @@ export function requestPayload(state: Replica, out: Effect[]): void {
     if (requestedHeads.has(head)) continue;
     requestedHeads.add(head);
     const areVoted = findSlot(state, proposal.sequence)?.decidedHead === head;
-    const from =
-      proposal.content === 'config'
-        ? others.filter((replica) => hasVotedFor(state, replica, link))
-        : others;
-    out.push({ kind: 'fetch', references, from, areVoted });
+    const voters = others.filter((replica) => hasVotedFor(state, replica, link));
+    out.push({ kind: 'fetch', references, voters, areVoted });
   }
 }
 
 function hasVotedFor(state: Replica, replica: ReplicaId, { head, proposal }: Link): boolean {
-  const chain = [...linksOf(state, state.reports[replica]!, proposal.sequence - 1)];
+  const report = state.reports[replica]!;
+  if (report.sequence < proposal.sequence) return false;
+  const chain = [...linksOf(state, report, proposal.sequence - 1)];
   return chain.at(-1)?.head === head;
 }
 

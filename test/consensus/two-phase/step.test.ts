@@ -77,10 +77,10 @@ t.test(
     const core = new TestedCore();
     const { link, report } = new Host(0).propose();
     const effects = core.receive(0, { kind: 'proposal', view: 0, link });
-    t.match(fetches(effects), [{ from: [0, 2], areVoted: false }]);
+    t.match(fetches(effects), [{ voters: { length: 0 }, areVoted: false }]);
     core.receive(0, { kind: 'report', report });
     core.receive(2, { kind: 'report', report: new Host(2).call({ kind: 'accept', report }) });
-    t.match(fetches(core.tick(config.statusTicks)), [{ areVoted: true }]);
+    t.match(fetches(core.tick(config.statusTicks)), [{ voters: [0, 2], areVoted: true }]);
   },
 );
 
