@@ -4,8 +4,8 @@
  * and able, its push would have arrived.
  *
  * A faulty replica may offer or propose batches that do not exist, or name the digest of a real batch with another
- * number or size. So the offers of a batch ID have one request, and each needed reference has another: a false claim
- * changes neither the time nor the holders of a true one. Each holder has limits of its own.
+ * number or size. Such a false claim must not delay the request for the real batch. So all offers of one batch ID share
+ * a request, each needed reference has a request of its own, and the limits are counted for each holder.
  */
 
 import { comesBefore } from '../consensus/references.ts';
@@ -56,7 +56,7 @@ const responseTicksPerByte = 2 ** -18;
 /** A batch counts as needed for this long. The core repeats its request at least every 10 ticks. */
 const neededTicks = 50;
 
-/** A push is late if it follows the proposal by more than this time for itself, and that for each of its bytes. */
+/** A push is late if it follows the proposal by more than a fixed time plus a time for each of its bytes. */
 const pushMsMax = 3;
 const pushMsPerByte = 2 ** -15;
 
@@ -103,10 +103,6 @@ export class BatchFetcher {
       if (need !== undefined || holders.some((holder) => this.#port.hasRoom(id, holder)))
         return true;
     return false;
-  }
-
-  isRequested(reference: Reference): boolean {
-    return this.#requests.has(keyOf(reference)) || this.isNeeded(reference);
   }
 
   #needOf(batch: BatchId | Reference): Request['need'] {
@@ -200,7 +196,8 @@ export class BatchFetcher {
     const open = [...this.#requests.values()].filter((request) => this.#staysOpen(request));
     const due = open.filter((request) => this.#isDue(request));
     for (const request of due) if (request.need !== undefined) this.#askNextHolder(request);
-    // A backup does not fetch twice what is needed and offered. The primary does, because it is blamed for offers.
+    // A batch that is both needed and offered has two requests, and a backup pauses the one for the offers. The primary
+    // does not: it is blamed for offered batches, and the need may be left over from a false proposal of an earlier view.
     const needed = this.#port.isPrimary() ? [] : open.filter(({ need }) => need !== undefined);
     const paused = new Set(needed.map(({ id }) => keyOf(id)));
     const offers = due.filter(({ key, need }) => need === undefined && !paused.has(key));

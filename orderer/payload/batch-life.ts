@@ -53,7 +53,7 @@ type OrderedSequence = {
 const lateTicks = 4;
 
 /**
- * That holds also for a batch in a proposal. Otherwise a faulty primary could propose it to one backup only, and the
+ * A batch becomes late even if it is in a proposal. Otherwise a faulty primary could propose it to one backup only, and the
  * others would never see it acknowledged.
  */
 const isLate = ({ state, stateTicks }: StoredBatch): boolean =>
@@ -103,9 +103,9 @@ export class BatchLife {
    * A proposal names this batch, and the core cannot vote for it yet. Attestations are usually on their way then, so
    * the batch is verified only in the next tick.
    *
-   * `isVoted`: b+1 replicas have voted for the proposal, so a correct one has found it valid. That counts for a config
-   * that is not valid here, because its origin can occupy the register in which the others would attest it. For the
-   * same reason, the `voters` of the proposal vouch for a config like its attesters.
+   * A config may be valid at other replicas and not here. Their attestations may never come, because a faulty origin can
+   * occupy the register with another batch. So votes count in their place: the `voters` vouch for the config like
+   * attesters, and it needs no validation if b+1 replicas have voted (`isVoted`), of which one is correct.
    */
   onNeeded(stored: StoredBatch, isVoted: boolean, voters?: readonly ReplicaId[]): void {
     stored.isNeeded = true;
@@ -240,8 +240,9 @@ export class BatchLife {
   }
 
   /**
-   * An obsolete batch is kept for peers that lag. But it leaves the accounts for offered batches,
-   * or a faulty origin could fill those. Then it is kept only if a proposal names it, which the window bounds.
+   * An obsolete batch is kept for peers that lag, in the account of its origin: a faulty origin could otherwise fill the
+   * accounts for offered batches. A batch that comes from one of those found that account full, so it is kept only
+   * if a proposal names it. The window bounds the number of such batches.
    */
   #endObsolete(
     batches: Iterable<StoredBatch>,

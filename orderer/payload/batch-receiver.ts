@@ -63,22 +63,14 @@ export class BatchReceiver {
     return true;
   }
 
-  /** Receives a batch that was requested, or that its origin sends as a reminder. False if no correct replica would send it. */
+  /**
+   * Receives a batch that was requested, or that its origin sends as a reminder. False if no correct replica would send it.
+   * The request need not be open any more, because a slow link may take longer than the fetcher waits.
+   */
   onResponse(peer: PeerId, bytes: Uint8Array): boolean {
     const { bulk, port } = this.#dependencies;
     const received = readBatch(bulk, this.#options.epoch, bytes, this.#options);
     if (received === undefined) return false;
-    if (
-      peer !== received.reference.origin &&
-      !this.#parts.fetcher.isRequested(received.reference)
-    ) {
-      this.#explain(
-        'batch ignored',
-        'it was not requested, or is no longer needed',
-        received.reference,
-      );
-      return true;
-    }
     if (this.#receive(peer, received, 'response') !== 'unsigned') return true;
     if (!mayHaveUnsigned(this.#options)) return false;
     // Either the origin or the sender is faulty, and this replica cannot tell which.

@@ -20,8 +20,8 @@ const waitMs = { message: 4, envelopeMax: 0.5, max: 1000 } as const;
 const slownessMax = 6;
 
 /**
- * A long verification is forgotten slowly, by this factor with each further one. If one that found the queue empty set
- * the wait, correct verifiers under load would be passed over, and a tenth of all lists verified twice.
+ * Each verification shortens the longest remembered one by this factor. If only the last verification counted, a quick
+ * one would shorten the wait so much that correct verifiers under load are passed over, for a tenth of all lists.
  */
 const durationDecay = 15 / 16;
 

@@ -19,6 +19,7 @@ import { restartBugs } from './restart.ts';
 import { apiRights } from './rights-api.ts';
 import { coordinationRights } from './rights-coordination.ts';
 import { fabricRights } from './rights-fabric.ts';
+import { slowLinkBugs } from './slow-links.ts';
 import { stalledOrderBugs } from './stalled-order.ts';
 import { twoPhaseForks } from './two-phase-forks.ts';
 import { twoPhaseRules } from './two-phase-rules.ts';
@@ -31,6 +32,7 @@ export const allMutants: readonly Mutant[] = [
   ...omittedRules,
   ...viewSyncBugs,
   ...stalledOrderBugs,
+  ...slowLinkBugs,
   ...omittedGuards,
   ...coordinationRights,
   ...gatewayTrust,

@@ -52,12 +52,14 @@ t.test('batch receiver: who attests a batch that is not admissible is banned, to
   t.strictSame(banned, [3, 2]);
 });
 
-t.test('batch receiver: only the origin may send a batch that was not requested', async (t) => {
-  const { payload, respond } = createReplica();
+t.test('batch receiver: a response counts although its request was given up', async (t) => {
+  const { payload, tick, respond, log } = createReplica();
   const created = createBatch();
-  t.ok(respond(2, created), 'a late response is not malformed');
-  t.equal(payload.get(created.digest), undefined);
-  respond(3, created);
+  payload.onAttestation(2, created.attestation);
+  tick(600);
+  t.strictSame(log, ['batch not fetched: no holder returned it']);
+  t.notOk(respond(2, createBatch({ signature: new Uint8Array(64).fill(1) })), 'a forgery');
+  t.ok(respond(2, created));
   t.ok(payload.get(created.digest));
 });
 
