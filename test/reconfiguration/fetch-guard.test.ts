@@ -135,6 +135,6 @@ t.test('fetch guard: witnesses count although a block takes them three seconds',
 
 t.test('fetch guard: a silent liar is not waited for when the others deny its block', async (t) => {
   const { guard } = await follow(t, 5, { 1: abandoned, 2: kept, 3: kept }, {}, { 1: Infinity });
-  const answer = guard.confirm([toNewBlock(abandoned[2]!)], []);
+  const answer = guard.confirm([toNewBlock(abandoned[2]!)], [chain.config]);
   t.equal(await Promise.race([answer, new Promise(setImmediate)]), 0);
 });
