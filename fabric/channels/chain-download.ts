@@ -31,6 +31,9 @@ const retryMs = { first: 500, longest: 15_000 };
 const tickMs = 50;
 /** Fabric's limit of a message. */
 export const blockBytesMax = 95 << 20;
+/** A source that is slow or silent is asked again only when every other one has worked for as long, or fails. */
+const spentMs = new WeakMap<ChainSource, number>();
+const timeOf = (source: ChainSource): number => spentMs.get(source) ?? 0;
 
 /**
  * Calls `action` with one source after another until it succeeds. Returns undefined if the channel is
@@ -43,8 +46,9 @@ export async function trySources<Result>(
   const reported = new Map<string, string>();
   let pauseMs = retryMs.first;
   while (!signal.aborted) {
-    for (const source of sources) {
+    for (const source of sources.toSorted((a, b) => timeOf(a) - timeOf(b))) {
       if (signal.aborted) return undefined;
+      const startMs = performance.now();
       try {
         return await action(source);
       } catch (error) {
@@ -53,6 +57,8 @@ export async function trySources<Result>(
         reported.set(source.name, why);
         if (isNew && !signal.aborted)
           log({ level: 'warn', message: 'no blocks from an orderer', address: source.name, why });
+      } finally {
+        spentMs.set(source, timeOf(source) + performance.now() - startMs);
       }
     }
     await sleep(pauseMs, undefined, { signal }).catch(() => {});

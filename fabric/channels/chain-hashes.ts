@@ -22,7 +22,8 @@ export class ChainHashes {
   readonly #file: FileHandle;
   /** Number and hash of the lowest block that is proven. */
   #lowest: { readonly number: number; readonly hash: Uint8Array };
-  #requestCount = headersPerRequest;
+  /** Lowered for a source that was too slow, and only for that one. */
+  readonly #requestCounts = new Map<HeaderSource, number>();
 
   private constructor(path: string, file: FileHandle, trusted: BlockHeader) {
     this.#path = path;
@@ -49,13 +50,13 @@ export class ChainHashes {
   async extend(source: HeaderSource, to: number): Promise<void> {
     // The header of the lowest proven block is read again: it contains the next hash.
     const end = this.from + 1;
-    const start = Math.max(to, end - this.#requestCount);
+    const start = Math.max(to, end - (this.#requestCounts.get(source) ?? headersPerRequest));
     const headers = await source.headers(start, end);
     if (headers.length < end - start) {
-      this.#requestCount = Math.max(2, Math.floor(headers.length / 2));
+      this.#requestCounts.set(source, Math.max(2, Math.floor(headers.length / 2)));
       throw new Error(`it sent ${headers.length} of ${end - start} headers from block ${start} on`);
     }
-    this.#requestCount = headersPerRequest;
+    this.#requestCounts.delete(source);
     let { hash } = this.#lowest;
     const proven: Uint8Array[] = [];
     for (const header of headers.toReversed()) {
