@@ -10,7 +10,12 @@ import {
   openFabricNetwork,
 } from '../fabric/home.ts';
 import { parseMspFolder } from '../fabric/options.ts';
-import { adviseWithout, participationClient, superviseFabric } from '../fabric/orderers.ts';
+import {
+  adviseWithout,
+  participationClient,
+  sortByWitnesses,
+  superviseFabric,
+} from '../fabric/orderers.ts';
 import { connectToAdminPorts, readAdminTls } from '../fabric/participation.ts';
 import type { PeerAccess } from '../fabric/peer-blocks.ts';
 import { createdOrganisations, peerEnvironment } from '../fabric/peer-environment.ts';
@@ -76,7 +81,8 @@ async function restartChannels(flags: Flags): Promise<void> {
   else if (flags.block !== undefined) throw new Failure('usage', '--block needs --channel.');
   const access = flags.orderer ? accessFromFlags(flags) : await accessToOwnNetwork(flags);
   const joined = await Promise.all(access.orderers.map((client) => client.list()));
-  const channels = flags.channel === undefined ? new Set(joined.flat()) : [flags.channel];
+  // A liar can invent any number of channels, of which each takes a minute to fail.
+  const channels = flags.channel === undefined ? sortByWitnesses(joined.flat()) : [flags.channel];
   const failures: Failure[] = [];
   let isNeeded = false;
   for (const channel of channels) {

@@ -21,7 +21,7 @@ import {
   requireSameNetwork,
 } from '../fabric/options.ts';
 import { readAccessRule } from '../fabric/orderer-yaml.ts';
-import { fetchFabricState, portsOf, superviseFabric } from '../fabric/orderers.ts';
+import { fetchFabricState, portsOf, sortByWitnesses, superviseFabric } from '../fabric/orderers.ts';
 import {
   createdOrganisations,
   exportLines,
@@ -236,11 +236,13 @@ function fetchRows() {
   return Promise.all(network.orderers.map(fetchRow));
 }
 
-/** The fault model that an orderer reports, or else the one that was last recorded here. */
+/** The fault model that most orderers report, or else the one that was last recorded here. */
 async function fetchNotes(): Promise<string[]> {
   const network = openNetwork();
   const states = await Promise.all(network.orderers.map((id) => fetchFabricState(network, id)));
-  const model = states.find(({ faultModel }) => faultModel)?.faultModel ?? faultModelIn(network);
+  const [model = faultModelIn(network)] = sortByWitnesses(
+    states.flatMap(({ faultModel }) => (faultModel ? [faultModel] : [])),
+  );
   const users = network.orderers.map((id, at) => ({
     id,
     isSameUser: states[at]?.counter?.isSameUser,

@@ -5,6 +5,7 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
+import { isDeepStrictEqual } from 'node:util';
 import { makeDurable } from '../../base/io/durable-folder.ts';
 import { toHex } from '../../base/text.ts';
 import { witnessedNumber, witnessesAmong } from '../../client/light/witnesses.ts';
@@ -229,31 +230,36 @@ export async function openChannels(network: FabricNetwork, id = noOrderer): Prom
     async (other) => new Set(await participationClient(network, other).list()),
   );
   // A faulty orderer can invent a channel, or hide one in which another orderer would then keep its old place.
-  const isListed = (name: string) =>
-    2 * lists.filter((list) => list.has(name)).length >= lists.length;
+  const isDenied = (votes: readonly boolean[]): boolean => {
+    const count = votes.filter((vote) => !vote).length;
+    return 2 * count > votes.length && count >= witnessesAmong(network.orderers.length);
+  };
+  const hasAll = (config: FabricConfig): boolean =>
+    config.ordererEndpoints.every(({ mspId }) => mspId === ordererMsp) &&
+    network.orderers.every((member) => findConsenterOf(network, member, config));
   const further: Channel[] = [];
-  for (const name of [...new Set(lists.flatMap((list) => [...list]))].filter(
-    (name) => name !== network.channel && isListed(name),
-  )) {
-    const verdicts = await askOthers(network, id, async (other) => {
-      const config = fabricConfigOfBlock(
-        nodeCrypto,
-        await participationClient(network, other).configBlock(name),
-      );
-      return (
-        config.ordererEndpoints.every(({ mspId }) => mspId === ordererMsp) &&
-        network.orderers.every((member) => findConsenterOf(network, member, config))
-      );
-    });
-    if (2 * verdicts.filter(Boolean).length >= verdicts.length)
-      further.push(openChannel(network, id, ready, name));
+  for (const name of new Set(lists.flatMap((list) => [...list]))) {
+    if (name === network.channel || isDenied(lists.map((list) => list.has(name)))) continue;
+    const channel = openChannel(network, id, ready, name);
+    const votes = await askOthers(network, id, async (other) =>
+      hasAll(
+        fabricConfigOfBlock(
+          nodeCrypto,
+          await participationClient(network, other).configBlock(name),
+        ),
+      ),
+    );
+    // A liar could also pass off a channel of a few orderers as one of all, to which a new orderer would be added.
+    const isDisputed = new Set(votes).size > 1 && !isDenied(votes);
+    if (isDisputed ? hasAll(await fetchConfig(channel.access)) : votes.every(Boolean))
+      further.push(channel);
     else
       console.error(`Channel "${name}" has other orderers than this network, and is not changed.`);
   }
   return [...further, openChannel(network, id, ready, undefined)];
 }
 
-/** Once a correct orderer is among those that have answered, the others have this long. */
+/** Once a correct orderer is among those that give the same answer, the others have this long. */
 const lateAnswerMs = 5_000;
 
 /** The answers of the orderers other than `id`. Throws the first error if there is none. */
@@ -266,7 +272,10 @@ async function askOthers<T>(
   const answers: T[] = [];
   await new Promise((resolve) => {
     const collect = async (request: Promise<T>): Promise<void> => {
-      if (answers.push(await request) === witnessesAmong(network.orderers.length))
+      const answer = await request;
+      answers.push(answer);
+      const same = answers.filter((each) => isDeepStrictEqual(each, answer));
+      if (same.length === witnessesAmong(network.orderers.length))
         setTimeout(resolve, lateAnswerMs).unref();
     };
     void Promise.allSettled(requests.map(collect)).then(resolve);

@@ -4,6 +4,7 @@ import type { ClientDuplexStream } from '@grpc/grpc-js';
 import { unknownOutcomeText } from '../../fabric/channels/order-result.ts';
 import { connectToOrderer } from '../../fabric/channels/orderer-connection.ts';
 import { signEnvelope } from '../../fabric/channels/own-envelope.ts';
+import { restoreCertificate } from '../../fabric/channels/peer-signature.ts';
 import { encodeSeekRange, type SeekBound } from '../../fabric/channels/seek-info.ts';
 import { lastConfigOf } from '../../fabric/participation/block-lookup.ts';
 import type { LocalIdentity } from '../../fabric/settings/local-msp.ts';
@@ -16,7 +17,7 @@ import {
   type FabricConfig,
   fabricConfigOfBlock,
 } from '../../ledger/fabric/config.ts';
-import { fromUtf8, getBytes, getUint } from '../../ledger/protobuf.ts';
+import { concat, fromUtf8, getBytes, getUint, uintField } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import { Failure } from '../terminal/failure.ts';
 import { fetchConfirmedBlock, type Witnesses } from './witnesses.ts';
@@ -58,35 +59,38 @@ export function fetchConfigBlock(
   access: ChannelAccess,
   timeoutMs = requestTimeoutMs,
 ): Promise<Uint8Array> {
-  const fetchNewest = async (address: string, signal?: AbortSignal): Promise<Uint8Array> => {
-    const orderer = { ...access, address };
-    const newest = await fetchBlock(orderer, 'newest', signal);
-    const block = await fetchBlock(orderer, lastConfigOf(newest), signal);
+  const fetchNewest = async (): Promise<Uint8Array> => {
+    const block = await fetchBlock(access, lastConfigOf(await fetchBlock(access, 'newest')));
     // An update that was built on it would be valid in that other channel.
     if (channelOfConfigBlock(block) === access.channel) return block;
     throw new Failure(
       'unverified',
-      `The orderer at ${address} delivers the config of another channel than "${access.channel}".`,
+      `The orderer at ${access.address} delivers the config of another channel than "${access.channel}".`,
     );
   };
+  // The newest block only has to name its config. On a slow link, a survey would not wait for its data.
   return fetchConfirmedBlock(access, timeoutMs, fetchNewest, (address, position, signal) =>
-    fetchBlock({ ...access, address }, position, signal),
+    fetchBlock({ ...access, address }, position, signal, position === 'newest'),
   );
 }
 
-/** From one orderer, and not verified. */
+/** As one orderer has stored it, and not verified. */
 export async function fetchBlock(
   access: ChannelAccess,
   position: SeekBound,
   signal?: AbortSignal,
+  omitsData = false,
 ): Promise<Uint8Array> {
   const { channel, administrators } = access;
   const type = headerTypes.deliverSeekInfo;
-  const data = encodeSeekRange(position, position);
+  const data = concat([
+    encodeSeekRange(position, position),
+    uintField(proto.SeekInfo.contentType, Number(omitsData)),
+  ]);
   const request = signEnvelope(administrators[0], { type, channel, data });
   const response = await call(access, 'Deliver', request, signal);
   const block = getBytes(response, proto.DeliverResponse.block);
-  if (block.length > 0) return block;
+  if (block.length > 0) return restoreCertificate(block);
   const reasons: Record<number, string> = {
     403: 'this identity may not read it',
     404: 'it does not take part in it',

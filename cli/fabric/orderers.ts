@@ -112,6 +112,16 @@ async function fetchStartTasks(network: FabricNetwork, id: number): Promise<Star
   ];
 }
 
+/** The different answers of orderers. Those that most have given come first, and so before those of the liars alone. */
+export function sortByWitnesses<Answer>(answers: readonly Answer[]): Answer[] {
+  const found = new Map<string, { answer: Answer; count: number }>();
+  for (const answer of answers) {
+    const key = JSON.stringify(answer);
+    found.set(key, { answer, count: (found.get(key)?.count ?? 0) + 1 });
+  }
+  return [...found.values()].sort((a, b) => b.count - a.count).map(({ answer }) => answer);
+}
+
 export function participationClient(network: FabricNetwork, id: number): ParticipationClient {
   const tls = readAdminTls(join(administratorFolder(network.home), 'tls'));
   return new ParticipationClient(adminAddress(network, id), tls);

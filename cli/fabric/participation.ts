@@ -9,6 +9,8 @@ import type {
 } from '../../api/json-types.ts';
 import type { Check } from '../../api/port.ts';
 import { attempt } from '../../base/attempt.ts';
+import { responseMsMax } from '../../client/light/source-picker.ts';
+import { restoreCertificate } from '../../fabric/channels/peer-signature.ts';
 import type { RestartState } from '../../fabric/channels/restart-steps.ts';
 import type { ScrubStart } from '../../fabric/participation/scrub-requests.ts';
 import { type CounterEntry, formatCounter } from '../../ledger/counters.ts';
@@ -21,6 +23,8 @@ import { errorCode, Failure } from '../terminal/failure.ts';
 
 /** Joining a channel creates its ledger. */
 const requestTimeoutMs = 30_000;
+/** An upload prolongs the time for its request at this rate. */
+const uploadBytesPerMs = 100;
 /** Fabric's limit for a message, and so for a config block. */
 const responseBytesMax = 100 << 20;
 
@@ -100,7 +104,10 @@ export class ParticipationClient {
     const { channels } = this.#parse<{ channels: { name: string }[] | null }>(
       await this.#getSmall(''),
     );
-    return channels?.map(({ name }) => name) ?? [];
+    // A name goes into paths, also at other orderers.
+    return [...new Set(channels?.map(({ name }) => name))].filter(
+      (name) => channelNameError(name) === undefined,
+    );
   }
 
   /** Undefined if the orderer has not joined the channel. */
@@ -124,19 +131,25 @@ export class ParticipationClient {
     return response.status === 404 ? undefined : this.#parse(response);
   }
 
-  /** Returns the restart block with this orderer's signature added. Empty: a new one, with these counters. */
+  /** Returns the restart block with this orderer's signature added. Empty: a new one, with these counters. Version 0.4 ignores `signs`. */
   async signRestart(
     channel: string,
     block: Uint8Array,
     counters: readonly CounterEntry[] = [],
+    signs = true,
   ): Promise<Uint8Array> {
-    const query = counters.length > 0 ? `?counters=${counters.map(formatCounter).join(',')}` : '';
+    const query = counters.length > 0 ? `&counters=${counters.map(formatCounter).join(',')}` : '';
     const upload = { name: 'block', file: block };
-    return this.#bodyOf(await this.#send('POST', `/${channel}/restart${query}`, upload));
+    return this.#bodyOf(
+      await this.#send('POST', `/${channel}/restart?sign=${signs}${query}`, upload),
+    );
   }
 
+  /** As the orderer has stored it. */
   async block(channel: string, number: number): Promise<Uint8Array> {
-    return this.#bodyOf(await this.#send('GET', `/${channel}/blocks/${number}`));
+    return restoreCertificate(
+      this.#bodyOf(await this.#send('GET', `/${channel}/blocks/${number}`)),
+    );
   }
 
   /** Undefined if the orderer has not joined the channel, or has version 0.4 or earlier. */
@@ -199,16 +212,16 @@ export class ParticipationClient {
     throw new Failure('rejected', `${this.address} answered: ${reason || `HTTP status ${status}`}`);
   }
 
-  /** Limits the time of the whole request. Commands wait for the states of all orderers, and a liar could send its own without end. */
   #getSmall(path: string): Promise<Response> {
-    return this.#send('GET', path, undefined, AbortSignal.timeout(requestTimeoutMs));
+    return this.#send('GET', path, undefined, requestTimeoutMs);
   }
 
+  /** `timeoutMs` is for the whole request. Commands wait for all orderers, and a liar could send its answer without end. */
   async #send(
     method: string,
     path: string,
     upload?: Upload,
-    signal?: AbortSignal,
+    timeoutMs = responseMsMax + Math.ceil((upload?.file.length ?? 0) / uploadBytesPerMs),
   ): Promise<Response> {
     // Loaded only here: it takes a tenth of a second.
     const { Client, FormData } = await import('undici');
@@ -221,7 +234,11 @@ export class ParticipationClient {
       maxResponseSize: responseBytesMax,
     });
     try {
-      const target = { method, path: `/participation/v1/channels${path}`, signal: signal ?? null };
+      const target = {
+        method,
+        path: `/participation/v1/channels${path}`,
+        signal: AbortSignal.timeout(timeoutMs),
+      };
       const { statusCode, body } = await client.request({ ...target, body: upload ? form : null });
       return { status: statusCode, body: Buffer.from(await body.arrayBuffer()) };
     } catch (error) {

@@ -1,9 +1,8 @@
 /** The requests of a restart to Fabric's admin ports, and the config from which their chains are verified. */
 import { attempt } from '../../base/attempt.ts';
 import { toBase64, toHex } from '../../base/text.ts';
-import { lastConfigOf, type VerifiedConfig } from '../../client/light/configs.ts';
+import { lastConfigOf } from '../../client/light/configs.ts';
 import { headerHash, parseBlockHeader } from '../../ledger/block.ts';
-import { channelConfig } from '../../ledger/config/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import type { AcceptedLosses } from '../../orderer/restart/choose-blocks.ts';
@@ -13,7 +12,7 @@ import { Surveyor } from '../restart/survey.ts';
 import { Failure } from '../terminal/failure.ts';
 import { repeatUntil } from '../terminal/progress.ts';
 import type { ParticipationClient } from './participation.ts';
-import { isSameBlock } from './witnesses.ts';
+import { isSameBlock, toRoot } from './witnesses.ts';
 
 type Ports = {
   readonly channel: string;
@@ -55,7 +54,7 @@ async function findRoot({ channel, orderers }: Ports) {
   };
   const fetchConfig = async (number: number) => {
     const found = await fetchCommon(number);
-    return found && attempt(() => ({ ...channelConfig(nodeCrypto, found.bytes), ...found }));
+    return found && attempt(() => ({ ...toRoot(found.bytes), ...found }));
   };
   const newest = await askAll((client) => client.configBlock(channel));
   const first = await fetchCommon(0);
@@ -70,8 +69,10 @@ async function findRoot({ channel, orderers }: Ports) {
       if (!earlier?.settings.hardened || earlier.block >= config.block) break;
       config = earlier;
     }
-    const root: VerifiedConfig = { ...config, isRestart: false, history: '', previous: undefined };
-    return { root, genesis: toHex(headerHash(nodeCrypto.sha256, parseBlockHeader(first.bytes)!)) };
+    return {
+      root: config,
+      genesis: toHex(headerHash(nodeCrypto.sha256, parseBlockHeader(first.bytes)!)),
+    };
   }
   throw new Failure(
     newest.some((block) => block.length === 0) ? 'rejected' : 'unverified',

@@ -3,32 +3,21 @@
  * accept only blocks that a quorum of consenters has signed, so the orderers themselves sign the restart block, which
  * is a config block that changes nothing.
  */
-import { toHex } from '../../base/text.ts';
 import { describeFailedChecks } from '../../fabric/operations/health.ts';
-import { parseBlock } from '../../ledger/block.ts';
-import type { CounterEntry } from '../../ledger/counters.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
-import { empty } from '../../ledger/protobuf.ts';
-import {
-  addSignatures,
-  signaturesIn,
-  withoutSignatures,
-} from '../../orderer/restart/certify-blocks.ts';
-import { isLossAccepted } from '../../orderer/restart/choose-blocks.ts';
 import { refusalsMax } from '../../orderer/restart/restart-plan.ts';
 import type { NamedCounters } from '../channel/counters.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { ChannelRestart, refusalTimeoutMs } from '../restart/channel-restart.ts';
+import { ChannelRestart } from '../restart/channel-restart.ts';
 import type { CommonChain } from '../restart/common-chain.ts';
-import { refusalFailure } from '../restart/losses.ts';
 import { prepareChannels, type RestartConsent, withPresentCounters } from '../restart/procedure.ts';
 import type { LocalCopies } from '../restart/risks.ts';
 import type { Member } from '../restart/survey.ts';
 import { Failure } from '../terminal/failure.ts';
-import { repeatUntil, waitOut } from '../terminal/progress.ts';
-import { requireChosenKeys } from './restart-counters.ts';
-import { endInBlockFile, readBlockFile, votedBlocksIn } from './restart-file.ts';
+import { waitOut } from '../terminal/progress.ts';
+import { clientOf, signBlock } from './restart-block.ts';
+import { endInBlockFile, votedBlocksIn } from './restart-file.ts';
 import { openSurveyor } from './restart-line.ts';
 import { connectToPeers, type PeerOptions } from './restart-peers.ts';
 
@@ -79,9 +68,7 @@ export async function restartChannel(options: RestartOptions): Promise<string | 
   if (chain === undefined) return undefined;
   if (chain === 'passed on')
     return `${blockFile} has the blocks of "${channel}" that only journals have, with too few signatures yet. The operator of the next orderer runs this command with that file, which comes back here for the restart block.`;
-  const { bytes, signers } = await repeatUntil(performance.now() + refusalTimeoutMs, () =>
-    signBlock(options, chain),
-  );
+  const { bytes, signers } = await signBlock(options, chain, await chooseCounters(options, chain));
   if (blockFile !== undefined) await writeDurably(blockFile, bytes);
   await options.onSigned?.(chain.config.bytes);
   const { quorum } = chain.config.faultModel;
@@ -133,9 +120,6 @@ async function chooseCounters(
   return members.map(({ counter }) => counter!);
 }
 
-const clientOf = ({ orderers }: RestartOptions, member: Member) =>
-  orderers.find(({ address }) => address === member.address)!;
-
 /** These blocks may change the consenters and their keys, so the next survey shows who has taken them. */
 async function copy(
   { channel, orderers }: RestartOptions,
@@ -147,61 +131,6 @@ async function copy(
   );
   const errors = results.flatMap((result) => (result.status === 'rejected' ? result.reason : []));
   if (errors.length > refusalsMax(config, orderers.length)) throw errors[0];
-}
-
-/** A consenter creates the block, unless the file has one. If it is a liar, the next one does. */
-async function signBlock(options: RestartOptions, chain: CommonChain) {
-  const counters = await chooseCounters(options, chain);
-  const { restartBlock } = readBlockFile(options.blockFile);
-  if (restartBlock.length > 0) return collectSignatures(options, chain, restartBlock, counters);
-  let failure: unknown;
-  for (const creator of chain.peers) {
-    try {
-      const block = await clientOf(options, creator).signRestart(options.channel, empty, counters);
-      return await collectSignatures(options, chain, block, counters);
-    } catch (error) {
-      failure = error;
-    }
-  }
-  throw failure;
-}
-
-/** Returns the block with the signatures of the chain's peers. Throws a Failure if it must not leave this command. */
-export async function collectSignatures(
-  options: RestartOptions,
-  { config, height, tip, peers }: CommonChain,
-  proposed: Uint8Array,
-  counters: readonly CounterEntry[],
-) {
-  const { channel, blockFile, acceptedLosses } = options;
-  // Each consenter gets the block without signatures. With those of the others, a liar could complete it in secret.
-  const unsigned = withoutSignatures(proposed) ?? empty;
-  const block = parseBlock(unsigned);
-  // The plan holds only for this tip. After a later block, the journals may have further blocks to keep.
-  if (block === undefined || toHex(block.header.previousHash) !== tip)
-    throw new Failure('rejected', `The restart block does not follow block ${height - 1}.`);
-  requireChosenKeys(proposed, counters);
-  let signed = addSignatures(config, block, signaturesIn(proposed));
-  const refusals: { id: number; why: string }[] = [];
-  for (const peer of peers) {
-    try {
-      const own = signaturesIn(
-        await clientOf(options, peer).signRestart(channel, unsigned, counters),
-      );
-      signed = addSignatures(config, block, [...signaturesIn(signed.bytes), ...own]);
-      if (!signed.signers.includes(peer.id)) throw new Error('its signature is invalid');
-    } catch (error) {
-      refusals.push({ id: peer.id, why: (error as Error).message });
-    }
-  }
-  const isEnough = blockFile !== undefined || signed.signers.length >= config.faultModel.quorum;
-  // In `hybrid`, one that refuses may have signed the block of an interrupted command, and been a quorum with the liars.
-  const mayHaveRival =
-    config.faultModel.name === 'hybrid' &&
-    refusals.some(({ id }) => !isLossAccepted(acceptedLosses, id));
-  if (isEnough && !mayHaveRival && refusals.length <= refusalsMax(config, peers.length))
-    return signed;
-  throw refusalFailure(channel, 'signed the restart block', refusals);
 }
 
 async function waitUntilReady(options: RestartOptions, { config, height, peers }: CommonChain) {

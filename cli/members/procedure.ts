@@ -84,8 +84,10 @@ async function waitForCopy<Orderer extends { readonly member: unknown }>(
   // The first comparison comes early, because an orderer with another chain would never reach the height of the members.
   await requireSameChain(false);
   for (let begin = 0; begin === 0 || performance.now() - begin > keepsUpMs; ) {
+    // A member that hangs can delay the answer, which must not count against the new orderer.
+    const height = await channel.fetchHeight();
     begin = performance.now();
-    await waitForHeight(await channel.fetchHeight());
+    await waitForHeight(height);
   }
   await requireSameChain(true);
 }

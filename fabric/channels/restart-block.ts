@@ -5,16 +5,15 @@
 import { type Block, encodeBlock, parseBlock } from '../../ledger/block.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
 import type { CounterEntry } from '../../ledger/counters.ts';
-import { parseEnvelope, parseHeaders } from '../../ledger/envelope.ts';
 import { countersOf } from '../../ledger/fabric/counters-in-force.ts';
 import {
   clockAheadMsMax,
+  creationTimeOf,
   isSameRestart,
   restartBlockError,
   signRestartBlock,
   unsignedRestartBlock,
 } from '../../ledger/fabric/updates/restart-block.ts';
-import { empty } from '../../ledger/protobuf.ts';
 import { restartRequest } from '../../ledger/updates/update.ts';
 import type { EpochManager } from '../../orderer/reconfiguration/epoch-manager.ts';
 
@@ -23,11 +22,13 @@ const nonceBytes = 24;
 /**
  * Adds the signature to `proposed`, or to a new block if that is empty. Returns the block, or why it is refused. The
  * caller has authenticated the operator. `counters`: those that a new block lists in the fault model `hybrid`.
+ * Without `signs`, the result is only a draft, and this orderer can still sign another block.
  */
 export async function signRestart(
   epochs: EpochManager,
   proposed: Uint8Array,
   counters?: readonly CounterEntry[],
+  signs = true,
 ): Promise<Uint8Array | string> {
   const { crypto, store, clock, random, writer } = epochs.channel.services;
   const { height } = store;
@@ -44,9 +45,10 @@ export async function signRestart(
   const create = (): Block => {
     const request = { id: own.id, nonce: random(nonceBytes), signer, writer: writer?.() };
     const listed = { ...request, counters: counters ?? countersOf(config) };
-    const options = { timestampMs: clock(), nonce: random(nonceBytes) };
+    // The envelope has whole seconds, and the command refuses a draft whose block has a later time.
+    const options = { timestampMs: 1000 * Math.floor(clock() / 1000), nonce: random(nonceBytes) };
     const envelope = restartRequest(crypto, epoch.configBlock, listed, options);
-    return unsignedRestartBlock(crypto, end, envelope, clock());
+    return unsignedRestartBlock(crypto, end, envelope, options.timestampMs);
   };
   const earlier = restart.announced?.header.number === height ? restart.announced : undefined;
   const block = proposed.length > 0 ? parseBlock(proposed) : (earlier ?? create());
@@ -61,15 +63,13 @@ export async function signRestart(
   if (error !== undefined) return error;
   if (config.settings.hardened && !isCreatedBetween(block, restart.startedAtMs, clock()))
     return 'the block was not created since this orderer has started, so it may have been used before. Begin with a new one';
+  if (!signs) return encodeBlock(block);
   await restart.abstain(block);
   return signRestartBlock(block, { ...own, signer }, epoch.id);
 }
 
-/**
- * After a second restore of one backup, a liar or an old file can bring back the block of the first restart. The
- * time is that of the envelope, because the hash of the block does not cover the other one.
- */
-function isCreatedBetween({ data }: Block, fromMs: number, toMs: number): boolean {
-  const { timestampMs = 0 } = parseHeaders(parseEnvelope(data[0]!)?.payload ?? empty) ?? {};
+/** After a second restore of one backup, a liar or an old file can bring back the block of the first restart. */
+function isCreatedBetween(block: Block, fromMs: number, toMs: number): boolean {
+  const timestampMs = creationTimeOf(block);
   return timestampMs >= fromMs - clockAheadMsMax && timestampMs <= toMs + clockAheadMsMax;
 }

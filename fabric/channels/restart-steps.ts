@@ -48,8 +48,8 @@ export const createRestartSteps = ({ epochs, store }: Dependencies) => ({
   checkVotedBlocks: (blocks: readonly Uint8Array[], signs: boolean) =>
     signs ? epochs.restart.keeper.sign(blocks) : epochs.restart.keeper.check(blocks),
   /** Signs this restart block; a new one if it is empty, which lists `counters` in the fault model `hybrid`. */
-  signRestart: (block: Uint8Array, counters?: readonly CounterEntry[]) =>
-    signRestart(epochs, block, counters),
+  signRestart: (block: Uint8Array, counters?: readonly CounterEntry[], signs = true) =>
+    signRestart(epochs, block, counters, signs),
   /** Appends certified blocks: those that only peers or journals have kept, or the restart block. */
   async appendBlocks(blocks: readonly Uint8Array[]) {
     return (await epochs.restart.append(blocks)) ?? describe({ epochs, store });

@@ -4,7 +4,8 @@
  *
  *     GET    the state of this orderer with its readiness checks, as JSON
  *     POST   signs the restart block in the form's file `block`, or a new one if that is empty. In the
- *            fault model `hybrid`, `?counters=<key>:<instance>,…` are those that a new block lists
+ *            fault model `hybrid`, `?counters=<key>:<instance>,…` are those that a new block lists.
+ *            With `?sign=false` it only returns the block that it would sign
  *     PUT    appends the certified blocks in the file `blocks`, each preceded by its length
  *
  * and `…/restart/blocks`, with the JSON of the REST interface's `/v1/restart/blocks`:
@@ -101,8 +102,8 @@ export function restartMethods(
     GET: () => take((steps) => steps.restartState()),
     POST: (request: IncomingMessage) =>
       takeUpload(request, 'block', (block) => {
-        const counters = readCounters(request);
-        return (steps) => steps.signRestart(block, counters);
+        const [counters, signs] = [readCounters(request), queryOf(request).get('sign') !== 'false'];
+        return (steps) => steps.signRestart(block, counters, signs);
       }),
     PUT: (request: IncomingMessage) =>
       takeUpload(request, 'blocks', (list) => {

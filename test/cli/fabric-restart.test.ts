@@ -2,7 +2,7 @@
 import t from 'tap';
 import { toHex } from '../../base/text.ts';
 import type { ParticipationClient } from '../../cli/fabric/participation.ts';
-import { collectSignatures, type RestartOptions } from '../../cli/fabric/restart.ts';
+import { collectSignatures, type SigningOptions } from '../../cli/fabric/restart-block.ts';
 import { openSurveyor } from '../../cli/fabric/restart-line.ts';
 import type { CommonChain } from '../../cli/restart/common-chain.ts';
 import { empty } from '../../ledger/protobuf.ts';
@@ -40,7 +40,7 @@ t.test('fabric restart: in hybrid, a refusal to sign must be accepted', async (t
   }));
   const chain = { config, height: 2, tip: toHex(config.hash), peers: orderers };
   function collect(...acceptedLosses: number[]) {
-    const options = { channel: 'main', orderers, acceptedLosses } as unknown as RestartOptions;
+    const options = { channel: 'main', orderers, acceptedLosses } as unknown as SigningOptions;
     return collectSignatures(options, chain as unknown as CommonChain, block, []);
   }
   await t.rejects(collect(), /Consenter 3 has not signed/);

@@ -4,6 +4,7 @@ import type { SeededRandom } from '../simulation/seeded-random.ts';
 import { brokenPromises } from './broken-promises.ts';
 import { counterBugs } from './counter.ts';
 import { damageBugs } from './damage.ts';
+import { fabricLiars } from './fabric-liars.ts';
 import { falseProofs } from './false-proofs.ts';
 import { fastPathBugs } from './fast-path.ts';
 import { gatewayTrust } from './gateway-trust.ts';
@@ -37,6 +38,7 @@ export const allMutants: readonly Mutant[] = [
   ...coordinationRights,
   ...gatewayTrust,
   ...fabricRights,
+  ...fabricLiars,
   ...apiRights,
   ...lightClientBugs,
   ...fastPathBugs,

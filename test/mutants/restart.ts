@@ -444,7 +444,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M765',
     bug: 'completes a second restart block in hybrid',
-    file: 'cli/fabric/restart',
+    file: 'cli/fabric/restart-block',
     was: '!mayHaveRival',
     becomes: 'true',
     tests: ['cli/fabric-restart'],

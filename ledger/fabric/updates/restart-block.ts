@@ -18,6 +18,7 @@ import {
 } from '../../certificate.ts';
 import { channelConfig, orderOf } from '../../config/config.ts';
 import type { Crypto, Signer } from '../../crypto-interface.ts';
+import { parseEnvelope, parseHeaders } from '../../envelope.ts';
 import { epochNonce } from '../../epoch-nonce.ts';
 import { empty, equalBytes } from '../../protobuf.ts';
 import { hasSameContent } from '../config-tree.ts';
@@ -32,6 +33,10 @@ export type ChainEnd = {
 
 /** How far the clock of the consenter that created the block may be ahead of that of a signer. */
 export const clockAheadMsMax = 2_000;
+
+/** The time in the envelope. The hash of the block does not cover the other one. */
+export const creationTimeOf = ({ data: [envelope = empty] }: Block): number =>
+  parseHeaders(parseEnvelope(envelope)?.payload ?? empty)?.timestampMs ?? 0;
 
 /** The block with this config envelope, without signatures. */
 export function unsignedRestartBlock(

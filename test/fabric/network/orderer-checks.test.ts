@@ -10,12 +10,14 @@ import { requireSameCounters } from '../../../cli/fabric/network-fault-model.ts'
 import { requireFabricQuorum } from '../../../cli/fabric/ready-orderers.ts';
 import { provideRestartCounters } from '../../../cli/fabric/restart-counters.ts';
 import { stopCounter } from '../../../cli/supervisor/counters.ts';
+import { systemRuntime } from '../../../client/http-source.ts';
 import { createScriptedNetwork } from '../support/scripted-network.ts';
 
 const { network, genuine, config, play, forge } = await createScriptedNetwork(t);
 
-/** Each wait ends after its first attempt. */
+/** Each wait ends after its first attempt. A survey still gets its answers. */
 function skipWaits(t: Test): void {
+  t.capture(systemRuntime, 'now', Date.now);
   let nowMs = 0;
   t.capture(performance, 'now', () => (nowMs += 60_000));
 }

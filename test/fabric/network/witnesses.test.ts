@@ -5,7 +5,9 @@ import { toHex } from '../../../base/text.ts';
 import {
   changeConsenters,
   checkChange,
+  signChange,
   switchFaultModel,
+  switchSetting,
 } from '../../../cli/fabric/change-consenters.ts';
 import { changeSwitch, openChannels } from '../../../cli/fabric/change-orderers.ts';
 import { prepareCounter } from '../../../cli/fabric/counters.ts';
@@ -20,8 +22,14 @@ import { ParticipationClient } from '../../../cli/fabric/participation.ts';
 import { restartChannel } from '../../../cli/fabric/restart.ts';
 import { fetchConfirmedBlock, witnessesOf } from '../../../cli/fabric/witnesses.ts';
 import { idsUpTo, orderersMax } from '../../../cli/machine/orderer-ids.ts';
+import { systemRuntime } from '../../../client/http-source.ts';
 import { orderResult, toSubmissionResult } from '../../../fabric/channels/order-result.ts';
 import { encodeBlock, parseBlock } from '../../../ledger/block.ts';
+import {
+  certificateMetadata,
+  consenterMetadata,
+  metadataValue,
+} from '../../../ledger/certificate.ts';
 import type { FabricConfig } from '../../../ledger/fabric/config.ts';
 import { encodeGroup } from '../../../ledger/fabric/config-tree.ts';
 import { wrapConfig } from '../../../ledger/fabric/update.ts';
@@ -36,20 +44,27 @@ const { key } = await prepareCounter(join(network.home, 'other'), 'mychannel', n
 const forged = forge('key', key);
 const channel = (await openChannels(network, 3))[0]!;
 const { access } = channel;
+const lastUpdate = signChange(
+  config,
+  switchSetting(config, 'hardened', false),
+  access.administrators,
+)!;
+const nowMs = Date.now();
 
 /** A config block after block 0. */
-function blockOf({ channelGroup }: FabricConfig, sequence: number): Uint8Array {
+function blockOf({ channelGroup }: FabricConfig, sequence: number, timeMs = nowMs): Uint8Array {
   const envelope = wrapConfig({
     channel: 'mychannel',
     config: encodeMessage('Config', { sequence, channelGroup: encodeGroup(channelGroup) }),
-    ...{ lastUpdate: empty, timestampMs: 0, nonce: empty, creator: empty, counters: [] },
+    ...{ lastUpdate, timestampMs: 0, nonce: empty, creator: empty, counters: [] },
     signer: access.administrators[0].signer,
   });
-  const { header, metadata } = parseBlock(genuine)!;
+  const { header } = parseBlock(genuine)!;
+  const value = metadataValue(sequence, consenterMetadata({ sequence, timeMs }));
   return encodeBlock({
     header: { ...header, number: sequence, previousHash: header.dataHash },
     data: [envelope],
-    metadata,
+    metadata: certificateMetadata(value, [], sequence),
   });
 }
 
@@ -75,8 +90,38 @@ t.test('witnesses: a forged config is refused', async (t) => {
   });
 });
 
+t.test('witnesses: a true config with a false time is refused', async (t) => {
+  const block = blockOf(config, 1);
+  const { metadata } = parseBlock(blockOf(config, 1, nowMs + 1))!;
+  play({ block: (id) => (id === 1 ? encodeBlock({ ...parseBlock(block)!, metadata }) : block) });
+  await t.rejects(fetchConfigBlock(access, 0), /has another config/);
+});
+
+t.test('witnesses: all that the operator has named are needed', async (t) => {
+  play({ block: (id) => (id < 3 ? forged : genuine) });
+  const witnesses = { ...access.witnesses!, needed: 2 };
+  await t.rejects(
+    fetchConfigBlock({ ...access, witnesses }, 0),
+    /127.0.0.3:\d+ has another config/,
+  );
+});
+
+t.test('channels: a liar cannot pass off one of other orderers as one of all', async (t) => {
+  const other = Buffer.from(
+    Buffer.from(genuine).toString('latin1').replaceAll('127.0.0.3', '127.0.0.4'),
+    'latin1',
+  );
+  play({ block: (id) => (id === 2 ? genuine : other) });
+  t.capture(console, 'error');
+  t.equal((await openChannels({ ...network, channel: 'first' }, 3)).length, 1);
+});
+
 t.test('witnesses: an orderer that lags is asked again while another hangs', async (t) => {
   const newer = blockOf(config, 1);
+  // The waits of the survey pass ten times as fast.
+  const { now, after } = systemRuntime;
+  t.capture(systemRuntime, 'now', () => 10 * now());
+  t.capture(systemRuntime, 'after', (ms: number, onTime: () => void) => after(ms / 10, onTime));
   for (const lagging of [1, 2]) {
     let count = 0;
     play({
@@ -180,7 +225,7 @@ t.test('witnesses: a liar and an orderer that lags confirm no outdated config', 
     return fetchConfirmedBlock(
       source,
       200,
-      async (address) => chainAt(address).configBlock,
+      async () => old.configBlock,
       async (address, position) =>
         chainAt(address).blocks.at(position === 'newest' ? -1 : position)!,
     );

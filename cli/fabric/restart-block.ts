@@ -1,0 +1,169 @@
+/**
+ * Chooses the restart block of a Fabric channel, and collects its signatures. Only a consenter can create that block,
+ * and each signs just one. So none signs before a block is chosen that all correct ones accept.
+ */
+import { attempt } from '../../base/attempt.ts';
+import { toHex } from '../../base/text.ts';
+import { type Block, encodeBlock, parseBlock } from '../../ledger/block.ts';
+import { channelConfig } from '../../ledger/config/config.ts';
+import { type CounterEntry, isSameCounter } from '../../ledger/counters.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import {
+  clockAheadMsMax,
+  creationTimeOf,
+  isSameRestart,
+  restartBlockError,
+} from '../../ledger/fabric/updates/restart-block.ts';
+import { empty } from '../../ledger/protobuf.ts';
+import {
+  addSignatures,
+  signaturesIn,
+  validSignatures,
+  withoutSignatures,
+} from '../../orderer/restart/certify-blocks.ts';
+import { type AcceptedLosses, isLossAccepted } from '../../orderer/restart/choose-blocks.ts';
+import { dissentersMax, refusalsMax } from '../../orderer/restart/restart-plan.ts';
+import { refusalTimeoutMs } from '../restart/channel-restart.ts';
+import type { CommonChain } from '../restart/common-chain.ts';
+import { refusalFailure } from '../restart/losses.ts';
+import type { Member } from '../restart/survey.ts';
+import { Failure } from '../terminal/failure.ts';
+import { repeatUntil } from '../terminal/progress.ts';
+import type { ParticipationClient } from './participation.ts';
+import { requireChosenKeys } from './restart-counters.ts';
+import { readBlockFile } from './restart-file.ts';
+
+export type SigningOptions = {
+  readonly channel: string;
+  readonly orderers: readonly ParticipationClient[];
+  readonly blockFile?: string | undefined;
+  readonly acceptedLosses: AcceptedLosses;
+};
+
+/** A restart block repeats the config. A liar could pad its draft until no request can carry the signed block. */
+const addedBytesMax = 64 << 10;
+
+export const clientOf = ({ orderers }: SigningOptions, member: Member) =>
+  orderers.find(({ address }) => address === member.address)!;
+
+/** Returns the block with the signatures of the chain's peers. Throws a Failure if it must not leave this command. */
+export async function signBlock(
+  options: SigningOptions,
+  chain: CommonChain,
+  counters: readonly CounterEntry[],
+) {
+  const repeat = <Result>(action: () => Promise<Result>) =>
+    repeatUntil(performance.now() + refusalTimeoutMs, action);
+  const { restartBlock } = readBlockFile(options.blockFile);
+  const block =
+    restartBlock.length > 0
+      ? restartBlock
+      : await repeat(() => chooseBlock(options, chain, counters));
+  return repeat(() => collectSignatures(options, chain, block, counters));
+}
+
+/**
+ * Each consenter offers a draft, or the block that it has signed for an interrupted command. Whether a consenter
+ * accepts a valid draft depends only on its counter and its clock. The median time lies between those of correct ones.
+ */
+async function chooseBlock(
+  options: SigningOptions,
+  chain: CommonChain,
+  counters: readonly CounterEntry[],
+): Promise<Uint8Array> {
+  const { config, peers } = chain;
+  const ask = (peer: Member, block: Uint8Array, signs = false) =>
+    clientOf(options, peer).signRestart(options.channel, block, counters, signs);
+  // Orderers of version 0.4 have no challenge. Each would sign its own draft.
+  const earlierVersions = peers.filter(({ state }) => state.challenge === '');
+  if (earlierVersions.length > dissentersMax(config, peers.length))
+    return ask(peers[0]!, empty, true);
+
+  const offers = await askSigners(options, chain, async (peer) => {
+    const block = parseBlock(await ask(peer, empty));
+    if (block === undefined) throw new Error('its draft is malformed');
+    return { peer, block };
+  });
+  const countOffers = (block: Block) =>
+    offers.filter((offer) => isSameRestart(offer.block, block)).length;
+  const [commonest] = offers
+    .map(({ block }) => block)
+    .sort((a, b) => countOffers(b) - countOffers(a));
+  // A correct consenter has signed it, so it stays even if a liar has reported another counter since.
+  if (countOffers(commonest!) > Math.max(1, config.faultModel.b)) return encodeBlock(commonest!);
+
+  const drafts = offers
+    .filter(({ block }) => attempt(() => isValidDraft(chain, block, counters)))
+    .sort((a, b) => creationTimeOf(a.block) - creationTimeOf(b.block));
+  const [oldest, median] = [drafts[0], drafts[drafts.length >> 1]].map(
+    (draft) => draft && encodeBlock(draft.block),
+  );
+  if (oldest === undefined || median === undefined)
+    throw new Failure(
+      'rejected',
+      `No consenter offers a valid restart block ${chain.height} with the present counters. Stop and start those that have signed another one.`,
+    );
+  // A single correct consenter may have signed the oldest. But a liar can date one between the starts of two others.
+  const checks = await Promise.allSettled(drafts.map(({ peer }) => ask(peer, oldest)));
+  return checks.every(({ status }) => status === 'fulfilled') ? oldest : median;
+}
+
+function isValidDraft(
+  { config, newestBlock }: CommonChain,
+  block: Block,
+  counters: readonly CounterEntry[],
+): boolean {
+  const bytes = encodeBlock(block);
+  if (bytes.length > config.bytes.length + addedBytesMax) return false;
+  const end = { newestBlock: parseBlock(newestBlock)!, configBlock: config.bytes };
+  const { consenters } = channelConfig(nodeCrypto, bytes);
+  const slowestClockMs = creationTimeOf(block) - clockAheadMsMax;
+  return (
+    restartBlockError(nodeCrypto, end, block, slowestClockMs) === undefined &&
+    counters.every((counter, position) => isSameCounter(consenters[position]?.counter, counter))
+  );
+}
+
+export async function collectSignatures(
+  options: SigningOptions,
+  chain: CommonChain,
+  proposed: Uint8Array,
+  counters: readonly CounterEntry[],
+) {
+  const { config, height, tip } = chain;
+  // Each consenter gets the block without signatures. With those of the others, a liar could complete it in secret.
+  const unsigned = withoutSignatures(proposed) ?? empty;
+  const block = parseBlock(unsigned);
+  // The plan holds only for this tip. After a later block, the journals may have further blocks to keep.
+  if (block === undefined || toHex(block.header.previousHash) !== tip)
+    throw new Failure('rejected', `The restart block does not follow block ${height - 1}.`);
+  requireChosenKeys(proposed, counters);
+  const signatures = await askSigners(options, chain, async (peer) => {
+    const signed = await clientOf(options, peer).signRestart(options.channel, unsigned, counters);
+    const own = validSignatures(config, block, signaturesIn(signed)).get(peer.id);
+    if (own === undefined) throw new Error('its signature is invalid');
+    return own;
+  });
+  return addSignatures(config, block, [...signatures, ...signaturesIn(proposed)]);
+}
+
+/** The answers of the chain's peers. Throws a Failure unless the restart can go on without those that fail. */
+async function askSigners<Answer>(
+  { channel, blockFile, acceptedLosses }: SigningOptions,
+  { config, peers }: CommonChain,
+  ask: (peer: Member) => Promise<Answer>,
+): Promise<Answer[]> {
+  const results = await Promise.allSettled(peers.map(ask));
+  const answers = results.flatMap((each) => (each.status === 'fulfilled' ? [each.value] : []));
+  const refusals = results.flatMap((each, index) =>
+    each.status === 'rejected' ? { id: peers[index]!.id, why: each.reason.message } : [],
+  );
+  const isEnough = blockFile !== undefined || answers.length >= config.faultModel.quorum;
+  // In `hybrid`, one that refuses may have signed the block of an interrupted command, and been a quorum with the liars.
+  const mayHaveRival =
+    config.faultModel.name === 'hybrid' &&
+    refusals.some(({ id }) => !isLossAccepted(acceptedLosses, id));
+  if (isEnough && !mayHaveRival && refusals.length <= refusalsMax(config, peers.length))
+    return answers;
+  throw refusalFailure(channel, 'signed the restart block', refusals);
+}
