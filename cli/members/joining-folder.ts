@@ -68,7 +68,7 @@ export async function createJoiningFolder(
     : createRemoteSettings(home, id, {
         ...typed,
         isReplacement: command !== 'add',
-        running: responders[0]?.cluster,
+        running: responders.map(({ cluster }) => cluster),
         endpoints: findEndpoints(survey),
         installations,
       });

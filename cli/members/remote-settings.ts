@@ -21,8 +21,8 @@ export type RemoteOptions = Addresses & {
   readonly settings?: string;
   /** True if the addresses of the replaced orderer are the default. */
   readonly isReplacement?: boolean;
-  /** How an orderer of the channel runs; undefined if none responded. */
-  readonly running?: RunningOrderer | undefined;
+  /** What each orderer that has responded says about how it runs. */
+  readonly running?: readonly RunningOrderer[];
   /** API URLs of the members, as this machine or the running orderers know them. */
   readonly endpoints?: PerConsenter;
   readonly installations?: readonly InstallationJson[];
@@ -36,7 +36,7 @@ export function createRemoteSettings(
   id: number,
   options: RemoteOptions,
 ): OrdererSettings {
-  const { settings, isReplacement, running } = options;
+  const { settings, isReplacement, running = [] } = options;
   const template = settings ?? findSettingsFiles(home)[0];
   const other = template === undefined ? hostSettings(home, running) : readSettingsFile(template);
   if (other.transport.provider === 'shm') {
@@ -145,16 +145,19 @@ function findSettingsFiles(home: string): string[] {
 }
 
 /** The settings with which `network init --hosts` creates an orderer. */
-function hostSettings(home: string, running: RunningOrderer | undefined): OrdererSettings {
+function hostSettings(home: string, running: readonly RunningOrderer[]): OrdererSettings {
   const network = findNetwork(home);
-  if (running?.provider === 'verbs') {
+  const verbsCount = running.filter(({ provider }) => provider === 'verbs').length;
+  if (verbsCount > 0 && 2 * verbsCount >= running.length) {
     throw new Failure(
       'configuration',
       'The orderers use RDMA (verbs), and only their settings have the addresses of the devices. Name the orderer.json of one of them with --settings <file>.',
     );
   }
   if (network?.hosts !== undefined) {
-    const durability = running?.durability ?? 'sync';
+    // A liar must not make the new orderer forget its votes in a crash.
+    const isVolatile = running.length > 1 && running.every((each) => each.durability === 'memory');
+    const durability = isVolatile ? 'memory' : 'sync';
     const hasClients = existsSync(clientsFile(home));
     const api = { access: hasClients ? 'clients' : 'anyone', signForClients: hasClients } as const;
     return createSettings({ api, transport: { provider: 'tcp' }, durability }, network, 1);

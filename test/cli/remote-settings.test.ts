@@ -16,8 +16,12 @@ t.test('network add: without an orderer folder, settings are those of the others
   const addresses = { api: '192.0.2.5:8001', transport: '192.0.2.5:7001' };
   const create = (provider: string) => {
     const running = { provider, durability: 'memory' } as const;
-    return createRemoteSettings(home, 5, { ...addresses, running });
+    return createRemoteSettings(home, 5, { ...addresses, running: [running, running] });
   };
+  const liar = { provider: 'verbs', durability: 'memory' } as const;
+  const correct = { provider: 'tcp', durability: 'sync' } as const;
+  for (const running of [[liar, correct, correct], [{ ...liar, provider: 'tcp' }]])
+    t.match(createRemoteSettings(home, 5, { ...addresses, running }), { durability: 'sync' });
   t.throws(() => create('verbs'), { message: /RDMA.* --settings <file>/ });
   t.match(create('tcp'), {
     id: 5,
