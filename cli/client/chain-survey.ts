@@ -36,11 +36,7 @@ import { findResponders } from './responders.ts';
  * without any, it also suffices that all that respond agree.
  */
 export async function findRoot(urls: readonly string[]): Promise<VerifiedConfig> {
-  const [home, channel] = [networkHome(), channelOfUrl(urls[0]!)];
-  const files = [...(channel ? [channelFile(home, channel)] : []), genesisFile(home)];
-  const local = files
-    .map((file) => attempt(() => rootOf(nodeCrypto, readStoredFile(file))))
-    .find((root) => root && (channel ?? root.channel) === root.channel);
+  const { channel, files, local } = findLocalRoot(urls);
   const distinct = [...new Set(urls)];
   const needed = witnessesAmong(distinct.length);
   const reported: string[] = [];
@@ -70,7 +66,17 @@ export async function findRoot(urls: readonly string[]): Promise<VerifiedConfig>
   throw new Failure('unverified', `The blocks at ${urls[0]} are those of channel ${root.channel}.`);
 }
 
-const isAccessDenied = (error: unknown): boolean =>
+/** The block 0 that this machine has for the channel at these URLs, and the files in which it may be. */
+function findLocalRoot(urls: readonly string[]) {
+  const [home, channel] = [networkHome(), channelOfUrl(urls[0]!)];
+  const files = [...(channel ? [channelFile(home, channel)] : []), genesisFile(home)];
+  const local = files
+    .map((file) => attempt(() => rootOf(nodeCrypto, readStoredFile(file))))
+    .find((root) => root && (channel ?? root.channel) === root.channel);
+  return { channel, files, local };
+}
+
+export const isAccessDenied = (error: unknown): boolean =>
   isRejection(error) && [401, 403].includes(error.problem.status);
 
 async function fetchRoot(urls: readonly string[], hash: string): Promise<VerifiedConfig> {
@@ -89,10 +95,17 @@ async function fetchRoot(urls: readonly string[], hash: string): Promise<Verifie
  * submits can do without any block 0, because a listed writer needs no right to read.
  */
 export async function openClient({ isSubmitting = false } = {}): Promise<Client> {
-  const root = await findRoot(ordererUrls()).catch((error) => {
+  const urls = ordererUrls();
+  const { local } = findLocalRoot(urls);
+  const root = await findRoot(urls).catch((error) => {
     const canGoOn = isSubmitting || findDefaultGenesis() !== undefined;
     if (!canGoOn || !(error instanceof AggregateError)) throw error;
+    return local;
   });
+  if (local && local.history !== root?.history && new Set(urls).size === 1)
+    console.error(
+      `${urls[0]} has another block 0 than this machine, so its answers are not proved.`,
+    );
   return createClient(root ? { genesis: root.bytes } : {});
 }
 

@@ -8,12 +8,14 @@
 import type { ItemJson, PlaceJson } from '../../api/json-types.ts';
 import { toHex } from '../../base/text.ts';
 import type { Client } from '../../client/client.ts';
+import { isPruned } from '../../client/light/source.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId, headerViews } from '../../ledger/envelope.ts';
 import { empty, equalBytes, getBytes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
-import { requestFailure } from './connection.ts';
+import { isAccessDenied } from './chain-survey.ts';
+import { findProblem, requestFailure } from './connection.ts';
 import type { Input } from './envelopes.ts';
 
 export type Result = Omit<ItemJson, 'index'>;
@@ -30,6 +32,7 @@ export class RepeatCheck {
   #last:
     | { readonly number: string; readonly envelopes: Promise<readonly Uint8Array[]> }
     | undefined;
+  #hasWarned = false;
 
   constructor(client: Pick<Client, 'blockBytes'>) {
     this.#client = client;
@@ -49,6 +52,32 @@ export class RepeatCheck {
     if (equalBytes(firstData, data)) return { ...first, status: 200, duplicate: true };
     const detail = `Transaction ${first.id} was submitted with this key at this position, and has other data.`;
     return { ...first, problem: { code: 'idempotency-conflict', detail } };
+  }
+
+  /**
+   * Compares a certified result with its block, because a client believes the place that its only orderer names.
+   * A refusal to send the block only causes a warning: it may be pruned, and a listed writer needs no right to read.
+   */
+  async confirm(result: Result, data: Uint8Array): Promise<Result> {
+    const { id = '', status, block } = result;
+    if (status !== 200) return result;
+    let why = 'The block has other data.';
+    try {
+      if (block && equalBytes(await this.#readData(id, block), data)) return result;
+    } catch (error) {
+      why = (requestFailure(error) as Error).message;
+      const problem = findProblem(error);
+      if (isAccessDenied(problem) || isPruned(problem)) {
+        if (!this.#hasWarned)
+          console.error(
+            'The places are not proved, because the only orderer refuses to send a block.',
+          );
+        this.#hasWarned = true;
+        return result;
+      }
+    }
+    const detail = `The outcome is unknown: no certified block shows the transaction. ${why}`;
+    return { id, status: 503, problem: { code: 'catching-up', detail, outcome: 'unknown' } };
   }
 
   async #readData(id: string | undefined, { number, index }: PlaceJson): Promise<Uint8Array> {

@@ -10,7 +10,7 @@ import { hasUnknownOutcome } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { Failure } from '../terminal/failure.ts';
-import { findProblem, requestFailure } from './connection.ts';
+import { findProblem, ordererUrls, requestFailure } from './connection.ts';
 import { describeInput, groupEnvelopes, type Input, type SignData } from './envelopes.ts';
 import { nonceOf, RepeatCheck, type Result } from './repeated-inputs.ts';
 
@@ -42,12 +42,13 @@ export async function* submitInputs(
     }
   }
   const repeats = new RepeatCheck(client);
+  const needsBlock = settings.wait === 'certified' && new Set(ordererUrls()).size === 1;
   for await (const group of groupEnvelopes(signAll(), { isEager: settings.lines === true })) {
     const results = await submitGroup(client, group, settings).catch((error) => {
       throw submissionFailure(error, group, settings);
     });
     for (const [at, { input }] of group.entries()) {
-      const result = results[at]!;
+      const result = needsBlock ? await repeats.confirm(results[at]!, input.data) : results[at]!;
       yield [input, key === undefined ? result : await repeats.resolve(result, input.data)];
     }
   }

@@ -371,4 +371,20 @@ export const lightClientBugs: readonly Mutant[] = [
     becomes: '',
     tests: ['cli/single-url'],
   },
+  {
+    id: 'M920',
+    bug: 'prints the place that the only orderer names for a submission',
+    file: 'cli/client/submit-inputs',
+    was: 'needsBlock ?',
+    becomes: 'false ?',
+    tests: ['cli/single-url'],
+  },
+  {
+    id: 'M921',
+    bug: 'gives a new orderer the durability that one orderer reports',
+    file: 'cli/members/remote-settings',
+    was: 'running.every(',
+    becomes: 'running.some(',
+    tests: ['cli/remote-settings'],
+  },
 ];
