@@ -108,12 +108,21 @@ export class ChannelRestart {
    * Ledger and journal of an orderer are final only after it has abstained, because a liar can complete a quorum at
    * any moment. So the chain is surveyed again after that, and also after the reports: a liar may complete a block
    * of an interrupted restart, and an orderer reports no block that its ledger has.
+   *
+   * A liar may also show a longer chain, take it back, and serve it to one orderer just before the restart block.
+   * Abstaining revokes the order to follow that chain, so all abstain again.
    */
   async keepVotedBlocks(checkPlan: CheckPlan) {
     let [round, hasMore] = [0, true];
     const tipAtAbstention = new Map<number, string>();
     const refusalCounts = new Map<number, number>();
-    for (let chain = await this.findChain(); chain; chain = await this.findChain()) {
+    const findChain = async () => {
+      const { withdrawalCount } = this.#wait;
+      const chain = await this.findChain();
+      if (this.#wait.withdrawalCount > withdrawalCount) tipAtAbstention.clear();
+      return chain;
+    };
+    for (let chain = await findChain(); chain; chain = await findChain()) {
       const { tip, peers, laggards } = chain;
       const all = [...peers, ...laggards];
       if (all.some(({ id }) => tipAtAbstention.get(id) !== tip)) {
@@ -125,8 +134,8 @@ export class ChannelRestart {
         continue;
       }
       const plan = await this.plan(hasMore ? chain : withoutJournals(chain), round++);
-      const later = await this.findChain();
-      if (later?.tip !== tip) continue;
+      const later = await findChain();
+      if (later?.tip !== tip || all.some(({ id }) => !tipAtAbstention.has(id))) continue;
       // An orderer that has fallen silent since its report may have got a block meanwhile.
       if (later.absent.some((id) => all.some((peer) => peer.id === id)))
         await checkPlan(later, await this.plan(withoutJournals(later)));
@@ -160,11 +169,7 @@ export class ChannelRestart {
     const { passedOn } = this.#options;
     passedOn?.requireOpen(height);
     const earlier = passedOn?.read(height) ?? [];
-    const answers = await this.#order(
-      chain,
-      { kind: 'sign', blocks: kept },
-      'signed the voted blocks',
-    );
+    const answers = await this.#collectSignatures(chain, kept);
     const lists = answers.map(({ verdict }) => decodeSignatures(verdict?.signatures));
     const signed = kept.map((bytes, index) => {
       const candidates = [
@@ -184,6 +189,24 @@ export class ChannelRestart {
     const others = peers.filter(({ id }) => !lacking.signers.includes(id));
     const refusals = others.map(({ id }) => ({ id, why: 'it gives no valid signature' }));
     throw refusalFailure(config.channel, 'signed the voted blocks', refusals);
+  }
+
+  /**
+   * An orderer that has not journalled the blocks would later copy a liar's longer chain in their place. So one that
+   * has crashed meanwhile must be back, and is asked again with its new challenge.
+   */
+  async #collectSignatures(chain: CommonChain, blocks: readonly Uint8Array[]): Promise<Answer[]> {
+    const result = 'signed the voted blocks';
+    const sign = () => this.#order(chain, { kind: 'sign', blocks }, result);
+    const answers = await sign();
+    if (answers.length === chain.peers.length) return answers;
+    const { members } = await this.surveyor.survey();
+    const silent = chain.peers
+      .filter(({ id }) => !members.some((member) => member.id === id))
+      .filter(({ id }) => !isLossAccepted(this.surveyor.options.acceptedLosses, id))
+      .map(({ id }) => ({ id, why: 'it does not answer' }));
+    if (silent.length > 0) throw refusalFailure(chain.config.channel, result, silent);
+    return sign();
   }
 
   /**

@@ -10,7 +10,7 @@ import { isHybrid } from '../channel/counters.ts';
 import { isUnusableCounter } from '../supervisor/orderer-state.ts';
 import { Failure } from '../terminal/failure.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
-import type { ChainEnd } from './choose-chain.ts';
+import { type ChainEnd, isOutside } from './choose-chain.ts';
 import { pause } from './contact.ts';
 import type { ChannelSurvey, Member, Surveyor } from './survey.ts';
 
@@ -18,6 +18,8 @@ import type { ChannelSurvey, Member, Surveyor } from './survey.ts';
 const timeoutMs = 60_000;
 /** When a quorum has the newest block, the rest has this long. A liar may never say that it has it. */
 const laggardMs = 5_000;
+/** A correct orderer takes blocks back only after a loss of power. A liar could do so for ever. */
+const withdrawalsMax = 2;
 const reportIntervalMs = 10_000;
 
 const lackBlocks =
@@ -47,6 +49,10 @@ export class ChainWait {
   #isQuorumPretended = false;
   /** By consenter: since when it has lacked blocks that a quorum has. */
   readonly #laggingSinceMs = new Map<number, number>();
+  /** By tip: the chains that orderers were told to follow during this wait. */
+  readonly #followed = new Map<string, CommonChain>();
+  /** How many waits have ended without such a chain. Orderers would still take its blocks until they abstain again. */
+  withdrawalCount = 0;
 
   constructor(surveyor: Surveyor, options: WaitOptions) {
     this.#surveyor = surveyor;
@@ -71,7 +77,10 @@ export class ChainWait {
       if (isStopped && isDryRun && chain.config.settings.hardened) {
         if (idleMs >= laggardMs || chain.laggards.length + chain.absent.length === 0)
           return this.#foresee(chain);
-      } else if (isStopped && (await this.#bringTogether(chain, idleMs))) return chain;
+      } else if (isStopped && (await this.#bringTogether(chain, idleMs))) {
+        this.#countWithdrawal(chain);
+        return chain;
+      }
       if (idleMs >= timeoutMs) {
         if (isStopped) this.#giveUpNewestBlocks(chain);
         else if (voting === 'claimed') this.#isQuorumPretended = true;
@@ -129,6 +138,7 @@ export class ChainWait {
   /** The chain of the earlier operators comes first. A liar here may show a longer one that was abandoned. */
   async #orderToFollow(chain: CommonChain): Promise<void> {
     const { givenEnd = chain } = this.#options;
+    this.#followed.set(chain.tip, chain);
     const stepFrom = (reached: number) => {
       const { height, tip } = reached < givenEnd.height ? givenEnd : chain;
       return { kind: 'follow', number: height - 1, tip } as const;
@@ -137,6 +147,12 @@ export class ChainWait {
       ...chain.laggards.map(({ ask, state }) => ask(stepFrom(state.height))),
       ...chain.followers.map((each) => each.ask(stepFrom(0))),
     ]);
+  }
+
+  #countWithdrawal(chain: CommonChain): void {
+    const withdrawn = [...this.#followed.values()].find((each) => isOutside(each, chain));
+    this.#followed.clear();
+    if (withdrawn && ++this.withdrawalCount > withdrawalsMax) this.#giveUpNewestBlocks(withdrawn);
   }
 
   /** Throws a Failure, unless only liars may have the newest block and the operator has accepted their loss. */

@@ -3,9 +3,10 @@ import t from 'tap';
 import { toHex } from '../../base/text.ts';
 import { ChannelRestart } from '../../cli/restart/channel-restart.ts';
 import { ChainWait } from '../../cli/restart/common-chain.ts';
+import { pause } from '../../cli/restart/contact.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { SimulatedAdministrator } from './operator-restart.ts';
-import { forgeBlock, ignore, reportInstead } from './restart-lies.ts';
+import { changeState, forgeBlock, ignore, reportInstead } from './restart-lies.ts';
 import { startChannel } from './restart-scenario.ts';
 import type { ProfileOverrides } from './run-profile.ts';
 
@@ -240,4 +241,81 @@ t.test('restart: a dry run lets no orderer copy blocks, and foresees no false lo
   const chain = (await administrator.during(restart.findChain()))!;
   t.match(await administrator.during(restart.plan(chain)), { kept: { length: 1 }, mayGoOn: true });
   t.strictSame([chain.height, scenario.heightOf(1)], [5, 2]);
+});
+
+for (const downMs of [10, 3_000]) {
+  t.test(
+    `restart: a longer chain does not displace a kept block at an orderer that was down for ${downMs} ms`,
+    async (t) => {
+      const { scenario, administrator, bringBackCopy, tipOf } = await restoreAll('hybrid', 3);
+      const { cluster, orderers, clients } = scenario;
+      const forge = reportInstead(() => forgeBlock(orderers[0]!, [clients.createEnvelope()]));
+      // The liar signs its own block and then stops. Only orderer 1 gets the certificate.
+      administrator.lies.set(0, forge);
+      administrator.lies.set(2, ignore('append'));
+      administrator.relays.set(2, (request, { kind }) => {
+        if (kind === 'sign') {
+          administrator.relays.delete(2);
+          orderers[2]!.kill(true);
+          cluster.eventQueue.schedule(downMs, () => orderers[2]!.start());
+        }
+        return administrator.send(2, request);
+      });
+      administrator.relays.set(1, (request, { kind }) => {
+        if (kind === 'append') orderers[0]!.kill();
+        return administrator.send(1, request);
+      });
+      await t.rejects(administrator.restart(), /unfinished/);
+      administrator.lies.clear();
+      administrator.relays.clear();
+      await bringBackCopy();
+      const next = administrator.open();
+      next.findChain().catch(() => {});
+      await scenario.waitUntil('both have a further block', () =>
+        [1, 2].every((id) => orderers[id]!.channel && scenario.heightOf(id) > 2),
+      );
+      await scenario.advance(500);
+      t.equal(tipOf(2), tipOf(1));
+    },
+  );
+}
+
+/** The liar has later blocks, serves none, and shows them only in the second survey after each of `count` abstentions. */
+async function showBriefly(count: number) {
+  const restored = await restoreAll('byzantine', 3);
+  const { scenario, administrator, bringBackCopy, tipOf } = restored;
+  await bringBackCopy();
+  Object.defineProperty(scenario.orderers[0], 'servedStore', { configurable: true });
+  const hide = changeState({ height: 2, tip: tipOf(1) });
+  let [abstentions, surveys] = [0, 2];
+  administrator.lies.set(0, async (step, truthful) => {
+    if (step.kind === 'abstain' && ++abstentions <= count) surveys = 0;
+    if (step.kind === 'announce' || step.kind === 'append') return {};
+    return step.kind === 'state' && ++surveys === 2 ? truthful() : hide(step, truthful);
+  });
+  return restored;
+}
+
+t.test('restart: no orderer still follows a chain that a liar has taken back', async (t) => {
+  const { scenario, administrator, tipOf } = await showBriefly(1);
+  const { runtime } = administrator.open().surveyor.options;
+  // The liar serves its blocks to orderer 2 just before that gets the announcement.
+  administrator.relays.set(2, async (request, { kind }) => {
+    if (kind === 'announce') {
+      const { store } = scenario.channelOf(0).services;
+      const get = () => (scenario.heightOf(2) === 2 ? store : undefined);
+      await pause(runtime, 10);
+      Object.defineProperty(scenario.orderers[0], 'servedStore', { get });
+      await pause(runtime, 3_000);
+    }
+    return administrator.send(2, request);
+  });
+  t.match(await administrator.restart(), { next: 'restart' });
+  t.strictSame([tipOf(2), scenario.heightOf(2)], [tipOf(1), 3]);
+});
+
+t.test('restart: a liar that keeps taking its chain back counts as withholding it', async (t) => {
+  const { administrator } = await showBriefly(Number.POSITIVE_INFINITY);
+  await t.rejects(administrator.restart(), /--accept-loss 1\./);
+  t.match(await administrator.restart([1]), { next: 'restart' });
 });
