@@ -62,7 +62,9 @@ export class SourceRecord<S> {
   /** How many blocks of this size the source is asked for at once. */
   countBlocks(blockBytes: number): number {
     const bytes = this.#wasNearlyLate ? pieceBytes / 2 : pieceBytes;
-    return Math.max(1, Math.floor(Math.min(bytes / blockBytes, pieceBlocksMax) / this.#slowness));
+    // The next blocks may be far larger than the last ones, so a very slow source is asked for a single one.
+    const countMax = this.#slowness < slownessMax / 2 ? pieceBlocksMax : 1;
+    return Math.max(1, Math.floor(Math.min(bytes / blockBytes, countMax) / this.#slowness));
   }
 
   tick(ledgerHeight: number): void {

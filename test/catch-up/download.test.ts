@@ -242,6 +242,15 @@ t.test('download: a source whose responses take too long is asked for less', asy
   t.equal(store.height, 300);
 });
 
+t.test('download: a link may be too slow for two blocks of unknown size', async (t) => {
+  const { after, run } = createClock();
+  const narrow: Respond = (from, count) =>
+    (count > 1 ? after(3_000, broken) : after(1_600, honest))(from, count);
+  const { download, store } = startDownload([narrow], 4);
+  await run(download, 90);
+  t.equal(store.height, 4);
+});
+
 t.test('download: repeated requests do not fill a slow connection', async (t) => {
   const { after, run } = createClock();
   let last: ReturnType<Respond> = Promise.resolve([]);
