@@ -3,8 +3,10 @@
  * size of every response is bounded; the caller verifies the blocks.
  */
 import { setMaxListeners } from 'node:events';
-import type { ChainJson } from '../api/json-types.ts';
+import type { ChainJson, HeaderJson } from '../api/json-types.ts';
 import { withTimeout } from '../base/signals.ts';
+import { fromHex } from '../base/text.ts';
+import type { BlockHeader } from '../ledger/types.ts';
 import { httpSource } from './http-source.ts';
 import { type Fetch, ProblemError, parseJson, readBody, request } from './request.ts';
 import { fetchStoredBlocks } from './stored-blocks.ts';
@@ -16,10 +18,21 @@ const responseTimeoutMs = 30_000;
 /** An orderer tries for a second to rule out newer blocks. */
 const confirmationTimeoutMs = 3_000;
 const chainBytesMax = 1 << 12;
+/** Orderers end a list with the header that reaches 4 MiB. */
+const headersBytesMax = 8 << 20;
 /** Responses to a long poll that ran out, of this and of earlier versions. */
 const noNewBlockCodes: ReadonlySet<string> = new Set(['no-such-block', 'catching-up']);
 
 const isNumber = (value: unknown): boolean => /^\d{1,15}$/.test(String(value));
+
+function decodeHeader(json: HeaderJson): BlockHeader {
+  const [previousHash, dataHash] = [json?.previousHash, json?.dataHash].map((text) =>
+    typeof text === 'string' && text.length <= 64 ? fromHex(text) : undefined,
+  );
+  if (!previousHash || !dataHash || !isNumber(json.number))
+    throw new Error('the response has an invalid header');
+  return { number: Number(json.number), previousHash, dataHash };
+}
 
 export class RemoteChain {
   /** The orderer's address, such as `http://127.0.0.1:8001`. */
@@ -79,6 +92,15 @@ export class RemoteChain {
     });
   }
 
+  /** The headers of these blocks, `to` exclusive, or of the first ones. Orderers before version 0.4 serve only single ones. */
+  async headers(from: number, to: number): Promise<BlockHeader[]> {
+    const count = to - from;
+    const range = `?from=${from}&until=${to - 1}&limit=${count}&transactions=none`;
+    const url = `${this.#base}/blocks${count === 1 ? `/${from}/header` : range}`;
+    const body = await this.#read(url, responseTimeoutMs, headersBytesMax);
+    return [parseJson<HeaderJson | HeaderJson[]>(body)].flat().slice(0, count).map(decodeHeader);
+  }
+
   configs(after: number): Promise<readonly Uint8Array[] | undefined> {
     const { configs } = httpSource(this.name, this.#base, this.#fetch);
     return withTimeout(this.#closed.signal, responseTimeoutMs, (signal) => configs(after, signal));
@@ -98,9 +120,9 @@ export class RemoteChain {
     this.#closed.abort();
   }
 
-  #read(url: string, timeoutMs: number): Promise<Uint8Array> {
+  #read(url: string, timeoutMs: number, bytesMax = chainBytesMax): Promise<Uint8Array> {
     return withTimeout(this.#closed.signal, timeoutMs, async (signal) =>
-      readBody(await request(url, { fetch: this.#fetch, signal }), chainBytesMax),
+      readBody(await request(url, { fetch: this.#fetch, signal }), bytesMax),
     );
   }
 }

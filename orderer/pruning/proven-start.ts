@@ -9,7 +9,7 @@ import {
   verifyChainStart,
 } from '../../client/light/chain-start.ts';
 import { concat } from '../../ledger/protobuf.ts';
-import type { BlockNumber } from '../../ledger/types.ts';
+import type { BlockHeader, BlockNumber } from '../../ledger/types.ts';
 import { auditNextBlock, type ChainHead } from '../../ledger/verify/audit.ts';
 import { horizonOf, settledHeight } from '../blocks/horizon.ts';
 import type { BlockSource } from '../catch-up/download.ts';
@@ -26,6 +26,8 @@ export interface PrunedSource extends BlockSource {
   readonly name: string;
   /** First block that the source has not pruned, as claimed in the last poll. */
   readonly oldest?: BlockNumber;
+  /** The headers of these blocks, `to` exclusive, or of the first ones. */
+  headers?(from: BlockNumber, to: BlockNumber): Promise<readonly BlockHeader[]>;
   /** The next config blocks after a block. Undefined if the source cannot list them. */
   configs?(after: BlockNumber): Promise<readonly Uint8Array[] | undefined>;
   /** A piece of its summary. Empty if it has none above this height. */

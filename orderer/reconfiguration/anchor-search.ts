@@ -5,7 +5,6 @@ import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { empty, equalBytes } from '../../ledger/protobuf.ts';
-import type { BlockSource } from '../catch-up/download.ts';
 import type { PrunedSource } from '../pruning/proven-start.ts';
 import type { Services } from '../services/services.ts';
 
@@ -24,10 +23,19 @@ type Dependencies = Pick<Services, 'crypto' | 'store' | 'random' | 'configs'> & 
 const bytesMax = 64 << 20;
 const blocksMax = 256;
 
-export async function readHeaders(crypto: Crypto, chain: BlockSource, from: number, count: number) {
-  const blocks = (await chain.blocks(from, count, bytesMax)).slice(0, count);
-  const headers = blocks.flatMap((bytes) => parseBlockHeader(bytes) ?? []);
-  return headers.map((header) => ({ ...header, hash: headerHash(crypto.sha256, header) }));
+/** Avoids whole blocks, whose copies from all witnesses and searches would leave the download no room on a slow link. */
+export async function readHeaders(
+  crypto: Crypto,
+  chain: PrunedSource,
+  from: number,
+  count: number,
+) {
+  const headers =
+    (await chain.headers?.(from, from + count)) ??
+    (await chain.blocks(from, count, bytesMax)).flatMap((bytes) => parseBlockHeader(bytes) ?? []);
+  return headers
+    .slice(0, count)
+    .map((header) => ({ ...header, hash: headerHash(crypto.sha256, header) }));
 }
 
 export class AnchorSearch {

@@ -51,7 +51,7 @@ export class FetchGuard {
   /** `live`: b+1 others were seen to vote in this epoch, so no restart had ended it. `ended`: one ends it. */
   #epoch: 'unknown' | 'live' | 'ended' = 'unknown';
   #refusedHeight = 0;
-  /** A witness sends the whole block. So this grows to twice the time that witnesses have needed, even too late. */
+  /** The download may fill a slow link. So this grows to twice the time that witnesses have needed, even too late. */
   #witnessTimeoutMs = witnessTimeoutMsMin;
   #isClosed = false;
 

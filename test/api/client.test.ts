@@ -5,7 +5,9 @@ import { Client } from '../../client/client.ts';
 import { createEnvelope } from '../../client/create-envelope.ts';
 import { RemoteChain } from '../../client/remote-chain.ts';
 import { ProblemError } from '../../client/request.ts';
+import { headerHash, parseBlockHeader } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { readHeaders } from '../../orderer/reconfiguration/anchor-search.ts';
 import { FakePort, transactionIdOf, Writer } from '../support/fake-port.ts';
 import { createTestApi, startTestApi, until } from '../support/test-api.ts';
 
@@ -297,6 +299,33 @@ t.test('remote chain: long-polls the height, and fetches many blocks at once', a
   const pendingHeight = chain.height(4);
   chain.close();
   await t.rejects(pendingHeight, { name: 'AbortError' });
+});
+
+t.test('remote chain: witnesses and searches read headers without their blocks', async (t) => {
+  const { url, port } = await startTestApi(t);
+  for (const data of ['a', 'b', 'c']) port.main.extend(writer.envelope(data));
+  const chain = new RemoteChain(url, 'main');
+  const hashes = (await chain.blocks(1, 3, 10_000)).map((block) =>
+    headerHash(nodeCrypto.sha256, parseBlockHeader(block)!),
+  );
+  chain.blocks = () => Promise.reject(new Error('the link is too slow'));
+  for (const count of [1, 2, 256]) {
+    const headers = await readHeaders(nodeCrypto, chain, 1, count);
+    t.strictSame(
+      headers.map(({ hash }) => hash),
+      hashes.slice(0, count),
+    );
+  }
+  await t.rejects(chain.headers(4, 5), { code: 'no-such-block' });
+});
+
+t.test('remote chain: rejects malformed headers', async (t) => {
+  const valid = { number: '1', previousHash: '00'.repeat(32), dataHash: '00'.repeat(32) };
+  const changes = [{ number: '-1' }, { previousHash: 'xy' }, { dataHash: '00'.repeat(33) }];
+  for (const header of [null, {}, ...changes.map((change) => ({ ...valid, ...change }))]) {
+    const chain = new RemoteChain('http://orderer', 'main', async () => Response.json([header]));
+    await t.rejects(chain.headers(1, 3), /invalid header/);
+  }
 });
 
 t.test('remote chain: a height is confirmed only by an orderer that has all blocks', async (t) => {

@@ -68,4 +68,20 @@ export const slowLinkBugs: readonly Mutant[] = [
     becomes: '0',
     tests: ['reconfiguration/fetch-guard'],
   },
+  {
+    id: 'M940',
+    bug: 'reads whole blocks from the witnesses and in the search for an anchor',
+    file: 'orderer/reconfiguration/anchor-search',
+    was: 'chain.headers?.(from, from + count)',
+    becomes: 'undefined',
+    tests: ['api/client'],
+  },
+  {
+    id: 'M941',
+    bug: 'asks the slowest source for many blocks of unknown size',
+    file: 'orderer/catch-up/source-record',
+    was: 'pieceBlocksMax : 1',
+    becomes: 'pieceBlocksMax : pieceBlocksMax',
+    tests: ['catch-up/download'],
+  },
 ];
