@@ -53,7 +53,7 @@ export class LogReader {
     return [...(await askAll(ranking, attempt, limits)).values()];
   }
 
-  /** So many orderers include a correct one, or are all that the client was given. */
+  /** How many orderers must agree: enough to include a correct one, or all that the client was given. */
   witnessCount(config: VerifiedConfig): number {
     const { length } = this.#requester.ranking.orderers;
     return Math.min(length, witnessCount(config, length));

@@ -34,7 +34,7 @@ export class OrdererRanking {
     return faultModelOf('hybrid', this.orderers.length).b;
   }
 
-  /** So many orderers include a correct one. */
+  /** How many orderers it takes to include a correct one. */
   get witnessCount(): number {
     return witnessesAmong(this.orderers.length);
   }

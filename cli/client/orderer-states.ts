@@ -64,7 +64,7 @@ export type NetworkStatus = {
   readonly config?: ChannelConfig | undefined;
   /** Why the members and the settings may be others. */
   readonly doubt?: string | undefined;
-  /** So many orderers include a correct one, or are all that could be asked. */
+  /** How many orderers must agree: enough to include a correct one, or all that could be asked. */
   readonly witnessCount: number;
 };
 

@@ -253,7 +253,7 @@ async function runMembers(survey: Survey, local: Network): Promise<void> {
   for (const id of ids) await waitForState(id, () => supervisor.state(id));
 }
 
-/** An orderer reads its key again when the restart block begins an epoch. So many as may lie do not stop the restart. */
+/** An orderer reads its key again when the restart block begins an epoch. Up to b reports of a wrong key may be lies. */
 function requireKeys({ config, installations }: Survey, { lost }: RestartOptions): void {
   const left = config.consenters.filter(({ id }) => !lost.includes(id));
   const problems = left.flatMap((member) => {

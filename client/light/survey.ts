@@ -102,7 +102,7 @@ export class Surveyor<S extends Source> {
         const isUsable = verdict?.undisputed !== undefined && 2 * answers.length >= sources.length;
         const latestMs = startMs + responseMsMax;
         if (isUsable) return Math.min(latestMs, progressMs + waits.undisputed);
-        // So many sources include a correct one, whose configs may be under way on a slow link.
+        // One of the pending sources is correct, and its configs may be under way on a slow link.
         if (requests.pendingCount >= witnessesAmong(sources.length)) return latestMs;
         return Math.min(latestMs, progressMs + patienceMs);
       }

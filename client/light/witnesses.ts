@@ -55,8 +55,8 @@ export const witnessesAmong = (sourceCount: number): number =>
   sourceCount === 2 ? 2 : faultModelOf('hybrid', sourceCount).b + 1;
 
 /**
- * So many orderers include a correct one. The config alone must not decide that: a liar could show an old or a
- * forged one in which it is the only consenter.
+ * How many orderers it takes to include a correct one. The config alone must not decide that: a liar could show an
+ * old or a forged one in which it is the only consenter.
  */
 export const witnessCount = ({ faultModel }: ChannelConfig, sourceCount: number): number =>
   Math.max(faultModel.b + 1, witnessesAmong(sourceCount));

@@ -50,7 +50,7 @@ const pauseMsMin = 1_000;
  * earlier, and a liar serves the abandoned one again, the next comparison goes back by as many more.
  */
 const tipsPerFork = 64;
-/** So many hashes of forgeable blocks are learned at a time. */
+/** Where liars could have signed blocks alone, the gateway first reads the true hashes, up to this many at a time. */
 const forgeableTipsMax = 10_000;
 
 export class Recovery {

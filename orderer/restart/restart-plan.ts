@@ -67,7 +67,7 @@ const roundsMax = { small: 4, large: 64 } as const;
 const framingBytesMax = 1 << 20;
 
 /**
- * So many of these orderers may fail a step without stopping the restart. Without `hardened`, one that refuses
+ * How many of these orderers may fail a step without stopping the restart. Without `hardened`, one that refuses
  * may be correct, and may have got another block from a liar meanwhile.
  */
 export const dissentersMax = ({ settings, faultModel }: ChannelConfig, count: number): number =>

@@ -83,7 +83,8 @@ export function recordDecision(state: SharedState, slot: SharedSlot, proposal: P
   state.decided = sequence;
   state.accepted = Math.max(state.accepted, sequence);
   state.agreedTime = Math.max(state.agreedTime, proposal.time);
-  // Nobody checks the size of an obsolete batch, and uncertified bytes pause the timers that watch the primary.
+  // A faulty primary can claim any size for an obsolete batch, because no replica fetches that. The size is capped,
+  // since many uncertified bytes would pause the timers that watch the primary.
   for (const { bytes } of proposal.references)
     slot.payloadBytes += Math.min(bytes, state.config.batchBytesMax ?? bytes);
   state.uncertifiedBytes += slot.payloadBytes;
