@@ -13,6 +13,7 @@ import type { VotedBlocksJson } from '../../api/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { fromBase64 } from '../../base/text.ts';
 import { parseBlock, parseBlockHeader } from '../../ledger/block.ts';
+import { parseCertificate } from '../../ledger/certificate.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import { decodeSignatures, validSignatures } from './certify-blocks.ts';
@@ -145,6 +146,9 @@ function readReport(
   // The others could not even be asked about a larger block, so they would never call it invalid.
   const singleBytesMax = blocks.length === 1 ? config.settings.blockBytesMax + framingBytesMax : 0;
   if (size > Math.max(reportMax.bytes, singleBytesMax)) throw new Error('the report is too large');
+  // In a dry run, no other orderer may be able to check these blocks yet.
+  if (!blocks.every(({ bytes }) => parseCertificate(parseBlock(bytes)?.metadata ?? [])))
+    throw new Error('a block is malformed');
   const isLarge = blocks.length === reportMax.blocks || size > reportMax.bytes / 8;
   const isBelieved = blocks.length > 0 && round < roundsMax[isLarge ? 'large' : 'small'];
   if (json.hasMore && !isBelieved) doubts.push(lossOf(id, 'it has more blocks than it reports'));

@@ -241,6 +241,14 @@ t.test('restart: a dry run lets no orderer copy blocks, and foresees no false lo
   const chain = (await administrator.during(restart.findChain()))!;
   t.match(await administrator.during(restart.plan(chain)), { kept: { length: 1 }, mayGoOn: true });
   t.strictSame([chain.height, scenario.heightOf(1)], [5, 2]);
+  administrator.lies.set(
+    0,
+    reportInstead(async () => Uint8Array.of(1, 2, 3)),
+  );
+  t.match(await administrator.during(restart.plan(chain)), {
+    kept: { length: 0 },
+    disregarded: [{ why: /malformed/ }],
+  });
 });
 
 for (const downMs of [10, 3_000]) {
