@@ -100,7 +100,7 @@ export class ConsensusReporter {
     return isActive && isQuorumConnected && peers[primary]?.connected ? primary : undefined;
   }
 
-  /** Call after each tick, which tells the core who is connected. Reports nothing if nothing has changed. */
+  /** Reports the cluster if it has changed. Call after each tick, because only ticks update the connection states. */
   reportCluster(): void {
     const { view, peers, primary: primaryOfView } = this.#status;
     const primary = this.#activePrimary;
