@@ -81,7 +81,7 @@ export class Follower {
     const append = (block: Uint8Array) => this.#append(block);
     const onLeft = (): void => this.recovery.onLeft();
     const isNextBlockAvailable = (): boolean => this.recovery.isNextBlockAvailable;
-    const port = { height, append, onLeft, isNextBlockAvailable, picker: this.reader.light.picker };
+    const port = { height, append, onLeft, isNextBlockAvailable };
     this.selector = new OrdererSelector(options.orderers, port, options.log);
     this.sequencer = new Sequencer({
       height,

@@ -1,10 +1,9 @@
 /**
  * Follows the chain at one orderer, and submits envelopes to it. No orderer is trusted: one that fails,
- * sends an invalid block, or lets an envelope wait is left. The light client's ranking chooses the next one.
+ * sends an invalid block, or lets an envelope wait is left for the next one.
  */
 
 import type { Source } from '../../client/light/source.ts';
-import type { SourcePicker } from '../../client/light/source-picker.ts';
 import type { NodeConnection } from '../../client/node-connection.ts';
 import { describeError, escapeControls, type Log } from './log.ts';
 
@@ -28,7 +27,6 @@ export type ChainPort = {
   onLeft(): void;
   /** True if a correct orderer is known to have the next block. */
   isNextBlockAvailable(): boolean;
-  readonly picker: SourcePicker<OrdererConnection>;
 };
 
 /** Time for an envelope to appear in a block. It doubles: all orderers may be slow. */
@@ -39,7 +37,6 @@ const retryPauseMs = 100;
 const reasonLengthMax = 300;
 
 export class OrdererSelector {
-  orderer: OrdererConnection;
   /** Why the last orderer was left. */
   lastFailure = '';
   /** Number of orderers that were left because of an invalid block. */
@@ -62,22 +59,23 @@ export class OrdererSelector {
   #envelopeTimer: NodeJS.Timeout | undefined;
   #restartTimer: NodeJS.Timeout | undefined;
   #loggedAtMs = Number.NEGATIVE_INFINITY;
-  /** Each orderer gets a turn before any gets a second one, whatever its rank is. */
-  readonly #tried = new Set<OrdererConnection>();
-  /** The orderers that were left at this height. */
-  #left = { height: 0, orderers: new Set<OrdererConnection>() };
+  /** How many orderers were left at this height. */
+  #left = { height: 0, count: 0 };
 
   constructor(orderers: readonly OrdererConnection[], port: ChainPort, log: Log) {
     this.#orderers = orderers;
-    this.orderer = orderers[0]!;
     this.#port = port;
     this.#log = log;
   }
 
+  get orderer(): OrdererConnection {
+    return this.#orderers[this.#attempt % this.#orderers.length]!;
+  }
+
   /** True if each orderer was asked for the next block, and none has sent it. */
   get isStuck(): boolean {
-    const { height, orderers } = this.#left;
-    return height === this.#port.height() && orderers.size === this.#orderers.length;
+    const { height, count } = this.#left;
+    return height === this.#port.height() && count >= this.#orderers.length;
   }
 
   start(): void {
@@ -146,12 +144,9 @@ export class OrdererSelector {
   /** `isRoutine`: the reason is not worth a warning. */
   #leave(attempt: number, reason: string, isRoutine = false): void {
     if (attempt !== this.#attempt) return;
-    const { orderer } = this;
-    const { url } = orderer;
+    const { url } = this.orderer;
     const height = this.#port.height();
-    if (this.#left.height !== height) this.#left = { height, orderers: new Set() };
-    this.#left.orderers.add(orderer);
-    this.#chooseNext();
+    this.#left = { height, count: this.#left.height === height ? this.#left.count + 1 : 1 };
     this.#stop();
     const why = escapeControls(reason.slice(0, reasonLengthMax));
     this.lastFailure = `${url}: ${why}`;
@@ -163,14 +158,6 @@ export class OrdererSelector {
     }
     this.#port.onLeft();
     this.#restartTimer = setTimeout(() => this.start(), hasTriedAll ? retryPauseMs : 0);
-  }
-
-  #chooseNext(): void {
-    const { picker } = this.#port;
-    picker.charge(this.orderer, this.#timeoutMs);
-    if (this.#tried.add(this.orderer).size === this.#orderers.length) this.#tried.clear();
-    const others = this.#orderers.filter((each) => each !== this.orderer && !this.#tried.has(each));
-    this.orderer = picker.sort(others)[0] ?? this.orderer;
   }
 
   #stop(): void {

@@ -1,8 +1,6 @@
 /** When the selector leaves an orderer. The timers are real, because mocked ones cannot start again. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
-import { systemRuntime } from '../../client/http-source.ts';
-import { SourcePicker } from '../../client/light/source-picker.ts';
 import {
   type OrdererConnection,
   OrdererSelector,
@@ -15,32 +13,27 @@ const createPort = () => ({
   append: () => undefined,
   onLeft() {},
   isNextBlockAvailable: () => false,
-  picker: new SourcePicker<OrdererConnection>(systemRuntime),
 });
 
-t.test(
-  'orderer selector: a slow orderer is asked last, but before any is asked again',
-  async (t) => {
-    const [chain, port] = [new MemoryChain(), createPort()];
-    let asked = '';
-    const orderers = [...'abcd'].map(
-      (url): OrdererConnection => ({
-        ...chain.connect(url),
-        follow(_, { onEnd }) {
-          asked += url;
-          setImmediate(onEnd, new Error('failed'));
-          return () => {};
-        },
-      }),
-    );
-    port.picker.charge(orderers[1]!, 1e6);
-    const selector = new OrdererSelector(orderers, port, () => {});
-    t.teardown(() => selector.close());
-    selector.start();
-    await until(() => selector.isStuck);
-    t.equal(asked.slice(0, 4), 'acdb');
-  },
-);
+t.test('orderer selector: each orderer is asked before any is asked again', async (t) => {
+  const [chain, port] = [new MemoryChain(), createPort()];
+  let asked = '';
+  const orderers = [...'abcd'].map(
+    (url): OrdererConnection => ({
+      ...chain.connect(url),
+      follow(_, { onEnd }) {
+        asked += url;
+        setImmediate(onEnd, new Error('failed'));
+        return () => {};
+      },
+    }),
+  );
+  const selector = new OrdererSelector(orderers, port, () => {});
+  t.teardown(() => selector.close());
+  selector.start();
+  await until(() => selector.isStuck);
+  t.equal(asked.slice(0, 4), 'abcd');
+});
 
 t.test(
   'orderer selector: only an envelope that waits makes it leave, also after a pause',
