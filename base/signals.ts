@@ -39,13 +39,23 @@ export async function withTimeout<T>(
   }
 }
 
-/** Like `withTimeout`, but the time doubles whenever it runs out, so that repeated work succeeds on a slow link. */
-export function growingTimeout(timeoutMs: number) {
-  return <T>(closed: AbortSignal, work: (signal: AbortSignal) => Promise<T>): Promise<T> =>
-    withTimeout(closed, timeoutMs, (signal) => {
-      const doubledMs = 2 * timeoutMs;
-      return work(signal).finally(() => {
-        if (signal.aborted && !closed.aborted) timeoutMs = doubledMs;
-      });
-    });
+const growthMax = 64;
+const growthLastsMs = 3_600_000;
+
+/**
+ * Like `withTimeout`, but the time doubles whenever it runs out, so that repeated work succeeds on a slow link. A liar can
+ * cause that too, so the growth has a bound and an end. A success does not end it: small reads would starve a large one.
+ */
+export function growingTimeout(firstMs: number) {
+  let grown = { ms: firstMs, untilMs: 0 };
+  return <T>(closed: AbortSignal, work: (signal: AbortSignal) => Promise<T>): Promise<T> => {
+    const timeoutMs = performance.now() < grown.untilMs ? grown.ms : firstMs;
+    const ms = Math.min(2 * timeoutMs, growthMax * firstMs);
+    return withTimeout(closed, timeoutMs, (signal) =>
+      work(signal).finally(() => {
+        if (signal.aborted && !closed.aborted)
+          grown = { ms, untilMs: performance.now() + growthLastsMs };
+      }),
+    );
+  };
 }

@@ -1,13 +1,19 @@
 /** A gateway whose link to correct orderers is slow. All timers run 100 times as fast. */
+import { once } from 'node:events';
 import t from 'tap';
+import { growingTimeout } from '../../base/signals.ts';
 import { ChainReader } from '../../coordination/chain/current-chain.ts';
 import { Follower } from '../../coordination/chain/follower.ts';
 import type { OrdererConnection } from '../../coordination/chain/orderer-selector.ts';
 import { MemoryChain } from './memory-chain.ts';
 
 const setRealTimeout = setTimeout;
+let lastTimerMs = 0;
 t.intercept(globalThis, 'setTimeout', {
-  value: (onTime: () => void, ms = 0) => setRealTimeout(onTime, ms / 100),
+  value: (onTime: () => void, ms = 0) => {
+    lastTimerMs = ms;
+    return setRealTimeout(onTime, ms / 100);
+  },
 });
 
 t.test('slow link: a read that has timed out gets more time when it is repeated', async (t) => {
@@ -45,4 +51,20 @@ t.test('slow link: a follower gets a block that takes longer than a write may', 
   t.teardown(() => follower.close());
   follower.start({ onEvent() {}, onConfirmed() {}, onBlockEnd: () => finish(true) });
   t.ok(await new Promise((resolve) => (finish = resolve)));
+});
+
+t.test('slow link: the growth of a timeout has a bound and an end', async (t) => {
+  const withGrowingTimeout = growingTimeout(1);
+  const timeOut = async () => {
+    const ended = withGrowingTimeout(new AbortController().signal, (signal) =>
+      once(signal, 'abort'),
+    );
+    const timeoutMs = lastTimerMs;
+    await ended;
+    return timeoutMs;
+  };
+  for (const expected of [1, 2, 4, 8, 16, 32, 64, 64]) t.equal(await timeOut(), expected);
+  const laterMs = performance.now() + 3_600_000;
+  t.capture(performance, 'now', () => laterMs);
+  t.equal(await timeOut(), 1);
 });
