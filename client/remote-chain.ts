@@ -7,6 +7,7 @@ import type { ChainJson, HeaderJson } from '../api/json-types.ts';
 import { withTimeout } from '../base/signals.ts';
 import { fromHex } from '../base/text.ts';
 import type { BlockHeader } from '../ledger/types.ts';
+import { isBlockNumber } from './arguments.ts';
 import { httpSource } from './http-source.ts';
 import { type Fetch, ProblemError, parseJson, readBody, request } from './request.ts';
 import { fetchStoredBlocks } from './stored-blocks.ts';
@@ -25,11 +26,15 @@ const noNewBlockCodes: ReadonlySet<string> = new Set(['no-such-block', 'catching
 
 const isNumber = (value: unknown): boolean => /^\d{1,15}$/.test(String(value));
 
+/** Decodes one header or a list. Throws if one of the first `countMax` is malformed. */
+export const decodeHeaders = (body: Uint8Array, countMax: number): BlockHeader[] =>
+  [parseJson<HeaderJson | HeaderJson[]>(body)].flat().slice(0, countMax).map(decodeHeader);
+
 function decodeHeader(json: HeaderJson): BlockHeader {
   const [previousHash, dataHash] = [json?.previousHash, json?.dataHash].map((text) =>
     typeof text === 'string' && text.length <= 64 ? fromHex(text) : undefined,
   );
-  if (!previousHash || !dataHash || !isNumber(json.number))
+  if (!previousHash || !dataHash || !isBlockNumber(json.number))
     throw new Error('the response has an invalid header');
   return { number: Number(json.number), previousHash, dataHash };
 }
@@ -97,8 +102,7 @@ export class RemoteChain {
     const count = to - from;
     const range = `?from=${from}&until=${to - 1}&limit=${count}&transactions=none`;
     const url = `${this.#base}/blocks${count === 1 ? `/${from}/header` : range}`;
-    const body = await this.#read(url, responseTimeoutMs, headersBytesMax);
-    return [parseJson<HeaderJson | HeaderJson[]>(body)].flat().slice(0, count).map(decodeHeader);
+    return decodeHeaders(await this.#read(url, responseTimeoutMs, headersBytesMax), count);
   }
 
   configs(after: number): Promise<readonly Uint8Array[] | undefined> {
@@ -109,10 +113,7 @@ export class RemoteChain {
   /** A piece of the summary that stands for its pruned blocks. Orderers before version 0.5 reject this. */
   summary(above: number, offset: number, bytesMax: number): Promise<Uint8Array> {
     const url = `${this.#base}/summary?above=${above}&offset=${offset}`;
-    const options = { fetch: this.#fetch, accept: 'application/octet-stream' };
-    return withTimeout(this.#closed.signal, responseTimeoutMs, async (signal) =>
-      readBody(await request(url, { ...options, signal }), bytesMax),
-    );
+    return this.#read(url, responseTimeoutMs, bytesMax, 'application/octet-stream');
   }
 
   /** Aborts pending requests and fails later ones. */
@@ -120,9 +121,9 @@ export class RemoteChain {
     this.#closed.abort();
   }
 
-  #read(url: string, timeoutMs: number, bytesMax = chainBytesMax): Promise<Uint8Array> {
+  #read(url: string, timeoutMs: number, bytesMax = chainBytesMax, accept = 'application/json') {
     return withTimeout(this.#closed.signal, timeoutMs, async (signal) =>
-      readBody(await request(url, { fetch: this.#fetch, signal }), bytesMax),
+      readBody(await request(url, { fetch: this.#fetch, accept, signal }), bytesMax),
     );
   }
 }
