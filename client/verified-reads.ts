@@ -1,6 +1,12 @@
 /** Checks what an orderer says about a transaction or a header against a verified block. All throw a ResponseError. */
 import { readContent } from '../api/envelope-content.ts';
-import type { HeaderJson, ItemJson, PlaceJson, TransactionJson } from '../api/json-types.ts';
+import type {
+  ContentJson,
+  HeaderJson,
+  ItemJson,
+  ListedTransactionJson,
+  PlaceJson,
+} from '../api/json-types.ts';
 import { attempt } from '../base/attempt.ts';
 import { toBase64, toHex } from '../base/text.ts';
 import { encodeBlock } from '../ledger/block.ts';
@@ -13,6 +19,7 @@ import type { VerifiedHeader } from './chain-verifier.ts';
 import { rebuildHeader } from './chain-verifier.ts';
 import type { CurrentChain, StoredBlock } from './current-chain.ts';
 import { ResponseError } from './request.ts';
+import type { TransactionQuery } from './transaction-pages.ts';
 
 export function blockNumberOf(json: { readonly number?: string } | undefined): number {
   if (isBlockNumber(json?.number)) return Number(json?.number);
@@ -44,7 +51,23 @@ export async function readPlace(
   signal: AbortSignal,
 ) {
   const block = await chain.readBlock(orderer, blockNumberOf(named), signal);
-  const found = findInBlock(block, named!.index);
+  return requireInBlock(chain, block, id, named!.index);
+}
+
+/** An item of a list, as its verified block has it. */
+export function describeListed(
+  chain: CurrentChain,
+  block: StoredBlock,
+  { id, index, dataError }: ListedTransactionJson,
+  form: TransactionQuery['decode'],
+): ListedTransactionJson {
+  const { envelope, place } = requireInBlock(chain, block, id, index);
+  const { data, ...content } = decodeEnvelope(chain, envelope, dataError ? undefined : form);
+  return { id, index, ...content, block: place, ...(dataError ? { dataError } : form && { data }) };
+}
+
+function requireInBlock(chain: CurrentChain, block: StoredBlock, id: string, index: number) {
+  const found = findInBlock(block, index);
   if (found && toHex(computeEnvelopeId(chain.trust.crypto.sha256, found.envelope)) === id)
     return found;
   throw new ResponseError('the transaction is not at the place that the orderer names');
@@ -60,11 +83,12 @@ function findInBlock({ number, hash, time, envelopes }: StoredBlock, index: numb
 export function decodeEnvelope(
   { trust }: CurrentChain,
   envelope: Uint8Array,
-  form: 'base64' | 'text' | 'json',
-): Partial<TransactionJson> {
+  form: TransactionQuery['decode'],
+): ContentJson {
   const { content, data } = readContent(envelope, (creator) => ({
     ...describeCreator(trust.crypto.sha256, creator),
   }));
+  if (form === undefined) return content;
   const decoded = attempt(() => {
     if (form === 'base64') return toBase64(data);
     const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: form === 'text' }).decode(data);

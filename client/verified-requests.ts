@@ -12,9 +12,10 @@ import { type BlockName, encodeBlockName } from './arguments.ts';
 import { agreeOnItems } from './ask-all.ts';
 import type { StreamOptions } from './block-stream.ts';
 import type { VerifiedHeader } from './chain-verifier.ts';
-import type { CurrentChain } from './current-chain.ts';
+import type { CurrentChain, StoredBlock } from './current-chain.ts';
+import { type Attempt, hedgedRequest } from './hedged-request.ts';
 import { OrdererRanking } from './orderer-ranking.ts';
-import { parseJson, ResponseError } from './request.ts';
+import { parseJson, ResponseError, totalFailure } from './request.ts';
 import { asBytes, type Read, type Requester } from './requester.ts';
 import { withDetail } from './streams.ts';
 import type { TransactionQuery } from './transaction-pages.ts';
@@ -22,6 +23,7 @@ import {
   blockNumberOf,
   checkFirstOfTime,
   decodeEnvelope,
+  describeListed,
   readPlace,
   verifyHeader,
 } from './verified-reads.ts';
@@ -156,10 +158,27 @@ export class VerifiedRequests {
       requester.list(fixed, new OrdererRanking([orderer], ranking.defaultSilenceMs)),
     );
     try {
-      yield* agreeOnItems(lists, ranking.witnessCount);
+      const items = agreeOnItems(lists, ranking.witnessCount);
+      yield* lists.length > 1 ? items : this.#takeFromBlocks(items, fixed);
+    } catch (error) {
+      throw error instanceof ResponseError ? totalFailure('the list is false', [error]) : error;
     } finally {
       finished.abort();
       query.signal?.throwIfAborted();
+    }
+  }
+
+  /** No witness confirms the list of a single orderer, so each item is taken from the verified block that it names. */
+  async *#takeFromBlocks(items: AsyncIterable<ListedTransactionJson>, query: TransactionQuery) {
+    const { ranking, retryMs } = this.#requester;
+    let block: StoredBlock | undefined;
+    for await (const item of items) {
+      const number = blockNumberOf(item?.block);
+      const read: Attempt<StoredBlock> = (orderer, signal) =>
+        this.#chain.readBlock(orderer, number, signal);
+      if (block?.number !== number)
+        block = await hedgedRequest(ranking, read, retryMs, query.signal);
+      yield describeListed(this.#chain, block, item, query.decode);
     }
   }
 }

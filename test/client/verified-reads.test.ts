@@ -231,3 +231,17 @@ t.test('client: one orderer neither changes, omits nor adds a member of a place'
     for (const id of [1, 2, 3]) lie(id, /blocks/, () => problemResponse(401, 'no-credentials'));
   }
 });
+
+t.test('client: the list of a single orderer has only what its blocks have', async (t) => {
+  const chain = hardened().extend();
+  const { urls: orderers, lie } = await mockOrderers(t, [chain]);
+  const list = (options = {}) =>
+    collect(new Client({ orderers, ...options }).transactions({ decode: 'text' }));
+  const [truth, trust] = [await list(), { crypto, genesis: chain.genesis }];
+  lie(1, /transactions/, () =>
+    Response.json(truth.map((each) => ({ ...each, data: 'x', size: 1 }))),
+  );
+  t.strictSame(await list({ trust }), truth);
+  lie(1, /transactions/, () => Response.json([{ ...truth[1], id: truth[2]!.id }]));
+  await t.rejects(list({ trust }), { name: 'AggregateError', message: /not at the place/ });
+});
