@@ -7,7 +7,6 @@ import { chain as chainSchema } from '../../api/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { toHex } from '../../base/text.ts';
 import { sleep } from '../../base/waits.ts';
-import type { Client } from '../../client/client.ts';
 import { httpSource, systemRuntime } from '../../client/http-source.ts';
 import {
   descendsFrom,
@@ -27,7 +26,7 @@ import { fetchJson, requestTimeoutMs } from '../network/health.ts';
 import { channelFile, genesisFile, networkHome } from '../network/home.ts';
 import { watchStarts } from '../network/starting-orderers.ts';
 import { Failure } from '../terminal/failure.ts';
-import { channelOfUrl, createClient, findDefaultGenesis, ordererUrls } from './connection.ts';
+import { channelOfUrl } from './connection.ts';
 import { findResponders } from './responders.ts';
 
 /**
@@ -67,7 +66,7 @@ export async function findRoot(urls: readonly string[]): Promise<VerifiedConfig>
 }
 
 /** The block 0 that this machine has for the channel at these URLs, and the files in which it may be. */
-function findLocalRoot(urls: readonly string[]) {
+export function findLocalRoot(urls: readonly string[]) {
   const [home, channel] = [networkHome(), channelOfUrl(urls[0]!)];
   const files = [...(channel ? [channelFile(home, channel)] : []), genesisFile(home)];
   const local = files
@@ -89,29 +88,6 @@ async function fetchRoot(urls: readonly string[], hash: string): Promise<Verifie
   const result = await new SourcePicker<string>(systemRuntime).ask(urls, read);
   return result instanceof Map ? throwFailure(new AggregateError(result.values())) : result.value;
 }
-
-/**
- * A client that verifies what it reads, also in a network whose block 0 is not on this machine. Only one that
- * submits can do without any block 0, because a listed writer needs no right to read.
- */
-export async function openClient({ isSubmitting = false } = {}): Promise<Client> {
-  const urls = ordererUrls();
-  const { local } = findLocalRoot(urls);
-  const root = await findRoot(urls).catch((error) => {
-    const canGoOn = isSubmitting || findDefaultGenesis() !== undefined;
-    if (!canGoOn || !(error instanceof AggregateError)) throw error;
-    return local;
-  });
-  if (local && local.history !== root?.history && new Set(urls).size === 1)
-    console.error(
-      `${urls[0]} has another block 0 than this machine, so its answers are not proved.`,
-    );
-  return createClient(root ? { genesis: root.bytes } : {});
-}
-
-/** For receipts and proofs, which must be of the local network if there is one. */
-export const openProvingClient = async (): Promise<Client> =>
-  findDefaultGenesis() ? createClient() : openClient();
 
 /** A command reads the config many times, and verifies each once. */
 const lightClients = new Map<string, LightClient>();
@@ -152,20 +128,27 @@ export async function surveyChain(
 }
 
 /** The fault model must not decide this: a liar can show an old config, in which all orderers were trusted. */
-const hasEnoughUrls = ({ urls, config }: ChainSurvey): boolean =>
+export const hasEnoughUrls = ({ urls, config }: Pick<ChainSurvey, 'urls' | 'config'>): boolean =>
   new Set(urls).size >= witnessesAmong(config.faultModel.n);
 
 /** The URLs of the survey, and those of the other members that respond. */
-async function addMemberUrls({ urls, config, answers }: ChainSurvey): Promise<string[]> {
-  const asked = answers.map(({ id }) => id);
-  const others = (await findResponders(urls, config)).filter(({ id }) => !asked.includes(id));
-  return [...new Set([...urls, ...others.map(({ url }) => url)])];
+export async function addMemberUrls(
+  { urls, config, answers }: Pick<ChainSurvey, 'urls' | 'config' | 'answers'>,
+  timeoutMs?: number,
+): Promise<string[]> {
+  // A single URL stands for no member: it may pass on the answer of one, so that this one is not asked.
+  const asked = new Set(urls).size > 1 ? answers.map(({ id }) => id) : [];
+  const members = await findResponders(urls, config, config.settings.hardened, timeoutMs);
+  return [
+    ...new Set([...urls, ...members.flatMap(({ id, url }) => (asked.includes(id) ? [] : url))]),
+  ];
 }
 
 /** Asks the other members too if all URLs of the survey may be those of liars. The result has a doubt if too few answer. */
-export async function widenSurvey(first: ChainSurvey): Promise<ChainSurvey> {
+export async function widenSurvey(first: ChainSurvey, timeoutMs?: number): Promise<ChainSurvey> {
   if (hasEnoughUrls(first)) return first;
-  const wide = await surveyChain(await addMemberUrls(first), first.root.bytes).catch(() => first);
+  const urls = await addMemberUrls(first, timeoutMs);
+  const wide = await surveyChain(urls, first.root.bytes).catch(() => first);
   const { config, answers } = wide;
   const holders = answers.filter((answer) => descendsFrom(answer.config, config));
   const count = countOrderers(holders, config);
@@ -177,27 +160,7 @@ export async function widenSurvey(first: ChainSurvey): Promise<ChainSurvey> {
 }
 
 export function warnUnconfirmed(why: string): void {
-  console.error(`The signatures are valid, but the chain may be outdated or abandoned: ${why}.`);
-}
-
-/** Reads what depends on the current chain. With a single URL, it asks the other members too, or else prints a warning. */
-export async function readConfirmed<T>(
-  genesis: Uint8Array | undefined,
-  read: (client: Client) => Promise<T>,
-): Promise<T> {
-  const given = ordererUrls();
-  const readGiven = async () =>
-    read(genesis ? createClient({ genesis }) : await openProvingClient());
-  if (new Set(given).size > 1) return readGiven();
-  const wide = await surveyChain(given, genesis ?? findDefaultGenesis()).then(
-    widenSurvey,
-    () => undefined,
-  );
-  if (wide !== undefined && wide.doubt === undefined)
-    return read(createClient({ genesis: wide.root.bytes, urls: wide.urls }));
-  const result = await readGiven();
-  warnUnconfirmed(wide?.doubt ?? 'no other orderer was asked');
-  return result;
+  console.error(`The chain may be outdated or abandoned: ${why}.`);
 }
 
 /** Throws a Failure unless enough orderers have the config. If these are too few for that, it asks the other members. */

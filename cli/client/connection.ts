@@ -54,7 +54,8 @@ export function withChannelOption(command: CommandUnknownOpts): CommandUnknownOp
 
 /** The base URLs of the selected channel. Earlier versions serve only the first channel. */
 export function ordererUrls(urls = networkUrls()): string[] {
-  const isInUrls = selectedChannel === (channelInUrls() ?? readNetwork()?.channel);
+  const implied = process.env['VERBATIM_API'] ? channelInUrls() : readNetwork()?.channel;
+  const isInUrls = selectedChannel === implied;
   return urls.map((url) => channelUrl(url, isInUrls ? undefined : selectedChannel));
 }
 
@@ -82,11 +83,6 @@ export function channelInUrls(): string | undefined {
 export const channelOfUrl = (url: string): string | undefined =>
   /\/channels\/([^/,]+)/.exec(url)?.[1];
 
-/** The selected channel, unless the URLs name it already. */
-function channelToAppend(): string | undefined {
-  return selectedChannel === channelInUrls() ? undefined : selectedChannel;
-}
-
 /** `https` if the environment or the network has settings for TLS. */
 function defaultScheme(): string {
   const { VERBATIM_CA, VERBATIM_CERTIFICATE } = process.env;
@@ -108,23 +104,14 @@ export function parseUrl(text: string): string {
   );
 }
 
-type ClientChoices = {
-  readonly genesis?: Uint8Array;
-  /** Those of the selected channel, as from `ordererUrls`. */
-  readonly urls?: readonly string[];
-};
-
 /** Block 0 of the local network, unless a URL names another channel. */
 export const findDefaultGenesis = (): Uint8Array | undefined =>
   channelInUrls() === undefined ? findLocalGenesis() : undefined;
 
 /** Creates a client, which verifies if it has a block 0. It fails at once if no orderer is running, but waits for orderers that restart later. */
-export function createClient(options: ClientChoices = {}): Client {
-  const { urls = networkUrls(), genesis = findDefaultGenesis() } = options;
-  const channel = options.urls ? undefined : channelToAppend();
+export function createClient(urls: readonly string[], genesis: Uint8Array | undefined): Client {
   return new Client({
     orderers: urls,
-    ...(channel !== undefined && { channel }),
     firstRetryMs: 0,
     ...(genesis && { trust: { crypto: nodeCrypto, genesis } }),
   });

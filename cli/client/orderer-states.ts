@@ -73,7 +73,7 @@ export async function fetchNetworkStatus(
   urls: readonly string[],
   { withReasons = false } = {},
 ): Promise<NetworkStatus> {
-  await Promise.any(urls.map(fetchCluster));
+  await Promise.any(urls.map((url) => fetchCluster(url)));
   // The status is needed most when something is broken, so it does without a config if it must.
   const { config, doubt } = await surveyChain(urls).then(widenSurvey, ({ message }: Error) => ({
     config: undefined,

@@ -27,6 +27,7 @@ export async function findResponders(
   urls: readonly string[],
   config: ChannelConfig,
   needsProof = config.settings.hardened,
+  timeoutMs = requestTimeoutMs,
 ): Promise<Responder[]> {
   const asked = new Set<string>();
   const candidates: Candidate[] = [];
@@ -35,7 +36,7 @@ export async function findResponders(
   for (let next = urls; next.length > 0; ) {
     for (const url of next) asked.add(url);
     const answers = await Promise.all(
-      [...new Set(next)].map((url) => identify(url, config).catch(() => [])),
+      [...new Set(next)].map((url) => identify(url, config, timeoutMs).catch(() => [])),
     );
     candidates.push(...answers.flat().filter(({ isProven }) => isProven || !needsProof));
     first ??= answers.flat()[0];
@@ -55,10 +56,13 @@ export async function findResponders(
   return found.map(({ id, url, cluster }) => ({ id, url, cluster }));
 }
 
-async function identify(url: string, config: ChannelConfig): Promise<Candidate> {
+async function identify(url: string, config: ChannelConfig, timeoutMs: number): Promise<Candidate> {
   const nonce = systemRuntime.nonce();
-  const proving = httpSource(url).claim(nonce, AbortSignal.timeout(requestTimeoutMs));
-  const [cluster, claim] = await Promise.all([fetchCluster(url), proving.catch(() => undefined)]);
+  const proving = httpSource(url).claim(nonce, AbortSignal.timeout(timeoutMs));
+  const [cluster, claim] = await Promise.all([
+    fetchCluster(url, { timeoutMs }),
+    proving.catch(() => undefined),
+  ]);
   const id = cluster.self;
   const isProven = Number.isInteger(id) && provenId(config, nonce, claim) === id;
   return { id, url, cluster, isProven, isSignedAddress: isProven && isOwnAddress(url, claim) };

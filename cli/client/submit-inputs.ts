@@ -12,6 +12,7 @@ import { computeEnvelopeId } from '../../ledger/envelope.ts';
 import { Failure } from '../terminal/failure.ts';
 import { findProblem, ordererUrls, requestFailure } from './connection.ts';
 import { describeInput, groupEnvelopes, type Input, type SignData } from './envelopes.ts';
+import { openClient } from './readers.ts';
 import { nonceOf, RepeatCheck, type Result } from './repeated-inputs.ts';
 
 export type SubmitSettings = {
@@ -41,14 +42,22 @@ export async function* submitInputs(
       yield { input, envelope: signData(input.data, nonce) };
     }
   }
-  const repeats = new RepeatCheck(client);
+  const places = new RepeatCheck(client);
+  // A restore may have abandoned the blocks of an earlier run, so they are read like any others.
+  let reader: Client | undefined;
+  const repeats = new RepeatCheck({
+    async blockBytes(name) {
+      reader ??= await openClient();
+      return reader.blockBytes(name);
+    },
+  });
   const needsBlock = settings.wait === 'certified' && new Set(ordererUrls()).size === 1;
   for await (const group of groupEnvelopes(signAll(), { isEager: settings.lines === true })) {
     const results = await submitGroup(client, group, settings).catch((error) => {
       throw submissionFailure(error, group, settings);
     });
     for (const [at, { input }] of group.entries()) {
-      const result = needsBlock ? await repeats.confirm(results[at]!, input.data) : results[at]!;
+      const result = needsBlock ? await places.confirm(results[at]!, input.data) : results[at]!;
       yield [input, key === undefined ? result : await repeats.resolve(result, input.data)];
     }
   }

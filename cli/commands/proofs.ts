@@ -1,6 +1,5 @@
 /** `verbatim get proof | checkpoint | policy`, and their counterparts under `verbatim verify`. */
 import { Command } from 'commander';
-import type { Client } from '../../client/client.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { ed25519Pem } from '../../ledger/public-key.ts';
 import { decodeText } from '../../orderer/files/text-file.ts';
@@ -8,10 +7,11 @@ import { parsePolicy, policyBytesMax } from '../../proofs/policy.ts';
 import { proofBytesMax, verifyProof } from '../../proofs/proof.ts';
 import { noteBytesMax } from '../../proofs/signed-note.ts';
 import { verificationFailure } from '../client/block-source.ts';
-import { openProvingClient, readConfirmed, warnUnconfirmed } from '../client/chain-survey.ts';
+import { warnUnconfirmed } from '../client/chain-survey.ts';
 import { createClient, ordererUrls, parseUrl, readTrustedGenesis } from '../client/connection.ts';
 import { openInput } from '../client/envelopes.ts';
 import { provenTransactionJson, provenTransactionLines } from '../client/proven-transaction.ts';
+import { openClient, openProvingClient } from '../client/readers.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, integerParser, printJson } from '../terminal/output.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
@@ -23,7 +23,7 @@ const getCommand = (name: string) =>
   );
 
 const clientFor = async (file: string | undefined) =>
-  file === undefined ? openProvingClient() : createClient({ genesis: readTrustedGenesis(file) });
+  file === undefined ? openProvingClient() : openClient(readTrustedGenesis(file));
 
 export const getProof = getCommand('proof')
   .description('print the proof of one transaction, which discloses no other one')
@@ -42,8 +42,7 @@ export const getCheckpoint = getCommand('checkpoint')
     exampleHelp('verbatim get checkpoint > monday', 'verbatim verify chain --since monday'),
   )
   .action(async ({ genesis }) => {
-    const trusted = genesis === undefined ? undefined : readTrustedGenesis(genesis);
-    process.stdout.write(await readConfirmed(trusted, (client) => client.checkpoint()));
+    process.stdout.write(await (await clientFor(genesis)).checkpoint());
   });
 
 export const getPolicy = getCommand('policy')
@@ -57,9 +56,7 @@ export const getPolicy = getCommand('policy')
   )
   .addHelpText('after', exampleHelp('verbatim get policy > policy'))
   .action(async ({ genesis, block }) => {
-    process.stdout.write(
-      await readConfirmed(readTrustedGenesis(genesis), (client) => client.policy(block)),
-    );
+    process.stdout.write(await (await openClient(readTrustedGenesis(genesis))).policy(block));
   });
 
 export const verifyProofCommand = new Command('proof')
@@ -86,10 +83,11 @@ export const verifyProofCommand = new Command('proof')
 /** `verbatim verify chain --since`. `from`: the address of the only orderer to ask. */
 export async function verifySince(file: string, genesis: Uint8Array, from: string | undefined) {
   const checkpoint = await readLines('checkpoint', file, noteBytesMax);
-  const check = (client: Client) => client.verifySince(checkpoint);
-  const verdict = await (from === undefined
-    ? readConfirmed(genesis, check)
-    : check(createClient({ genesis, urls: ordererUrls([parseUrl(from)]) })));
+  const client =
+    from === undefined
+      ? await openClient(genesis)
+      : createClient(ordererUrls([parseUrl(from)]), genesis);
+  const verdict = await client.verifySince(checkpoint);
   if (!verdict.ok) throw verificationFailure(verdict.why);
   if (from !== undefined) warnUnconfirmed('no other orderer was asked');
   const { earlierSize, size } = verdict;

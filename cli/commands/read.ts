@@ -8,27 +8,25 @@ import { Command, Option } from 'commander';
 import type { BlockJson } from '../../api/json-types.ts';
 import { toHex } from '../../base/text.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { computeEnvelopeId, parseHeaders } from '../../ledger/envelope.ts';
 import { getBytes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
-import { openClient, openProvingClient } from '../client/chain-survey.ts';
 import {
   channelOfUrl,
-  createClient,
   ordererUrls,
   readTrustedGenesis,
   withChannelOption,
 } from '../client/connection.ts';
 import { fetchNetworkStatus } from '../client/orderer-states.ts';
 import { PositionFile } from '../client/position-file.ts';
+import { openClient, openProvingClient } from '../client/readers.ts';
 import { faultModelNotes, isOrdering, statusNotes, statusRows } from '../client/status-report.ts';
 import {
   describeMissingSettings,
   fabricRemedy,
   restRemedy,
 } from '../network/recommended-settings.ts';
-import { exitCodes, Failure } from '../terminal/failure.ts';
+import { exitCodes } from '../terminal/failure.ts';
 import { exampleHelp, integerParser, printJson, printTable } from '../terminal/output.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
 import { getCheckpoint, getPolicy, getProof } from './proofs.ts';
@@ -103,17 +101,12 @@ const getTransaction = new Command('tx')
   )
   .action(async (id, { raw, data }) => {
     if (raw) await printBytes(await (await openClient()).envelope(id));
-    else if (data) await printData(dataOf(id, await (await openClient()).envelope(id)));
+    else if (data) await printData(dataOf(await (await openClient()).envelope(id)));
     else printJson(await (await openClient()).transaction(id));
   });
 
-function dataOf(id: string, envelope: Uint8Array): Uint8Array {
-  const headers = parseHeaders(getBytes(envelope, proto.Envelope.payload));
-  if (headers !== undefined && toHex(computeEnvelopeId(nodeCrypto.sha256, envelope)) === id) {
-    return headers.data;
-  }
-  throw new Failure('unverified', `The response of the orderer is not an envelope with id ${id}.`);
-}
+const dataOf = (envelope: Uint8Array): Uint8Array =>
+  getBytes(getBytes(envelope, proto.Envelope.payload), proto.Payload.data);
 
 async function printData(data: Uint8Array): Promise<void> {
   if (!process.stdout.isTTY) return printBytes(data);
@@ -142,8 +135,7 @@ const getReceipt = new Command('receipt')
   .action(async (id) => {
     const receipt = await (await openProvingClient()).receipt(id);
     printJson(receipt);
-    // Without block 0 the receipt is not verified, and may lack any member.
-    const others = (receipt?.inclusion?.envelopes?.length ?? 1) - 1;
+    const others = receipt.inclusion.envelopes.length - 1;
     const disclosed = `${others === 0 ? 'no' : others} other transaction${others === 1 ? '' : 's'}`;
     console.error(
       `A receipt holds the whole block: this one discloses ${disclosed}. \`verbatim get proof ${id}\` proves the transaction without any other.`,
@@ -153,7 +145,7 @@ const getReceipt = new Command('receipt')
 const getEvidence = new Command('evidence')
   .description('print proof of orderers that signed contradictory messages; usually none')
   .addHelpText('after', exampleHelp('verbatim get evidence | verbatim verify evidence'))
-  .action(async () => printJson(await createClient().evidence()));
+  .action(async () => printJson(await (await openClient()).evidence()));
 
 const getGenesis = new Command('genesis')
   .description('print the hash of block 0 from its file, for the verification in the dashboard')

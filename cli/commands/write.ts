@@ -2,7 +2,6 @@
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { toBase64 } from '../../base/text.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
-import { openClient } from '../client/chain-survey.ts';
 import { channelOption } from '../client/connection.ts';
 import {
   createEnvelopeSigner,
@@ -11,6 +10,7 @@ import {
   readInputs,
   type SignData,
 } from '../client/envelopes.ts';
+import { openSubmittingClient } from '../client/readers.ts';
 import type { Result } from '../client/repeated-inputs.ts';
 import { submitInputs } from '../client/submit-inputs.ts';
 import { writeDurably } from '../machine/durable-files.ts';
@@ -121,7 +121,7 @@ const submit = signingCommand('submit')
     const inputs = readInputs(flags.file ?? [], flags);
     let repeated = 0;
     for await (const [input, result] of submitInputs(
-      await openClient({ isSubmitting: true }),
+      await openSubmittingClient(),
       inputs,
       signEnvelope,
       flags,

@@ -13,7 +13,9 @@ import { readGenesis } from '../../ledger/verify/audit.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { channelOption, networkUrls, readTrustedGenesis } from '../client/connection.ts';
 import { readCredentials } from '../client/credentials.ts';
+import { findGatewayOrderers } from '../client/readers.ts';
 import {
+  channelUrl,
   clientMsp,
   findNetwork,
   keyFile,
@@ -66,8 +68,8 @@ function defaultSnapshotFolder(genesis: string): string {
   return join(cache, 'verbatim-coordination', genesis.slice(0, 16));
 }
 
-export function followerOptions(flags: ChainFlags, log: Log = () => {}) {
-  const urls = [...new Set(networkUrls())];
+export async function followerOptions(flags: ChainFlags, log: Log = () => {}) {
+  const given = [...new Set(networkUrls())];
   const genesis = readTrustedGenesis(flags.genesis);
   const { config, hash } = readGenesis(fastestCrypto, genesis);
   if (config.fabricConfig !== undefined)
@@ -82,6 +84,12 @@ export function followerOptions(flags: ChainFlags, log: Log = () => {}) {
       'configuration',
       `${flags.msp} runs orderers: a gateway needs the key of a client.`,
     );
+  const path = channelUrl('', config.channel);
+  const found = await findGatewayOrderers(
+    given.map((url) => url + path),
+    genesis,
+  );
+  const urls = found.map((url) => url.slice(0, -path.length));
   const credentials = readCredentials();
   return {
     credentials: { crypto: fastestCrypto, genesis, signer, creator },

@@ -25,8 +25,12 @@ function checkFlags(flags: StartFlags): void {
     throw new Failure('usage', '--require-sasl and --sasl-super-users need --sasl-users.');
 }
 
-function gatewayOptions(flags: StartFlags, { tls, users }: GatewayFiles, log: Log): GatewayOptions {
-  const options = followerOptions(flags, log);
+async function gatewayOptions(
+  flags: StartFlags,
+  { tls, users }: GatewayFiles,
+  log: Log,
+): Promise<GatewayOptions> {
+  const options = await followerOptions(flags, log);
   return {
     ...options,
     probes: options.orderers.map((orderer) => (signal) => orderer.state(signal)),
@@ -70,13 +74,13 @@ async function start(flags: StartFlags): Promise<void> {
   let gateway: Gateway | undefined;
   const files = openGatewayFiles(flags, log);
   setV8Flags();
-  const options = gatewayOptions(flags, files, log);
   const stopped = Promise.race(['SIGINT', 'SIGTERM', 'SIGHUP'].map((name) => once(process, name)));
   // First: a large snapshot takes longer than a liveness probe waits.
   if (flags.operationsListen)
     await openOperations(flags.operationsListen, () => gateway?.view, files, log).catch(
       explainListen(flags.operationsListen, '--operations-listen'),
     );
+  const options = await gatewayOptions(flags, files, log);
   setInterval(() => {
     for (const file of [files.tls, files.users]) file?.live.get();
   }, fileCheckIntervalMs);

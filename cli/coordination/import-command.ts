@@ -33,7 +33,7 @@ export const importCommand = chainCommand('import')
   .action(async (path, flags) => {
     try {
       const source = await readZooKeeper(path, flags.logs);
-      const count = await importZooKeeper(source, followerOptions(flags), {
+      const count = await importZooKeeper(source, await followerOptions(flags), {
         isForced: flags.force,
         isCheckOnly: flags.check,
         onWarning: (text) => console.error(`Warning: ${text}.`),

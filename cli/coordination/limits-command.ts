@@ -24,7 +24,7 @@ type LimitsFlags = ChainFlags & Partial<Limits> & { readonly json?: boolean };
 async function runLimits(flags: LimitsFlags): Promise<void> {
   const given = limitNames.filter((name) => flags[name] !== undefined);
   const changes = Object.fromEntries(given.map((name) => [name, flags[name]]));
-  const limits = await changeLimits(followerOptions(flags), changes).catch((error) => {
+  const limits = await changeLimits(await followerOptions(flags), changes).catch((error) => {
     if (!(error instanceof OperatorError)) throw error;
     const action = given.length > 0 ? 'changed' : 'read';
     throw new Failure('failed', `The limits cannot be ${action}: ${error.message}.`);

@@ -30,7 +30,7 @@ export const snapshotCommand = chainCommand('snapshot')
     ),
   )
   .action(async (source, flags) => {
-    const options = followerOptions(flags);
+    const options = await followerOptions(flags);
     try {
       const { file, appliedChain, digest, skippedFrom } = await installSnapshot(
         source,

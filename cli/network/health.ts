@@ -30,8 +30,15 @@ async function readJson<T>(response: Response): Promise<T> {
   );
 }
 
-export async function fetchCluster(url: string): Promise<ClusterJson> {
-  const { members = [], ...others } = await fetchJson(`${url}/v1/cluster`, schemas.cluster);
+export async function fetchCluster(
+  url: string,
+  { timeoutMs = requestTimeoutMs } = {},
+): Promise<ClusterJson> {
+  const { members = [], ...others } = await fetchJson(
+    `${url}/v1/cluster`,
+    schemas.cluster,
+    timeoutMs,
+  );
   return { ...others, members };
 }
 

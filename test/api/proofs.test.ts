@@ -1,6 +1,6 @@
 /** The routes of the transparency log, and the client library in front of orderers that lie. */
 import t, { type Test } from 'tap';
-import { openProvingClient } from '../../cli/client/chain-survey.ts';
+import { openProvingClient } from '../../cli/client/readers.ts';
 import { Client } from '../../client/client.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
 import { isRefusal, type LogReads } from '../../proofs/log-reads.ts';

@@ -1,16 +1,18 @@
 /** Commands that were given the URL of one orderer, which may lie about the current chain. */
 import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import t, { type Test } from 'tap';
 import { toHex } from '../../base/text.ts';
 import { fetchConfig } from '../../cli/channel/config-change.ts';
 import { verifyChain } from '../../cli/client/block-source.ts';
-import { openClient, readConfirmed } from '../../cli/client/chain-survey.ts';
 import { fetchNetworkStatus } from '../../cli/client/orderer-states.ts';
+import { openClient, openSubmittingClient } from '../../cli/client/readers.ts';
 import { submitInputs } from '../../cli/client/submit-inputs.ts';
+import { followerOptions } from '../../cli/coordination/chain-options.ts';
 import { genesisFile, networkHome } from '../../cli/network/home.ts';
 import { encodeBlock, parseBlock } from '../../ledger/block.ts';
-import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { computeEnvelopeId, parseEnvelope, parseHeaders } from '../../ledger/envelope.ts';
 import { mockOrderers, problemResponse, urlOf } from '../client/mock-orderers.ts';
 import { TwinChain } from '../support/twin-chain.ts';
@@ -23,7 +25,17 @@ process.env['VERBATIM_API'] = urlOf(1);
 
 const serve = (t: Test, first: TwinChain) => mockOrderers(t, [first, current, current, current]);
 const audit = () => verifyChain(undefined, backup.genesis, () => {});
-const readLatest = () => readConfirmed(backup.genesis, (client) => client.header('latest'));
+
+async function readLatest() {
+  writeFileSync(genesisFile(networkHome()), backup.genesis);
+  return (await openClient()).header('latest');
+}
+
+function setVariable(t: Test, name: string, value: string): void {
+  const before = process.env[name] ?? '';
+  process.env[name] = value;
+  t.teardown(() => Object.assign(process.env, { [name]: before }));
+}
 
 for (const [name, chain, result, warning] of [
   ['current', current, { head: { height: 4 } }, /^$/],
@@ -57,6 +69,56 @@ t.test('single URL: commands work while the others are down, and say so', async 
   t.match(await fetchNetworkStatus(urls), { doubt });
 });
 
+t.test(
+  'single URL: no member is asked on request, or if the orderer chooses block 0',
+  async (t) => {
+    t.capture(console, 'error');
+    for (const chain of [new TwinChain().extend(6), abandoned])
+      await t.test(async (t) => {
+        const { asked } = await mockOrderers(t, [chain]);
+        if (chain === abandoned) setVariable(t, 'VERBATIM_ASK_MEMBERS', 'false');
+        t.match(await readLatest(), { number: '6' });
+        t.same([...asked], urls);
+      });
+  },
+);
+
+t.test('single URL: an orderer is not believed after it has hidden its config', async (t) => {
+  const { lie } = await serve(t, abandoned);
+  let count = 0;
+  lie(1, /claim/, (truth) => (count++ === 0 ? problemResponse(500, 'internal') : truth()));
+  await t.rejects(readLatest());
+});
+
+t.test('single URL: a proxy does not take the place of a member', async (t) => {
+  const { handlers, lie } = await serve(t, current);
+  const proxy = 'http://proxy.invalid';
+  const second = handlers.get(urlOf(2))!;
+  const deny = () => problemResponse(403, 'forbidden');
+  handlers.set(proxy, async (path, init) => (/header/.test(path) ? deny() : second(path, init)));
+  lie(1, /header/, deny);
+  setVariable(t, 'VERBATIM_API', proxy);
+  t.match(await readLatest(), { number: '3' });
+});
+
+t.test(
+  'single URL: a gateway gets the other members, also while its orderer is down',
+  async (t) => {
+    t.capture(console, 'error');
+    const { handlers, urls: all } = await serve(t, abandoned);
+    for (const [url, answer] of handlers)
+      handlers.set(url, (path, init) => answer(path.replace(/^.channels.[^/]+/, ''), init));
+    const key = join(networkHome(), 'key.pem');
+    writeFileSync(key, generateSigner('ed25519').privateKeyPem, { mode: 0o600 });
+    writeFileSync(genesisFile(networkHome()), backup.genesis);
+    const find = async () =>
+      (await followerOptions({ key, msp: 'Gateway' })).orderers.map(({ url }) => url);
+    t.same(await find(), all);
+    handlers.delete(urlOf(1));
+    t.same(await find(), all);
+  },
+);
+
 const ordered = backup.fork().extend();
 const unsigned = () =>
   new Response(encodeBlock({ ...parseBlock(ordered.blocks[2]!)!, metadata: [] }));
@@ -80,7 +142,7 @@ for (const [name, served, submitted, sendBlock, status, warning] of [
     lie(1, /transactions/, () => Response.json({ id, status: 'certified', block }));
     if (sendBlock) lie(1, /blocks.2$/, sendBlock);
     const inputs = Readable.from([{ data: parseHeaders(parseEnvelope(envelope)!.payload)!.data }]);
-    const client = await openClient({ isSubmitting: true });
+    const client = await openSubmittingClient();
     const results = submitInputs(client, inputs, () => envelope, { wait: 'certified', timeout: 1 });
     t.match((await results.next()).value[1], { id, status });
     t.match(warnings.args().join(), warning);

@@ -1,0 +1,77 @@
+/** Decides at which orderers commands and gateways read the chain. */
+import type { Client } from '../../client/client.ts';
+import { rootOf } from '../../client/light/configs.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import {
+  addMemberUrls,
+  findLocalRoot,
+  findRoot,
+  hasEnoughUrls,
+  surveyChain,
+  warnUnconfirmed,
+  widenSurvey,
+} from './chain-survey.ts';
+import { createClient, findDefaultGenesis, ordererUrls } from './connection.ts';
+
+/** A firewall that drops the requests to the other members delays each command by this time. */
+const memberTimeoutMs = 1_000;
+
+/**
+ * The given URLs, and if all of them may be those of liars, also those of the members that show a valid chain. Prints a
+ * warning if these are still too few. Throws if no given URL shows a valid chain, because a liar could do that on purpose.
+ */
+async function findOrderers(given: readonly string[], genesis: Uint8Array, timeoutMs?: number) {
+  const config = rootOf(nodeCrypto, genesis);
+  const areEnough = new Set(given).size > 1 && hasEnoughUrls({ urls: given, config });
+  if (areEnough || process.env['VERBATIM_ASK_MEMBERS'] === 'false') return given;
+  const { answers, doubt } = await widenSurvey(await surveyChain(given, genesis), timeoutMs);
+  if (doubt !== undefined) warnUnconfirmed(doubt);
+  return [...new Set([...given, ...answers.map(({ source }) => source.url)])];
+}
+
+/** A gateway must also start while its orderer is down. Then it asks the members that block 0 names. */
+export const findGatewayOrderers = (given: readonly string[], genesis: Uint8Array) =>
+  findOrderers(given, genesis).catch(() => {
+    warnUnconfirmed('no orderer in VERBATIM_API has shown its config');
+    return addMemberUrls({ urls: given, config: rootOf(nodeCrypto, genesis), answers: [] });
+  });
+
+/** A client that verifies what it reads. Without a trusted block 0, it also accepts that of another network. */
+export async function openClient(trusted?: Uint8Array): Promise<Client> {
+  const given = ordererUrls();
+  const { genesis, isTrusted } = trusted
+    ? { genesis: trusted, isTrusted: true }
+    : await findGenesis(given);
+  // Whoever has chosen block 0 has also chosen the addresses of the members, so they get no request.
+  const urls = isTrusted ? await findOrderers(given, genesis, memberTimeoutMs) : given;
+  return createClient(urls, genesis);
+}
+
+/** For receipts and proofs, which must be of the local network if there is one. */
+export const openProvingClient = (): Promise<Client> => openClient(findDefaultGenesis());
+
+/**
+ * It uses only the given orderers, because no outdated or abandoned chain has a new envelope. It can do without any
+ * block 0, because a listed writer needs no right to read.
+ */
+export async function openSubmittingClient(): Promise<Client> {
+  const urls = ordererUrls();
+  const found = await findGenesis(urls).catch((error) => {
+    if (!(error instanceof AggregateError)) throw error;
+  });
+  return createClient(urls, found?.genesis);
+}
+
+async function findGenesis(urls: readonly string[]) {
+  const { local } = findLocalRoot(urls);
+  const root = await findRoot(urls).catch((error) => {
+    if (local === undefined || !(error instanceof AggregateError)) throw error;
+    return local;
+  });
+  const isTrusted = root.history === local?.history;
+  if (local && !isTrusted && new Set(urls).size === 1)
+    console.error(
+      `${urls[0]} has another block 0 than this machine, so its answers are not proved.`,
+    );
+  return { genesis: root.bytes, isTrusted };
+}
