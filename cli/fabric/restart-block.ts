@@ -26,7 +26,7 @@ import { dissentersMax, refusalsMax } from '../../orderer/restart/restart-plan.t
 import { refusalTimeoutMs } from '../restart/channel-restart.ts';
 import type { CommonChain } from '../restart/common-chain.ts';
 import { refusalFailure } from '../restart/losses.ts';
-import type { Member } from '../restart/survey.ts';
+import type { Member } from '../restart/survey-types.ts';
 import { Failure } from '../terminal/failure.ts';
 import { repeatUntil } from '../terminal/progress.ts';
 import type { ParticipationClient } from './participation.ts';

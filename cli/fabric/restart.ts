@@ -13,7 +13,7 @@ import { ChannelRestart } from '../restart/channel-restart.ts';
 import type { CommonChain } from '../restart/common-chain.ts';
 import { prepareChannels, type RestartConsent, withPresentCounters } from '../restart/procedure.ts';
 import type { LocalCopies } from '../restart/risks.ts';
-import type { Member } from '../restart/survey.ts';
+import type { Member } from '../restart/survey-types.ts';
 import { Failure } from '../terminal/failure.ts';
 import { waitOut } from '../terminal/progress.ts';
 import { clientOf, signBlock } from './restart-block.ts';

@@ -108,21 +108,12 @@ export class ChannelRestart {
    * Ledger and journal of an orderer are final only after it has abstained, because a liar can complete a quorum at
    * any moment. So the chain is surveyed again after that, and also after the reports: a liar may complete a block
    * of an interrupted restart, and an orderer reports no block that its ledger has.
-   *
-   * A liar may also show a longer chain, take it back, and serve it to one orderer just before the restart block.
-   * Abstaining revokes the order to follow that chain, so all abstain again.
    */
   async keepVotedBlocks(checkPlan: CheckPlan) {
     let [round, hasMore] = [0, true];
     const tipAtAbstention = new Map<number, string>();
     const refusalCounts = new Map<number, number>();
-    const findChain = async () => {
-      const { withdrawalCount } = this.#wait;
-      const chain = await this.findChain();
-      if (this.#wait.withdrawalCount > withdrawalCount) tipAtAbstention.clear();
-      return chain;
-    };
-    for (let chain = await findChain(); chain; chain = await findChain()) {
+    for (let chain = await this.findChain(); chain; chain = await this.findChain()) {
       const { tip, peers, laggards } = chain;
       const all = [...peers, ...laggards];
       if (all.some(({ id }) => tipAtAbstention.get(id) !== tip)) {
@@ -134,8 +125,8 @@ export class ChannelRestart {
         continue;
       }
       const plan = await this.plan(hasMore ? chain : withoutJournals(chain), round++);
-      const later = await findChain();
-      if (later?.tip !== tip || all.some(({ id }) => !tipAtAbstention.has(id))) continue;
+      const later = await this.findChain();
+      if (later?.tip !== tip) continue;
       // An orderer that has fallen silent since its report may have got a block meanwhile.
       if (later.absent.some((id) => all.some((peer) => peer.id === id)))
         await checkPlan(later, await this.plan(withoutJournals(later)));

@@ -1,92 +1,168 @@
-/** Chooses the chain that a restart continues. The certificates of a chain that an earlier restart has abandoned still verify. */
-import { configAt, configsUpTo, type VerifiedConfig } from '../../client/light/configs.ts';
+/**
+ * Chooses the chain that a restart continues, and keeps all correct orderers on it. The certificates of a chain that
+ * an earlier restart has abandoned still verify, so a liar can show several chains in turn.
+ *
+ * The rule: before the command names a tip, it revokes all orders to follow another one, and then reads the ledgers
+ * again. It stops while a consenter has certified blocks outside the chosen chain, unless their loss is accepted.
+ */
+import { configAt, configsUpTo } from '../../client/light/configs.ts';
 import { parseBlockHeader } from '../../ledger/block.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import { type AcceptedLosses, isLossAccepted } from '../../orderer/restart/choose-blocks.ts';
+import { isLossAccepted } from '../../orderer/restart/choose-blocks.ts';
+import { textOf } from '../../orderer/restart/restart-plan.ts';
 import { Failure } from '../terminal/failure.ts';
-import type { SignedRecord } from './signed-restart.ts';
+import { readEarlierTips } from './earlier-tips.ts';
+import { refusalFailure } from './losses.ts';
+import type { ChainEnd, ChannelSurvey, Member, Shown, SurveyOptions } from './survey-types.ts';
 
-/** The verified end of a chain. `tip` is the hash of `newestBlock`, in hex. */
-export type ChainEnd = {
-  readonly height: number;
-  readonly tip: string;
-  readonly newestBlock: Uint8Array;
-  readonly config: VerifiedConfig;
-};
+export const idsOf = (all: readonly { id: number }[]) => [...new Set(all.map(({ id }) => id))];
 
-/** The chain of the consenter `id`. */
-type Shown = ChainEnd & { readonly id: number };
+export class ChainChoice {
+  readonly #options: SurveyOptions;
+  /** The consenters whose later blocks the operator gives up. */
+  readonly givenUp = new Set<number>();
+  /** The tip that the command is about to name, or has named. */
+  #tip = '';
+  /** Those that have shown that tip. They cannot take it back, or a liar could keep the command changing it. */
+  #holders: readonly Shown[] = [];
+  /** The members that follow no other tip, and those of them whose ledgers were compared with it afterwards. */
+  readonly #revoked = new Set<number>();
+  readonly #compared = new Set<number>();
+  /** Pairs of tips whose chains have parted, as their headers have shown. */
+  readonly #partedTips = new Set<string>();
+  /** Shows progress while no ledger grows. A liar can make each step slow. */
+  stepCount = 0;
 
-const countConsenters = (chains: readonly Shown[]): number =>
-  new Set(chains.map(({ id }) => id)).size;
+  constructor(options: SurveyOptions) {
+    this.#options = options;
+  }
 
-/**
- * Leaves out the chains that the signed block of an interrupted restart has abandoned. If the command continued one
- * of them, a liar could still give that block to an orderer that expects it.
- *
- * The record is outdated if no chain ends before its block, or if b+1 consenters have gone on without it. If fewer
- * have, after another restart, only the operator knows which of the two restarts was the later one.
- */
-export function withoutAbandoned(
-  all: readonly Shown[],
-  record: SignedRecord | undefined,
-  accepted: AcceptedLosses,
-): readonly Shown[] {
-  // Without `hardened`, the orderers follow the longest chain by themselves.
-  const base = all.find(({ config, tip }) => config.settings.hardened && record?.find(tip));
-  if (base === undefined) return all;
-  const { dataHash } = parseBlockHeader(record!.find(base.tip)!)!;
-  const hasSignedBlock = ({ config }: Shown) =>
-    equalBytes(parseBlockHeader(configAt(config, base.height + 1).bytes)!.dataHash, dataHash);
-  const rivals = all.filter((each) => isOutside(each, base) && !hasSignedBlock(each));
-  if (countConsenters(rivals) > base.config.faultModel.b) return all;
-  const restarted = rivals.find(
-    (each) => hasOwnRestart(each, base) && !isLossAccepted(accepted, each.id),
-  );
-  if (restarted === undefined) return all.filter((each) => !rivals.includes(each));
-  throw new Failure(
-    'unverified',
-    `An interrupted command has signed the restart block ${base.height} of "${base.config.channel}". Consenter ${restarted.id} has the chain of another restart. If the channel was restarted from another folder since then, remove ${record!.file}. Otherwise go on with --accept-loss ${restarted.id}.`,
-  );
-}
-
-/**
- * The longest chain that no earlier restart has abandoned. Of two chains that have parted, the stronger one counts:
- * first one that b+1 consenters have, then one with a restart block of its own, then one whose loss is not accepted.
- *
- * Throws a Failure if they are equally strong, or if the weaker one has a restart block of its own: the b+1 may have
- * been restored from a backup of the abandoned chain.
- */
-export function chooseChain(all: readonly Shown[], accepted: AcceptedLosses): ChainEnd | undefined {
-  const count = (matches: (each: Shown) => boolean): number => countConsenters(all.filter(matches));
-  const strengthAgainst = (own: Shown, rival: Shown): number => {
-    const liars = Math.max(own.config.faultModel.b, rival.config.faultModel.b);
-    const isWitnessed = count((each) => haveParted(each, rival) && !haveParted(each, own)) > liars;
-    const isRestarted = hasOwnRestart(own, rival);
-    return (
-      4 * Number(isWitnessed) + 2 * Number(isRestarted) + Number(!isLossAccepted(accepted, own.id))
+  /**
+   * Chooses the longest chain that loses against no other, and returns the answers that have shown it.
+   * Throws a Failure if another consenter has blocks outside it.
+   */
+  choose(answers: readonly Shown[]): Shown[] {
+    const all = [...answers, ...this.#holders].filter(({ id }) => !this.givenUp.has(id));
+    const displaced = this.#findDisplaced(all);
+    const left = all.filter((each) => !displaced.includes(each));
+    const loses = (own: Shown) =>
+      left.some(
+        (rival) =>
+          this.#haveParted(own, rival) &&
+          this.#weigh(own, rival, left) < this.#weigh(rival, own, left),
+      );
+    const [chosen] = left.toSorted(
+      (a, b) => Number(loses(a)) - Number(loses(b)) || b.height - a.height,
     );
-  };
-  const left = all.filter((own) =>
-    all.every(
-      (rival) =>
-        !haveParted(own, rival) || strengthAgainst(own, rival) >= strengthAgainst(rival, own),
-    ),
-  );
-  const holders = ({ tip }: ChainEnd): number => count((each) => each.tip === tip);
-  const [longest] = left.sort((a, b) => b.height - a.height || holders(b) - holders(a));
-  if (longest === undefined) return undefined;
-  const rival = all.find(
-    (each) =>
-      haveParted(each, longest) &&
-      (left.includes(each) || hasOwnRestart(each, longest)) &&
-      !isLossAccepted(accepted, each.id),
-  );
-  if (rival === undefined) return longest;
-  throw new Failure(
-    'unverified',
-    `The consenters ${longest.id} and ${rival.id} have certified chains of "${rival.config.channel}" that an earlier restart has parted, with ${longest.height} and ${rival.height} blocks. Give the abandoned one up with --accept-loss <consenter>. If more orderers have it than may lie, restore them from a backup of the other one.`,
-  );
+    if (chosen === undefined) return [];
+    const outsider = answers.find(
+      (each) => (displaced.includes(each) || this.isOutside(each, chosen)) && !this.#mayLose(each),
+    );
+    if (outsider === undefined) return left.filter(({ tip }) => tip === chosen.tip);
+    const otherwise = displaced.includes(outsider)
+      ? `An interrupted command has signed the next block. If the channel was restarted from another folder since then, remove ${this.#options.record!.file} instead.`
+      : 'If its chain is the right one, restore the orderers that have the other one instead, or name them as lost.';
+    throw new Failure(
+      'unverified',
+      `The restart of "${chosen.config.channel}" would continue the chain of consenter ${chosen.id}, with ${chosen.height} blocks. Consenter ${outsider.id} has certified blocks outside it, up to block ${outsider.height - 1}. Restore that orderer from a backup without them, or, if it lies, go on with --accept-loss ${outsider.id}. ${otherwise}`,
+    );
+  }
+
+  /** Takes the next step of the rule after a survey. True if the tip may be named, false if another survey must follow. */
+  async prepare({ tip, config, holders, members, followers }: ChannelSurvey): Promise<boolean> {
+    if (tip !== this.#tip) {
+      [this.#tip, this.#holders] = [tip, holders];
+      this.#revoked.clear();
+      this.#compared.clear();
+    }
+    // An orderer without a challenge takes no orders.
+    const unrevoked = members.filter(({ id, state }) => state.challenge && !this.#revoked.has(id));
+    if (unrevoked.length > 0) {
+      await Promise.allSettled(followers.map((follower) => follower.ask({ kind: 'follow' })));
+      await Promise.all(unrevoked.map((member) => this.#revoke(config.channel, member)));
+      this.stepCount++;
+      return false;
+    }
+    const ends = members.flatMap(({ id, end }) => (end && !this.#compared.has(id) ? end : []));
+    if (ends.length === 0 || holders.length === 0) return true;
+    // If b+1 consenters have the chain, or without `hardened`, the orderers copy it even without an order.
+    const needsOrder = config.settings.hardened && idsOf(holders).length <= config.faultModel.b;
+    if (needsOrder && !(await this.#compare(holders, ends))) return false;
+    for (const { id } of members) this.#compared.add(id);
+    this.stepCount++;
+    return true;
+  }
+
+  /** A refusal counts, too: a correct orderer refuses only after a new start, which has ended its orders. */
+  async #revoke(channel: string, { id, ask }: Member): Promise<void> {
+    await ask({ kind: 'follow' }).catch(({ message }: Error) => {
+      if (!this.#mayLose({ id }))
+        throw refusalFailure(channel, 'stopped copying blocks', [{ id, why: textOf(message) }]);
+    });
+    this.#revoked.add(id);
+  }
+
+  /**
+   * Chains that part at a kept block have the same configs there, so only headers tell them apart. False if the holders
+   * withhold their headers, or if these show a new pair of parted chains, which the next choice has to weigh.
+   */
+  async #compare(holders: readonly Shown[], ends: readonly ChainEnd[]): Promise<boolean> {
+    const chain = holders[0]!;
+    const open = ends.filter((end) => !this.isOutside(end, chain));
+    const heights = open.map(({ height }) => height);
+    const tips = await readEarlierTips(this.#options.crypto, holders, heights);
+    const parted = open.filter(({ height, tip }) => (tips.get(height) ?? tip) !== tip);
+    for (const { tip } of parted) this.#partedTips.add(tip + chain.tip).add(chain.tip + tip);
+    const mayBePruned = configsUpTo(chain.config).some(
+      ({ settings }) => settings.pruning === 'allowed',
+    );
+    return parted.length === 0 && (mayBePruned || heights.every((height) => tips.has(height)));
+  }
+
+  /**
+   * The chains that conflict with the restart block that an interrupted command has signed. A liar may have that
+   * block, so none of them can be continued. But if b+1 consenters have such chains, the record is outdated.
+   */
+  #findDisplaced(all: readonly Shown[]): Shown[] {
+    const { record } = this.#options;
+    const base = all.find(({ config, tip }) => config.settings.hardened && record?.find(tip));
+    if (base === undefined) return [];
+    const { dataHash } = parseBlockHeader(record!.find(base.tip)!)!;
+    const hasSignedBlock = ({ config }: Shown) =>
+      equalBytes(parseBlockHeader(configAt(config, base.height + 1).bytes)!.dataHash, dataHash);
+    const rivals = all.filter((each) => this.isOutside(each, base) && !hasSignedBlock(each));
+    return idsOf(rivals).length > base.config.faultModel.b ? [] : rivals;
+  }
+
+  /**
+   * Of two parted chains, one that b+1 consenters have wins. If that does not decide, one with a restart block of its
+   * own wins, and then one whose loss is not accepted.
+   */
+  #weigh(own: Shown, rival: Shown, all: readonly Shown[]): number {
+    const liars = Math.max(own.config.faultModel.b, rival.config.faultModel.b);
+    const allies = all.filter(
+      (each) => this.#haveParted(each, rival) && !this.#haveParted(each, own),
+    );
+    const [isWitnessed, isRestarted] = [idsOf(allies).length > liars, hasOwnRestart(own, rival)];
+    return 4 * Number(isWitnessed) + 2 * Number(isRestarted) + Number(!this.#mayLose(own));
+  }
+
+  #mayLose({ id }: { id: number }): boolean {
+    return isLossAccepted(this.#options.acceptedLosses, id);
+  }
+
+  /** True if `own` is known to have blocks that `chain` lacks. */
+  isOutside(own: ChainEnd, chain: ChainEnd): boolean {
+    return own.height > chain.height || this.#haveParted(own, chain);
+  }
+
+  /** True if the chains are known to have different blocks with one number. */
+  #haveParted(a: ChainEnd, b: ChainEnd): boolean {
+    if (a.height === b.height) return a.tip !== b.tip;
+    const historyOf = ({ config }: ChainEnd) =>
+      configAt(config, Math.min(a.height, b.height)).history;
+    return historyOf(a) !== historyOf(b) || this.#partedTips.has(a.tip + b.tip);
+  }
 }
 
 /** True if `own` has a restart block that `other` lacks. Under Fabric's rules, any config block may be one. */
@@ -95,13 +171,4 @@ function hasOwnRestart(own: ChainEnd, other: ChainEnd): boolean {
   return configsUpTo(own.config).some(
     ({ history, isRestart, fabricConfig }) => !common.has(history) && (isRestart || fabricConfig),
   );
-}
-
-/** True if `own` is known to have blocks that `chain` lacks. */
-export const isOutside = (own: ChainEnd, chain: ChainEnd): boolean =>
-  own.height < chain.height ? haveParted(own, chain) : own.tip !== chain.tip;
-
-function haveParted(a: ChainEnd, b: ChainEnd): boolean {
-  const height = Math.min(a.height, b.height);
-  return configAt(a.config, height).history !== configAt(b.config, height).history;
 }

@@ -10,16 +10,15 @@ import { isHybrid } from '../channel/counters.ts';
 import { isUnusableCounter } from '../supervisor/orderer-state.ts';
 import { Failure } from '../terminal/failure.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
-import { type ChainEnd, isOutside } from './choose-chain.ts';
+import { idsOf } from './choose-chain.ts';
 import { pause } from './contact.ts';
-import type { ChannelSurvey, Member, Surveyor } from './survey.ts';
+import type { Surveyor } from './survey.ts';
+import type { ChainEnd, ChannelSurvey, Member } from './survey-types.ts';
 
 /** Maximum time without progress. */
 const timeoutMs = 60_000;
 /** When a quorum has the newest block, the rest has this long. A liar may never say that it has it. */
 const laggardMs = 5_000;
-/** A correct orderer takes blocks back only after a loss of power. A liar could do so for ever. */
-const withdrawalsMax = 2;
 const reportIntervalMs = 10_000;
 
 const lackBlocks =
@@ -49,10 +48,6 @@ export class ChainWait {
   #isQuorumPretended = false;
   /** By consenter: since when it has lacked blocks that a quorum has. */
   readonly #laggingSinceMs = new Map<number, number>();
-  /** By tip: the chains that orderers were told to follow during this wait. */
-  readonly #followed = new Map<string, CommonChain>();
-  /** How many waits have ended without such a chain. Orderers would still take its blocks until they abstain again. */
-  withdrawalCount = 0;
 
   constructor(surveyor: Surveyor, options: WaitOptions) {
     this.#surveyor = surveyor;
@@ -67,7 +62,8 @@ export class ChainWait {
     for (let firstHeight: number | undefined; ; ) {
       const chain = this.#toChain(await this.#surveyor.survey());
       const blocks = chain.members.reduce((sum, each) => sum + countBlocks(each, chain.height), 0);
-      if (blocks > progress) [progress, progressMs] = [blocks, runtime.now()];
+      const done = blocks + this.#surveyor.choice.stepCount;
+      if (done > progress) [progress, progressMs] = [done, runtime.now()];
       const idleMs = runtime.now() - progressMs;
       const voting = judgeVoting(chain, mayOthersVote, acceptedLosses);
       const isStopped = voting === 'stopped' || (voting === 'claimed' && this.#isQuorumPretended);
@@ -78,7 +74,6 @@ export class ChainWait {
         if (idleMs >= laggardMs || chain.laggards.length + chain.absent.length === 0)
           return this.#foresee(chain);
       } else if (isStopped && (await this.#bringTogether(chain, idleMs))) {
-        this.#countWithdrawal(chain);
         return chain;
       }
       if (idleMs >= timeoutMs) {
@@ -101,7 +96,8 @@ export class ChainWait {
     const peers = members.filter(({ end, state }) => end?.tip === tip && state.isConfigInForce);
     const laggards = members.filter((member) => !peers.includes(member));
     const absent = missing.length > absentMax || problems.length > 0 ? missing : [];
-    return { ...survey, height, tip, peers, laggards, absent };
+    const holders = tip === survey.tip ? survey.holders : [];
+    return { ...survey, height, tip, holders, peers, laggards, absent };
   }
 
   /** For a dry run: assumes that each orderer that answers would copy the chain, and would then sign. */
@@ -124,7 +120,10 @@ export class ChainWait {
     const isAwaited = mayAnswer && idleMs < (needed.length > 0 ? timeoutMs : laggardMs);
     // An absent one may be the only one to show that the longest chain was abandoned. The plan stops at its absence.
     if (needed.length > (this.#options.absentMax ?? 0) + followers.length) return !isAwaited;
-    if (!this.#options.isDryRun) await this.#orderToFollow(chain);
+    if (!this.#options.isDryRun) {
+      if (!(await this.#surveyor.choice.prepare(chain))) return false;
+      await this.#orderToFollow(chain);
+    }
     if (isAwaited || peers.length === 0) return false;
     const since = this.#laggingSinceMs;
     for (const { id } of peers) since.delete(id);
@@ -138,7 +137,6 @@ export class ChainWait {
   /** The chain of the earlier operators comes first. A liar here may show a longer one that was abandoned. */
   async #orderToFollow(chain: CommonChain): Promise<void> {
     const { givenEnd = chain } = this.#options;
-    this.#followed.set(chain.tip, chain);
     const stepFrom = (reached: number) => {
       const { height, tip } = reached < givenEnd.height ? givenEnd : chain;
       return { kind: 'follow', number: height - 1, tip } as const;
@@ -149,25 +147,18 @@ export class ChainWait {
     ]);
   }
 
-  #countWithdrawal(chain: CommonChain): void {
-    const withdrawn = [...this.#followed.values()].find((each) => isOutside(each, chain));
-    this.#followed.clear();
-    if (withdrawn && ++this.withdrawalCount > withdrawalsMax) this.#giveUpNewestBlocks(withdrawn);
-  }
-
   /** Throws a Failure, unless only liars may have the newest block and the operator has accepted their loss. */
   #giveUpNewestBlocks(chain: CommonChain): void {
-    const { givenUp, options } = this.#surveyor;
-    const holders = chain.peers.map(({ id }) => id);
+    const { choice, options } = this.#surveyor;
+    const holders = idsOf(chain.holders);
     const mayBeLiars =
-      holders.some((id) => !givenUp.has(id)) &&
-      holders.length <= dissentersMax(chain.config, chain.members.length);
+      holders.length > 0 && holders.length <= dissentersMax(chain.config, chain.members.length);
     if (!mayBeLiars || !holders.every((id) => isLossAccepted(options.acceptedLosses, id))) {
       const advice = ` If it withholds them, give them up with --accept-loss ${holders.join(' ')}.`;
       throw new Failure('timeout', `${lackBlocks}${mayBeLiars ? advice : ''}\n${describe(chain)}`);
     }
     this.#options.print(`The later blocks of consenter ${holders.join(', ')} are given up.`);
-    for (const id of holders) givenUp.add(id);
+    for (const id of holders) choice.givenUp.add(id);
   }
 }
 

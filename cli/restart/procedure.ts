@@ -19,11 +19,10 @@ import {
 } from '../channel/counters.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import type { ChannelRestart, CheckPlan } from './channel-restart.ts';
-import { isOutside } from './choose-chain.ts';
 import type { CommonChain } from './common-chain.ts';
 import { describeChanges, describePlan, lossFailure } from './losses.ts';
 import { describeRisks, findAbandonedLedgers, generalRisks, type LocalCopies } from './risks.ts';
-import type { Member } from './survey.ts';
+import type { Member } from './survey-types.ts';
 
 export type ChannelToRestart = LocalCopies & {
   readonly restart: ChannelRestart;
@@ -117,7 +116,8 @@ async function showPlan(
   hasChanged: boolean,
 ): Promise<Failure[]> {
   const { config, height, laggards } = channel.chain;
-  for (const { id } of laggards.filter(({ end }) => end && isOutside(end, channel.chain)))
+  const { choice } = channel.restart.surveyor;
+  for (const { id } of laggards.filter(({ end }) => end && choice.isOutside(end, channel.chain)))
     print(
       `Channel "${config.channel}": consenter ${id} has abandoned blocks. Stop it after the restart, and restore it from a new backup.`,
     );

@@ -19,7 +19,8 @@ import { Contact, thisMachine } from './contact.ts';
 import { withPresentCounters } from './procedure.ts';
 import { restLine } from './rest-line.ts';
 import { SignedRestart } from './signed-restart.ts';
-import { type SurveyOptions, Surveyor } from './survey.ts';
+import { Surveyor } from './survey.ts';
+import type { SurveyOptions } from './survey-types.ts';
 
 /** An orderer that is left. `url`: the base URL of the channel there. */
 export type Survivor = { readonly id: number; readonly url: string };

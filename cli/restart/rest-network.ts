@@ -43,7 +43,7 @@ import {
 import { createRestartBlock, openChannelRestart, takesOnlyFiles } from './rest-block.ts';
 import type { LocalCopies } from './risks.ts';
 import { SignedRestart } from './signed-restart.ts';
-import type { Member } from './survey.ts';
+import type { Member } from './survey-types.ts';
 import { findSurvivors, waitForChannels } from './survivors.ts';
 
 /** An orderer reads this file in its folder when it starts. */

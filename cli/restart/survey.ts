@@ -15,40 +15,11 @@ import {
 import { requireValid, VerificationError } from '../../client/light/source.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import { auditBlock } from '../../ledger/verify/audit.ts';
-import type { AcceptedLosses } from '../../orderer/restart/choose-blocks.ts';
-import { type RestartPeer, textOf } from '../../orderer/restart/restart-plan.ts';
+import { textOf } from '../../orderer/restart/restart-plan.ts';
 import type { Step } from '../../orderer/restart/steps.ts';
-import { type ChainEnd, chooseChain, withoutAbandoned } from './choose-chain.ts';
-import type { Contact, Machine, Reply } from './contact.ts';
-import type { SignedRecord } from './signed-restart.ts';
-
-/** A consenter that has proved its answers. `end` is undefined if it does not show the chain that it names. */
-export type Member = RestartPeer & {
-  readonly address: string;
-  readonly state: RestartStateJson;
-  readonly end: ChainEnd | undefined;
-};
-
-export type ChannelSurvey = ChainEnd & {
-  readonly members: readonly Member[];
-  /** The addresses of those that have the whole chain, also if it has removed them. */
-  readonly sources: readonly string[];
-  /** Orderers that answer, and are no consenters by their own ledgers. Nothing that they say is used. */
-  readonly followers: readonly Contact[];
-  /** Consenters that are neither members nor named as lost. */
-  readonly missing: readonly number[];
-  /** A line for each address that gives no usable answer. */
-  readonly problems: readonly string[];
-};
-
-export type SurveyOptions = Machine & {
-  readonly root: VerifiedConfig;
-  /** The hash of block 0. An orderer may have the same key in another chain of this name. */
-  readonly genesis: string;
-  readonly lost: readonly number[];
-  readonly acceptedLosses: AcceptedLosses;
-  readonly record?: SignedRecord;
-};
+import { ChainChoice } from './choose-chain.ts';
+import type { Contact, Reply } from './contact.ts';
+import type { ChainEnd, ChannelSurvey, Member, SurveyOptions } from './survey-types.ts';
 
 type Found = Pick<Member, 'state' | 'end'> & {
   contact: Contact;
@@ -62,19 +33,19 @@ const chainTimeoutMs = 300_000;
 export class Surveyor {
   readonly options: SurveyOptions;
   readonly #contacts: readonly Contact[];
-  /** Consenters whose later blocks the operator gives up. */
-  readonly givenUp = new Set<number>();
+  readonly choice: ChainChoice;
   readonly #configs: ConfigTree;
   #ends: readonly ChainEnd[] = [];
 
   constructor(options: SurveyOptions, contacts: readonly Contact[]) {
     this.options = options;
     this.#contacts = contacts;
+    this.choice = new ChainChoice(options);
     this.#configs = new ConfigTree(options.crypto, options.root);
   }
 
   async survey(): Promise<ChannelSurvey> {
-    const { root, lost, record, acceptedLosses } = this.options;
+    const { root, lost } = this.options;
     const problems: string[] = [];
     const answers = this.#contacts.map((contact) =>
       this.#examine(contact).catch(({ message }: Error) => {
@@ -95,12 +66,12 @@ export class Surveyor {
     // One number may come twice: under an old config, a liar may have the key of another consenter, or need none.
     const shown = found.flatMap((each) => {
       const [id, { contact, end, isIn }] = [each.state.consenter, each];
-      if (end === undefined || this.givenUp.has(id)) return [];
+      if (end === undefined) return [];
       const isProved = isIn(end.config) || isListedByOthers(each);
-      return isProved ? { id, address: contact.line.address, ...end } : [];
+      return isProved ? { id, contact, ...end } : [];
     });
-    const candidates = withoutAbandoned(shown, record, acceptedLosses);
-    const end = chooseChain(candidates, acceptedLosses) ?? endAt(root);
+    const holders = this.choice.choose(shown);
+    const end = holders[0] ?? endAt(root);
     const [members, missing]: [Member[], number[]] = [[], []];
     for (const { id } of end.config.consenters) {
       const own = found.filter(({ state, isIn }) => state.consenter === id && isIn(end.config));
@@ -117,7 +88,7 @@ export class Surveyor {
     return {
       ...end,
       members,
-      sources: shown.filter(({ tip }) => tip === end.tip).map(({ address }) => address),
+      holders,
       missing,
       problems,
       followers: followers.map(({ contact }) => contact),

@@ -57,7 +57,7 @@ export async function findSurvivors(administration: Administration, exclusions: 
     });
     let problem = 'No orderer responds.';
     if (restart !== undefined) {
-      const { config, members, sources, problems } = await restart.surveyor.survey();
+      const { config, members, holders, problems } = await restart.surveyor.survey();
       const left = config.consenters.filter(({ id }) => !lost.includes(id));
       if (left.length === 0) throw noneLeft;
       // After a restore, the config may list an orderer that was removed since.
@@ -75,6 +75,7 @@ export async function findSurvivors(administration: Administration, exclusions: 
         findAdministrator(config, adminKey);
         for (const id of lost) findConsenter(config, id);
       }
+      const sources = holders.map(({ contact }) => contact.line.address);
       if (silent.length === 0) return { restart, config, survivors, sources };
       const responders = await findResponders(urls, config);
       const isFirst = reported.length === 0;

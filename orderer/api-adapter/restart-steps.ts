@@ -1,12 +1,18 @@
 /** Answers the requests of an operator's restart (`restart/steps.ts`), for REST and for Fabric's admin port. */
 import type { RestartAnswerJson, RestartStateJson } from '../../api/json-types.ts';
 import { toBase64, toHex } from '../../base/text.ts';
-import { parseRawDataBlock } from '../../ledger/block.ts';
+import { encodeBlock, parseRawDataBlock } from '../../ledger/block.ts';
 import { createClaim } from '../../ledger/claim.ts';
 import { countApprovers } from '../../ledger/config/operator-restart.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import type { EpochManager } from '../reconfiguration/epoch-manager.ts';
-import { type Answer, isOrder, nonceOfAnswer, parseRequest } from '../restart/steps.ts';
+import {
+  type Answer,
+  headersPerAnswer,
+  isOrder,
+  nonceOfAnswer,
+  parseRequest,
+} from '../restart/steps.ts';
 import { counterStatus } from './counter-status.ts';
 
 type Request = NonNullable<ReturnType<typeof parseRequest>>;
@@ -32,7 +38,12 @@ export function createStepHandler(epochs: EpochManager, access: StepAccess) {
 
   function admitOrder(request: Request): string | undefined {
     const { services, config } = epochs.channel;
-    if (request.challenge !== challengeOf(epochs) || request.consenter !== (findSelf()?.id ?? 0))
+    // An order to follow outlasts the epochs that the orderer copies, so its revocation holds in all of them.
+    const isCurrent =
+      request.kind === 'follow' && request.tip === ''
+        ? request.challenge.startsWith(toHex(epochs.restart.challenge))
+        : request.challenge === challengeOf(epochs);
+    if (!isCurrent || request.consenter !== (findSelf()?.id ?? 0))
       return 'the request is for another orderer, epoch or start';
     if (request.serial < serial) return 'a later request has overtaken this one';
     if (!access.isOperatorProved) {
@@ -86,12 +97,14 @@ async function take(
       const later = [...new Set(numbers)].filter((block) => block > number);
       return readBlocks(epochs, later.sort((a, b) => a - b).slice(0, configsPerAnswerMax));
     }
+    case 'headers':
+      return readHeaders(epochs, number);
     case 'report':
       return { report: await restart.keeper.report() };
     case 'check':
       return { verdict: await restart.keeper.check(blocks) };
     case 'follow':
-      return void epochs.fetchGuard.follow({ number, hash: tip });
+      return void epochs.fetchGuard.follow(tip === '' ? undefined : { number, hash: tip });
     case 'abstain':
       return restart.abstain();
     case 'sign': {
@@ -114,6 +127,15 @@ async function readBlocks({ channel }: EpochManager, numbers: readonly number[])
     blocks.push(toBase64(found.bytes));
   }
   return blocks.length > 0 ? { blocks } : undefined;
+}
+
+async function readHeaders({ channel }: EpochManager, height: number): Promise<Answer> {
+  const { store } = channel.services;
+  const from = Math.max(store.oldest, height - headersPerAnswer);
+  const records = from < height ? await store.records(from, height - from) : [];
+  return {
+    blocks: records.map(({ header }) => toBase64(encodeBlock({ header, data: [], metadata: [] }))),
+  };
 }
 
 const challengeOf = ({ restart, channel }: EpochManager): string =>

@@ -16,9 +16,17 @@ export const decidedRank = 2 ** 32;
 /** A report has no more than one request can carry. The next report has the rest. */
 export const reportMax = { blocks: 1_000, bytes: 24 << 20 } as const;
 
-/** These change nothing. `block` asks for the block `number`, and `configs` for the config blocks after it. */
-const questions = ['state', 'block', 'configs', 'report', 'check'] as const;
-/** These need the administrators. `follow`: the chain continues up to the block `number` with the hash `tip`. */
+export const headersPerAnswer = 1_000;
+
+/**
+ * These change nothing. `block` asks for the block `number`, `configs` for the config blocks after it, and `headers`
+ * for the blocks before it, without their content.
+ */
+const questions = ['state', 'block', 'configs', 'headers', 'report', 'check'] as const;
+/**
+ * These need the administrators. `follow` lets the orderer copy the chain up to the block `number` with the hash
+ * `tip`. Without a tip, it revokes that order.
+ */
 const orders = ['follow', 'abstain', 'sign', 'announce', 'append'] as const;
 export const stepKinds = [...questions, ...orders];
 

@@ -1,12 +1,12 @@
 /** A liar has kept blocks that a restart has abandoned, and offers them to a restored orderer. */
 import t from 'tap';
-import { toHex } from '../../base/text.ts';
+import { toBase64, toHex } from '../../base/text.ts';
 import { ChannelRestart } from '../../cli/restart/channel-restart.ts';
 import { ChainWait } from '../../cli/restart/common-chain.ts';
-import { pause } from '../../cli/restart/contact.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
+import type { Answer } from '../../orderer/restart/steps.ts';
 import { SimulatedAdministrator } from './operator-restart.ts';
-import { changeState, forgeBlock, ignore, reportInstead } from './restart-lies.ts';
+import { changeAnswer, changeState, forgeBlock, ignore, reportInstead } from './restart-lies.ts';
 import { startChannel } from './restart-scenario.ts';
 import type { ProfileOverrides } from './run-profile.ts';
 
@@ -94,8 +94,9 @@ for (const faultModel of ['byzantine', 'hybrid'] as const) {
       const tip = tipOf(1);
       await bringBackCopy();
       await restore(...orderers.slice(2).map(({ id }) => id));
-      t.match(await administrator.findStoppedChannel(), { tip, laggards: [{ id: 1 }] });
-      t.match(await administrator.restart(), { next: 'restart' });
+      await t.rejects(administrator.restart(), /Consenter 1 has certified blocks outside/);
+      t.match(await administrator.during(administrator.open([1]).surveyor.survey()), { tip });
+      t.match(await administrator.restart('all'), { next: 'restart' });
       t.equal(tipOf(2), tipOf(1));
     },
   );
@@ -171,7 +172,7 @@ t.test('restart: backups of an abandoned chain do not outvote the intact orderer
   for (const id of [0, 2, 3]) scenario.orderers[id]!.kill();
   for (const id of [0, 2, 3]) laterBackups[id]!('files');
   for (const id of [0, 2, 3]) await scenario.startAndWait(id);
-  await t.rejects(administrator.restart(), /consenters 1 and 2 .* an earlier restart has parted/);
+  await t.rejects(administrator.restart(), /Consenter 2 has certified blocks outside/);
   await restore(0, 2, 3);
   t.match(await administrator.restart(), { next: 'restart', losses: { length: 0 } });
 });
@@ -208,7 +209,8 @@ t.test('restart: a longer chain does not displace the block of an interrupted on
   await bringBackCopy();
   // Now only orderer 1 expects the block.
   await restore(2);
-  t.match(await administrator.restart(), { next: 'restart', losses: { length: 0 } });
+  await t.rejects(administrator.restart(), /Consenter 1 has certified blocks outside/);
+  t.match(await administrator.restart([1]), { next: 'restart', losses: { length: 0 } });
   await administrator.during(scenario.orderers[1]!.epochs!.restart.appendIfPromised(signed));
   t.strictSame([tipOf(2), scenario.heightOf(2)], [tipOf(1), 4]);
   t.match(administrator.printed.join(), 'consenter 1 has abandoned blocks');
@@ -225,7 +227,7 @@ t.test('restart: the outdated record of an interrupted one displaces no later ch
   for (const id of [0, 1]) scenario.orderers[id]!.kill();
   await restore(2, 3);
   await scenario.startAndWait(1);
-  await t.rejects(survey(), /Consenter 2 has .* another restart/);
+  await t.rejects(survey(), /Consenter 2 has .* remove signed-restart.block/);
   t.match(await survey(2), { height: 2 });
   await scenario.startAndWait(0);
   t.match([await survey(), scenario.heightOf(2)], [{ tip: tipOf(1) }, 2]);
@@ -277,7 +279,7 @@ for (const downMs of [10, 3_000]) {
       administrator.lies.clear();
       administrator.relays.clear();
       await bringBackCopy();
-      const next = administrator.open();
+      const next = administrator.open([1]);
       next.findChain().catch(() => {});
       await scenario.waitUntil('both have a further block', () =>
         [1, 2].every((id) => orderers[id]!.channel && scenario.heightOf(id) > 2),
@@ -288,42 +290,95 @@ for (const downMs of [10, 3_000]) {
   );
 }
 
-/** The liar has later blocks, serves none, and shows them only in the second survey after each of `count` abstentions. */
-async function showBriefly(count: number) {
-  const restored = await restoreAll('byzantine', 3);
-  const { scenario, administrator, bringBackCopy, tipOf } = restored;
-  await bringBackCopy();
-  Object.defineProperty(scenario.orderers[0], 'servedStore', { configurable: true });
+/** The liar serves its blocks only while `isServing`, and shows them only while `isShowing`. */
+function holdBack({ scenario, administrator, tipOf }: Awaited<ReturnType<typeof restoreAll>>) {
+  const liar = { isServing: false, isShowing: true };
+  const get = () => (liar.isServing ? scenario.channelOf(0).services.store : undefined);
+  Object.defineProperty(scenario.orderers[0], 'servedStore', { get });
   const hide = changeState({ height: 2, tip: tipOf(1) });
-  let [abstentions, surveys] = [0, 2];
-  administrator.lies.set(0, async (step, truthful) => {
-    if (step.kind === 'abstain' && ++abstentions <= count) surveys = 0;
-    if (step.kind === 'announce' || step.kind === 'append') return {};
-    return step.kind === 'state' && ++surveys === 2 ? truthful() : hide(step, truthful);
-  });
-  return restored;
+  administrator.lies.set(0, (step, truthful) =>
+    liar.isShowing ? truthful() : hide(step, truthful),
+  );
+  return liar;
 }
 
-t.test('restart: no orderer still follows a chain that a liar has taken back', async (t) => {
-  const { scenario, administrator, tipOf } = await showBriefly(1);
-  const { runtime } = administrator.open().surveyor.options;
-  // The liar serves its blocks to orderer 2 just before that gets the announcement.
-  administrator.relays.set(2, async (request, { kind }) => {
-    if (kind === 'announce') {
-      const { store } = scenario.channelOf(0).services;
-      const get = () => (scenario.heightOf(2) === 2 ? store : undefined);
-      await pause(runtime, 10);
-      Object.defineProperty(scenario.orderers[0], 'servedStore', { get });
-      await pause(runtime, 3_000);
-    }
-    return administrator.send(2, request);
+t.test('restart: a liar that takes its chain back counts as withholding it', async (t) => {
+  const restored = await restoreAll('hybrid', 3);
+  const { scenario, administrator, bringBackCopy } = restored;
+  await bringBackCopy();
+  const liar = holdBack(restored);
+  administrator.relays.set(1, (request, { tip }) => {
+    if (tip) liar.isShowing = false;
+    return administrator.send(1, request);
   });
-  t.match(await administrator.restart(), { next: 'restart' });
-  t.strictSame([tipOf(2), scenario.heightOf(2)], [tipOf(1), 3]);
+  await t.rejects(administrator.restart(), /withholds .* --accept-loss 1\./);
+  // The next command must revoke the orders of this one.
+  administrator.lies.set(2, ignore('follow'));
+  await t.rejects(administrator.restart(), /Consenter 3 has not stopped copying/);
+  administrator.lies.delete(2);
+  await administrator.findStoppedChannel();
+  liar.isServing = true;
+  await scenario.advance(10_000);
+  t.strictSame(
+    [1, 2].map((id) => scenario.heightOf(id)),
+    [2, 2],
+  );
 });
 
-t.test('restart: a liar that keeps taking its chain back counts as withholding it', async (t) => {
-  const { administrator } = await showBriefly(Number.POSITIVE_INFINITY);
-  await t.rejects(administrator.restart(), /--accept-loss 1\./);
-  t.match(await administrator.restart([1]), { next: 'restart' });
-});
+/** After a second restore of all, the liar has two chains: one of 3 blocks, and the longer one of the first restart. */
+async function restoreTwice(hasKeptBlock: boolean) {
+  const restored = await restoreAll('hybrid', 1);
+  const { scenario, administrator, answer, restore, bringBackCopy } = restored;
+  const { orderers, clients } = scenario;
+  const forge = () => forgeBlock(orderers[0]!, [clients.createEnvelope()]);
+  if (hasKeptBlock) administrator.lies.set(0, reportInstead(forge));
+  await administrator.restart();
+  administrator.lies.clear();
+  await scenario.advance(500);
+  await answer(1, 'certified');
+  await scenario.advance(500);
+  const second = orderers[0]!.storage.snapshot();
+  await restore(0, 1, 2);
+  await bringBackCopy();
+  function showSecondChain(): void {
+    orderers[0]!.kill();
+    second('image');
+    orderers[0]!.start();
+  }
+  return { ...restored, showSecondChain };
+}
+
+for (const place of ['restart', 'kept']) {
+  t.test(`restart: a liar cannot split it with chains that part at a ${place} block`, async (t) => {
+    const { scenario, administrator, restore, abandoned, showSecondChain, tipOf } =
+      await restoreTwice(place === 'kept');
+    const { orderers } = scenario;
+    // Orderer 2 is slow to copy the first chain. Orderer 1 gets it just before the next order ends that.
+    let firstTip: string | undefined;
+    for (const id of [1, 2])
+      administrator.lies.set(id, async ({ kind, tip }, truthful) => {
+        if (kind !== 'follow' || !(tip || firstTip)) return truthful();
+        if (firstTip === undefined) showSecondChain();
+        firstTip ??= tip;
+        if (tip === firstTip) return {};
+        if (id === 1) await orderers[1]!.epochs!.restart.append([abandoned]);
+        return truthful();
+      });
+    await t.rejects(administrator.restart(), /Consenter 2 has certified blocks outside/);
+    t.strictSame(
+      [1, 2].map((id) => scenario.heightOf(id)),
+      [3, 2],
+    );
+    administrator.lies.clear();
+    if (place === 'kept') {
+      const forged = toBase64(await administrator.during(forgeBlock(orderers[1]!, [])));
+      const splice = ({ blocks }: Answer) => ({ blocks: blocks!.with(3, forged) });
+      administrator.lies.set(0, changeAnswer('headers', splice));
+      await t.rejects(administrator.restart(), /withholds/, 'false headers do not join them');
+      administrator.lies.clear();
+    }
+    await restore(1);
+    t.match(await administrator.restart(), { next: 'restart' });
+    t.equal(tipOf(2), tipOf(1));
+  });
+}

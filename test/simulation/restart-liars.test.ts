@@ -165,6 +165,8 @@ t.test(
     switchFastPath(scenario.cluster);
     await scenario.waitUntil('an epoch begins', () => scenario.channelOf(1).config.block > 0);
     t.match(await send({ serial: 7 }), { why: /another orderer, epoch/ });
+    t.match(await send({ kind: 'follow', tip: 'ab', serial: 7 }), { why: /epoch/ });
+    t.notOk((await send({ kind: 'follow', serial: 7 })).why, 'a revocation holds in each epoch');
     t.notOk(scenario.replicaOf(1).recovering);
     t.match(await administrator.restart(), { next: 'nothing' });
   },

@@ -1,7 +1,7 @@
 /** A restart goes on without an orderer that may be a liar. So no mishap may make a correct one look like that. */
 import t from 'tap';
 import { toBase64 } from '../../base/text.ts';
-import { Contact, type Line } from '../../cli/restart/contact.ts';
+import { Contact, type Line, pause } from '../../cli/restart/contact.ts';
 import { Surveyor } from '../../cli/restart/survey.ts';
 import { encodeBlock, parseBlock } from '../../ledger/block.ts';
 import { unknownIndex } from '../../ledger/types.ts';
@@ -284,3 +284,17 @@ t.test('restart: a liar that relays cannot use up the serials of another orderer
   administrator.lies.clear();
   t.match(await administrator.restart(), { next: 'restart' });
 });
+
+t.test(
+  'restart: the intact orderer is not blamed for a liar that is slow to stop copying',
+  async (t) => {
+    const { administrator, killAllAndKeep } = await startChannel('hybrid');
+    killAllAndKeep(1);
+    const { runtime } = administrator.open().surveyor.options;
+    administrator.lies.set(0, async ({ kind, tip }, truthful) => {
+      if (kind === 'follow' && !tip) await pause(runtime, 61_000);
+      return truthful();
+    });
+    t.match(await administrator.findStoppedChannel(), { height: 2 });
+  },
+);

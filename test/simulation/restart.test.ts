@@ -1,6 +1,6 @@
 /** An operator's restart keeps what an intact orderer has answered, or stops and names it. */
 import t from 'tap';
-import type { Member } from '../../cli/restart/survey.ts';
+import type { Member } from '../../cli/restart/survey-types.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
 import { encodeList } from '../../ledger/envelope.ts';
