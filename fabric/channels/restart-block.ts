@@ -57,9 +57,11 @@ export async function signRestart(
   // Two restart blocks with one number and a quorum of signatures each would be two chains.
   if (earlier !== undefined && !isSameRestart(earlier, block))
     return `this orderer has signed another restart block ${height}. If that one will never be used, stop the orderer and start it again`;
+  // In `hybrid` each refusal stops the restart. So an orderer without its counter signs, if its entry stays the same.
+  const current = counter.status.kind === 'unreachable' ? config : undefined;
   const error =
     restartBlockError(crypto, end, block, clock()) ??
-    counter.findMismatch(channelConfig(crypto, encodeBlock(block)));
+    counter.findMismatch(channelConfig(crypto, encodeBlock(block)), current);
   if (error !== undefined) return error;
   if (config.settings.hardened && !isCreatedBetween(block, restart.startedAtMs, clock()))
     return 'the block was not created since this orderer has started, so it may have been used before. Begin with a new one';
