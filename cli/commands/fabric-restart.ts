@@ -13,7 +13,7 @@ import { parseMspFolder } from '../fabric/options.ts';
 import {
   adviseWithout,
   participationClient,
-  sortByWitnesses,
+  sortByFrequency,
   superviseFabric,
 } from '../fabric/orderers.ts';
 import { connectToAdminPorts, readAdminTls } from '../fabric/participation.ts';
@@ -82,7 +82,7 @@ async function restartChannels(flags: Flags): Promise<void> {
   const access = flags.orderer ? accessFromFlags(flags) : await accessToOwnNetwork(flags);
   const joined = await Promise.all(access.orderers.map((client) => client.list()));
   // A liar can invent any number of channels, of which each takes a minute to fail.
-  const channels = flags.channel === undefined ? sortByWitnesses(joined.flat()) : [flags.channel];
+  const channels = flags.channel === undefined ? sortByFrequency(joined.flat()) : [flags.channel];
   const failures: Failure[] = [];
   let isNeeded = false;
   for (const channel of channels) {

@@ -21,7 +21,7 @@ import {
   requireSameNetwork,
 } from '../fabric/options.ts';
 import { readAccessRule } from '../fabric/orderer-yaml.ts';
-import { fetchFabricState, portsOf, sortByWitnesses, superviseFabric } from '../fabric/orderers.ts';
+import { fetchFabricState, portsOf, sortByFrequency, superviseFabric } from '../fabric/orderers.ts';
 import {
   createdOrganisations,
   exportLines,
@@ -240,7 +240,7 @@ function fetchRows() {
 async function fetchNotes(): Promise<string[]> {
   const network = openNetwork();
   const states = await Promise.all(network.orderers.map((id) => fetchFabricState(network, id)));
-  const [model = faultModelIn(network)] = sortByWitnesses(
+  const [model = faultModelIn(network)] = sortByFrequency(
     states.flatMap(({ faultModel }) => (faultModel ? [faultModel] : [])),
   );
   const users = network.orderers.map((id, at) => ({

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { openChannels } from '../../../cli/fabric/change-orderers.ts';
 import { adminAddress } from '../../../cli/fabric/home.ts';
-import { sortByWitnesses } from '../../../cli/fabric/orderers.ts';
+import { sortByFrequency } from '../../../cli/fabric/orderers.ts';
 import { ParticipationClient } from '../../../cli/fabric/participation.ts';
 import { encodeBlock, parseBlock } from '../../../ledger/block.ts';
 import { messageField } from '../../../ledger/protobuf.ts';
@@ -44,7 +44,7 @@ t.test(
   async (t) => {
     const channels = ['../trade', 'lie', 'lie', 'lie'].map((name) => ({ name }));
     const liar = await serve(t, JSON.stringify({ channels }));
-    t.strictSame(sortByWitnesses([...(await liar.list()), 'trade', 'trade']), ['trade', 'lie']);
+    t.strictSame(sortByFrequency([...(await liar.list()), 'trade', 'trade']), ['trade', 'lie']);
   },
 );
 
