@@ -112,7 +112,7 @@ async function fetchStartTasks(network: FabricNetwork, id: number): Promise<Star
   ];
 }
 
-/** The different answers of orderers. Those that most have given come first, and so before those of the liars alone. */
+/** Returns each different answer once, the most frequent first. */
 export function sortByFrequency<Answer>(answers: readonly Answer[]): Answer[] {
   const found = new Map<string, { answer: Answer; count: number }>();
   for (const answer of answers) {

@@ -17,7 +17,7 @@ import type { ChainEnd, ChannelSurvey, Member } from './survey-types.ts';
 
 /** Maximum time without progress. */
 const timeoutMs = 60_000;
-/** When a quorum has the newest block, the rest has this long. A liar may never say that it has it. */
+/** How long to wait for the others once a quorum has the newest block. A liar may never say that it has it. */
 const laggardMs = 5_000;
 const reportIntervalMs = 10_000;
 
@@ -35,9 +35,9 @@ export type WaitOptions = {
   readonly isDryRun?: boolean | undefined;
   /** How many consenters the operator has left out on purpose, without naming their numbers. */
   readonly absentMax?: number;
-  /** True if those may be running, and may have kept their votes. */
+  /** True if the consenters that are left out may be running, and may have kept their votes. */
   readonly mayOthersVote?: boolean;
-  /** Another operator has restarted its orderers after this block. */
+  /** The end of the chain that an earlier operator has chosen, from the file of `--block`. */
   readonly givenEnd?: Pick<ChainEnd, 'height' | 'tip'> | undefined;
 };
 
@@ -54,7 +54,7 @@ export class ChainWait {
     this.#options = options;
   }
 
-  /** Undefined if the channel is ordering. */
+  /** Resolves to the chain once the orderers have it, or to undefined if the channel is ordering. */
   async wait(): Promise<CommonChain | undefined> {
     const { runtime, acceptedLosses } = this.#surveyor.options;
     const { print, isDryRun, mayOthersVote = false } = this.#options;
@@ -118,7 +118,8 @@ export class ChainWait {
     const needed = absent.filter((id) => !isLossAccepted(acceptedLosses, id));
     const mayAnswer = absent.length > 0 && problems.length + followers.length > 0;
     const isAwaited = mayAnswer && idleMs < (needed.length > 0 ? timeoutMs : laggardMs);
-    // An absent one may be the only one to show that the longest chain was abandoned. The plan stops at its absence.
+    // Nothing is copied while a consenter is absent, because only its ledger may show that this chain was abandoned.
+    // When the wait for it ends, the plan reports its absence as a loss.
     if (needed.length > (this.#options.absentMax ?? 0) + followers.length) return !isAwaited;
     if (!this.#options.isDryRun) {
       if (!(await this.#surveyor.choice.prepare(chain))) return false;
@@ -134,7 +135,7 @@ export class ChainWait {
     return laggards.every(({ id }) => runtime.now() - since.get(id)! >= laggardMs);
   }
 
-  /** The chain of the earlier operators comes first. A liar here may show a longer one that was abandoned. */
+  /** Orderers copy the chain of an earlier operator first, because a longer one may be a liar's abandoned chain. */
   async #orderToFollow(chain: CommonChain): Promise<void> {
     const { givenEnd = chain } = this.#options;
     const stepFrom = (reached: number) => {
@@ -147,7 +148,10 @@ export class ChainWait {
     ]);
   }
 
-  /** Throws a Failure, unless only liars may have the newest block and the operator has accepted their loss. */
+  /**
+   * Gives up the newest blocks after the other orderers have failed to copy them. Throws a Failure if more orderers
+   * have them than may lie, or if the operator has not accepted their loss.
+   */
   #giveUpNewestBlocks(chain: CommonChain): void {
     const { choice, options } = this.#surveyor;
     const holders = idsOf(chain.holders);
@@ -162,7 +166,7 @@ export class ChainWait {
   }
 }
 
-/** Measures progress. An orderer may read the whole chain before it appends a block (`anchor-search.ts`). */
+/** Blocks that were only read count as progress, too: an orderer may read the whole chain before it appends one. */
 const countBlocks = ({ state, end }: Member, height: number): number =>
   (end?.height ?? 0) + Math.min(state.seenHeight, height);
 
@@ -171,9 +175,9 @@ const countBlocks = ({ state, end }: Member, height: number): number =>
  *
  * - `ordering`: b+1 orderers see a quorum vote.
  * - `disconnected`: a quorum still has its votes, and continues by itself when it is connected.
- * - `claimed`: a quorum says that it has its votes, but a liar in it may only pretend. A true quorum soon orders the
- *   new epoch of a recovering orderer. If none is recovering, the channel may just be idle, so the claim is doubted
- *   only if the operator has accepted the loss of a missing orderer.
+ * - `claimed`: a quorum says that it has its votes, but it may include a liar, so the caller waits for a new block.
+ *   A true quorum soon orders one to readmit a recovering orderer. If none is recovering, an idle channel orders
+ *   nothing either, so this result then requires that the operator has accepted the loss of a missing orderer.
  * - `stopped`: too few have their votes.
  */
 function judgeVoting(

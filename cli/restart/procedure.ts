@@ -42,7 +42,7 @@ export type PeerChains = {
   readonly height: number;
   /** Lines for the operator. */
   readonly notes: readonly string[];
-  /** Why further blocks at peers cannot be ruled out, unless the operator has accepted that. */
+  /** Why a peer may have blocks that the command cannot read. Undefined if the operator has accepted that risk. */
   readonly problem: string | undefined;
   copyBlocks(): Promise<void>;
   close(): void;
@@ -68,8 +68,8 @@ export type Restart = RestartConsent & {
 };
 
 /**
- * Takes the steps 1 to 3 in all channels. A loss in one leaves all unchanged. Returns the channels for step 4, or the
- * result for the operator if nothing was to be changed.
+ * Takes the steps 1 to 3 in all channels, and returns them for step 4. If step 1 stops in one channel, none is
+ * changed. After a dry run, or if the operator declines, it returns a message instead.
  */
 export async function prepareChannels(
   options: Restart,
@@ -129,21 +129,22 @@ async function showPlan(
       height: Math.max(height + plan.kept.length, peerHeight),
     }),
   );
-  // Kept blocks do not count here: a liar may report others than those that a lost orderer has certified.
+  // The blocks of the journals do not make up for those in a lost orderer's ledger: a liar may have reported others.
   const certified = { config, height: Math.max(height, peerHeight) };
   const problems = await findAbandonedLedgers(channel, certified, acceptedLosses, lostOption);
   const failures = problems.map(
     (each) => new Failure('unverified', `${each} ${describeChanges(hasChanged)}`),
   );
-  // The blocks of a peer may settle what the journals disagree on, so that check follows the copy.
+  // If a peer is ahead, its blocks may settle a conflict of the journals. The plan is checked again after the copy.
   if (!plan.mayGoOn && peerHeight <= height) failures.push(lossFailure(plan.losses, hasChanged));
   return failures;
 }
 
 /**
- * The entries with the counters that these members reach, in the fault model `hybrid`. A member that reaches none
- * keeps its entry, and does not vote until it has that counter. Throws a Failure if more than `tolerated` say so, or
- * one whose new key the operator may have mistyped. A member does not count if its loss is accepted by its number.
+ * Gives each entry the counter that its orderer reports, in the fault model `hybrid`. If an orderer does not report
+ * the expected key, its entry stays as it is, because a liar must not stop the restart. Throws a Failure if that
+ * happens to more than `tolerated` orderers, or to one with a newly named key, which the operator may have mistyped.
+ * Orderers that `--accept-loss` names by number are exempt.
  */
 export async function withPresentCounters<Entry extends CounterHolder>(
   entries: readonly Entry[],
@@ -178,7 +179,7 @@ export async function withPresentCounters<Entry extends CounterHolder>(
   return present;
 }
 
-/** Most of what a round finds is the same as in the previous one. */
+/** Prints each text only once. The plan is shown again after each round of kept blocks, and is mostly the same. */
 function withoutRepetitions(print: (text: string) => void): (text: string) => void {
   const printed = new Set(['']);
   return (text) => {

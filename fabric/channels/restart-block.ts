@@ -1,6 +1,6 @@
 /**
- * A consenter's signature of a restart block under Fabric's rules (`ledger/fabric/updates/restart-block.ts`). It takes
- * the place of the announcement in `orderer/reconfiguration/operator-restart.ts`.
+ * Lets a consenter sign a restart block under Fabric's rules (`ledger/fabric/updates/restart-block.ts`). By signing,
+ * the orderer learns of the block before its ledger has it, and so may vote in the new epoch.
  */
 import { type Block, encodeBlock, parseBlock } from '../../ledger/block.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
@@ -20,9 +20,9 @@ import type { EpochManager } from '../../orderer/reconfiguration/epoch-manager.t
 const nonceBytes = 24;
 
 /**
- * Adds the signature to `proposed`, or to a new block if that is empty. Returns the block, or why it is refused. The
- * caller has authenticated the operator. `counters`: those that a new block lists in the fault model `hybrid`.
- * Without `signs`, the result is only a draft, and this orderer can still sign another block.
+ * Signs `proposed`, and returns the signed block or the reason for a refusal. The caller has authenticated the
+ * operator. If `proposed` is empty, the orderer takes the block that it has signed before, or creates one that lists
+ * `counters`. If `signs` is false, it returns the block as a draft, and can still sign another one.
  */
 export async function signRestart(
   epochs: EpochManager,
@@ -45,7 +45,7 @@ export async function signRestart(
   const create = (): Block => {
     const request = { id: own.id, nonce: random(nonceBytes), signer, writer: writer?.() };
     const listed = { ...request, counters: counters ?? countersOf(config) };
-    // The envelope has whole seconds, and the command refuses a draft whose block has a later time.
+    // An envelope stores whole seconds. The block gets the same time, because the command refuses a later one.
     const options = { timestampMs: 1000 * Math.floor(clock() / 1000), nonce: random(nonceBytes) };
     const envelope = restartRequest(crypto, epoch.configBlock, listed, options);
     return unsignedRestartBlock(crypto, end, envelope, options.timestampMs);
@@ -54,7 +54,7 @@ export async function signRestart(
   const block = proposed.length > 0 ? parseBlock(proposed) : (earlier ?? create());
   if (block === undefined)
     return 'the block is not a restart of this chain under its current config';
-  // Two restart blocks with one number and a quorum of signatures each would be two chains.
+  // If orderers signed two restart blocks with one number, both could get a quorum, and the chain would fork.
   if (earlier !== undefined && !isSameRestart(earlier, block))
     return `this orderer has signed another restart block ${height}. If that one will never be used, stop the orderer and start it again`;
   // In `hybrid` each refusal stops the restart. So an orderer without its counter signs, if its entry stays the same.
@@ -70,7 +70,10 @@ export async function signRestart(
   return signRestartBlock(block, { ...own, signer }, epoch.id);
 }
 
-/** After a second restore of one backup, a liar or an old file can bring back the block of the first restart. */
+/**
+ * If one backup is restored twice, the first restart block fits the chain again. Only its age shows that the
+ * orderers may have voted in its epoch already.
+ */
 function isCreatedBetween(block: Block, fromMs: number, toMs: number): boolean {
   const timestampMs = creationTimeOf(block);
   return timestampMs >= fromMs - clockAheadMsMax && timestampMs <= toMs + clockAheadMsMax;
