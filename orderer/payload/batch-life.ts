@@ -299,10 +299,17 @@ export class BatchLife {
     port.attest(attestation);
   }
 
-  /** A ready batch goes first, because the primary is blamed for it. Otherwise the one that would be proposed first. */
+  /**
+   * The batch that would be proposed first gets the register. All correct replicas must choose alike, or neither batch is
+   * acknowledged. So readiness, which liars can cause at a single replica, counts only if one of the two is a config: a config
+   * that is not ready may be valid nowhere else, and the primary is blamed for a ready one without an acknowledgement.
+   */
   #goesFirst({ state, batch }: StoredBatch, other: Attestation): boolean {
-    const isOtherReady = this.#store.get(other.digest)?.state === 'ready';
-    if (isOtherReady !== (state === 'ready')) return !isOtherReady;
+    const rival = this.#store.get(other.digest);
+    if (rival === undefined) return isUnordered(state);
+    const isRivalReady = rival.state === 'ready';
+    const hasConfig = batch.isConfig || rival.batch.isConfig;
+    if (hasConfig && isRivalReady !== (state === 'ready')) return !isRivalReady;
     return isUnordered(state) && comesBefore(batch.reference, other);
   }
 }

@@ -106,4 +106,20 @@ export const primaryBlameBugs: readonly Mutant[] = [
     becomes: '? 1 : 1',
     tests: ['payload/batch-fetcher'],
   },
+  {
+    id: 'M985',
+    bug: 'lets liars split the attestations between two batches that share a register',
+    file: 'orderer/payload/batch-life',
+    was: 'hasConfig && ',
+    becomes: '',
+    tests: ['payload/batch-life'],
+  },
+  {
+    id: 'M986',
+    bug: 'gives the register of a ready batch to a config that may be valid nowhere else',
+    file: 'orderer/payload/batch-life',
+    was: 'hasConfig && ',
+    becomes: 'false && ',
+    tests: ['payload/batch-life'],
+  },
 ];

@@ -82,17 +82,28 @@ t.test('batch life: a late batch is offered, even if the primary has proposed it
   t.strictSame(attested, [waiting.digest, inProposal.digest]);
 });
 
-t.test('batch life: a batch that is not ready takes no register from a ready one', async (t) => {
-  const { payload, push, tick, ready, attested } = createReplica({ n: 7, getVerdict: () => 1 });
-  const later = push({ origin: 0, incarnation: 9 });
-  for (const attester of [2, 3]) payload.onAttestation(attester, later.attestation);
-  await nextTurn();
-  tick(5);
-  push({ origin: 0, incarnation: 5 });
-  await nextTurn();
-  tick(5);
-  t.strictSame({ ready, attested }, { ready: [later.digest], attested: [later.digest] });
-});
+t.test(
+  'batch life: an earlier batch takes the register of a ready one, but a config must be ready for that',
+  async (t) => {
+    for (const isConfig of [false, true]) {
+      const { payload, push, tick, ready, attested } = createReplica({
+        n: 7,
+        getVerdict: () => 1,
+        areAdmissible: !isConfig,
+      });
+      const options = { ...(isConfig && configBatch()), origin: 0 };
+      const later = push({ ...options, incarnation: 9 });
+      for (const attester of [2, 3, 4]) payload.onAttestation(attester, later.attestation);
+      await nextTurn();
+      tick(5);
+      const earlier = push({ ...options, incarnation: 5 });
+      await nextTurn();
+      tick(5);
+      t.strictSame(ready, [later.digest]);
+      t.strictSame(attested, isConfig ? [later.digest] : [later.digest, earlier.digest]);
+    }
+  },
+);
 
 t.test('batch life: obsolete batches do not fill the account of their offerer', async (t) => {
   const { payload, push, respond, order, tick, ready, proposed } = createReplica({

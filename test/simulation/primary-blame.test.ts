@@ -2,9 +2,16 @@
 import t from 'tap';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
+import { readBatch } from '../../orderer/payload/batch.ts';
 import { fillAccount, pushBatch } from './byzantine/hidden-batches.ts';
 import { combineHooks } from './byzantine/interceptor.ts';
-import { type Attack, type AttackSetup, isFrame } from './byzantine/messages.ts';
+import {
+  type Attack,
+  type AttackSetup,
+  encodeAttestation,
+  isAttestation,
+  isFrame,
+} from './byzantine/messages.ts';
 import {
   attestEverLater,
   inventAttestations,
@@ -161,3 +168,55 @@ t.test(
     t.equal(scenario.replicaOf(1).suspectedView, -1);
   },
 );
+
+for (const [faultModel, n] of [
+  ['byzantine', 10],
+  ['hybrid', 7],
+] as const) {
+  t.test(
+    `primary blame: a batch from before a crash does not excuse the primary for the next one (${faultModel})`,
+    async (t) => {
+      const [origin, misled] = [1, 2];
+      const setups: AttackSetup[] = [];
+      // The liars, of which one is the primary, take no batch and so attest none.
+      const scenario = await start(faultModel, n, [0, n - 2, n - 1], (setup) => {
+        setups.push(setup);
+        return {
+          shouldDeliver: (_from, message) =>
+            message.lane !== 'payload' &&
+            !isFrame(message, 'payloadResponse') &&
+            !isAttestation(setup, message),
+        };
+      });
+      // The origin loses power when only the liars have its first batch.
+      let bytes = new Uint8Array(0);
+      scenario.channelOf(origin).transport.broadcastPayload = ([batch]) => {
+        bytes = Uint8Array.from(batch!);
+      };
+      scenario.submit(origin, 2);
+      await scenario.waitUntil('the batch is sent', () => bytes.length > 0, 0.01);
+      scenario.orderers[origin]!.kill(false);
+      await scenario.startAndWait(origin);
+      await scenario.waitUntil(
+        'the origin votes',
+        () => !scenario.replicaOf(origin).isAwaitingPeerHistory,
+      );
+      t.equal(scenario.view, 0);
+
+      // Its next batch has the same number, and so the same register. The old one becomes ready at one backup only.
+      scenario.submit(origin, 2);
+      await scenario.advance(80);
+      for (const setup of setups) {
+        const { reference } = readBatch(setup.bulk, setup.context.epoch, bytes, {
+          n,
+          ...setup.settings,
+        })!;
+        setup.send(misled, { lane: 'frame', kind: frameKinds.payloadResponse, bytes });
+        setup.send(misled, encodeAttestation(setup, { kind: 'attest', ...reference }));
+      }
+      await scenario.advance(300);
+      t.equal(scenario.cluster.checker.envelopes, 4);
+      t.equal(scenario.view, 1);
+    },
+  );
+}
