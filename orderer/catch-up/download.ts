@@ -183,6 +183,7 @@ export class Download<S extends BlockSource> {
     piece.waitTicks = lateTicks;
     record.requested = piece;
     record.requestTicks = 0;
+    const number = ++record.requestCount;
     const { from, to } = piece;
     const bytesMax = responseBytesExtra + this.#port.blockBytesMax();
     const blocks = await record.source.blocks(from, to - from, bytesMax).then(
@@ -202,8 +203,8 @@ export class Download<S extends BlockSource> {
     const missing = this.#pieces.takeMissing(from, end);
 
     const isRefusal = blocks?.length === 0;
-    // After a timeout, the source may be working on another piece.
-    if (record.requested === piece) {
+    // After a timeout, the source may be working on a later request, even for the same piece. That one stays open.
+    if (record.requested !== undefined && number === record.requestCount) {
       const isTooLate = missing === undefined && record.requestTicks >= lateTicks;
       if (isRefusal) piece.waitTicks = 0;
       else if (blocks === undefined || isTooLate) record.giveUp();

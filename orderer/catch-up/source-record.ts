@@ -25,6 +25,7 @@ export class SourceRecord<S> {
   /** Number of blocks that the source claims to have. */
   height = 0;
   requested: Piece<unknown> | undefined;
+  requestCount = 0;
   /** Ticks since the last request. */
   requestTicks = 0;
   /** The number of its last response among those of all sources. */

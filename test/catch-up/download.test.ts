@@ -291,3 +291,22 @@ t.test('download: a failed request does not end the pause for invalid blocks', a
   await run(download, 2);
   t.equal(sources[0]!.rejections, 1);
 });
+
+t.test('download: the failure of an old request causes no further one', async (t) => {
+  const { sleep, run } = createClock();
+  let open = 0;
+  // All responses share a link that carries a block in six seconds, and HTTP gives up after 30 s.
+  const shared: Respond = async (from, count) => {
+    let seconds = 6 * count;
+    open++;
+    for (let left = 30; left > 0 && seconds > 0; left--) {
+      await sleep(ticksPerSecond);
+      seconds -= 1 / open;
+    }
+    open--;
+    return (seconds > 0 ? broken : honest)(from, count);
+  };
+  const { download, store } = startDownload([shared, shared, shared], 1_000);
+  await run(download, 90);
+  t.ok(store.height > 1);
+});

@@ -84,4 +84,12 @@ export const slowLinkBugs: readonly Mutant[] = [
     becomes: 'pieceBlocksMax : pieceBlocksMax',
     tests: ['catch-up/download'],
   },
+  {
+    id: 'M987',
+    bug: 'gives up a request because an earlier one for the same piece has failed',
+    file: 'orderer/catch-up/download',
+    was: 'number === record.requestCount',
+    becomes: 'record.requested === piece',
+    tests: ['catch-up/download'],
+  },
 ];
