@@ -66,7 +66,7 @@ export class AnchorSearch {
     return digest.subarray(0, 6).reduce((sum, byte) => sum * 256 + byte, 0);
   }
 
-  /** Reads this source, unless that is under way or its last result is still of use. */
+  /** Reads the new headers of this source, unless that is under way. */
   start(chain: RemoteChain, anchor: Anchor | undefined): void {
     if (this.#running.has(chain.name)) return;
     this.#running.add(chain.name);
@@ -81,11 +81,14 @@ export class AnchorSearch {
     const height = await chain.height(-1);
     const from = Math.max(store.height, chain.oldest ?? 0);
     const earlier = this.#found.get(chain.name);
-    if (height <= from || earlier?.fingerprints[from - earlier.from] !== undefined) return;
-    let tip = from === store.height ? Uint8Array.from(store.tip) : undefined;
+    // The earlier result is continued. A skip may need a block above its anchor before the ledger can grow.
+    const fingerprints =
+      earlier && earlier.from <= from ? earlier.fingerprints.slice(from - earlier.from) : [];
+    let next = from + fingerprints.length;
+    if (height <= next) return;
+    let tip = next === store.height ? Uint8Array.from(store.tip) : undefined;
     const anchor = given ?? (await this.#findAnchor(chain, height - 1));
-    const fingerprints: number[] = [];
-    for (let next = from; anchor && next <= anchor.number; next = from + fingerprints.length) {
+    for (; anchor && next <= anchor.number; next = from + fingerprints.length) {
       const count = Math.min(blocksMax, anchor.number + 1 - next);
       const headers = await readHeaders(crypto, chain, next, count);
       if (headers.length === 0 || this.#end.signal.aborted) return;

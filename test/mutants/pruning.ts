@@ -266,4 +266,12 @@ export const pruningBugs: readonly Mutant[] = [
     becomes: 'false',
     tests: ['reconfiguration/chain-follower'],
   },
+  {
+    id: 'M988',
+    bug: 'searches no newer anchor until the ledger has reached the last one',
+    file: 'orderer/reconfiguration/anchor-search',
+    was: 'height <= next',
+    becomes: 'height <= next || next > from',
+    tests: ['reconfiguration/fetch-guard'],
+  },
 ];

@@ -119,14 +119,40 @@ t.test('fetch guard: takes no block that hashes do not link to the named tip', a
   }
 });
 
-t.test('fetch guard: a channel that has shrunk needs no more witnesses than it has', async (t) => {
+/** Its blocks can be confirmed only by an anchor, because one of the four first consenters is left. */
+function createShrunkChain(): ModelChain {
   const shrunk = new ModelChain('byzantine', entries.slice(0, 4));
   shrunk.appendConfig(shrunk.update({ settings: { strictBlocks: true, hardened: true } }));
   for (const count of [3, 2, 1])
     shrunk.appendConfig(shrunk.update({ consenters: entries.slice(0, count) }));
-  const { findTip } = await follow(t, 6, { '1': shrunk.blocks });
-  t.equal(await findTip(), tipOf(shrunk.blocks));
+  return shrunk;
+}
+
+t.test('fetch guard: a channel that has shrunk needs no more witnesses than it has', async (t) => {
+  const { blocks } = createShrunkChain();
+  const { findTip } = await follow(t, 6, { '1': blocks });
+  t.equal(await findTip(), tipOf(blocks));
 });
+
+t.test(
+  'fetch guard: confirms the last block of a summary that is newer than the anchor',
+  async (t) => {
+    const shrunk = createShrunkChain();
+    const { guard } = await follow(t, 6, { '1': shrunk.blocks });
+    async function isConfirmed(number: number): Promise<boolean> {
+      for (let attempt = 0; attempt < 50; attempt++) {
+        if ((await guard.confirm([toNewBlock(shrunk.blocks[number]!)], [chain.config])) > 0)
+          return true;
+        await new Promise(setImmediate);
+      }
+      return false;
+    }
+    t.ok(await isConfirmed(4));
+    shrunk.appendConfig(shrunk.update({ settings: { pruning: 'allowed' } }));
+    t.ok(await isConfirmed(5), 'although the ledger has not grown');
+    t.ok(await isConfirmed(2), 'the earlier blocks stay confirmed');
+  },
+);
 
 t.test('fetch guard: witnesses count although a block takes them three seconds', async (t) => {
   const { findTip } = await follow(t, 5, { 1: kept, 2: kept }, {}, { 1: 3_000, 2: 3_000 });
