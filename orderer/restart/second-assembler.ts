@@ -21,7 +21,7 @@ export type Chain = {
   readonly blocks: readonly BlockEnvelopeIds[];
 };
 
-type Unassembled = { readonly obstacle: string; readonly isInLedger: boolean };
+type Unassembled = { readonly obstacle: string; readonly isLedgerUnreadable: boolean };
 
 /** Returns a function that assembles the next sequence, or says why it cannot. */
 export function createSecondAssembler(
@@ -57,9 +57,9 @@ export function createSecondAssembler(
     assembler.add({ sequence: proposal.sequence, digest: '', proposal });
     for (;;) {
       if (assembler.missingBatches().length > 0)
-        return { obstacle: 'it lacks a batch', isInLedger: false };
+        return { obstacle: 'it lacks a batch', isLedgerUnreadable: false };
       const obstacle = damage ?? staleBatches?.obstacleAt(state.chain);
-      if (obstacle !== undefined) return { obstacle, isInLedger: true };
+      if (obstacle !== undefined) return { obstacle, isLedgerUnreadable: true };
       const woken = new Promise<void>((resolve) => {
         wake = resolve;
       });

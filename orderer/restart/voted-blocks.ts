@@ -31,11 +31,11 @@ type VotedBlock = Pick<DecidedBlock, 'number' | 'headerHash' | 'envelopeIds'> & 
   readonly rank: number;
 };
 
-/** Where the assembly ended before the last proposal. If the cause `isInLedger`, an earlier process may have got further. */
+/** Where the assembly ended before the last proposal. If the ledger is unreadable, an earlier process may have got further. */
 type Obstacle = {
   readonly why: string;
   readonly sequence: Sequence;
-  readonly isInLedger?: boolean;
+  readonly isLedgerUnreadable?: boolean;
 };
 
 export async function reportVotedBlocks(channel: Channel): Promise<VotedBlocksJson> {
@@ -91,7 +91,7 @@ async function buildReport(channel: Channel, readsLedger: boolean): Promise<Vote
   const transactions = transactionsOf(channel, [...open, ...(order.doubt?.proposals ?? [])]);
   return {
     ...report,
-    isLedgerUnreadable: obstacle?.isInLedger === true,
+    isLedgerUnreadable: obstacle?.isLedgerUnreadable === true,
     doubt: { why, transactions },
   };
 }
@@ -127,7 +127,7 @@ async function assembleOrder(
     return {
       why: 'the newest blocks of its ledger are damaged or pruned',
       sequence: 0,
-      isInLedger: true,
+      isLedgerUnreadable: true,
     };
   const assemble = createSecondAssembler(channel, { state, duplicates, blocks }, readsLedger);
   for (const proposal of order.proposals) {
@@ -144,7 +144,7 @@ async function assembleOrder(
       return {
         why: `it cannot assemble sequence ${sequence}: ${result.obstacle}`,
         sequence,
-        isInLedger: result.isInLedger,
+        isLedgerUnreadable: result.isLedgerUnreadable,
       };
     if (result.block === undefined) continue;
     const rank = sequence <= order.decided ? decidedRank : (order.chainView ?? 0);
