@@ -26,7 +26,7 @@ export function nonceOf(key: string, { fileIndex, line = 0 }: Input): Uint8Array
   return nodeCrypto.sha256(Buffer.from(name)).subarray(0, 24);
 }
 
-export class RepeatCheck {
+export class ResultCheck {
   readonly #client: Pick<Client, 'blockBytes'>;
   /** Neighbouring inputs are mostly in the same block. */
   #last:
@@ -58,7 +58,7 @@ export class RepeatCheck {
    * Compares a certified result with its block, because a client believes the place that its only orderer names.
    * A refusal to send the block only causes a warning: it may be pruned, and a listed writer needs no right to read.
    */
-  async confirm(result: Result, data: Uint8Array): Promise<Result> {
+  async verifyPlace(result: Result, data: Uint8Array): Promise<Result> {
     const { id = '', status, block } = result;
     if (status !== 200) return result;
     let why = 'The block has other data.';

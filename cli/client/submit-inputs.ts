@@ -13,7 +13,7 @@ import { Failure } from '../terminal/failure.ts';
 import { findProblem, ordererUrls, requestFailure } from './connection.ts';
 import { describeInput, groupEnvelopes, type Input, type SignData } from './envelopes.ts';
 import { openClient } from './readers.ts';
-import { nonceOf, RepeatCheck, type Result } from './repeated-inputs.ts';
+import { nonceOf, type Result, ResultCheck } from './repeated-inputs.ts';
 
 export type SubmitSettings = {
   readonly wait: TransactionStage;
@@ -42,10 +42,10 @@ export async function* submitInputs(
       yield { input, envelope: signData(input.data, nonce) };
     }
   }
-  const places = new RepeatCheck(client);
+  const places = new ResultCheck(client);
   // A restore may have abandoned the blocks of an earlier run, so they are read like any others.
   let reader: Client | undefined;
-  const repeats = new RepeatCheck({
+  const repeats = new ResultCheck({
     async blockBytes(name) {
       reader ??= await openClient();
       return reader.blockBytes(name);
@@ -57,7 +57,7 @@ export async function* submitInputs(
       throw submissionFailure(error, group, settings);
     });
     for (const [at, { input }] of group.entries()) {
-      const result = needsBlock ? await places.confirm(results[at]!, input.data) : results[at]!;
+      const result = needsBlock ? await places.verifyPlace(results[at]!, input.data) : results[at]!;
       yield [input, key === undefined ? result : await repeats.resolve(result, input.data)];
     }
   }

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
 import { toHex } from '../../base/text.ts';
-import { nonceOf, RepeatCheck } from '../../cli/client/repeated-inputs.ts';
+import { nonceOf, ResultCheck } from '../../cli/client/repeated-inputs.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { commandLine, verbatim } from '../support/command-line.ts';
 import { FakeChannel, type FakeOptions, transactionIdOf, Writer } from '../support/fake-port.ts';
@@ -115,7 +115,7 @@ t.test('repeat: is no duplicate unless its data was compared', async (t) => {
   channel.extend(first, other);
   const blockBytes = async (number: unknown) =>
     (await channel.blocks(Number(number), 1, 1))[0] ?? Promise.reject(new Error('No access.'));
-  const check = new RepeatCheck({ blockBytes });
+  const check = new ResultCheck({ blockBytes });
   const resolve = (block?: { number: string; index: number }) => {
     const problem = { code: 'identity-conflict', detail: '' } as const;
     const conflict = { status: 409, id: transactionIdOf(first), problem, ...(block && { block }) };
