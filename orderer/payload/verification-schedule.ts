@@ -1,11 +1,12 @@
 /**
- * Decides when this replica verifies a batch of another origin. The first b connected replicas after the origin
- * are its *verifiers*, and begin at once. The replicas behind them step in if the attestations take much longer than
- * their own verification would. A verifier that made them step in is passed over, until it attests in time a batch of
- * that origin which is stored here.
+ * Decides when this replica verifies the signatures in a batch of another origin.
  *
- * A faulty verifier can attest each batch at the last moment, so the wait is what it costs. That is why the wait
- * follows only from what this replica has measured itself.
+ * Normally only the *verifiers* of the batch do that: the first b connected replicas after its origin. The others wait
+ * for their attestations. If those are late, the next replicas *step in* and verify the batch themselves. The late
+ * verifier is then *passed over*: it is not waited for again until it attests a batch of that origin in time.
+ *
+ * A faulty verifier can delay each batch by the whole wait. So that it cannot lengthen the wait, a replica computes it
+ * only from the duration of its own verifications.
  */
 
 import type { ReplicaId } from '../consensus/types.ts';
@@ -13,35 +14,41 @@ import type { SignatureVerifier } from '../verification/signature-verifier-pool.
 import type { Batch } from './batch.ts';
 import type { PayloadDependencies, PayloadOptions } from './port.ts';
 
-/** The wait for the verifiers: for a message, at most for each envelope that they have to verify, and at most in all. */
+/**
+ * The wait for the verifiers is the time for one `message`, plus a time for their work of at most `envelopeMax` for
+ * each waiting envelope of the origin. The sum is at most `max`.
+ */
 const waitMs = { message: 4, envelopeMax: 0.5, max: 1000 } as const;
 
 /** The verifiers may take this many times as long as this replica. */
 const slownessMax = 6;
 
 /**
- * Each verification shortens the longest remembered one by this factor. If only the last verification counted, a quick
- * one would shorten the wait so much that correct verifiers under load are passed over, for a tenth of all lists.
+ * The wait depends on the longest recent verification, whose remembered duration shrinks by this factor with each new
+ * one. Using only the last duration made the wait too short under load: a tenth of all batches were verified twice.
  */
 const durationDecay = 15 / 16;
 
 /**
- * The longest wait of the primary once a replica has attested the batch. Faulty replicas may have given their
- * attestations to that replica only, which would then suspect the primary.
+ * The primary verifies a batch at most this long after the first attestation for it. The batch may already be ready at
+ * that attester, if faulty replicas have sent their attestations only there, and it would suspect a primary that
+ * waits.
  */
 const primaryWaitMsMax = 40;
 
-/** Between two validations of configs from one origin. Each takes milliseconds, and sending one costs nothing. */
+/** The pause between two validations of one origin's configs. Each takes milliseconds, so a flood must be slowed. */
 const configIntervalMs = 50;
 
 type Verification = ReturnType<SignatureVerifier['verify']>;
 
+/** When this replica verifies one batch. Times are on the monotonic clock. */
 type Plan = {
-  /** Times on the monotonic clock. `waitMs` is the wait of the first replica that steps in. */
+  /** When the wait began, and how long it is for the first replica that steps in. */
   sinceMs: number;
   waitMs: number;
+  /** The deadline of the primary, from `primaryWaitMsMax`. */
   latestMs: number;
-  /** The most attesters that a config had when it was validated. */
+  /** For a config: the highest number of attesters with which it has been validated. */
   attesterCount: number;
 };
 
@@ -51,15 +58,18 @@ const sizeClassOf = ({ reference }: Batch): number => Math.clz32(reference.count
 export class VerificationSchedule {
   readonly #options: PayloadOptions;
   readonly #dependencies: PayloadDependencies;
-  /** Of the batches that are held. */
+  /** The plans of the batches in the state `held`, which are neither valid nor being verified yet. */
   readonly #plans = new Map<Batch, Plan>();
-  /** Of the batches that this replica verifies in place of a verifier that is passed over. */
+  /** Plans that are kept after the verification has begun, to tell whether a passed-over verifier attests in time. */
   readonly #takenOver = new WeakMap<Batch, Plan>();
-  /** By origin: the envelopes in held batches, the verifiers that are passed over, and the next turn of a config. */
+  /**
+   * By origin: the number of envelopes in its held batches, its passed-over verifiers, and the earliest time at which
+   * one of its configs may be validated.
+   */
   readonly #origins: readonly { envelopes: number; passedOver: Set<ReplicaId>; configMs: number }[];
   /** The verifications that are under way here, oldest first. */
   readonly #running = new Set<{ readonly sinceMs: number }>();
-  /** By size class: the longest recent verification here. A replica that knows none steps in early, once. */
+  /** By size class: the duration of the longest recent verification here. It is 0 before the first one. */
   readonly #durationsMs = new Float64Array(32);
 
   constructor(options: PayloadOptions, dependencies: PayloadDependencies) {
@@ -92,7 +102,10 @@ export class VerificationSchedule {
       this.#origins[batch.reference.origin]!.envelopes -= batch.reference.count;
   }
 
-  /** Call only for a batch that is stored here: any replica can attest batches that do not exist. */
+  /**
+   * A timely attestation ends the passing over of its sender. Call only for a batch that is stored here, or a faulty
+   * verifier could achieve that by attesting an invented one.
+   */
   onAttestation(replica: ReplicaId, batch: Batch): void {
     const { port, timers } = this.#dependencies;
     const plan = this.#plans.get(batch) ?? this.#takenOver.get(batch);
@@ -120,7 +133,7 @@ export class VerificationSchedule {
     return rows.then(end);
   }
 
-  /** True if this replica must verify a held batch that only `attesters` attest. */
+  /** True if this replica must verify the held batch now. If it steps in, it passes over the late verifiers. */
   isDue(batch: Batch, attesters: readonly ReplicaId[]): boolean {
     const { n, verify, faultModel } = this.#options;
     const verifierCount = verify === 'all' ? n : faultModel.b;
@@ -132,7 +145,7 @@ export class VerificationSchedule {
     const rank = preceding.length - verifierCount;
     if (rank < 0) return true;
 
-    // Each wave has twice as many replicas as the one before, so that many silent ones are replaced soon.
+    // One replica steps in after the first wait, two more after the second, then four, in case many are silent.
     const wave = Math.floor(Math.log2(rank + 1));
     const nowMs = this.#dependencies.timers.nowMs();
     if (nowMs >= plan.latestMs) return true;
@@ -154,8 +167,8 @@ export class VerificationSchedule {
   }
 
   /**
-   * Under load a needless verification delays another batch. So a replica whose own verifications have a backlog
-   * assumes that the verifiers have one too.
+   * The wait is longer while this replica's own verifications are queueing. The verifiers are then probably under load
+   * as well, and stepping in would only delay other batches.
    */
   #isWaitOver(plan: Plan, wave: number, nowMs: number): boolean {
     const [oldest] = this.#running;
@@ -165,9 +178,11 @@ export class VerificationSchedule {
   }
 
   /**
-   * True if this held config may be validated now. One that stays invalid waits twice as long each time, so that
-   * the later configs of its origin get their turn. The verdict can depend on the attesters, so a further one ends
-   * the wait. A repeated attestation does not, or a faulty replica could give every turn to the invalid config.
+   * True if this held config may be validated now. An invalid config is tried again, because it may become valid. Its
+   * pause doubles each time, so that it does not take all turns from the other configs of its origin.
+   *
+   * The verdict can depend on who attests the config, so the pause ends early when the number of attesters reaches a
+   * new high. If any attestation ended it, a faulty replica could repeat one to give this config every turn.
    */
   takeConfigTurn(batch: Batch, attesterCount: number): boolean {
     const origin = this.#origins[batch.reference.origin]!;

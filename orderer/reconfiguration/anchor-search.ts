@@ -1,3 +1,10 @@
+/**
+ * Confirms fetched blocks that too few orderers can confirm directly, as when the consenters have changed since, or
+ * most have pruned them (`fetch-guard.ts`).
+ *
+ * An *anchor* is a later block that is known to be in the present chain. The search reads the headers of one source up
+ * to the anchor. If their hashes form a chain that ends there, all those blocks are in the present chain, too.
+ */
 import { toHex } from '../../base/text.ts';
 import { ConfigTree, configsUpTo, readLastConfig } from '../../client/light/configs.ts';
 import { headerHash, parseBlockHeader } from '../../ledger/block.ts';
@@ -19,11 +26,14 @@ type Dependencies = Pick<Services, 'crypto' | 'store' | 'random' | 'configs'> & 
   isWitnessed(block: Anchor, config: ChannelConfig): Promise<boolean>;
 };
 
-/** For a response under a config that may not be known yet. */
+/** The limit for a response. It is fixed, because the config that limits these blocks may not be known yet. */
 const bytesMax = 64 << 20;
 const blocksMax = 256;
 
-/** Avoids whole blocks, whose copies from all witnesses and searches would leave the download no room on a slow link. */
+/**
+ * Reads headers and computes their hashes. It reads whole blocks only from a source that cannot send headers, because
+ * those would compete with the download for a slow link.
+ */
 export async function readHeaders(
   crypto: Crypto,
   chain: PrunedSource,
@@ -45,7 +55,7 @@ export class AnchorSearch {
   readonly #secret: Uint8Array;
   /** By source: the fingerprints of blocks that lead to an anchor. */
   readonly #found = new Map<string, { from: number; fingerprints: readonly number[] }>();
-  /** Shows progress while the ledger does not grow. */
+  /** How far the headers have been read. It shows that the search advances, although the ledger does not grow yet. */
   readHeight = 0;
 
   constructor(dependencies: Dependencies) {
@@ -53,6 +63,7 @@ export class AnchorSearch {
     this.#secret = dependencies.random(16);
   }
 
+  /** True if a finished search has linked this block to an anchor. */
   has(number: number, hash: Uint8Array): boolean {
     const wanted = this.#fingerprintOf(hash);
     return [...this.#found.values()].some(
@@ -60,17 +71,20 @@ export class AnchorSearch {
     );
   }
 
-  /** A chain may have millions of blocks. Six bytes of each hash suffice, because no liar knows the secret. */
+  /**
+   * A chain may have millions of blocks, so only a fingerprint of six bytes is kept of each hash. It includes a random
+   * secret, so a liar cannot search for another block with the same fingerprint.
+   */
   #fingerprintOf(hash: Uint8Array): number {
     const digest = this.#dependencies.crypto.sha256(this.#secret, hash);
     return digest.subarray(0, 6).reduce((sum, byte) => sum * 256 + byte, 0);
   }
 
-  /** Reads the new headers of this source, unless that is under way. */
+  /** Searches this source in the background, unless that is under way. Without an anchor, it first finds one. */
   start(chain: RemoteChain, anchor: Anchor | undefined): void {
     if (this.#running.has(chain.name)) return;
     this.#running.add(chain.name);
-    // A source that fails is read again when the next block is refused.
+    // An error needs no handling: the guard starts the search again whenever it cannot confirm a block.
     void this.#read(chain, anchor)
       .catch(() => {})
       .then(() => this.#running.delete(chain.name));
@@ -81,7 +95,7 @@ export class AnchorSearch {
     const height = await chain.height(-1);
     const from = Math.max(store.height, chain.oldest ?? 0);
     const earlier = this.#found.get(chain.name);
-    // The earlier result is continued. A skip may need a block above its anchor before the ledger can grow.
+    // The search continues after its last anchor, because a skip of pruned blocks may need a newer block confirmed.
     const fingerprints =
       earlier && earlier.from <= from ? earlier.fingerprints.slice(from - earlier.from) : [];
     let next = from + fingerprints.length;
@@ -103,9 +117,9 @@ export class AnchorSearch {
   }
 
   /**
-   * The newest block of the source, if b+1 consenters of its config have it: the members may have changed since the
-   * own ledger, or only the source has kept the old blocks. Otherwise the restart block that has made this orderer
-   * a member, because the survivors of that restart may be fewer.
+   * The anchor is the newest block of the source, which has this number, if b+1 consenters of the config in force
+   * there have it. After a restart, fewer than that may have survived. So if a restart block has made this orderer a
+   * consenter, that block is the second choice.
    */
   async #findAnchor(chain: RemoteChain, number: number): Promise<Anchor | undefined> {
     const { crypto, configs, isWitnessed, isOwn } = this.#dependencies;

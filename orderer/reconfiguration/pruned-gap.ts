@@ -1,13 +1,14 @@
 /**
- * Continues the ledger at the oldest block of another orderer, if that one has pruned the next block that this orderer
- * needs (protocol.md §9). The chain follower then fetches all blocks from there on.
+ * Handles the case that another orderer has pruned the next block that this one needs (protocol.md §9). The ledger
+ * then *skips* the gap: it deletes its blocks except for the configs, and continues at the oldest block of that
+ * source.
  *
- * A liar could claim an oldest block so high that this orderer would lack the envelope IDs with which it finds duplicates.
- * So the source must prove that the skip is safe (`pruning/proven-start.ts`). It would not suffice to count claims,
- * because the config in this ledger may be so old that it allows for no liar.
+ * A skip loses blocks, so it should happen only if it is needed. That is certain if b+1 orderers have pruned as far.
+ * If fewer claim that, the remaining orderers first get some time to deliver the missing blocks.
  *
- * A skip also deletes the own blocks. So it happens at once only if b+1 orderers have pruned as far, and otherwise if the
- * others do not close the gap in time. Each source has its own attempt, so a slow one delays no other.
+ * A skip must also not go too far, or this orderer would lack the envelope IDs with which it finds duplicates. The
+ * source has to prove that (`pruning/proven-start.ts`), even if b+1 agree: b comes from the config in this ledger,
+ * which may be outdated. The sources are tried in parallel, so a slow one delays no other.
  */
 
 import type { VerifiedChainStart } from '../../client/light/chain-start.ts';
@@ -30,7 +31,7 @@ import { readHeaders } from './anchor-search.ts';
 export type PrunedGapDependencies = Pick<Services, 'crypto' | 'configs' | 'store' | 'log'> & {
   readonly summaries: Pick<Summaries, 'keep' | 'want'>;
   readonly port: { addressesOf(consenter: Consenter): readonly string[] };
-  /** See `FetchGuard`. */
+  /** Returns how many of these blocks are known not to be abandoned by a restart (`fetch-guard.ts`). */
   readonly confirm?: (
     blocks: readonly Pick<NewBlock, 'number' | 'headerHash'>[],
     configs: readonly ChannelConfig[],
@@ -39,7 +40,7 @@ export type PrunedGapDependencies = Pick<Services, 'crypto' | 'configs' | 'store
   readonly mayPrune?: boolean | undefined;
 };
 
-/** A source claims to have the blocks from its `oldest` up to, and without, `height`. */
+/** A source claims to have the blocks from `chain.oldest` to `height`, exclusive. */
 export type Offer = {
   readonly chain: PrunedSource;
   readonly height: number;
@@ -57,7 +58,10 @@ type Gap = {
   failures: number;
 };
 
-/** Other sources have this time to close a gap. After `firstTicks` they must keep the pace for that. */
+/**
+ * The other sources get `firstTicks` to begin delivering the blocks of a gap, and `ticksMax` more to deliver all. They
+ * are too slow as soon as they fall behind that pace.
+ */
 const closing = { firstTicks: 100, ticksMax: 1_000 };
 /** Pause after an attempt. Each consecutive failure doubles it. */
 const pauseTicks = { first: 2, max: 128 };
@@ -68,8 +72,9 @@ export class PrunedGap {
   readonly #gaps = new Map<PrunedSource, Gap>();
   /** The sources with a running attempt. */
   readonly #attempts = new Set<PrunedSource>();
+  /** True if so many orderers have pruned the next block that one of them is correct. */
   #isConfirmed = false;
-  /** The skip that is being written. It waits only for the disk, and for no source. */
+  /** The skip that is being written to the disk. No source can delay it, so other attempts may wait for it. */
   #writing: Promise<void> | undefined;
   #isClosed = false;
   #hasWarned = false;
@@ -80,17 +85,20 @@ export class PrunedGap {
     this.#onSkipped = onSkipped;
   }
 
-  /** True during a skip, and while so many orderers have pruned the next block that one of them is correct. */
+  /** True while a skip is being written, or is certainly needed. */
   get isBusy(): boolean {
     return this.isSkipping || this.#isConfirmed;
   }
 
-  /** True while the ledger may have its new height, and the configs of the skipped blocks are not in force yet. */
+  /**
+   * True while a skip is being written. No block may be appended then, because the ledger gets its new height before
+   * the skipped configs are in force.
+   */
   get isSkipping(): boolean {
     return this.#writing !== undefined;
   }
 
-  /** True while the pace of the other sources is measured in ticks. */
+  /** True while the other sources still have time to close a gap. That time passes only with calls of `tick`. */
   get isMeasuring(): boolean {
     return [...this.#gaps.values()].some(({ ticks }) => ticks < closing.ticksMax);
   }
@@ -133,7 +141,10 @@ export class PrunedGap {
     this.#isClosed = true;
   }
 
-  /** An orderer may have several addresses. Each comes from a config or from the own settings, and none from a source. */
+  /**
+   * Counts several addresses of one consenter once. A liar cannot add addresses, because they come only from the
+   * config and from the settings of this orderer.
+   */
   #countOrderers(offers: readonly Offer[]): number {
     const { store, configs, port } = this.#dependencies;
     const { consenters } = configs.at(store.height);
@@ -158,13 +169,13 @@ export class PrunedGap {
     this.#attempts.delete(chain);
     gap.failures = why === undefined ? 0 : gap.failures + 1;
     gap.dueTicks = gap.ticks + Math.min(pauseTicks.first * 2 ** gap.failures, pauseTicks.max);
-    // The first failures are no fault: the source has often pruned further since its claim.
+    // Only failures 4, 8, 16 and so on are logged. A few are normal, because the source goes on pruning.
     if (gap.failures < 4 || !Number.isInteger(Math.log2(gap.failures)) || this.#isClosed) return;
     const message = 'chain follower: pruned blocks not skipped';
     this.#dependencies.log({ level: 'warn', message, from: chain.name, why });
   }
 
-  /** False if a restart may have abandoned the chain that begins there. */
+  /** False if a restart may have abandoned the oldest block of this source. */
   async #isCurrent(
     source: PrunedSource,
     { oldest, previousHash, configs }: VerifiedChainStart,
@@ -176,7 +187,7 @@ export class PrunedGap {
     return (await confirm([{ number: oldest, headerHash: first.hash }], configs)) > 0;
   }
 
-  /** Returns why the source could not be used. */
+  /** Verifies the claim of this source, and skips to its oldest block. Returns the reason if that is refused. */
   async #skip(
     source: PrunedSource,
     height: number,
@@ -196,7 +207,7 @@ export class PrunedGap {
     const summary = await fetchSummaryFor(crypto, source, start);
     const hasSummary = typeof summary !== 'string';
     if (hasSummary && confirm !== undefined) {
-      // With the summary of abandoned blocks, a liar could prove a start that no summary of the present chain covers.
+      // The summary of an abandoned chain has valid signatures, too, but lacks the envelope IDs of the present one.
       const last = { number: summary.height - 1, headerHash: summary.tip };
       if ((await confirm([last], start.configs)) === 0)
         return `too few orderers confirm block ${last.number}`;
@@ -206,7 +217,7 @@ export class PrunedGap {
     if (doubt !== undefined) return doubt;
     const own = await configs.readBlocksToKeep(crypto, store, from, start.configBlocks);
     if (own === undefined) return 'a block to keep is damaged in the ledger';
-    // If this attempt ended instead, a liar could void it again and again by skips of one block.
+    // This attempt waits for another skip. If it gave up, a liar could defeat each one by a skip of a single block.
     while (this.isSkipping) await this.#writing;
     if (this.#isClosed || store.height >= oldest) return undefined;
     const write = async (): Promise<void> => {
@@ -218,7 +229,7 @@ export class PrunedGap {
       this.#writing = undefined;
     });
     await this.#writing;
-    // A liar may have withheld the summary that the correct orderers have.
+    // If this source has sent no summary, the other orderers are asked for one.
     summaries.want(oldest + 1);
     log({ level: 'info', message: 'chain follower: skipped pruned blocks', from, oldest });
     this.#onSkipped();

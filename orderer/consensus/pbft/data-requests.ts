@@ -1,8 +1,8 @@
 /**
- * Requests for missing proposals, payload and view-changes, and the answers to such requests.
- * Missing data is requested in the next tick, because it is usually on its way already, and then
- * once per status interval. The payload stage learns at once what a new proposal lacks, and decides itself how
- * long to wait for it.
+ * Requests the proposals, batches and view-changes that this replica lacks, and answers such requests of others.
+ *
+ * A missing message is usually on its way already. So it is first requested in the next tick, and then once in each
+ * status interval. Missing batches are reported at once to the payload stage, which decides how long to wait for them.
  */
 
 import type { Peer } from '../shared/state.ts';
@@ -19,7 +19,10 @@ import type { Replica, Slot } from './state.ts';
 
 const tooManyRequests = 'too many requests in this status interval';
 
-/** Tries all blocked sequences again, and requests what they still lack. */
+/**
+ * Call once per tick. Requests what the waiting sequences and new-views lack, and renews the peers' budgets for
+ * requests.
+ */
 export function requestMissing(state: Replica, out: Effect[]): void {
   const sequences = [...state.blockedSequences];
   state.blockedSequences.clear();
@@ -38,8 +41,9 @@ export function requestMissing(state: Replica, out: Effect[]): void {
 }
 
 /**
- * Requests the view-changes that a new-view refers to and that are not here. A correct sender of the new-view has them.
- * Only the sender that has waited longest is asked in one tick. If all were, n² long answers would arrive.
+ * A new-view names view-changes by their digests. This requests the missing ones from a replica that has sent the
+ * new-view. Only one such replica is asked in a tick, and they take turns. Asking all at once would bring n² long
+ * answers.
  */
 function requestViewChanges(state: Replica, out: Effect[]): void {
   const { newViews, viewChangeRequestAt, ticks, config } = state;
@@ -59,13 +63,16 @@ function requestViewChanges(state: Replica, out: Effect[]): void {
   }
 }
 
-/** Call after a pre-prepare. */
+/** Call when a pre-prepare has arrived. Requests its missing batches without waiting for a tick. */
 export function requestPayload(state: Replica, sequence: Sequence, out: Effect[]): void {
   const slot = findSlot(state, sequence);
   if (slot !== undefined && slot.missing.length > 0) requestMissingFor(state, slot, out);
 }
 
-/** Requests at once what was not requested before, and the same again after a status interval. */
+/**
+ * Requests the proposal of this sequence if it is missing, and otherwise its missing batches. The same request is
+ * repeated only after a status interval.
+ */
 function requestMissingFor(state: Replica, slot: Slot, out: Effect[]): void {
   const { sequence, requested } = slot;
   const settled = slot.decided ?? settledDigest(state, slot);
@@ -105,7 +112,10 @@ function findVoters(state: Replica, slot: Slot, digest: Digest): ReplicaId[] {
   return voters;
 }
 
-/** A replica gets at most K repeated proposals per status interval. Those above all that it has got are not limited. */
+/**
+ * Sends a requested proposal. A peer that catches up asks for ever higher sequences, and is served without a limit.
+ * Any other request may be a repetition, so only `checkpointInterval` of those are answered in a status interval.
+ */
 export function onProposalRequest(
   state: Replica,
   from: ReplicaId,
@@ -129,7 +139,7 @@ export function onProposalRequest(
   out.push({ kind: 'send', to: from, message: { kind: 'proposal-response', proposal, digest } });
 }
 
-/** Keeps the proposal only if its digest is decided or settled here. */
+/** Keeps the proposal only if this replica already knows its digest from a decision, a new-view or f+1 votes. */
 export function onProposalResponse(state: Replica, { proposal, digest }: ProposalResponse): void {
   const { sequence } = proposal;
   const slot = getOrCreateSlot(state, sequence);
@@ -142,8 +152,8 @@ export function onProposalResponse(state: Replica, { proposal, digest }: Proposa
 }
 
 /**
- * A request is short and its answer long. So a replica gets at most n view-changes per status
- * interval: as many as a new-view can refer to.
+ * Sends a requested view-change. The answer is far longer than the request, so a peer gets at most n in a status
+ * interval. That suffices, because a new-view names no more.
  */
 export function onViewChangeRequest(
   state: Replica,
