@@ -25,4 +25,9 @@ export type ClientOptions = {
   readonly fetch?: Fetch | undefined;
   /** The trusted block 0. With it, blocks, transactions, receipts and proofs are verified before they are returned. */
   readonly trust?: Trust;
+  /**
+   * With `trust`, `transactions` begins with a block that enough orderers have. With this option, the first orderer
+   * makes the list alone once the others have pruned blocks. It can then omit transactions, but not forge any.
+   */
+  readonly isFirstArchive?: boolean;
 };

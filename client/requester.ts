@@ -45,6 +45,8 @@ const responseTimeoutMs = 10_000;
 
 export class Requester {
   readonly ranking: OrdererRanking;
+  /** The orderer that lists transactions alone where the others cannot. */
+  readonly archive: string | undefined;
   readonly fetch: Fetch;
   readonly firstRetryMs: number;
   readonly #laterRetryMs: number;
@@ -55,6 +57,8 @@ export class Requester {
     const { orderers, silenceMs = 2_000, retryMs = 30_000, firstRetryMs = retryMs } = options;
     requireUrls(orderers);
     this.ranking = new OrdererRanking(channelBases(orderers, options.channel), silenceMs);
+    const [first, second] = this.ranking.orderers;
+    this.archive = options.isFirstArchive || second === undefined ? first : undefined;
     this.fetch = withToken(options.token, options.fetch);
     this.firstRetryMs = firstRetryMs;
     this.#laterRetryMs = retryMs;

@@ -1,4 +1,5 @@
 /** The reads of a client with `trust`. A response that is false, or not the requested one, counts as none. */
+import { matchesFilter } from '../api/envelope-content.ts';
 import type {
   BlockJson,
   HeaderJson,
@@ -134,51 +135,71 @@ export class VerifiedRequests {
     return this.#requester.request(path, asBytes, read);
   }
 
-  /**
-   * Both ends of the list are fixed first, because orderers differ in the blocks that they have. Its oldest block
-   * is one that enough of them have not pruned.
-   */
+  /** If the list depends on one orderer, each item is taken from the verified block that it names. */
   async *transactions(query: TransactionQuery): AsyncGenerator<ListedTransactionJson, void, void> {
+    const { archive } = this.#requester;
+    if (archive === undefined) return yield* this.#listAtAll(query);
+    const isPruned = (await this.#findOldestShared()) > 0;
+    const items = isPruned ? this.#listAt(archive, query) : this.#listAtAll(query);
+    try {
+      yield* this.#takeFromBlocks(items, query);
+    } catch (error) {
+      throw error instanceof ResponseError ? totalFailure('the list is false', [error]) : error;
+    }
+  }
+
+  /** The oldest block that enough orderers have not pruned. */
+  async #findOldestShared(): Promise<number> {
+    const confirmable = await this.#requester.askNumber('oldest', {}, 'high');
+    return confirmable === 0 || (await this.#chain.mayBePruned())
+      ? confirmable
+      : this.#requester.askNumber('oldest');
+  }
+
+  #listAt(orderer: string, query: TransactionQuery) {
+    const { defaultSilenceMs } = this.#requester.ranking;
+    return this.#requester.list(query, new OrdererRanking([orderer], defaultSilenceMs));
+  }
+
+  /** Both ends of the list are fixed first, because orderers differ in the blocks that they have. */
+  async *#listAtAll(query: TransactionQuery) {
     const requester = this.#requester;
     const { ranking } = requester;
     const [first, last] = query.order === 'desc' ? ['latest', 'oldest'] : ['oldest', 'latest'];
     const resolve = async (name: BlockName): Promise<BlockName> => {
-      if (name !== 'oldest') return name === 'latest' ? requester.askNumber(name) : name;
-      const confirmable = await requester.askNumber(name, {}, 'high');
-      return confirmable === 0 || (await this.#chain.mayBePruned())
-        ? confirmable
-        : requester.askNumber(name);
+      if (name === 'oldest') return this.#findOldestShared();
+      return name === 'latest' ? requester.askNumber(name) : name;
     };
     const [from, until] = await Promise.all(
       [query.from ?? first, query.until ?? last].map(resolve),
     );
     const finished = new AbortController();
     const fixed = { ...query, from, until, signal: anySignal(query.signal, finished.signal) };
-    const lists = ranking.orderers.map((orderer) =>
-      requester.list(fixed, new OrdererRanking([orderer], ranking.defaultSilenceMs)),
-    );
+    const lists = ranking.orderers.map((orderer) => this.#listAt(orderer, fixed));
     try {
-      const items = agreeOnItems(lists, ranking.witnessCount);
-      yield* lists.length > 1 ? items : this.#takeFromBlocks(items, fixed);
-    } catch (error) {
-      throw error instanceof ResponseError ? totalFailure('the list is false', [error]) : error;
+      yield* agreeOnItems(lists, ranking.witnessCount);
     } finally {
       finished.abort();
       query.signal?.throwIfAborted();
     }
   }
 
-  /** No witness confirms the list of a single orderer, so each item is taken from the verified block that it names. */
   async *#takeFromBlocks(items: AsyncIterable<ListedTransactionJson>, query: TransactionQuery) {
     const { ranking, retryMs } = this.#requester;
     let block: StoredBlock | undefined;
+    let lastIndex = 0;
+    const step = query.order === 'desc' ? -1 : 1;
     for await (const item of items) {
       const number = blockNumberOf(item?.block);
+      if (block && step * (number - block.number || item.index - lastIndex) <= 0)
+        throw new ResponseError('a transaction is repeated or out of order');
+      lastIndex = item.index;
       const read: Attempt<StoredBlock> = (orderer, signal) =>
         this.#chain.readBlock(orderer, number, signal);
       if (block?.number !== number)
         block = await hedgedRequest(ranking, read, retryMs, query.signal);
-      yield describeListed(this.#chain, block, item, query.decode);
+      const listed = describeListed(this.#chain, block, item, query.decode);
+      if (matchesFilter(listed, query)) yield listed;
     }
   }
 }

@@ -109,9 +109,14 @@ export const findDefaultGenesis = (): Uint8Array | undefined =>
   channelInUrls() === undefined ? findLocalGenesis() : undefined;
 
 /** Creates a client, which verifies if it has a block 0. It fails at once if no orderer is running, but waits for orderers that restart later. */
-export function createClient(urls: readonly string[], genesis: Uint8Array | undefined): Client {
+export function createClient(
+  urls: readonly string[],
+  genesis: Uint8Array | undefined,
+  { isFirstArchive = false } = {},
+): Client {
   return new Client({
     orderers: urls,
+    isFirstArchive,
     firstRetryMs: 0,
     ...(genesis && { trust: { crypto: nodeCrypto, genesis } }),
   });

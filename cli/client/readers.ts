@@ -44,7 +44,7 @@ export async function openClient(trusted?: Uint8Array): Promise<Client> {
     : await findGenesis(given);
   // Whoever has chosen block 0 has also chosen the addresses of the members, so they get no request.
   const urls = isTrusted ? await findOrderers(given, genesis, memberTimeoutMs) : given;
-  return createClient(urls, genesis);
+  return createClient(urls, genesis, { isFirstArchive: new Set(given).size === 1 });
 }
 
 /** For receipts and proofs, which must be of the local network if there is one. */

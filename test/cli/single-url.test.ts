@@ -147,3 +147,38 @@ for (const [name, served, submitted, sendBlock, status, warning] of [
     t.match((await results.next()).value[1], { id, status });
     t.match(warnings.args().join(), warning);
   });
+
+async function listPlaces(query = {}) {
+  writeFileSync(genesisFile(networkHome()), backup.genesis);
+  let numbers = '';
+  for await (const { block } of (await openClient()).transactions(query)) numbers += block!.number;
+  return numbers;
+}
+
+t.test('single URL: an orderer serves what the others have pruned', async (t) => {
+  const { ports } = await serve(t, current);
+  for (const { main } of ports.slice(1)) main.oldest = 3;
+  t.equal(await listPlaces(), '0123');
+  t.equal(await listPlaces({ order: 'desc' }), '3210');
+  t.equal(await listPlaces({ from: '1', until: '2' }), '12');
+  const client = await openClient();
+  t.match(await client.block('oldest'), { number: '0' });
+  t.match(await client.blocks({ from: 1, until: 1 }).next(), { value: { number: '1' } });
+  ports[0]!.main.transaction = async () => ({ status: 'certified', place: { block: 1, index: 0 } });
+  const [id] = (await client.block(1)).transactions as [string];
+  t.match([await client.transaction(id), await client.receipt(id)], [{ id }, { id }]);
+});
+
+t.test('single URL: an orderer omits nothing while the others have all blocks', async (t) => {
+  const { lie } = await serve(t, current);
+  lie(1, /transactions/, () => Response.json([]));
+  t.equal(await listPlaces(), '0123');
+});
+
+t.test('single URL: an orderer with two addresses does not confirm its own forgery', async (t) => {
+  const { lie, handlers } = await mockOrderers(t, [current, current, current]);
+  lie(1, /transactions/, () => Response.json([{ id: 'false', index: 0, block: { number: '1' } }]));
+  handlers.set('http://proxy.invalid', handlers.get(urlOf(1))!);
+  setVariable(t, 'VERBATIM_API', 'http://proxy.invalid');
+  await t.rejects(listPlaces(), /not at the place/);
+});
