@@ -50,6 +50,14 @@ export async function openClient(trusted?: Uint8Array): Promise<Client> {
 /** For receipts and proofs, which must be of the local network if there is one. */
 export const openProvingClient = (): Promise<Client> => openClient(findDefaultGenesis());
 
+/** Evidence verifies by itself, and is needed most when the orderers show no valid chain. */
+export const openEvidenceClient = (): Promise<Client> =>
+  openClient().catch(() => {
+    const client = createClient(ordererUrls(), undefined);
+    console.error('The members are not known, so only the given orderers are asked for evidence.');
+    return client;
+  });
+
 /**
  * It uses only the given orderers, because no outdated or abandoned chain has a new envelope. It can do without any
  * block 0, because a listed writer needs no right to read.

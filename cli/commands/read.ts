@@ -19,7 +19,7 @@ import {
 } from '../client/connection.ts';
 import { fetchNetworkStatus } from '../client/orderer-states.ts';
 import { PositionFile } from '../client/position-file.ts';
-import { openClient, openProvingClient } from '../client/readers.ts';
+import { openClient, openEvidenceClient, openProvingClient } from '../client/readers.ts';
 import { faultModelNotes, isOrdering, statusNotes, statusRows } from '../client/status-report.ts';
 import {
   describeMissingSettings,
@@ -145,7 +145,7 @@ const getReceipt = new Command('receipt')
 const getEvidence = new Command('evidence')
   .description('print proof of orderers that signed contradictory messages; usually none')
   .addHelpText('after', exampleHelp('verbatim get evidence | verbatim verify evidence'))
-  .action(async () => printJson(await (await openClient()).evidence()));
+  .action(async () => printJson(await (await openEvidenceClient()).evidence()));
 
 const getGenesis = new Command('genesis')
   .description('print the hash of block 0 from its file, for the verification in the dashboard')

@@ -7,7 +7,7 @@ import { toHex } from '../../base/text.ts';
 import { fetchConfig } from '../../cli/channel/config-change.ts';
 import { verifyChain } from '../../cli/client/block-source.ts';
 import { fetchNetworkStatus } from '../../cli/client/orderer-states.ts';
-import { openClient, openSubmittingClient } from '../../cli/client/readers.ts';
+import { openClient, openEvidenceClient, openSubmittingClient } from '../../cli/client/readers.ts';
 import { submitInputs } from '../../cli/client/submit-inputs.ts';
 import { followerOptions } from '../../cli/coordination/chain-options.ts';
 import { genesisFile, networkHome } from '../../cli/network/home.ts';
@@ -181,4 +181,20 @@ t.test('single URL: an orderer with two addresses does not confirm its own forge
   handlers.set('http://proxy.invalid', handlers.get(urlOf(1))!);
   setVariable(t, 'VERBATIM_API', 'http://proxy.invalid');
   await t.rejects(listPlaces(), /not at the place/);
+});
+
+t.test('single URL: evidence is read from a forked chain, and without any config', async (t) => {
+  t.capture(console, 'error');
+  const [left, right] = [backup.fork().reconfigure(), backup.fork().extend().reconfigure()];
+  const { lie } = await mockOrderers(t, [left, left, right, right]);
+  writeFileSync(genesisFile(networkHome()), backup.genesis);
+  for (const consenter of [1, 4])
+    lie(consenter, /evidence/, () =>
+      Response.json([{ consenter, statements: [], members: { blocks: [] } }]),
+    );
+  const read = async () =>
+    (await (await openEvidenceClient()).evidence()).map(({ consenter }) => consenter);
+  t.same(await read(), [1, 4]);
+  lie(1, /claim/, () => problemResponse(500, 'internal'));
+  t.same(await read(), [1]);
 });

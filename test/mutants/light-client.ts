@@ -451,4 +451,12 @@ export const lightClientBugs: readonly Mutant[] = [
     becomes: '< 0',
     tests: ['client/verified-reads'],
   },
+  {
+    id: 'M996',
+    bug: 'reads evidence only if a config is known',
+    file: 'cli/client/readers',
+    was: 'openClient().catch(',
+    becomes: 'openClient().finally(',
+    tests: ['cli/single-url'],
+  },
 ];
