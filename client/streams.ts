@@ -1,6 +1,8 @@
 /** The streams of a client: blocks, headers and transactions, which it verifies if it has `trust`. */
 import { matchesFilter } from '../api/envelope-content.ts';
+import { dropUnknown } from '../api/json-schema.ts';
 import type { BlockJson, FullTransactionJson, HeaderEventJson } from '../api/json-types.ts';
+import * as schemas from '../api/json-types.ts';
 import { type KnownBlock, parsePosition } from '../api/positions.ts';
 import { defaultStallMs, followChain, type StreamOptions } from './block-stream.ts';
 import type { VerifiedTransaction } from './chain-verifier.ts';
@@ -48,7 +50,7 @@ export async function* streamHeaders(
   const { first, verifier } = await begin(client, options.from ?? 'latest', options);
   const accept = async (header: HeaderEventJson, orderer: string): Promise<HeaderEventJson> => {
     await verifier?.verifyHeader(header, orderer);
-    return header;
+    return verifier ? dropUnknown(schemas.headerEvent, header) : header;
   };
   yield* followChain(client, { detail: 'header', first, known, accept }, options);
 }
@@ -101,9 +103,10 @@ function readPosition(position: string) {
   throw new TypeError('`position` must be that of a transaction, such as 7:2@<hash of block 7>');
 }
 
+/** A verified block with the requested detail. Members that this version does not know are not verified. */
 export function withDetail(block: BlockJson, detail: StreamOptions['transactions']): BlockJson {
-  if (detail === 'full') return block;
+  if (detail === 'full') return dropUnknown(schemas.block, block);
   const { transactions, ...others } = block;
-  if (detail === 'none') return others;
-  return { ...block, transactions: (transactions as FullTransactionJson[]).map(({ id }) => id) };
+  const ids = (transactions as FullTransactionJson[]).map(({ id }) => id);
+  return dropUnknown(schemas.block, detail === 'none' ? others : { ...block, transactions: ids });
 }

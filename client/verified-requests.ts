@@ -1,11 +1,13 @@
 /** The reads of a client with `trust`. A response that is false, or not the requested one, counts as none. */
 import { matchesFilter } from '../api/envelope-content.ts';
+import { dropUnknown } from '../api/json-schema.ts';
 import type {
   BlockJson,
   HeaderJson,
   ListedTransactionJson,
   TransactionJson,
 } from '../api/json-types.ts';
+import * as schemas from '../api/json-types.ts';
 import { anySignal } from '../base/signals.ts';
 import { parseRawDataBlock } from '../ledger/block.ts';
 import { equalBytes } from '../ledger/protobuf.ts';
@@ -52,7 +54,10 @@ export class VerifiedRequests {
   header(name: BlockName): Promise<HeaderJson> {
     return this.#readNamed(name, '/header', async ({ body }, orderer, signal) => {
       const header = parseJson<HeaderJson>(body);
-      return [await verifyHeader(this.#chain, orderer, header, signal), header];
+      return [
+        await verifyHeader(this.#chain, orderer, header, signal),
+        dropUnknown(schemas.header, header),
+      ];
     });
   }
 

@@ -251,3 +251,21 @@ t.test('client: the list of a single orderer has only what its blocks have', asy
   lie(1, /transactions/, () => Response.json(truth));
   t.same(await collect(new Client({ orderers, trust }).transactions({ creator: 'Other' })), []);
 });
+
+t.test('client: an orderer adds no member to a header or a block', async (t) => {
+  const { client, lie } = await start(t, hardened());
+  const range = { from: 0, until: 1 };
+  const read = async () => [
+    await client().header(1),
+    await client().block(1, 'full'),
+    await collect(client().headers(range)),
+    await collect(client().blocks(range)),
+  ];
+  const truth = await read();
+  lie(1, /(blocks|headers).(stream|1[/?])/, async (real) => {
+    const response = await real();
+    const headers = { 'content-type': response.headers.get('content-type')! };
+    return new Response((await response.text()).replaceAll('{"', '{"more":1,"'), { headers });
+  });
+  t.strictSame(await read(), truth);
+});

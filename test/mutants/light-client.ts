@@ -459,4 +459,12 @@ export const lightClientBugs: readonly Mutant[] = [
     becomes: 'openClient().finally(',
     tests: ['cli/single-url'],
   },
+  {
+    id: 'M997',
+    bug: 'returns members of a header that it has not verified',
+    file: 'client/verified-requests',
+    was: 'dropUnknown(schemas.header, header)',
+    becomes: 'header',
+    tests: ['client/verified-reads'],
+  },
 ];
