@@ -35,7 +35,7 @@
  */
 
 import { comesBefore } from '../consensus/references.ts';
-import type { Attestation, Digest, Reference, ReplicaId } from '../consensus/types.ts';
+import type { Attestation, BatchId, Digest, Reference, ReplicaId } from '../consensus/types.ts';
 import type { Attestations } from './attestations.ts';
 import type { Batch } from './batch.ts';
 import { type BatchState, type BatchStore, isUnordered, type StoredBatch } from './batch-store.ts';
@@ -62,6 +62,14 @@ const isLate = ({ state, stateTicks }: StoredBatch): boolean =>
 /** A faulty origin can fill its queue at the verifiers of the backups, and so hold up a proposal of a correct primary. */
 const isStuckInQueue = ({ state, stateTicks, isNeeded, isUrgent }: StoredBatch): boolean =>
   state === 'verifying' && isNeeded && !isUrgent && stateTicks >= lateTicks;
+
+/**
+ * Decides which of two batches gets the register that they share. Only their IDs count, because all correct replicas must
+ * choose alike, or neither batch is acknowledged. The later incarnation goes first, so that nothing that an origin has sent
+ * before a crash can hold up its present batches.
+ */
+const goesFirst = (a: BatchId, b: BatchId): boolean =>
+  a.incarnation === b.incarnation ? comesBefore(a, b) : a.incarnation > b.incarnation;
 
 export class BatchLife {
   readonly #options: PayloadOptions;
@@ -173,14 +181,14 @@ export class BatchLife {
   }
 
   /**
-   * The ready batches for which the primary is not to blame at present, if there are any. A config was acknowledged
-   * before it became ready, and the primary has acknowledged a batch that it has proposed.
+   * The ready batches for which the primary is not to blame at present, if there are any. The primary has acknowledged
+   * a batch that it has proposed.
    */
   findUnacknowledged(): ReadonlySet<Digest> | undefined {
     let digests: Set<Digest> | undefined;
     for (const stored of this.#store.unordered) {
       const { batch, state } = stored;
-      if (state !== 'ready' || !isLate(stored) || batch.isConfig) continue;
+      if (state !== 'ready' || !isLate(stored)) continue;
       if (this.#dependencies.port.isProposed(batch.reference)) continue;
       if (!this.#verifier.isAcknowledged(batch))
         digests = (digests ?? new Set()).add(batch.reference.digest);
@@ -291,25 +299,13 @@ export class BatchLife {
     if (isUnordered(state) && !port.canTakeEffectNext(reference)) return;
     const current = this.#attestations.inRegister(this.#options.self, reference);
     if (current?.digest === reference.digest) return;
-    const isTaken = current !== undefined && port.canTakeEffect(current);
-    if (isTaken && !this.#goesFirst(stored, current)) return;
+    if (current !== undefined && port.canTakeEffect(current)) {
+      if (!isUnordered(state)) return;
+      if (this.#store.get(current.digest) !== undefined && goesFirst(current, reference)) return;
+    }
     const { origin, incarnation, number, digest } = reference;
     const attestation = { kind: 'attest', origin, incarnation, number, digest } as const;
     this.#attestations.add(this.#options.self, attestation);
     port.attest(attestation);
-  }
-
-  /**
-   * The batch that would be proposed first gets the register. All correct replicas must choose alike, or neither batch is
-   * acknowledged. So readiness, which liars can cause at a single replica, counts only if one of the two is a config: a config
-   * that is not ready may be valid nowhere else, and the primary is blamed for a ready one without an acknowledgement.
-   */
-  #goesFirst({ state, batch }: StoredBatch, other: Attestation): boolean {
-    const rival = this.#store.get(other.digest);
-    if (rival === undefined) return isUnordered(state);
-    const isRivalReady = rival.state === 'ready';
-    const hasConfig = batch.isConfig || rival.batch.isConfig;
-    if (hasConfig && isRivalReady !== (state === 'ready')) return !isRivalReady;
-    return isUnordered(state) && comesBefore(batch.reference, other);
   }
 }

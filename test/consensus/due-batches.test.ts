@@ -44,10 +44,13 @@ t.test('due batches: they are the share of their origin in one block', async (t)
   t.equal(countDue([{ count: 5000 }, {}, { origin: 3 }]), 2);
 });
 
-t.test('due batches: no two of them need the same register to be offered', async (t) => {
-  t.equal(countDue([{}, {}, { incarnation: 2, number: 1 }]), 2);
-  t.equal(countDue([{}, { number: 256 }, { number: 257 }]), 2);
-});
+t.test(
+  'due batches: each incarnation has its own, of which no two need the same register',
+  async (t) => {
+    t.equal(countDue([{ count: 5000 }, {}, { incarnation: 2, number: 1 }]), 2);
+    t.equal(countDue([{}, { number: 256 }, { number: 257 }]), 2);
+  },
+);
 
 t.test(
   'due batches: neither a proposal nor the order of other batches stops their time',
@@ -118,6 +121,15 @@ t.test(
     t.equal(watch([{}], 1).suspicionCause, 'no progress');
   },
 );
+
+t.test('due batches: their time begins again when another incarnation is served', async (t) => {
+  for (const served of [0, 1]) {
+    const { state, references } = createBackup([{}, { incarnation: 2 }]);
+    countDueTicks(state, false);
+    markOrdered(state, [references[served]!]);
+    t.equal(countDueTicks(state, false), 1);
+  }
+});
 
 t.test('due batches: a window that is full in every tick does not stop their time', async (t) => {
   const { state } = createBackup([{}]);

@@ -81,9 +81,9 @@ export const brokenPromises: readonly BrokenPromise[] = [
     fault: 'P5',
     bug: 'cannot offer a batch whose register has held one of a later incarnation',
     file: 'orderer/payload/batch-life',
-    was: 'isTaken && !this.#goesFirst(stored, current)',
+    was: 'if (current !== undefined && port.canTakeEffect(current))',
     becomes:
-      'current !== undefined && (reference.incarnation - current.incarnation || reference.number - current.number) <= 0',
+      'if (current && (reference.incarnation - current.incarnation || reference.number - current.number) <= 0) return; if (false)',
     tests: ['payload/batch-life'],
     search: { faultModel: 'byzantine', seeds: [82, 198, 331, 373] },
   },

@@ -82,28 +82,18 @@ t.test('batch life: a late batch is offered, even if the primary has proposed it
   t.strictSame(attested, [waiting.digest, inProposal.digest]);
 });
 
-t.test(
-  'batch life: an earlier batch takes the register of a ready one, but a config must be ready for that',
-  async (t) => {
-    for (const isConfig of [false, true]) {
-      const { payload, push, tick, ready, attested } = createReplica({
-        n: 7,
-        getVerdict: () => 1,
-        areAdmissible: !isConfig,
-      });
-      const options = { ...(isConfig && configBatch()), origin: 0 };
-      const later = push({ ...options, incarnation: 9 });
-      for (const attester of [2, 3, 4]) payload.onAttestation(attester, later.attestation);
-      await nextTurn();
-      tick(5);
-      const earlier = push({ ...options, incarnation: 5 });
-      await nextTurn();
-      tick(5);
-      t.strictSame(ready, [later.digest]);
-      t.strictSame(attested, isConfig ? [later.digest] : [later.digest, earlier.digest]);
-    }
-  },
-);
+t.test('batch life: a later incarnation takes the register even of a ready config', async (t) => {
+  const { payload, push, tick, ready, attested } = createReplica({ n: 7, areAdmissible: false });
+  const earlier = push({ ...configBatch(), incarnation: 5 });
+  for (const attester of [2, 4, 5]) payload.onAttestation(attester, earlier.attestation);
+  tick(5);
+  t.equal(payload.life.findUnacknowledged(), undefined);
+  const later = push({ ...configBatch(), incarnation: 9 });
+  tick(20);
+  t.strictSame(ready, [earlier.digest]);
+  t.strictSame(attested, [earlier.digest, later.digest]);
+  t.strictSame(payload.life.findUnacknowledged(), new Set([earlier.digest]));
+});
 
 t.test('batch life: obsolete batches do not fill the account of their offerer', async (t) => {
   const { payload, push, respond, order, tick, ready, proposed } = createReplica({
@@ -165,9 +155,9 @@ t.test(
 
 t.test('batch life: batches that share a register are attested one after the other', async (t) => {
   const { push, tick, order, effective, attested } = createReplica({ verify: 'none' });
-  const later = push({ incarnation: 9, number: 9 });
+  const later = push({ number: 9 });
   tick(5);
-  const earlier = push({ incarnation: 8, number: 1 });
+  const earlier = push({ number: 1 });
   tick(20);
   t.strictSame(attested, [later.digest, earlier.digest], 'the one that is proposed first wins');
   order(1, earlier.reference);

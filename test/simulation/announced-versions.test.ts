@@ -78,7 +78,8 @@ t.test(
           const config = { ...message, bytes: Uint8Array.from(message.bytes) };
           const limits = { ...setup.settings, n: 4 };
           const { reference } = readBatch(setup.bulk, setup.epoch.id, config.bytes, limits)!;
-          pushBatch(setup, [to], reference, scenario.clients.createEnvelope());
+          const rival = { ...reference, incarnation: reference.incarnation + 1 };
+          pushBatch(setup, [to], rival, scenario.clients.createEnvelope());
           setup.schedule(55, () => {
             setup.send(to, config);
             // Its own channel proposes the config when the others seem to attest it.
@@ -133,7 +134,8 @@ for (const [n, believer, outcome] of [
             time: 0,
             references: [reference],
           } as const;
-          pushBatch(setup, [to], reference, scenario.clients.createEnvelope());
+          const rival = { ...reference, incarnation: reference.incarnation + 1 };
+          pushBatch(setup, [to], rival, scenario.clients.createEnvelope());
           setup.schedule(55, () => {
             for (const each of [config, ...setup.forger.propose(setup, 0, proposal)])
               setup.send(to, each);

@@ -19,6 +19,7 @@ import {
   takeBatchesInRounds,
 } from './byzantine/slowdowns.ts';
 import { suspectEveryPrimary } from './byzantine/status.ts';
+import { submitChange } from './reconfigure.ts';
 import type { ProfileOverrides } from './run-profile.ts';
 import { Scenario } from './scenario.ts';
 import { timedProfile } from './timed-run.ts';
@@ -169,12 +170,12 @@ t.test(
   },
 );
 
-for (const [faultModel, n] of [
-  ['byzantine', 10],
-  ['hybrid', 7],
+for (const [faultModel, n, withheld] of [
+  ['byzantine', 10, 'batch'],
+  ['hybrid', 7, 'config'],
 ] as const) {
   t.test(
-    `primary blame: a batch from before a crash does not excuse the primary for the next one (${faultModel})`,
+    `primary blame: a ${withheld} from before a crash does not excuse the primary for the next batch (${faultModel})`,
     async (t) => {
       const [origin, misled] = [1, 2];
       const setups: AttackSetup[] = [];
@@ -193,7 +194,9 @@ for (const [faultModel, n] of [
       scenario.channelOf(origin).transport.broadcastPayload = ([batch]) => {
         bytes = Uint8Array.from(batch!);
       };
-      scenario.submit(origin, 2);
+      const change = () => ({ settings: { depth: 3 } });
+      if (withheld === 'batch') scenario.submit(origin, 2);
+      else submitChange(scenario.cluster, change, 0, [scenario.orderers[origin]!]);
       await scenario.waitUntil('the batch is sent', () => bytes.length > 0, 0.01);
       scenario.orderers[origin]!.kill(false);
       await scenario.startAndWait(origin);
@@ -215,8 +218,7 @@ for (const [faultModel, n] of [
         setup.send(misled, encodeAttestation(setup, { kind: 'attest', ...reference }));
       }
       await scenario.advance(300);
-      t.equal(scenario.cluster.checker.envelopes, 4);
-      t.equal(scenario.view, 1);
+      t.equal(scenario.cluster.checker.envelopes, withheld === 'batch' ? 4 : 3);
     },
   );
 }

@@ -139,7 +139,11 @@ function removeFromQueue(pool: BatchPool, batch: PooledBatch): void {
 export function markOrdered({ pool }: SharedState, references: readonly Reference[]): void {
   for (const reference of references) {
     const batch = pool.batches.get(reference.digest);
-    if (batch === undefined) overtake(pool.waitingByOrigin[reference.origin] ?? [], reference);
+    const queue = pool.waitingByOrigin[reference.origin] ?? [];
+    // Batches of other incarnations may have had to wait for this one: later ones for their turn, earlier ones for its register.
+    for (const waiting of queue)
+      if (waiting.reference.incarnation !== reference.incarnation) restartDueTime(waiting);
+    if (batch === undefined) overtake(queue, reference);
     if (batch === undefined || batch.ordered) continue;
     batch.ordered = true;
     removeFromQueue(pool, batch);

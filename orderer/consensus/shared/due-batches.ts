@@ -9,7 +9,8 @@
  * than is due, so the bound holds only for an origin whose waiting batches fit into its share.
  *
  * A primary is blamed only for what it can have. So the time of a batch stands still while too few replicas
- * acknowledge it (`payload/batch-life.ts`), and begins again when an earlier one of its origin appears (`batch-pool.ts`).
+ * acknowledge it (`payload/batch-life.ts`), and begins again when an earlier one of its origin appears, or one of
+ * another incarnation takes effect (`batch-pool.ts`).
  */
 
 import type { PooledBatch, SharedState } from './state.ts';
@@ -54,27 +55,30 @@ export function countDueTicks(state: SharedState, isPaused: boolean): number {
 }
 
 /**
- * The due batches are of one incarnation and within one window of numbers. So they use different registers of the vote board,
- * and this replica can offer all of them to the primary at once.
+ * Each incarnation has due batches of its own, because those of an earlier one may never be acknowledged. They are
+ * within one window of numbers, so they use different registers, and this replica can offer all of them at once.
  */
 function* dueBatchesOf(
   { config }: SharedState,
   waiting: readonly PooledBatch[],
   shares: number,
 ): Generator<PooledBatch> {
-  const first = (waiting[0] as PooledBatch).reference;
-  const countMax = Math.min(dueBatchesMax, config.referencesMax, waiting.length);
-  let envelopes = 0;
-  let bytes = 0;
-  for (let index = 0; index < countMax; index++) {
-    const batch = waiting[index] as PooledBatch;
-    const { incarnation, number } = batch.reference;
-    if (incarnation !== first.incarnation || number >= first.number + config.window) return;
+  const countMax = Math.min(dueBatchesMax, config.referencesMax);
+  let first = (waiting[0] as PooledBatch).reference;
+  let [count, envelopes, bytes] = [0, 0, 0];
+  for (const batch of waiting) {
+    const { reference } = batch;
+    if (reference.incarnation !== first.incarnation) {
+      first = reference;
+      count = envelopes = bytes = 0;
+    }
+    if (count >= countMax || reference.number >= first.number + config.window) continue;
+    if (shares * envelopes >= config.blockEnvelopesMax) continue;
+    if (shares * bytes >= config.blockBytesMax) continue;
     yield batch;
-    envelopes += batch.reference.count;
-    bytes += batch.reference.bytes;
-    if (shares * envelopes >= config.blockEnvelopesMax) return;
-    if (shares * bytes >= config.blockBytesMax) return;
+    count++;
+    envelopes += reference.count;
+    bytes += reference.bytes;
   }
 }
 
