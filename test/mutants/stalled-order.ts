@@ -98,7 +98,7 @@ export const stalledOrderBugs: readonly Mutant[] = [
     id: 'M745',
     bug: 'lets replicas vouch for a config that have not voted for it',
     file: 'orderer/consensus/two-phase/requests',
-    was: 'chain.at(-1)?.head === head',
+    was: 'hasVotedFor(state, replica, link)',
     becomes: 'true',
     tests: ['simulation/announced-versions'],
   },
