@@ -183,8 +183,9 @@ export class ChannelRestart {
   }
 
   /**
-   * An orderer that has not journalled the blocks would later copy a liar's longer chain in their place. So one that
-   * has crashed meanwhile must be back, and is asked again with its new challenge.
+   * All correct orderers must have signed before a liar gets a certificate. A signer takes the block from anyone at
+   * any time, while an orderer that has not signed could be told to copy another chain. So one that has crashed
+   * meanwhile must be back, and is asked again with its new challenge.
    */
   async #collectSignatures(chain: CommonChain, blocks: readonly Uint8Array[]): Promise<Answer[]> {
     const result = 'signed the voted blocks';

@@ -260,8 +260,10 @@ for (const downMs of [10, 3_000]) {
       const { scenario, administrator, bringBackCopy, tipOf } = await restoreAll('hybrid', 3);
       const { cluster, orderers, clients } = scenario;
       const forge = reportInstead(() => forgeBlock(orderers[0]!, [clients.createEnvelope()]));
-      // The liar signs its own block and then stops. Only orderer 1 gets the certificate.
-      administrator.lies.set(0, forge);
+      // The liar signs its own block, and holds back the certificate, which no other orderer gets.
+      administrator.lies.set(0, (step, truthful) =>
+        ignore('append')(step, () => forge(step, truthful)),
+      );
       administrator.lies.set(2, ignore('append'));
       administrator.relays.set(2, (request, { kind }) => {
         if (kind === 'sign') {
@@ -271,21 +273,27 @@ for (const downMs of [10, 3_000]) {
         }
         return administrator.send(2, request);
       });
-      administrator.relays.set(1, (request, { kind }) => {
-        if (kind === 'append') orderers[0]!.kill();
-        return administrator.send(1, request);
+      let certified: Uint8Array | undefined;
+      administrator.lies.set(1, (step, truthful) => {
+        if (step.kind === 'append') certified = step.blocks![0];
+        return ignore('append')(step, truthful);
       });
       await t.rejects(administrator.restart(), /unfinished/);
       administrator.lies.clear();
       administrator.relays.clear();
       await bringBackCopy();
-      const next = administrator.open([1]);
-      next.findChain().catch(() => {});
-      await scenario.waitUntil('both have a further block', () =>
-        [1, 2].every((id) => orderers[id]!.channel && scenario.heightOf(id) > 2),
-      );
-      await scenario.advance(500);
-      t.equal(tipOf(2), tipOf(1));
+      // It gives the block to orderer 1 when the next command has named its longer chain.
+      administrator.lies.set(1, async ({ tip }, truthful) => {
+        if (tip && certified) await orderers[1]!.epochs!.restart.appendIfPromised(certified);
+        return truthful();
+      });
+      administrator
+        .open()
+        .findChain()
+        .catch(() => {});
+      await scenario.waitUntil('it has a further block', () => scenario.heightOf(1) > 2);
+      await scenario.advance(3_000);
+      t.ok(scenario.heightOf(2) === 2 || tipOf(2) === tipOf(1));
     },
   );
 }

@@ -288,8 +288,9 @@ t.test('restart: a liar that relays cannot use up the serials of another orderer
 t.test(
   'restart: the intact orderer is not blamed for a liar that is slow to stop copying',
   async (t) => {
-    const { administrator, killAllAndKeep } = await startChannel('hybrid');
+    const { scenario, administrator, killAllAndKeep } = await startChannel('hybrid');
     killAllAndKeep(1);
+    await scenario.advance(3_000);
     const { runtime } = administrator.open().surveyor.options;
     administrator.lies.set(0, async ({ kind, tip }, truthful) => {
       if (kind === 'follow' && !tip) await pause(runtime, 61_000);
