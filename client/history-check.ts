@@ -35,7 +35,7 @@ export async function checkHistory(reader: LogReader, text: string): Promise<His
   if (fault !== undefined) return fault;
 
   const neededCount = reader.witnessCount(configs.at(-1)!);
-  const checkpoints = await reader.askSeveral(reader.fetchCheckpoint, 2 * neededCount - 1);
+  const checkpoints = await reader.readCheckpoints(2 * neededCount - 1, earlier.size);
   const longer = checkpoints.filter(({ size }) => size >= earlier.size);
   const results = await Promise.allSettled(longer.map((later) => reader.compare(earlier, later)));
   const compared = results.map((result) =>

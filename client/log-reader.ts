@@ -46,13 +46,6 @@ export class LogReader {
     return hedgedRequest(ranking, attempt, retryMs, AbortSignal.timeout(slowResponseMsMax));
   }
 
-  /** Returns the valid responses of up to `count` orderers. */
-  async askSeveral<T>(attempt: Attempt<T>, count = Number.POSITIVE_INFINITY): Promise<T[]> {
-    const { ranking, retryMs } = this.#requester;
-    const limits = { retryMs, othersMs: ranking.defaultSilenceMs, count };
-    return [...(await askAll(ranking, attempt, limits)).values()];
-  }
-
   /** How many orderers must agree: enough to include a correct one, or all that the client was given. */
   witnessCount(config: VerifiedConfig): number {
     const { length } = this.#requester.ranking.orderers;
@@ -95,9 +88,36 @@ export class LogReader {
   /** A faulty orderer can serve an outdated checkpoint, so the largest of several is taken. */
   async readCheckpoint(): Promise<string> {
     const { witnessCount } = this.#requester.ranking;
-    return (
-      await this.selectLargest(await this.askSeveral(this.fetchCheckpoint, 2 * witnessCount - 1))
-    ).text;
+    return (await this.selectLargest(await this.readCheckpoints(2 * witnessCount - 1))).text;
+  }
+
+  /**
+   * The checkpoints of up to `count` orderers. In `hybrid`, one silent orderer keeps the others from ruling out newer
+   * blocks. Their local checkpoints then count if they reach `sizeMin`, so that lagging is not taken for a loss.
+   */
+  async readCheckpoints(count: number, sizeMin = 0) {
+    const attempt = async (orderer: string, signal: AbortSignal) => {
+      const url = `${orderer}/log/checkpoint`;
+      try {
+        return await this.#fetchCheckpoint(url, signal);
+      } catch (error) {
+        const isUnconfirmed = error instanceof ProblemError && error.code === 'catching-up';
+        if (!isUnconfirmed || !(await this.#isHybrid())) throw error;
+        const local = await this.#fetchCheckpoint(`${url}?covers=local`, signal).catch(() => {});
+        if (local === undefined || local.size < sizeMin) throw error;
+        return local;
+      }
+    };
+    const { ranking, retryMs } = this.#requester;
+    const limits = { retryMs, othersMs: ranking.defaultSilenceMs, count };
+    return [...(await askAll(ranking, attempt, limits)).values()];
+  }
+
+  /** Undefined without `trust`. */
+  #isHybrid(): Promise<boolean> | undefined {
+    return this.#requester.chain?.withConfigs(
+      async ({ configs }) => configs.at(-1)!.faultModel.name === 'hybrid',
+    );
   }
 
   /** After a restart, the largest may be of the abandoned history. Then enough of the others must extend it. */
@@ -133,14 +153,13 @@ export class LogReader {
   }
 
   /** With `trust`, the checkpoint is verified. */
-  readonly fetchCheckpoint = async (orderer: string, signal: AbortSignal) => {
-    const url = `${orderer}/log/checkpoint`;
+  async #fetchCheckpoint(url: string, signal: AbortSignal) {
     const text = fromUtf8(await this.#fetch(url, 'text/plain', noteBytesMax, signal));
     const { origin, size, root } = requireValid(toVerdict(() => parseCheckpoint(text)));
     const trust = this.#requester.chain?.trust;
     if (trust) await this.#verify((policy) => verifyCheckpoint(trust.crypto, text, policy));
     return { origin, size, root, text };
-  };
+  }
 
   /** The tile is not verified. */
   #fetchTile(orderer: string, tile: Tile, signal: AbortSignal): Promise<Uint8Array> {

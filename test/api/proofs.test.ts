@@ -65,6 +65,18 @@ t.test('routes: the checkpoint and the tiles are those of c2sp.org/tlog-tiles', 
   orderers[0]!.main.hasNewestBlocks = false;
   const unconfirmed = await Promise.all(['log/checkpoint', 'log/tile/0/001'].map(codeOf));
   t.strictSame(unconfirmed, ['catching-up', 'catching-up']);
+  await t.rejects(clientOf(chain, urls.slice(0, 1)).checkpoint(), /cannot rule out/);
+});
+
+t.test('client: in hybrid, an unconfirmed checkpoint counts, but never as a loss', async (t) => {
+  const chain = new SignedChain(3, 1.7e12, { proofs: true, faultModel: 'hybrid' });
+  chain.extend('first');
+  const { urls, orderers } = await serveLog(t, chain.fork());
+  for (const { main } of orderers) main.hasNewestBlocks = false;
+  const client = clientOf(chain, urls.slice(1));
+  t.match(await client.verifySince(await client.checkpoint()), { ok: true, size: 2 });
+  chain.extend('second');
+  await t.rejects(client.verifySince(await checkpointOf(t, chain)), /cannot rule out/);
 });
 
 t.test(

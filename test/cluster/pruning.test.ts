@@ -6,13 +6,23 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { createBenchNetwork } from '../../bench/rest/network.ts';
 import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
-import { apiUrl, clientMsp, genesisFile, keyFile, ordererHome } from '../../cli/network/home.ts';
+import {
+  apiUrl,
+  clientMsp,
+  counterHome,
+  genesisFile,
+  keyFile,
+  ordererHome,
+} from '../../cli/network/home.ts';
 import { readSettingsFile, settingsFile } from '../../cli/network/orderer-settings.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
 import { request } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { verifyCheckpoint } from '../../proofs/checkpoint.ts';
+import { verifyProof } from '../../proofs/proof.ts';
 import { verbatim } from '../support/command-line.ts';
+import { kill } from './loaded-network.ts';
 
 const own = await createBenchNetwork({
   writers: 'listed',
@@ -128,6 +138,29 @@ t.test('pruning: in hybrid, two new orderers continue from a single survivor', a
   t.match(await clientOf(3).submit(sign(Buffer.from('after the loss'))), { status: 'certified' });
   t.match(await clientOf(3).submit(recent.at(-1)!), { duplicate: true });
 });
+
+t.test(
+  'pruning: in hybrid, one source suffices for the order and the proofs of a laggard',
+  async (t) => {
+    const laggard = clientOf(3);
+    await supervise(network).stop([3]);
+    const { height } = await client.chain();
+    await submit(3);
+    await supervise(network).stop([1, 2]);
+    await start(1, 2);
+    for (const id of [1, 2]) while ((await oldestAt(id)) <= Number(height)) await submit(1);
+    const missed = await client.submit(sign(Buffer.from('without 3')));
+    await kill(ordererHome(home, 1), counterHome(home, 1));
+    await start(3);
+    t.ok((await oldestAt(3)) > Number(height));
+    const added = await laggard.submit(sign(Buffer.from('without 1')));
+    const policy = await clientOf(2).policy();
+    t.match(verifyCheckpoint(nodeCrypto, await laggard.checkpoint(), policy), { ok: true });
+    for (const { id } of [missed, added])
+      t.match(verifyProof(nodeCrypto, await laggard.proof(id), policy), { ok: true, id });
+    await start(1);
+  },
+);
 
 t.test('pruning: a backup restores the remembered IDs of pruned blocks', async (t) => {
   await submit(2);

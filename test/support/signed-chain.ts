@@ -14,6 +14,7 @@ import { byzantineFaultModel } from '../../ledger/fault-model.ts';
 import { bytesField, concat, getBytes, messageField, uintField } from '../../ledger/protobuf.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { certifiedBlock } from './certified-block.ts';
+import { members } from './model-chain.ts';
 
 const channel = 'main';
 
@@ -90,6 +91,7 @@ function firstBlock(consenters: readonly Signer[], settings: Settings): Uint8Arr
       port: 8001 + i,
       mspId: 'Orderers',
       identity: publicKeyPem,
+      ...(settings.faultModel === 'hybrid' && { counter: members[i]!.counter }),
     })),
     writers: 'anyone',
     administrators: [],

@@ -10,7 +10,7 @@ import { confirmNewestBlocks } from '../../waits.ts';
 import type { App } from '../context.ts';
 import { unconfirmedProblem } from '../read-waits.ts';
 import { responses } from '../schemas/operations.ts';
-import { named } from '../schemas/parameters.ts';
+import { enumParameter, named, query } from '../schemas/parameters.ts';
 import { findCertified, idParams } from './transactions.ts';
 
 const problemCodes = {
@@ -50,11 +50,19 @@ export async function proofRoutes(app: App): Promise<void> {
       operationId: 'getCheckpoint',
       summary:
         'Size and root of the log with all certified transactions, cosigned by a quorum (c2sp.org/tlog-checkpoint)',
+      querystring: query({
+        covers: enumParameter(
+          '`local`: only the blocks of this orderer, without ruling out that more are certified',
+          ['all', 'local'],
+          'all',
+        ),
+      }),
       response: responses({ [textType]: text }),
     },
-    async handler({ channel: { port }, getSignal }) {
+    async handler({ channel: { port }, query: { covers }, getSignal }) {
       // A reader could take an outdated checkpoint for a chain that has lost its end.
-      if (!(await confirmNewestBlocks(port, getSignal()))) return unconfirmedProblem(port);
+      if (covers === 'all' && !(await confirmNewestBlocks(port, getSignal())))
+        return unconfirmedProblem(port);
       const checkpoint = await port.transparencyLog.readCheckpoint();
       return isRefusal(checkpoint) ? problemOf(checkpoint) : textResponse(checkpoint);
     },
