@@ -72,7 +72,17 @@ async function start(t: Test) {
   while (all.length < ownConnectionsMax) await connect();
   await until(async () => (await send(all[0]!, '/readyz')).statusCode === 200);
   t.equal(threads.length, 2, 'the workers start with the orderer');
-  const clients = [all[0]!, await connect(), await connect()] as const;
+  // A worker that has been silent for a moment is passed over, so the order of connections does not tell who has one.
+  const connectTo = async (thread: Worker): Promise<Client> => {
+    const sent = t.capture(thread, 'postMessage', thread.postMessage);
+    await until(async () => {
+      await connect();
+      return sent().some(({ args }) => args[0].kind === 'connection');
+    });
+    sent.restore();
+    return all.at(-1)!;
+  };
+  const clients = [all[0]!, await connectTo(threads[0]!), await connectTo(threads[1]!)] as const;
   return { network, orderer, flags, clients, connect, threads, errors };
 }
 
@@ -132,6 +142,20 @@ t.test('workers: no connection waits for one that is starting', async (t) => {
   }
   t.equal(servedHere, ownConnectionsMax + 2);
   t.strictSame(workers.connectionCounts, [0]);
+});
+
+t.test('workers: a connection ends if its worker ends while taking it', async (t) => {
+  const program = `import { parentPort, workerData } from 'node:worker_threads';
+    parentPort.once('message', () => (workerData.taken[0] = 1));`;
+  const worker = new ApiWorker(runningInstead(program));
+  const server = createServer({ pauseOnConnect: true }, (socket) =>
+    worker.add(socket, () => t.fail('it is served twice')),
+  );
+  t.teardown(() => server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const client = createConnection((server.address() as AddressInfo).port, '127.0.0.1');
+  await once(client.resume(), 'close');
+  t.equal(await worker.ended, 'its thread has ended');
 });
 
 t.test(
@@ -235,8 +259,8 @@ t.test(
     await Promise.race(untaken);
     await threads[0]!.terminate();
     await Promise.all(loads);
-    await until(() => errors.length === 2);
-    t.strictSame(errors, ['its thread has ended', 'it has not answered 15 checks']);
+    await until(() => errors.length >= 2);
+    t.strictSame(errors.toSorted(), ['it has not answered 15 checks', 'its thread has ended']);
     t.notOk(
       (await Promise.all(untaken)).includes(undefined),
       'the main thread serves what a worker has not taken',

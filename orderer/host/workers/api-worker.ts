@@ -132,12 +132,15 @@ export class ApiWorker {
     else this.#send({ kind: 'ping' });
   }
 
-  /** Node has closed the descriptors that the thread had taken. Nothing was read from the others. */
+  /**
+   * Node has closed the descriptors that the thread had taken, unless the thread ended while it took one. So these
+   * connections are shut down, which a client notices even then. Nothing was read from the others.
+   */
   #releaseConnections(): void {
     for (const [number, { socket, descriptor, serveHere }] of this.#connections) {
-      if (number < this.#taken[0]!) socket.destroy();
+      if (number < this.#taken[0]!) socket.on('error', () => {}).destroySoon();
       else closeSync(descriptor);
-      if (!socket.destroyed) serveHere();
+      if (socket.writable) serveHere();
     }
     this.#connections.clear();
   }
