@@ -16,6 +16,8 @@ import type { SimulatedOrderer } from './simulated-orderer.ts';
 /** `configs`: those of its orderer when it answered. */
 type Answer = { readonly note: string; readonly configs: readonly ChannelConfig[] };
 
+type Which = 'newest' | 'oldest';
+
 const timeoutMs = 20_000;
 
 export class LogChecker {
@@ -52,8 +54,11 @@ export class LogChecker {
       this.#answers.push({ note, configs: epochs.configs.upTo(Number.POSITIVE_INFINITY) });
   }
 
-  /** Call it when the cluster has recovered. */
-  async finish(): Promise<void> {
+  /**
+   * Call it when the cluster has recovered. `oldest` asks for the first block that all correct orderers have. That is
+   * due only if no tree was damaged, because the search for an earlier start may then pause for an hour.
+   */
+  async finish(which: Which = 'newest'): Promise<void> {
     const cluster = this.#cluster;
     const { orderers, checker } = cluster;
     const unproven = new Map(
@@ -62,7 +67,7 @@ export class LogChecker {
         .map((orderer) => [orderer, 'it did not answer']),
     );
     const prove = async (orderer: SimulatedOrderer): Promise<void> => {
-      const why = await this.#proveNewest(orderer);
+      const why = await this.#prove(orderer, which);
       if (why === undefined) unproven.delete(orderer);
       else if (unproven.has(orderer)) {
         unproven.set(orderer, why);
@@ -86,10 +91,14 @@ export class LogChecker {
   }
 
   /** Returns why there is no valid proof yet. */
-  async #proveNewest({ id, epochs, servedStore }: SimulatedOrderer): Promise<string | undefined> {
+  async #prove(
+    { id, epochs, servedStore }: SimulatedOrderer,
+    which: Which,
+  ): Promise<string | undefined> {
     if (!epochs?.isRunning || servedStore === undefined) return 'it is down';
-    const { keys } = this.#cluster;
-    const block = servedStore.height - 1;
+    const { keys, orderers } = this.#cluster;
+    const oldest = orderers.map((each) => (each.isCorrect && each.servedStore?.oldest) || 0);
+    const block = which === 'newest' ? servedStore.height - 1 : Math.max(...oldest);
     const { data } = parseBlock(this.#blocks[block]!)!;
     const proof = await epochs.transparencyLog.proveEntry({ block, index: data.length - 1 });
     const configs = epochs.configs.upTo(epochs.channel.config.block);

@@ -230,7 +230,9 @@ export class OrdererWorld implements World {
   }
 
   async #checkProofs(): Promise<void> {
-    if (this.cluster.profile.settings.proofs) await new LogChecker(this.cluster).finish();
+    if (this.cluster.profile.settings.proofs)
+      for (const which of ['newest', 'oldest'] as const)
+        await new LogChecker(this.cluster).finish(which);
     await this.advance(0);
   }
 }
