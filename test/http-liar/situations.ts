@@ -37,23 +37,30 @@ const ordering =
     return { ...uses, gateway: useGateway(gateway) };
   };
 
-/** The liar has the administrator's key, and signs a restart that gives the other consenters keys of its own. */
-async function forgeRestart(network: LiarNetwork): Promise<void> {
-  const blocks = await network.truth.storedBlocks(0);
+/** The liar has the administrator's key, and signs restarts that give the other consenters keys of its own, or remove them. */
+async function forgeRestarts(network: LiarNetwork): Promise<void> {
+  const trueBlocks = await network.truth.storedBlocks(0);
   const signers = [{ id: 1, signer: loadIdentity(keyFile(network.home, 'admin')) }];
-  const consenters = configAfter(blocks).consenters.map((each) =>
-    each.id === liarId
-      ? each
-      : { ...each, identity: generateSigner('ed25519').signer.publicKeyPem },
-  );
-  // So many that this chain stays the one with the most configs for a while.
-  for (let left = 60; left > 0; left--)
-    blocks.push(
-      operatorRestartBlock(nodeCrypto, configAfter(blocks), blocks.at(-1)!, signers, {
-        consenters,
-      }),
-    );
-  await network.liar.rememberChain('a forged restart', blocks);
+  const members = configAfter(trueBlocks).consenters;
+  const forgeries = {
+    'a forged restart with other keys': members.map((each) =>
+      each.id === liarId
+        ? each
+        : { ...each, identity: generateSigner('ed25519').signer.publicKeyPem },
+    ),
+    'a forged restart without the others': members.filter(({ id }) => id === liarId),
+  };
+  for (const [name, consenters] of Object.entries(forgeries)) {
+    const blocks = [...trueBlocks];
+    // So many that this chain stays the one with the most configs for a while.
+    for (let left = 60; left > 0; left--)
+      blocks.push(
+        operatorRestartBlock(nodeCrypto, configAfter(blocks), blocks.at(-1)!, signers, {
+          consenters,
+        }),
+      );
+    await network.liar.rememberChain(name, blocks);
+  }
 }
 
 async function prune(network: LiarNetwork): Promise<void> {
@@ -174,7 +181,7 @@ export const situations: Readonly<Record<string, Situation>> = {
     await network.succeed('network add', []);
     await network.succeed(`network remove ${victimId}`, []);
   }),
-  'stolen-key': ordering(forgeRestart),
+  'stolen-key': ordering(forgeRestarts),
   pruned: ordering(prune),
   restarted: ordering(restoreAndRestart),
   restored: restored(true),
