@@ -12,6 +12,7 @@ import {
   widenSurvey,
 } from './chain-survey.ts';
 import { createClient, findDefaultGenesis, ordererUrls } from './connection.ts';
+import { urlsOf } from './responders.ts';
 
 /** A firewall that drops the requests to the other members delays each command by this time. */
 const memberTimeoutMs = 1_000;
@@ -23,18 +24,27 @@ const memberTimeoutMs = 1_000;
 async function findOrderers(given: readonly string[], genesis: Uint8Array, timeoutMs?: number) {
   const config = rootOf(nodeCrypto, genesis);
   const areEnough = new Set(given).size > 1 && hasEnoughUrls({ urls: given, config });
-  if (areEnough || process.env['VERBATIM_ASK_MEMBERS'] === 'false') return given;
-  const { answers, doubt } = await widenSurvey(await surveyChain(given, genesis), timeoutMs);
-  if (doubt !== undefined) warnUnconfirmed(doubt);
-  return [...new Set([...given, ...answers.map(({ source }) => source.url)])];
+  if (areEnough || process.env['VERBATIM_ASK_MEMBERS'] === 'false') return { urls: given, config };
+  const wide = await widenSurvey(await surveyChain(given, genesis), timeoutMs);
+  if (wide.doubt !== undefined) warnUnconfirmed(wide.doubt);
+  const urls = [...new Set([...given, ...wide.answers.map(({ source }) => source.url)])];
+  return { urls, config: wide.config };
 }
 
 /** A gateway must also start while its orderer is down. Then it asks the members that block 0 names. */
-export const findGatewayOrderers = (given: readonly string[], genesis: Uint8Array) =>
-  findOrderers(given, genesis).catch(() => {
+export async function findGatewayOrderers(given: readonly string[], genesis: Uint8Array) {
+  const { urls, config } = await findOrderers(given, genesis).catch(async () => {
     warnUnconfirmed('no orderer in VERBATIM_API has shown its config');
-    return addMemberUrls({ urls: given, config: rootOf(nodeCrypto, genesis), answers: [] });
+    const config = rootOf(nodeCrypto, genesis);
+    return { urls: await addMemberUrls({ urls: given, config, answers: [] }), config };
   });
+  if (urls.length === given.length) return urls;
+  // A member that is silent now can later stand in for an added one. But it may be behind a firewall, so it is
+  // added only if the gateway can do without it.
+  const listed = config.consenters.flatMap((member) => urlsOf(member, [], config, given[0]));
+  const areEnough = hasEnoughUrls({ urls, config }) && urls.every((url) => listed.includes(url));
+  return areEnough ? [...new Set([...urls, ...listed])] : urls;
+}
 
 /** A client that verifies what it reads. Without a trusted block 0, it also accepts that of another network. */
 export async function openClient(trusted?: Uint8Array): Promise<Client> {
@@ -43,7 +53,7 @@ export async function openClient(trusted?: Uint8Array): Promise<Client> {
     ? { genesis: trusted, isTrusted: true }
     : await findGenesis(given);
   // Whoever has chosen block 0 has also chosen the addresses of the members, so they get no request.
-  const urls = isTrusted ? await findOrderers(given, genesis, memberTimeoutMs) : given;
+  const urls = isTrusted ? (await findOrderers(given, genesis, memberTimeoutMs)).urls : given;
   return createClient(urls, genesis, { isFirstArchive: new Set(given).size === 1 });
 }
 

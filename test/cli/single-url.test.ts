@@ -7,7 +7,12 @@ import { toHex } from '../../base/text.ts';
 import { fetchConfig } from '../../cli/channel/config-change.ts';
 import { verifyChain } from '../../cli/client/block-source.ts';
 import { fetchNetworkStatus } from '../../cli/client/orderer-states.ts';
-import { openClient, openEvidenceClient, openSubmittingClient } from '../../cli/client/readers.ts';
+import {
+  findGatewayOrderers,
+  openClient,
+  openEvidenceClient,
+  openSubmittingClient,
+} from '../../cli/client/readers.ts';
 import { submitInputs } from '../../cli/client/submit-inputs.ts';
 import { followerOptions } from '../../cli/coordination/chain-options.ts';
 import { genesisFile, networkHome } from '../../cli/network/home.ts';
@@ -118,6 +123,20 @@ t.test(
     t.same(await find(), all);
   },
 );
+
+t.test('single URL: a gateway does not depend on the only member that it reaches', async (t) => {
+  t.capture(console, 'error');
+  const { handlers, urls: running } = await mockOrderers(t, [current, current]);
+  const find = (given: string[]) => findGatewayOrderers(given, backup.genesis);
+  t.same(await find(urls), [1, 2, 3, 4].map(urlOf));
+  // The other members may be behind a firewall, so they must not become necessary.
+  const proxy = 'http://proxy.invalid';
+  handlers.set(proxy, handlers.get(urlOf(1))!);
+  t.same(await find([proxy]), [proxy, ...running]);
+  t.same(await find(running), running);
+  handlers.delete(urlOf(2));
+  t.same(await find(urls), urls);
+});
 
 const ordered = backup.fork().extend();
 const unsigned = () =>

@@ -416,7 +416,7 @@ export const lightClientBugs: readonly Mutant[] = [
     bug: 'lets a gateway follow only the given URL',
     file: 'cli/client/readers',
     was: 'findOrderers(given, genesis).catch',
-    becomes: 'Promise.resolve(given).catch',
+    becomes: 'Promise.resolve({ urls: given }).catch',
     tests: ['cli/single-url'],
   },
   {
@@ -466,5 +466,13 @@ export const lightClientBugs: readonly Mutant[] = [
     was: 'dropUnknown(schemas.header, header)',
     becomes: 'header',
     tests: ['client/verified-reads'],
+  },
+  {
+    id: 'M998',
+    bug: 'lets a gateway depend on the only member that it has reached at its start',
+    file: 'cli/client/readers',
+    was: 'areEnough ?',
+    becomes: 'false ?',
+    tests: ['cli/single-url'],
   },
 ];
