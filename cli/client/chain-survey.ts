@@ -149,19 +149,23 @@ export async function widenSurvey(first: ChainSurvey, timeoutMs?: number): Promi
   if (hasEnoughUrls(first)) return first;
   const urls = await addMemberUrls(first, timeoutMs);
   const wide = await surveyChain(urls, first.root.bytes).catch(() => first);
-  const { config, answers } = wide;
+  return { ...wide, doubt: wide.doubt ?? describeShortage(wide) };
+}
+
+/** Undefined if so many members have the config that a correct one is among them. */
+function describeShortage({ config, answers }: Survey): string | undefined {
   const holders = answers.filter((answer) => descendsFrom(answer.config, config));
   const count = countOrderers(holders, config);
-  if (wide.doubt !== undefined || count >= witnessesAmong(config.faultModel.n)) return wide;
-  return {
-    ...wide,
-    doubt: `the chain was found at only ${count} of ${config.faultModel.n} orderers`,
-  };
+  if (count >= witnessesAmong(config.faultModel.n)) return undefined;
+  return `the chain was found at only ${count} of ${config.faultModel.n} orderers`;
 }
 
 export function warnUnconfirmed(why: string): void {
   console.error(`The chain may be outdated or abandoned: ${why}.`);
 }
+
+/** A command warns only when it first reads a chain, because it may then stop and add members itself. */
+const readChains = new Set<string>();
 
 /** Throws a Failure unless enough orderers have the config. If these are too few for that, it asks the other members. */
 export async function confirmChain(
@@ -170,15 +174,15 @@ export async function confirmChain(
 ): Promise<ChainSurvey> {
   const first = await whileStarting(given, () => surveyChain(given, genesis));
   const { doubt, root } = first;
+  const isFirstRead = !readChains.has(root.history);
+  readChains.add(root.history);
   if (acceptsDoubt || (doubt === undefined && hasEnoughUrls(first))) return first;
   const urls = await addMemberUrls(first);
   const light = openLightClient(urls, root);
-  return {
-    ...(await whileStarting(urls, () => light.current()).catch(throwFailure)),
-    light,
-    root,
-    urls,
-  };
+  const survey = await whileStarting(urls, () => light.current()).catch(throwFailure);
+  const shortage = describeShortage(survey);
+  if (isFirstRead && shortage !== undefined) warnUnconfirmed(shortage);
+  return { ...survey, light, root, urls };
 }
 
 /** Repeats the work while it fails and an orderer is opening the channel. */

@@ -217,3 +217,11 @@ t.test('single URL: evidence is read from a forked chain, and without any config
   lie(1, /claim/, () => problemResponse(500, 'internal'));
   t.same(await read(), [1]);
 });
+
+t.test('single URL: the administrator is warned once if no member confirms a config', async (t) => {
+  const warnings = t.capture(console, 'error');
+  await mockOrderers(t, [new TwinChain()]);
+  await fetchConfig(urls);
+  await fetchConfig(urls);
+  t.match(warnings.args().join('\n'), /^.*only 1 of 4 orderers\.$/);
+});

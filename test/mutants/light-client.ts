@@ -475,4 +475,12 @@ export const lightClientBugs: readonly Mutant[] = [
     becomes: 'false ?',
     tests: ['cli/single-url'],
   },
+  {
+    id: 'M999',
+    bug: 'does not warn the administrator of a config that only one orderer has shown',
+    file: 'cli/client/chain-survey',
+    was: 'isFirstRead &&',
+    becomes: 'false &&',
+    tests: ['cli/single-url'],
+  },
 ];
