@@ -111,20 +111,13 @@ function listRisks({ config: { consenters }, peers, laggards }: CommonChain): st
 }
 
 /** The counters for the restart block, one for each consenter. Empty unless the fault model is `hybrid`. */
-export async function chooseCounters(
-  { counters, acceptedLosses }: Pick<RestartOptions, 'counters' | 'acceptedLosses'>,
-  { config, members, peers }: CommonChain,
+async function chooseCounters(
+  { counters, acceptedLosses }: RestartOptions,
+  { config, peers }: CommonChain,
 ) {
   if (config.faultModel.name !== 'hybrid') return [];
-  const tolerated = refusalsMax(config, members.length);
-  const entries = await withPresentCounters(
-    config.consenters,
-    counters,
-    peers,
-    acceptedLosses,
-    tolerated,
-  );
-  return entries.map(({ counter }) => counter!);
+  const members = await withPresentCounters(config.consenters, counters, peers, acceptedLosses);
+  return members.map(({ counter }) => counter!);
 }
 
 /** These blocks may change the consenters and their keys, so the next survey shows who has taken them. */

@@ -151,7 +151,7 @@ export async function withPresentCounters<Entry extends CounterHolder>(
   named: NamedCounters,
   members: readonly Member[],
   accepted: AcceptedLosses,
-  tolerated: number,
+  tolerated = 0,
 ): Promise<Entry[]> {
   const failures = new Map<number, Failure>();
   const present = await Promise.all(
@@ -173,9 +173,7 @@ export async function withPresentCounters<Entry extends CounterHolder>(
   );
   if (failures.size > tolerated) throwFailures([...failures.values()]);
   for (const id of failures.keys())
-    console.error(
-      `Orderer ${id} does not report its counter, and will not vote without it. If it has a new one, add --counter ${id}=<key>:<instance>.`,
-    );
+    console.error(`Orderer ${id} does not report its counter, and will not vote without it.`);
   return present;
 }
 

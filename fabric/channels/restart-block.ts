@@ -57,11 +57,9 @@ export async function signRestart(
   // If orderers signed two restart blocks with one number, both could get a quorum, and the chain would fork.
   if (earlier !== undefined && !isSameRestart(earlier, block))
     return `this orderer has signed another restart block ${height}. If that one will never be used, stop the orderer and start it again`;
-  // In `hybrid` each refusal stops the restart. So an orderer without its counter signs, if its entry stays the same.
-  const current = counter.status.kind === 'unreachable' ? config : undefined;
   const error =
     restartBlockError(crypto, end, block, clock()) ??
-    counter.findMismatch(channelConfig(crypto, encodeBlock(block)), current);
+    counter.findMismatch(channelConfig(crypto, encodeBlock(block)));
   if (error !== undefined) return error;
   if (config.settings.hardened && !isCreatedBetween(block, restart.startedAtMs, clock()))
     return 'the block was not created since this orderer has started, so it may have been used before. Begin with a new one';

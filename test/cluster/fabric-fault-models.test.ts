@@ -63,10 +63,7 @@ t.test(
     rmSync(counterFolder(home, 3), { recursive: true });
     const { key, instance } = await createCounter(counterFolder(home, 3));
     const option = `--counter 3=${key}:${instance}`;
-    t.match(await restart(), {
-      code: 7,
-      stderr: new RegExp(`add --counter 3=.*whose counter is ${key}`, 's'),
-    });
+    t.match(await restart(), { code: 1, stderr: `add ${option}` });
     expectSuccess(t, await restart(...option.split(' ')), /orders again/);
     t.equal(readFileSync(`${counterFolder(home, 3)}.entry`, 'utf8'), `${key}:${instance}\n`);
     await fabric('kill', '1');

@@ -513,12 +513,4 @@ export const restartBugs: readonly Mutant[] = [
     becomes: '0',
     tests: ['simulation/restart-mishaps'],
   },
-  {
-    id: 'M970',
-    bug: 'in Fabric, stops for a liar that says it lacks its counter',
-    file: 'cli/fabric/restart',
-    was: 'refusalsMax(config, members.length)',
-    becomes: '0',
-    tests: ['simulation/restart-liars'],
-  },
 ];

@@ -1,7 +1,6 @@
 /** No claim of a liar stops an operator's restart or displaces an answer, and no liar can speak for another orderer. */
 import t from 'tap';
 import { fromBase64, toBase64 } from '../../base/text.ts';
-import { chooseCounters } from '../../cli/fabric/restart.ts';
 import { withPresentCounters } from '../../cli/restart/procedure.ts';
 import {
   type Answer,
@@ -225,23 +224,13 @@ for (const name of [
 t.test('restart: goes on if no more orderers lack their counters than may lie', async (t) => {
   const { administrator, killAllAndKeep } = await startChannel('hybrid');
   killAllAndKeep(1);
-  const chain = await administrator.findStoppedChannel();
-  const { config, members } = chain;
+  const { config, members } = await administrator.findStoppedChannel();
   const { consenters } = config;
   const choose = (named = new Map()) =>
     administrator.during(withPresentCounters(consenters, named, members, [], 1));
   const showOtherCounter = changeState({ counter: members[2]!.state.counter! });
   administrator.lies.set(0, showOtherCounter);
   t.equal((await choose())[0]!.counter, consenters[0]!.counter);
-  const chooseForFabric = (peers = members) =>
-    administrator.during(
-      chooseCounters(
-        { counters: new Map(), acceptedLosses: [] },
-        { ...chain, members: peers, peers },
-      ),
-    );
-  t.equal((await chooseForFabric())[0], consenters[0]!.counter);
-  await t.rejects(chooseForFabric(members.slice(0, 2)), /Orderer 1/, 'no quorum would vote');
   await t.rejects(choose(new Map([[1, consenters[1]!.counter]])), /Orderer 1/, 'a wrong --counter');
   administrator.lies.set(1, showOtherCounter);
   await t.rejects(choose(), /Orderer 1.*Orderer 2/s);

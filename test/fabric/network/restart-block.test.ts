@@ -28,7 +28,7 @@ const signerOf = (id: number) =>
   loadAdministrator(ordererMsp, join(ordererFolder(network.home, id), 'msp')).signer;
 
 /** Those with higher numbers have started later, and their clocks are behind. */
-function createOrderer(id: number, isEarlierVersion = false, kind = 'reachable') {
+function createOrderer(id: number, isEarlierVersion = false) {
   let clockMs = nowMs - 900 * id;
   const restart = {
     startedAtMs: nowMs - 60_000 * (4 - id),
@@ -39,12 +39,10 @@ function createOrderer(id: number, isEarlierVersion = false, kind = 'reachable')
   const store = { height: 1, block: async () => ({ kind: 'block', bytes: genuine }) };
   const services = { crypto, store, clock: () => clockMs++, random: randomBytes };
   const epoch = { id: config.hash, configBlock: genuine };
-  const findMismatch = (next: ChannelConfig, current?: ChannelConfig) =>
-    (kind === 'reachable' || current) && isSameCounter(countersOf(next)[id - 1], counters[id - 1]!)
-      ? undefined
-      : 'another counter';
+  const findMismatch = (next: ChannelConfig) =>
+    isSameCounter(countersOf(next)[id - 1], counters[id - 1]!) ? undefined : 'another counter';
   const channel = { services, config, epoch, signer: signerOf(id) };
-  const epochs = { self: id - 1, restart, counter: { findMismatch, status: { kind } }, channel };
+  const epochs = { self: id - 1, restart, counter: { findMismatch }, channel };
   return {
     id,
     address: `${id}`,
@@ -126,9 +124,4 @@ t.test('restart block: the block of an interrupted command is finished', async (
 
 t.test('restart block: orderers of version 0.4 are asked for no drafts', async (t) => {
   t.strictSame((await sign([1, 2, 3].map((id) => createOrderer(id, true)))).signers, [1, 2, 3]);
-});
-
-t.test('restart block: an orderer signs although it does not reach its counter', async (t) => {
-  const orderers = [createOrderer(1, false, 'unreachable'), createOrderer(2), createOrderer(3)];
-  t.strictSame((await sign(orderers)).signers, [1, 2, 3]);
 });
