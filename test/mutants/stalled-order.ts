@@ -103,6 +103,14 @@ export const stalledOrderBugs: readonly Mutant[] = [
     tests: ['simulation/announced-versions'],
   },
   {
+    id: 'M991',
+    bug: 'lets replicas vouch for a config that have voted for another head',
+    file: 'orderer/consensus/two-phase/requests',
+    was: 'chain.at(-1)?.head === head',
+    becomes: 'true',
+    tests: ['consensus/two-phase/step'],
+  },
+  {
     id: 'M746',
     bug: 'suspects the primary while its connection is renewed',
     file: 'orderer/channel/peers',

@@ -84,6 +84,18 @@ t.test(
   },
 );
 
+t.test('payload: a vote for another head does not vouch for a missing batch', async (t) => {
+  const core = new TestedCore();
+  const { link } = new Host(0).propose();
+  const { report } = new Host(0).propose({ references: [batch(0, 2)] });
+  core.receive(0, { kind: 'proposal', view: 0, link });
+  core.receive(0, { kind: 'report', report });
+  t.equal(core.state.reports[0]!.sequence, link.proposal.sequence);
+  t.match(fetches(core.tick(config.statusTicks)), [
+    { references: link.proposal.references, voters: { length: 0 } },
+  ]);
+});
+
 t.test('status: names the last sequence in the journal', async (t) => {
   const core = new TestedCore();
   const status = twoPhase.status(core.state);
