@@ -30,11 +30,14 @@ export class ChainChoice {
   readonly #compared = new Set<number>();
   /** Pairs of tips whose chains have parted, as their headers have shown. */
   readonly #partedTips = new Set<string>();
-  /** Shows progress while no ledger grows. A liar can make each step slow. */
-  stepCount = 0;
 
   constructor(options: SurveyOptions) {
     this.#options = options;
+  }
+
+  /** Changes with each step of `prepare`. It repeats itself if a liar makes the command return to an earlier tip. */
+  get stage(): string {
+    return [this.#tip, this.#revoked.size, this.#compared.size, this.#partedTips.size].join();
   }
 
   /**
@@ -80,7 +83,6 @@ export class ChainChoice {
     if (unrevoked.length > 0) {
       await Promise.allSettled(followers.map((follower) => follower.ask({ kind: 'follow' })));
       await Promise.all(unrevoked.map((member) => this.#revoke(config.channel, member)));
-      this.stepCount++;
       return false;
     }
     const ends = members.flatMap(({ id, end }) => (end && !this.#compared.has(id) ? end : []));
@@ -89,7 +91,6 @@ export class ChainChoice {
     const needsOrder = config.settings.hardened && idsOf(holders).length <= config.faultModel.b;
     if (needsOrder && !(await this.#compare(holders, ends))) return false;
     for (const { id } of members) this.#compared.add(id);
-    this.stepCount++;
     return true;
   }
 

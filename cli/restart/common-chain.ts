@@ -58,12 +58,17 @@ export class ChainWait {
   async wait(): Promise<CommonChain | undefined> {
     const { runtime, acceptedLosses } = this.#surveyor.options;
     const { print, isDryRun, mayOthersVote = false } = this.#options;
-    let [progress, progressMs, reportMs] = [0, runtime.now(), runtime.now()];
+    let [progressMs, reportMs] = [runtime.now(), runtime.now()];
+    // Each stage counts anew, because a liar can make it slow, and a revocation discards the headers that were read.
+    const mostBlocksByStage = new Map<string, number>();
     for (let firstHeight: number | undefined; ; ) {
       const chain = this.#toChain(await this.#surveyor.survey());
       const blocks = chain.members.reduce((sum, each) => sum + countBlocks(each, chain.height), 0);
-      const done = blocks + this.#surveyor.choice.stepCount;
-      if (done > progress) [progress, progressMs] = [done, runtime.now()];
+      const { stage } = this.#surveyor.choice;
+      if (blocks > (mostBlocksByStage.get(stage) ?? 0)) {
+        mostBlocksByStage.set(stage, blocks);
+        progressMs = runtime.now();
+      }
       const idleMs = runtime.now() - progressMs;
       const voting = judgeVoting(chain, mayOthersVote, acceptedLosses);
       const isStopped = voting === 'stopped' || (voting === 'claimed' && this.#isQuorumPretended);
@@ -80,7 +85,8 @@ export class ChainWait {
         if (isStopped) this.#giveUpNewestBlocks(chain);
         else if (voting === 'claimed') this.#isQuorumPretended = true;
         else throw new Failure('timeout', `${hasVotes}\n${describe(chain)}`);
-        [progress, progressMs] = [0, runtime.now()];
+        mostBlocksByStage.clear();
+        progressMs = runtime.now();
       } else if (runtime.now() - reportMs >= reportIntervalMs) {
         print(`Waiting until the orderers vote, or all have the newest block:\n${describe(chain)}`);
         reportMs = runtime.now();

@@ -509,8 +509,8 @@ export const restartBugs: readonly Mutant[] = [
     id: 'M969',
     bug: 'blames the intact orderer for the time that a liar has taken',
     file: 'cli/restart/common-chain',
-    was: 'this.#surveyor.choice.stepCount',
-    becomes: '0',
+    was: '{ stage } = this.#surveyor.choice',
+    becomes: 'stage = 0',
     tests: ['simulation/restart-mishaps'],
   },
 ];

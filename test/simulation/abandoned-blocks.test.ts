@@ -390,3 +390,18 @@ for (const place of ['restart', 'kept']) {
     t.equal(tipOf(2), tipOf(1));
   });
 }
+
+t.test('restart: ends although a liar shows two chains of one length in turn', async (t) => {
+  const restored = await restoreTwice(true);
+  const { scenario, administrator, abandoned, showSecondChain } = restored;
+  showSecondChain();
+  await scenario.advance(500);
+  holdBack(restored);
+  let isFirst = false;
+  administrator.lies.set(0, async (step, truthful) => {
+    if (step.kind === 'state') isFirst = !isFirst;
+    if (step.kind === 'block' && isFirst) return { blocks: [toBase64(abandoned)] };
+    return changeState({ height: 3 })(step, truthful);
+  });
+  t.match(await administrator.restart([1]), { next: 'restart' });
+});

@@ -292,9 +292,14 @@ t.test(
     killAllAndKeep(1);
     await scenario.advance(3_000);
     const { runtime } = administrator.open().surveyor.options;
-    administrator.lies.set(0, async ({ kind, tip }, truthful) => {
-      if (kind === 'follow' && !tip) await pause(runtime, 61_000);
-      return truthful();
+    // Also a correct orderer forgets the headers that it has read when its order is revoked.
+    let seenHeight = 2;
+    administrator.lies.set(0, async (step, truthful) => {
+      if (step.kind === 'follow' && !step.tip) {
+        seenHeight = 0;
+        await pause(runtime, 61_000);
+      }
+      return changeState({ seenHeight })(step, truthful);
     });
     t.match(await administrator.findStoppedChannel(), { height: 2 });
   },
