@@ -92,6 +92,7 @@ export class EpochManager {
       configs: this.configs,
       channel: () => this.channel,
       promisedHash: (number) => this.restart.promisedHash(number),
+      isRestartAnnounced: () => this.restart.isAnnounced,
       onRevoked: () => this.#observerMode.close(),
     });
     const { onFetchedBlock } = this.#rollbackGuard;

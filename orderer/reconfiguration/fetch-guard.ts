@@ -4,7 +4,7 @@
  * orderer that does not vote therefore appends a fetched block only if
  *
  * - b+1 other consenters have it, or
- * - it has signed or expects that block in a restart, or
+ * - it expects that block as the restart block, or
  * - hashes link the block to an anchor (`anchor-search.ts`), such as the tip that a restart names.
  */
 import { attempt } from '../../base/attempt.ts';
@@ -31,6 +31,7 @@ export type FetchGuardDependencies = Pick<
   channel(): Channel;
   /** The hash of the block with this number that this orderer has signed or expects in a restart. */
   promisedHash(number: number): Uint8Array | undefined;
+  isRestartAnnounced(): boolean;
   /** Blocks that were confirmed and are not appended yet must be dropped. */
   onRevoked(): void;
 };
@@ -113,7 +114,10 @@ export class FetchGuard {
   #countKnown(blocks: readonly FetchedBlock[]): number {
     const unknown = blocks.findIndex(({ number, headerHash }) => {
       const promised = this.#dependencies.promisedHash(number);
-      return promised ? !equalBytes(promised, headerHash) : !this.#search?.has(number, headerHash);
+      if (promised && !equalBytes(promised, headerHash)) return true;
+      // A signature alone confirms no kept block: after an interruption, the next command may choose another chain.
+      const isExpected = promised && this.#dependencies.isRestartAnnounced();
+      return !isExpected && !this.#search?.has(number, headerHash);
     });
     return unknown < 0 ? blocks.length : unknown;
   }

@@ -142,8 +142,8 @@ export class OperatorRestart {
     const header = parseRawDataBlock(bytes)?.header;
     if (configs.newest.settings.hardened && header?.number === store.height) {
       const promised = this.promisedHash(header.number) ?? empty;
-      if (!equalBytes(promised, headerHash(crypto.sha256, header)))
-        return 'this orderer has not signed the block, and it was not announced';
+      if (!this.isAnnounced || !equalBytes(promised, headerHash(crypto.sha256, header)))
+        return 'the block was not announced to this orderer';
     }
     return this.append([bytes]);
   }

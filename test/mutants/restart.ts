@@ -513,4 +513,20 @@ export const restartBugs: readonly Mutant[] = [
     becomes: 'stage = 0',
     tests: ['simulation/restart-mishaps'],
   },
+  {
+    id: 'M1000',
+    bug: 'fetches a kept block that the next command has abandoned',
+    file: 'orderer/reconfiguration/fetch-guard',
+    was: 'this.#dependencies.isRestartAnnounced()',
+    becomes: 'true',
+    tests: ['simulation/abandoned-blocks'],
+  },
+  {
+    id: 'M1001',
+    bug: 'takes an abandoned kept block from a caller with a token',
+    file: 'orderer/reconfiguration/operator-restart',
+    was: '!this.isAnnounced || ',
+    becomes: '',
+    tests: ['simulation/abandoned-blocks'],
+  },
 ];

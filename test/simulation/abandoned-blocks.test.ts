@@ -405,3 +405,39 @@ t.test('restart: ends although a liar shows two chains of one length in turn', a
   });
   t.match(await administrator.restart([1]), { next: 'restart' });
 });
+
+t.test('restart: a liar cannot split it with the kept block of an interrupted one', async (t) => {
+  const restored = await restoreAll('hybrid', 3);
+  const { scenario, administrator, bringBackCopy } = restored;
+  const { orderers, clients } = scenario;
+  const forge = () => forgeBlock(orderers[0]!, [clients.createEnvelope()]);
+  // Orderer 2 lags, so it does not sign. Only the liar gets the certificate.
+  const liar = holdBack(restored);
+  administrator.lies.set(0, reportInstead(forge));
+  administrator.lies.set(1, ignore('append'));
+  administrator.lies.set(2, changeState({ isConfigInForce: false }));
+  await t.rejects(administrator.restart(), /not stored the blocks/);
+  administrator.lies.clear();
+  const [kept] = await administrator.during(scenario.channelOf(0).services.store.blocks(2, 1, 1));
+  const withKeptBlock = orderers[0]!.storage.snapshot();
+  await bringBackCopy();
+  // The next command chooses the longer chain. The liar serves it only until orderer 2 has it.
+  const { store } = scenario.channelOf(2).services;
+  const append = store.append.bind(store);
+  store.append = (block) => {
+    liar.isServing = false;
+    return append(block);
+  };
+  liar.isServing = true;
+  const next = administrator.open();
+  next.findChain().catch(() => {});
+  await scenario.waitUntil('orderer 2 has the longer chain', () => scenario.heightOf(2) > 2);
+  orderers[0]!.kill();
+  withKeptBlock('image');
+  await scenario.startAndWait(0);
+  liar.isServing = true;
+  await scenario.advance(10_000);
+  t.equal(scenario.heightOf(1), 2);
+  await administrator.during(orderers[1]!.epochs!.restart.appendIfPromised(kept!));
+  t.equal(scenario.heightOf(1), 2, 'also with a token');
+});

@@ -164,7 +164,7 @@ t.test('restart: a ledger that grows during the reports is not left behind', asy
   let reports = 0;
   administrator.lies.set(0, async (step, truthful) => {
     if (step.kind !== 'report') return truthful();
-    if (++reports === 2) await orderers[1]!.epochs!.restart.appendIfPromised(bytes);
+    if (++reports === 2) await orderers[1]!.epochs!.restart.append([bytes]);
     return { report: { blocks: [] } };
   });
   t.match(await administrator.restart(), { next: 'restart' });
