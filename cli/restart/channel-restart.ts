@@ -183,9 +183,8 @@ export class ChannelRestart {
   }
 
   /**
-   * All correct orderers must have signed before a liar gets a certificate. A signer takes the block from anyone at
-   * any time, while an orderer that has not signed could be told to copy another chain. So one that has crashed
-   * meanwhile must be back, and is asked again with its new challenge.
+   * An orderer that has signed a block copies no other one in its place, even if a liar hides where a longer chain parts
+   * from it. So an orderer that has crashed meanwhile must be back, and is asked again with its new challenge.
    */
   async #collectSignatures(chain: CommonChain, blocks: readonly Uint8Array[]): Promise<Answer[]> {
     const result = 'signed the voted blocks';

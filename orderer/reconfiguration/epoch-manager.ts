@@ -92,7 +92,6 @@ export class EpochManager {
       configs: this.configs,
       channel: () => this.channel,
       promisedHash: (number) => this.restart.promisedHash(number),
-      isRestartAnnounced: () => this.restart.isAnnounced,
       onRevoked: () => this.#observerMode.close(),
     });
     const { onFetchedBlock } = this.#rollbackGuard;
@@ -121,12 +120,12 @@ export class EpochManager {
       ...environment,
       configs: this.configs,
       counter: this.counter,
+      fetchGuard: this.fetchGuard,
       channel: () => this.channel,
       abstain: () => {
         // It could take this orderer's signature in the restart block for a forgotten one.
         this.#rollbackGuard.endCheck();
         this.channel.abstain();
-        this.fetchGuard.onRestart();
       },
     });
   }

@@ -4,8 +4,9 @@
  * orderer that does not vote therefore appends a fetched block only if
  *
  * - b+1 other consenters have it, or
- * - it expects that block as the restart block, or
- * - hashes link the block to an anchor (`anchor-search.ts`), such as the tip that a restart names.
+ * - hashes link the block to an anchor (`anchor-search.ts`), such as the block that a restart has named last.
+ *
+ * That the orderer has signed a block does not suffice: after an interruption, the next command may choose another chain.
  */
 import { attempt } from '../../base/attempt.ts';
 import { toHex } from '../../base/text.ts';
@@ -31,7 +32,6 @@ export type FetchGuardDependencies = Pick<
   channel(): Channel;
   /** The hash of the block with this number that this orderer has signed or expects in a restart. */
   promisedHash(number: number): Uint8Array | undefined;
-  isRestartAnnounced(): boolean;
   /** Blocks that were confirmed and are not appended yet must be dropped. */
   onRevoked(): void;
 };
@@ -46,7 +46,7 @@ const liarsIn = (configs: readonly ChannelConfig[]): number =>
 export class FetchGuard {
   readonly #dependencies: FetchGuardDependencies;
   readonly #chains = new Map<string, RemoteChain>();
-  /** The tip that a restart has named. */
+  /** The block that a restart has named last: the tip to copy, or the announced restart block. */
   #anchor: Anchor | undefined;
   #search: AnchorSearch | undefined;
   /** `live`: b+1 others were seen to vote in this epoch, so no restart had ended it. `ended`: one ends it. */
@@ -99,7 +99,7 @@ export class FetchGuard {
     const b = liarsIn([configs.newest, ...later]);
     const asked = { number: last.number, hash: toHex(last.headerHash) };
     if (await this.#isWitnessed(asked, configs.newest, b)) {
-      if (this.#anchor === undefined) this.#endSearch();
+      if (this.#openAnchor === undefined) this.#endSearch();
       return blocks.length;
     }
     if (this.#refusedHeight <= store.height) {
@@ -115,17 +115,26 @@ export class FetchGuard {
     const unknown = blocks.findIndex(({ number, headerHash }) => {
       const promised = this.#dependencies.promisedHash(number);
       if (promised && !equalBytes(promised, headerHash)) return true;
-      // A signature alone confirms no kept block: after an interruption, the next command may choose another chain.
-      const isExpected = promised && this.#dependencies.isRestartAnnounced();
-      return !isExpected && !this.#search?.has(number, headerHash);
+      return !this.isNamed(headerHash) && !this.#search?.has(number, headerHash);
     });
     return unknown < 0 ? blocks.length : unknown;
   }
 
+  /** True if this is the hash of the block that a restart has named last. */
+  isNamed(headerHash: Uint8Array): boolean {
+    return this.#anchor !== undefined && this.#anchor.hash === toHex(headerHash);
+  }
+
+  /** That block, while the ledger lacks it. */
+  get #openAnchor(): Anchor | undefined {
+    const anchor = this.#anchor;
+    return anchor && anchor.number >= this.#dependencies.store.height ? anchor : undefined;
+  }
+
   #startSearch(): void {
-    const { remoteChains, configs, store, isSelf, signer } = this.#dependencies;
+    const { remoteChains, configs, isSelf, signer } = this.#dependencies;
     if (this.#isClosed) return;
-    const anchor = this.#anchor && this.#anchor.number >= store.height ? this.#anchor : undefined;
+    const anchor = this.#openAnchor;
     this.#search ??= new AnchorSearch({
       ...this.#dependencies,
       isOwn: (consenter) => isSelf(consenter) && attempt(() => signer(consenter)) !== undefined,
@@ -193,9 +202,9 @@ export class FetchGuard {
   }
 
   /** A restart takes this ledger for final, so no liar may add a block that it has held back. */
-  onRestart(): void {
+  onRestart(restartBlock?: Anchor): void {
     this.#epoch = 'ended';
-    this.follow(undefined);
+    this.follow(restartBlock);
   }
 
   /** Call before the channel of the next epoch is created. That epoch may have other addresses and certificates. */

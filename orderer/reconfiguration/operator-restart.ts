@@ -8,6 +8,7 @@
  * `fabric/channels/restart-block.ts`), and votes no more in the old epoch. Then the block is appended, by
  * `append` or as a copy from another orderer.
  */
+import { toHex } from '../../base/text.ts';
 import {
   type Block,
   hashData,
@@ -21,7 +22,7 @@ import {
   isRestartApproved,
   restartSignerSet,
 } from '../../ledger/config/operator-restart.ts';
-import { empty, equalBytes } from '../../ledger/protobuf.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';
 import { verifyBlocks } from '../../ledger/verify/verify-blocks.ts';
@@ -30,6 +31,7 @@ import type { Epoch } from '../epoch/epoch.ts';
 import { BlockKeeper } from '../restart/block-keeper.ts';
 import type { Services } from '../services/services.ts';
 import { appendRun } from '../verification/received-blocks.ts';
+import type { FetchGuard } from './fetch-guard.ts';
 import { hasVotingQuorum } from './observer-mode.ts';
 import type { OwnCounter } from './own-counter.ts';
 
@@ -38,6 +40,7 @@ export type OperatorRestartDependencies = Pick<
   'crypto' | 'configs' | 'store' | 'log' | 'random' | 'clock'
 > & {
   readonly counter: OwnCounter;
+  readonly fetchGuard: FetchGuard;
   /** The channel in the running epoch. */
   channel(): Channel;
   /** Ends the votes of this orderer in the running epoch. */
@@ -138,11 +141,12 @@ export class OperatorRestart {
 
   /** As `append`, for a caller that has only shown a token. A liar may have that token, and abandoned blocks. */
   async appendIfPromised(bytes: Uint8Array): Promise<string | undefined> {
-    const { crypto, configs, store } = this.#dependencies;
+    const { crypto, configs, store, fetchGuard } = this.#dependencies;
     const header = parseRawDataBlock(bytes)?.header;
     if (configs.newest.settings.hardened && header?.number === store.height) {
-      const promised = this.promisedHash(header.number) ?? empty;
-      if (!this.isAnnounced || !equalBytes(promised, headerHash(crypto.sha256, header)))
+      const hash = headerHash(crypto.sha256, header);
+      const promised = this.promisedHash(header.number);
+      if (!promised || !equalBytes(promised, hash) || !fetchGuard.isNamed(hash))
         return 'the block was not announced to this orderer';
     }
     return this.append([bytes]);
@@ -227,9 +231,13 @@ export class OperatorRestart {
    * quorum, which may include a liar that only pretends to vote. `block`: the restart block, once that is known.
    */
   async abstain(block?: Block): Promise<undefined> {
-    const { log, abstain, channel } = this.#dependencies;
+    const { crypto, log, abstain, channel, fetchGuard } = this.#dependencies;
     this.announced = block ?? this.announced;
     abstain();
+    const header = block?.header;
+    fetchGuard.onRestart(
+      header && { number: header.number, hash: toHex(headerHash(crypto.sha256, header)) },
+    );
     const message = `restart ${block ? 'announced' : 'begun'}: this orderer votes no more in this epoch`;
     log({ level: 'warn', message, ...(block && { block: block.header.number }) });
     await new Promise<void>((resolve) => channel().services.journal.whenDurable(resolve));

@@ -255,16 +255,12 @@ t.test('restart: a dry run lets no orderer copy blocks, and foresees no false lo
 
 for (const downMs of [10, 3_000]) {
   t.test(
-    `restart: a longer chain does not displace a kept block at an orderer that was down for ${downMs} ms`,
+    `restart: certifies no kept block without the signature of an orderer that was down for ${downMs} ms`,
     async (t) => {
-      const { scenario, administrator, bringBackCopy, tipOf } = await restoreAll('hybrid', 3);
+      const { scenario, administrator } = await restoreAll('hybrid', 1);
       const { cluster, orderers, clients } = scenario;
       const forge = reportInstead(() => forgeBlock(orderers[0]!, [clients.createEnvelope()]));
-      // The liar signs its own block, and holds back the certificate, which no other orderer gets.
-      administrator.lies.set(0, (step, truthful) =>
-        ignore('append')(step, () => forge(step, truthful)),
-      );
-      administrator.lies.set(2, ignore('append'));
+      administrator.lies.set(0, forge);
       administrator.relays.set(2, (request, { kind }) => {
         if (kind === 'sign') {
           administrator.relays.delete(2);
@@ -273,27 +269,14 @@ for (const downMs of [10, 3_000]) {
         }
         return administrator.send(2, request);
       });
-      let certified: Uint8Array | undefined;
+      let hasSigned: boolean | undefined;
       administrator.lies.set(1, (step, truthful) => {
-        if (step.kind === 'append') certified = step.blocks![0];
-        return ignore('append')(step, truthful);
-      });
-      await t.rejects(administrator.restart(), /unfinished/);
-      administrator.lies.clear();
-      administrator.relays.clear();
-      await bringBackCopy();
-      // It gives the block to orderer 1 when the next command has named its longer chain.
-      administrator.lies.set(1, async ({ tip }, truthful) => {
-        if (tip && certified) await orderers[1]!.epochs!.restart.appendIfPromised(certified);
+        if (step.kind === 'append')
+          hasSigned ??= orderers[2]!.epochs?.restart.promisedHash(2) !== undefined;
         return truthful();
       });
-      administrator
-        .open()
-        .findChain()
-        .catch(() => {});
-      await scenario.waitUntil('it has a further block', () => scenario.heightOf(1) > 2);
-      await scenario.advance(3_000);
-      t.ok(scenario.heightOf(2) === 2 || tipOf(2) === tipOf(1));
+      await administrator.restart().catch(({ message }) => t.match(message, /does not answer/));
+      t.not(hasSigned, false);
     },
   );
 }
@@ -440,4 +423,25 @@ t.test('restart: a liar cannot split it with the kept block of an interrupted on
   t.equal(scenario.heightOf(1), 2);
   await administrator.during(orderers[1]!.epochs!.restart.appendIfPromised(kept!));
   t.equal(scenario.heightOf(1), 2, 'also with a token');
+});
+
+t.test('restart: a later command revokes the announcement of an interrupted one', async (t) => {
+  const { scenario, administrator } = await restoreAll('hybrid', 1);
+  const { cluster, orderers } = scenario;
+  const signed = await interruptRestart(administrator);
+  // As in Fabric, the next command has no record of the signed block. So it might choose another chain.
+  await new SimulatedAdministrator(cluster).findStoppedChannel();
+  await administrator.during(orderers[0]!.epochs!.restart.append([signed]));
+  await scenario.advance(5_000);
+  t.equal(scenario.heightOf(1), 2);
+  await administrator.during(orderers[1]!.epochs!.restart.appendIfPromised(signed));
+  t.equal(scenario.heightOf(1), 2, 'also with a token');
+});
+
+t.test('restored orderer: fetches the announced block from a single orderer', async (t) => {
+  const { scenario, administrator, tipOf } = await restoreAll('hybrid', 1);
+  const signed = await interruptRestart(administrator);
+  await administrator.during(scenario.orderers[0]!.epochs!.restart.appendIfPromised(signed));
+  await scenario.waitUntil('it has a further block', () => scenario.heightOf(1) > 2);
+  t.equal(tipOf(1), tipOf(0));
 });
