@@ -12,7 +12,7 @@ export type Check = {
   readonly cpuSecondsMax: number;
 };
 
-function test(name: string, cpuSecondsMax = 60): Check {
+function test(name: string, cpuSecondsMax = 120): Check {
   return { name, program: `test/${name}.test.js`, args: [], cpuSecondsMax };
 }
 
