@@ -175,7 +175,8 @@ export class ChannelRestart {
     // With their signatures, the blocks may not fit into one request.
     for (let from = 0; from < count; from += 100)
       await this.append(chain, blocks.slice(from, Math.min(from + 100, count)));
-    await passedOn?.write(blocks.slice(count));
+    // The last block stays in the file even if it is certified. Otherwise the other operators could not name this chain.
+    await passedOn?.write(blocks.slice(lacking ? count : -1));
     if (lacking === undefined || passedOn !== undefined) return lacking === undefined;
     const others = peers.filter(({ id }) => !lacking.signers.includes(id));
     const refusals = others.map(({ id }) => ({ id, why: 'it gives no valid signature' }));

@@ -60,13 +60,15 @@ export class ChainWait {
     const { print, isDryRun, mayOthersVote = false } = this.#options;
     let [progressMs, reportMs] = [runtime.now(), runtime.now()];
     // Each stage counts anew, because a liar can make it slow, and a revocation discards the headers that were read.
-    const mostBlocksByStage = new Map<string, number>();
+    // Each member counts alone, because a liar could lower a sum by as much as the others add.
+    const mostBlocks = new Map<string, number>();
     for (let firstHeight: number | undefined; ; ) {
       const chain = this.#toChain(await this.#surveyor.survey());
-      const blocks = chain.members.reduce((sum, each) => sum + countBlocks(each, chain.height), 0);
       const { stage } = this.#surveyor.choice;
-      if (blocks > (mostBlocksByStage.get(stage) ?? 0)) {
-        mostBlocksByStage.set(stage, blocks);
+      for (const member of chain.members) {
+        const [key, blocks] = [[stage, member.id].join(), countBlocks(member, chain.height)];
+        if (blocks <= (mostBlocks.get(key) ?? 0)) continue;
+        mostBlocks.set(key, blocks);
         progressMs = runtime.now();
       }
       const idleMs = runtime.now() - progressMs;
@@ -85,7 +87,7 @@ export class ChainWait {
         if (isStopped) this.#giveUpNewestBlocks(chain);
         else if (voting === 'claimed') this.#isQuorumPretended = true;
         else throw new Failure('timeout', `${hasVotes}\n${describe(chain)}`);
-        mostBlocksByStage.clear();
+        mostBlocks.clear();
         progressMs = runtime.now();
       } else if (runtime.now() - reportMs >= reportIntervalMs) {
         print(`Waiting until the orderers vote, or all have the newest block:\n${describe(chain)}`);

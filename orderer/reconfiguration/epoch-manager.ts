@@ -126,6 +126,7 @@ export class EpochManager {
         // It could take this orderer's signature in the restart block for a forgotten one.
         this.#rollbackGuard.endCheck();
         this.channel.abstain();
+        this.fetchGuard.onRestart();
       },
     });
   }

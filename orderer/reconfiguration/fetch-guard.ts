@@ -202,9 +202,9 @@ export class FetchGuard {
   }
 
   /** A restart takes this ledger for final, so no liar may add a block that it has held back. */
-  onRestart(restartBlock?: Anchor): void {
+  onRestart(): void {
     this.#epoch = 'ended';
-    this.follow(restartBlock);
+    this.follow(undefined);
   }
 
   /** Call before the channel of the next epoch is created. That epoch may have other addresses and certificates. */

@@ -235,9 +235,8 @@ export class OperatorRestart {
     this.announced = block ?? this.announced;
     abstain();
     const header = block?.header;
-    fetchGuard.onRestart(
-      header && { number: header.number, hash: toHex(headerHash(crypto.sha256, header)) },
-    );
+    if (header)
+      fetchGuard.follow({ number: header.number, hash: toHex(headerHash(crypto.sha256, header)) });
     const message = `restart ${block ? 'announced' : 'begun'}: this orderer votes no more in this epoch`;
     log({ level: 'warn', message, ...(block && { block: block.header.number }) });
     await new Promise<void>((resolve) => channel().services.journal.whenDurable(resolve));

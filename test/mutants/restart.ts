@@ -529,4 +529,28 @@ export const restartBugs: readonly Mutant[] = [
     becomes: '',
     tests: ['simulation/abandoned-blocks'],
   },
+  {
+    id: 'M1002',
+    bug: 'lets a liar hide the progress of the others',
+    file: 'cli/restart/common-chain',
+    was: '[stage, member.id]',
+    becomes: '[stage]',
+    tests: ['simulation/restart-mishaps'],
+  },
+  {
+    id: 'M1003',
+    bug: 'follows an earlier order after signing kept blocks',
+    file: 'orderer/reconfiguration/epoch-manager',
+    was: 'this.fetchGuard.onRestart();',
+    becomes: '',
+    tests: ['simulation/restart-mishaps'],
+  },
+  {
+    id: 'M1004',
+    bug: 'passes on an empty file after completing the kept blocks',
+    file: 'cli/restart/channel-restart',
+    was: 'lacking ? count : -1',
+    becomes: 'count',
+    tests: ['simulation/restart-mishaps'],
+  },
 ];

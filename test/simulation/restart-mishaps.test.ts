@@ -1,6 +1,7 @@
 /** A restart goes on without an orderer that may be a liar. So no mishap may make a correct one look like that. */
 import t from 'tap';
 import { toBase64 } from '../../base/text.ts';
+import { ChannelRestart } from '../../cli/restart/channel-restart.ts';
 import { Contact, type Line, pause } from '../../cli/restart/contact.ts';
 import { Surveyor } from '../../cli/restart/survey.ts';
 import { encodeBlock, parseBlock } from '../../ledger/block.ts';
@@ -304,3 +305,55 @@ t.test(
     t.match(await administrator.findStoppedChannel(), { height: 2 });
   },
 );
+
+t.test('restart: a liar that takes back its progress hides that of no other orderer', async (t) => {
+  const { scenario, administrator, killAllAndKeep } = await startChannel('hybrid');
+  killAllAndKeep(1);
+  await scenario.advance(3_000);
+  const { now } = administrator.open().surveyor.options.runtime;
+  const startMs = now();
+  // Orderer 2 needs 70 s for the headers. The liar first claims to have read them all, and then none.
+  for (const id of [0, 2])
+    administrator.lies.set(id, async (step, truthful) => {
+      const count = Math.floor((now() - startMs) / 35_000);
+      if (step.tip && count < 2) return {};
+      return changeState({ seenHeight: id === 2 ? count : count === 0 ? 2 : 0 })(step, truthful);
+    });
+  t.match(await administrator.findStoppedChannel(), { height: 2 });
+});
+
+t.test('restart: an orderer that signs kept blocks follows no earlier order', async (t) => {
+  const { scenario, administrator, killAllAndKeep } = await startChannel('hybrid');
+  killAllAndKeep(1);
+  await administrator.findStoppedChannel();
+  const { fetchGuard, restart, channel } = scenario.orderers[2]!.epochs!;
+  t.ok(fetchGuard.isNamed(channel.services.store.tip));
+  // The command of version 0.4 ends the voting in this way.
+  await administrator.during(restart.keeper.sign([]));
+  t.notOk(fetchGuard.isNamed(channel.services.store.tip));
+});
+
+t.test('restart: goes on without the operator who has completed a kept block', async (t) => {
+  const { scenario, administrator, answer, killAllAndKeep } = await startChannel('hybrid');
+  await answer(1, 'certified');
+  killAllAndKeep(1);
+  await administrator.findStoppedChannel();
+  let file: readonly Uint8Array[] = [];
+  const passedOn = {
+    read: (height: number) => file.filter((block) => parseBlock(block)!.header.number >= height),
+    requireOpen() {},
+    async write(blocks: readonly Uint8Array[]) {
+      file = blocks;
+    },
+  };
+  const runAt = (id: number) => {
+    const operator = new SimulatedAdministrator(scenario.cluster, [scenario.orderers[id]!]);
+    const restart = new ChannelRestart(operator.open().surveyor, { print() {}, passedOn });
+    return operator.during(restart.keepVotedBlocks(async () => {}));
+  };
+  t.equal(await runAt(1), 'passed on');
+  // This operator signs no restart block, as when the kept block removes its orderer.
+  t.match(await runAt(2), { height: 3 });
+  await scenario.advance(5_000);
+  t.match(await runAt(1), { height: 3 });
+});
