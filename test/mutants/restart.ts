@@ -439,7 +439,7 @@ export const restartBugs: readonly Mutant[] = [
     file: 'cli/restart/choose-chain',
     was: 'this.#revoked.clear()',
     becomes: 'void 0',
-    tests: ['simulation/abandoned-blocks'],
+    tests: ['simulation/split-restart'],
   },
   {
     id: 'M901',
@@ -447,7 +447,7 @@ export const restartBugs: readonly Mutant[] = [
     file: 'cli/restart/channel-restart',
     was: 'return sign()',
     becomes: 'return answers',
-    tests: ['simulation/abandoned-blocks'],
+    tests: ['simulation/split-restart'],
   },
   {
     id: 'M902',
@@ -455,7 +455,7 @@ export const restartBugs: readonly Mutant[] = [
     file: 'cli/restart/channel-restart',
     was: 'silent.length > 0',
     becomes: 'false',
-    tests: ['simulation/abandoned-blocks'],
+    tests: ['simulation/split-restart'],
   },
   {
     id: 'M764',
@@ -479,7 +479,7 @@ export const restartBugs: readonly Mutant[] = [
     file: 'cli/restart/choose-chain',
     was: 'needsOrder && ',
     becomes: 'false && ',
-    tests: ['simulation/abandoned-blocks'],
+    tests: ['simulation/split-restart'],
   },
   {
     id: 'M966',
@@ -487,7 +487,7 @@ export const restartBugs: readonly Mutant[] = [
     file: 'cli/restart/earlier-tips',
     was: 'toHex(headerHash(sha256, header)) !== tip',
     becomes: 'false',
-    tests: ['simulation/abandoned-blocks'],
+    tests: ['simulation/split-restart'],
   },
   {
     id: 'M967',
@@ -495,7 +495,7 @@ export const restartBugs: readonly Mutant[] = [
     file: 'cli/restart/choose-chain',
     was: ', ...this.#holders',
     becomes: '',
-    tests: ['simulation/abandoned-blocks'],
+    tests: ['simulation/split-restart'],
   },
   {
     id: 'M968',
@@ -503,7 +503,7 @@ export const restartBugs: readonly Mutant[] = [
     file: 'cli/restart/choose-chain',
     was: '!this.#mayLose({ id })',
     becomes: 'false',
-    tests: ['simulation/abandoned-blocks'],
+    tests: ['simulation/split-restart'],
   },
   {
     id: 'M969',
@@ -519,7 +519,7 @@ export const restartBugs: readonly Mutant[] = [
     file: 'orderer/reconfiguration/fetch-guard',
     was: '!this.isNamed(headerHash)',
     becomes: '!promised',
-    tests: ['simulation/abandoned-blocks'],
+    tests: ['simulation/split-restart'],
   },
   {
     id: 'M1001',
@@ -527,7 +527,7 @@ export const restartBugs: readonly Mutant[] = [
     file: 'orderer/reconfiguration/operator-restart',
     was: ' || !fetchGuard.isNamed(hash)',
     becomes: '',
-    tests: ['simulation/abandoned-blocks'],
+    tests: ['simulation/split-restart'],
   },
   {
     id: 'M1002',
