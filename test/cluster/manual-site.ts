@@ -1,5 +1,5 @@
 /** The machines of an administrator and of the orderers, on which the blocks of the manual are run. */
-import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, copyFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Test } from 'tap';
@@ -11,12 +11,15 @@ import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { TestAuthority } from '../support/test-certificates.ts';
 
+const sshd = '/usr/sbin/sshd';
+
 export class Site {
   readonly #t: Test;
   readonly #hosts: readonly Host[];
   readonly #folder: string;
   readonly #checkouts: Checkouts;
   readonly #blocks: readonly ShellBlock[];
+  readonly #places: SiteOptions['places'];
   readonly #authority = new TestAuthority();
   readonly #machines = new Map<string, Machine>();
   readonly #used = new Set<ShellBlock>();
@@ -28,6 +31,7 @@ export class Site {
     this.#hosts = hosts;
     this.#folder = folder;
     this.#checkouts = options.checkouts;
+    this.#places = options.places;
     this.#blocks = options.pages.flatMap(readShellBlocks);
   }
 
@@ -48,6 +52,28 @@ export class Site {
     for (const [name, text] of Object.entries(files)) writeFileSync(join(machine.home, name), text);
     this.#machines.set(host.address, machine);
     return machine;
+  }
+
+  /** Starts an sshd on the machine, with keys and a config of its own. It admits only the administrator. */
+  async serveSsh(machine: Machine): Promise<void> {
+    const { administrator } = this;
+    const makeKey = (file: string) =>
+      `mkdir -p .ssh; [ -e ${file} ] || ssh-keygen -q -t ed25519 -N '' -C '' -f ${file}; cat ${file}.pub`;
+    const { stdout: userKey } = await administrator.run(makeKey('.ssh/id_ed25519'));
+    const config = [
+      `ListenAddress ${machine.address}`,
+      'HostKey /root/.ssh/host',
+      'AuthenticationMethods publickey',
+      // The default takes many times as long.
+      'KexAlgorithms curve25519-sha256',
+    ];
+    const { code, stdout, stderr } = await machine.run(`set -e; ${makeKey('.ssh/host')}
+      echo '${userKey}' > .ssh/authorized_keys; echo '${config.join('\n')}' > /etc/sshd_config
+      useradd --system sshd; mkdir /run/sshd; ${sshd} -f /etc/sshd_config -E /var/log/sshd
+      until [ -s /run/sshd.pid ]; do ! grep 'Cannot bind' /var/log/sshd >&2 || exit 1; sleep 0.02; done`);
+    if (code !== 0) throw new Error(`sshd did not start on ${machine.address}: ${stderr}`);
+    const names = `${machine.address},h${machine.address.split('.').at(-1)}`;
+    appendFileSync(join(administrator.home, '.ssh/known_hosts'), `${names} ${stdout}`);
   }
 
   get administrator(): Machine {
@@ -108,6 +134,8 @@ export class Site {
   /** With each machine the number for which the examples have 2. */
   #targetsOf(block: ShellBlock): [number, Machine][] {
     const { place = '' } = block;
+    const named = this.#places?.(place);
+    if (named !== undefined) return named.map((machine) => [2, machine]);
     if (place === "the administrator's machine") return [[2, this.administrator]];
     if (place === 'the machine of orderer 2') return [[2, this.orderer(2)]];
     if (place === 'the machine of each orderer') return [...this.orderers];
@@ -130,10 +158,20 @@ export class Site {
   }
 }
 
-type SiteOptions = { readonly pages: readonly string[]; readonly checkouts: Checkouts };
+type SiteOptions = {
+  readonly pages: readonly string[];
+  readonly checkouts: Checkouts;
+  /** The machines for the bold "on …" of a page, where it has words of its own. */
+  readonly places?: (place: string) => readonly Machine[] | undefined;
+};
 
 const nameOf = ({ page, heading, position }: ShellBlock): string =>
   `${page}, block ${position} of "${heading}"`;
+
+/** Puts the command on a machine, as "Install" does. */
+export const installVerbatim = (machine: Machine) =>
+  machine.run(`ln -s verbatim-0.5.0 /opt/verbatim
+    ln -s /opt/verbatim/deploy/verbatim.mjs /usr/local/bin/verbatim`);
 
 /** Each stop would take 5 s. */
 export const withoutDrain = (machine: Machine) =>

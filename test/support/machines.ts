@@ -1,7 +1,7 @@
 /**
  * Machines for the steps of the manual: hosts of `network-namespaces.ts` with their own processes,
  * users, `/etc`, `/opt`, `/var/lib` and `/root`. The programs are those of this machine, except for
- * `systemctl.sh`. Needs root.
+ * `systemctl.sh`. They know 10.0.0.1 as `h1` and `a.example`, and so on up to 10.0.0.6. Needs root.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -49,6 +49,7 @@ for name in alternatives ld.so.cache login.defs; do [ ! -e /etc/$name ] || cp -a
 echo root:x:0:0::/root:/bin/bash > etc/passwd
 echo root:x:0: > etc/group
 echo 127.0.0.1 localhost > etc/hosts
+i=0; for name in a b c d e f; do echo 10.0.0.$((++i)) h$i $name.example; done >> etc/hosts
 touch usr/local/bin/node root/.variables
 mount --bind "$1" usr/local/bin/node
 install "$2" usr/local/bin/systemctl

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Stands in for systemctl on the machines of `machines.ts`, where no systemd runs. It runs ExecStart of
-# the installed unit with its User, UMask, Environment, EnvironmentFile, StateDirectory and StandardOutput.
+# the installed unit with its User, Group, UMask, Environment, EnvironmentFile, directories and StandardOutput.
 # It applies no sandbox, and does not start a process again that has exited.
 set -eu
 
@@ -32,17 +32,18 @@ isActive() { [ -f "$pidFile" ] && kill -0 "$(< "$pidFile")" 2> /dev/null; }
 
 start() {
   if isActive; then return; fi
-  local user output variables file state
+  local user output variables file state group runtime
   user=$(setting User) output=$(setting StandardOutput) file=$(setting EnvironmentFile)
   mapfile -t variables < <(settings Environment; grep -s '^[A-Za-z_]' "${file#-}")
-  state=$(setting StateDirectory)
+  state=$(setting StateDirectory) group=$(setting Group) runtime=$(setting RuntimeDirectory)
+  [ -z "$runtime" ] || install -d -m 750 -o "$user" -g "${group:-$user}" "/run/$runtime"
   [ -z "$state" ] || install -d -m 700 -o "$user" "/var/lib/$state"
   output=${output#append:}
   eval "set -- $(setting ExecStart)"
   cd /
   umask "$(setting UMask)"
   setsid env -i PATH=/usr/local/bin:/usr/bin "${variables[@]}" \
-    setpriv --reuid="$user" --regid="$user" --init-groups --no-new-privs "$@" \
+    setpriv --reuid="$user" --regid="${group:-$user}" --init-groups --no-new-privs "$@" \
     < /dev/null >> "${output:-/var/log/$unit.journal}" 2>&1 &
   echo $! > "$pidFile"
 }
