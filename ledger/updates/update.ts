@@ -30,13 +30,13 @@ import { droppedFaultModelError } from '../config/fault-model-field.ts';
 import type { Consenter, ConsenterEntry } from '../config/membership.ts';
 import type { ChannelSettings } from '../config/settings.ts';
 import { droppedSwitchError } from '../config/switch-fields.ts';
+import { checkTransition } from '../config/transition.ts';
 import {
   type EnvelopeOptions,
   encodeUpdate,
   parseUpdate,
   type UpdateEnvelope,
 } from '../config/update-envelope.ts';
-import { isSameCounter } from '../counters.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { serializedIdentity } from '../envelope.ts';
 import {
@@ -166,36 +166,7 @@ function checkConfig(
   if (update.payload.length > settings.envelopeBytesMax / 2) {
     return rejection('config-invalid', 'envelopeBytesMax is too small for the next config update');
   }
-  const { pruning, duplicateWindow } = previous;
-  if (pruning === 'allowed' && settings.pruning !== 'allowed')
-    return rejection('config-invalid', 'pruning cannot be forbidden again: blocks may be gone');
-  if (pruning === 'allowed' && settings.duplicateWindow > duplicateWindow)
-    return rejection('config-invalid', 'duplicateWindow cannot grow once pruning is allowed');
-  return checkStayingConsenters(currentConfig, config);
-}
-
-/**
- * New consenters have no blocks yet, and may never start. The entry of a replaced counter may be
- * wrong. So the consenters that stay as they are must form the quorum of the new config.
- */
-function checkStayingConsenters(
-  current: ChannelConfig,
-  { consenters, faultModel: { name, quorum } }: NextConfig,
-): ConfigRejection | undefined {
-  const tooFew = (count: number, what: string) =>
-    rejection(
-      'config-invalid',
-      `only ${count} of the new consenters ${what}, ${quorum} are required: change fewer at a time`,
-    );
-  const previous = ({ id, identity }: Consenter) =>
-    current.consenters.find(
-      (other) => other.id === id && publicKeyId(other.identity) === publicKeyId(identity),
-    );
-  const staying = consenters.filter((consenter) => previous(consenter) !== undefined);
-  if (staying.length < quorum) return tooFew(staying.length, 'are consenters now');
-  if (name !== 'hybrid' || current.faultModel.name !== 'hybrid') return undefined;
-  const keeping = staying.filter((next) => isSameCounter(previous(next)?.counter, next.counter));
-  return keeping.length < quorum ? tooFew(keeping.length, 'keep their counter') : undefined;
+  return checkTransition(currentConfig, config);
 }
 
 const requestingConsenter = ({ consenters }: ChannelConfig, { headers }: UpdateEnvelope) =>

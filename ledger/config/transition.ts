@@ -1,0 +1,43 @@
+/** Which config can follow another one, whoever has approved it. */
+
+import { isSameCounter } from '../counters.ts';
+import { publicKeyId } from '../public-key.ts';
+import { type ChannelConfig, type ConfigRejection, type NextConfig, rejection } from './config.ts';
+import type { Consenter } from './membership.ts';
+
+export function checkTransition(
+  current: ChannelConfig,
+  next: NextConfig,
+): ConfigRejection | undefined {
+  const { settings } = next;
+  const { pruning, duplicateWindow } = current.settings;
+  if (pruning === 'allowed' && settings.pruning !== 'allowed')
+    return rejection('config-invalid', 'pruning cannot be forbidden again: blocks may be gone');
+  if (pruning === 'allowed' && settings.duplicateWindow > duplicateWindow)
+    return rejection('config-invalid', 'duplicateWindow cannot grow once pruning is allowed');
+  return checkStayingConsenters(current, next);
+}
+
+/**
+ * New consenters have no blocks yet, and may never start. The entry of a replaced counter may be
+ * wrong. So the consenters that stay as they are must form the quorum of the new config.
+ */
+function checkStayingConsenters(
+  current: ChannelConfig,
+  { consenters, faultModel: { name, quorum } }: NextConfig,
+): ConfigRejection | undefined {
+  const tooFew = (count: number, what: string) =>
+    rejection(
+      'config-invalid',
+      `only ${count} of the new consenters ${what}, ${quorum} are required: change fewer at a time`,
+    );
+  const previous = ({ id, identity }: Consenter) =>
+    current.consenters.find(
+      (other) => other.id === id && publicKeyId(other.identity) === publicKeyId(identity),
+    );
+  const staying = consenters.filter((consenter) => previous(consenter) !== undefined);
+  if (staying.length < quorum) return tooFew(staying.length, 'are consenters now');
+  if (name !== 'hybrid' || current.faultModel.name !== 'hybrid') return undefined;
+  const keeping = staying.filter((next) => isSameCounter(previous(next)?.counter, next.counter));
+  return keeping.length < quorum ? tooFew(keeping.length, 'keep their counter') : undefined;
+}
