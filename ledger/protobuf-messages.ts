@@ -2,6 +2,8 @@
 import {
   bytesField,
   concat,
+  equalBytes,
+  FieldReader,
   fromUtf8,
   getBytes,
   getMessage,
@@ -114,6 +116,26 @@ export function readMessage<Name extends MessageName>(
     return embedded && read(embedded);
   };
   return readFields(name, readField);
+}
+
+/**
+ * Reads one of Verbatim's own messages. Throws an Error unless it is canonical. `itemsMax` bounds its lists
+ * before any item is read.
+ */
+export function readCanonical<Name extends MessageName>(
+  name: Name,
+  message: Uint8Array,
+  itemsMax: Partial<Record<keyof Layouts[Name], number>> = {},
+): Fields<Name> {
+  const reader = new FieldReader(message);
+  for (const [key, { number }] of fieldsOf(name)) {
+    const countMax: number = Reflect.get(itemsMax, key) ?? 1;
+    for (let count = 0; reader.number === number; reader.next())
+      if (++count > countMax) throw new Error(`it has more than ${countMax} ${key}`);
+  }
+  const fields = reader.isFinished && readMessage(name, message);
+  if (fields && equalBytes(encodeMessage(name, fields as Input<Name>), message)) return fields;
+  throw new Error('it is damaged, or a later version has made it');
 }
 
 /** A message whose fields have the values that `read` returns. */

@@ -56,6 +56,13 @@ export function ed25519Pem(key: Uint8Array): string {
   return `-----BEGIN PUBLIC KEY-----\n${toBase64(spki)}\n-----END PUBLIC KEY-----\n`;
 }
 
+/** The key of a PEM or a certificate, as OpenSSL writes it. Empty if `parsePublicKey` rejects it. */
+export function canonicalPem(pem: Uint8Array | string): string {
+  const key = parsePublicKey(pem);
+  const lines = key && toBase64(key.spki).replace(/.{1,64}/g, '$&\n');
+  return lines ? `-----BEGIN PUBLIC KEY-----\n${lines}-----END PUBLIC KEY-----\n` : '';
+}
+
 /**
  * An ID of the key, equal for every PEM that contains it; undefined if the key has neither of the
  * two forms.

@@ -16,6 +16,7 @@ type Rule = {
 const pureLedger = [
   'ledger',
   'ledger/config/',
+  'ledger/consortium/',
   'ledger/fabric/',
   'ledger/updates/',
   'ledger/verify/',
@@ -263,6 +264,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'ledger/verify/': { imports: pureLedger, types: ['ledger/store/'] },
   'ledger/store/': { imports: ['ledger/', 'base/io/', 'level', 'node:'] },
   'ledger/updates/': { imports: [...pureLedger, 'ledger/crypto/'] },
+  'ledger/consortium/': { imports: [...pureLedger, 'ledger/crypto/'] },
   'ledger/fabric/updates/': { imports: [...pureLedger, 'ledger/crypto/'] },
   'ledger/config/': { imports: [...pureLedger, 'ledger/crypto/'] },
   'ledger/fabric/': { imports: [...pureLedger, 'ledger/crypto/'] },

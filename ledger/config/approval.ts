@@ -24,12 +24,19 @@ export type ApprovedStatement = {
  * What a statement approves. The purpose is part of the signed bytes, so an approval is valid for
  * one purpose only.
  */
-export type Purpose = 'config' | 'restart';
+export type Purpose = 'config' | 'restart' | 'terms';
 
 /** A common.ConfigUpdate whose only content is one entry of isolated data. */
 export function encodeStatement(channel: string, purpose: Purpose, value: Uint8Array): Uint8Array {
   const isolatedData = new Map([[purpose, value]]);
   return encodeMessage('ConfigUpdate', { channelId: channel, isolatedData });
+}
+
+/** The value of a statement; undefined unless `encodeStatement` has made it for this channel and purpose. */
+export function statedValue(statement: Uint8Array, channel: string, purpose: Purpose) {
+  const entry = getBytes(statement, layouts.ConfigUpdate.isolatedData.number);
+  const value = getBytes(entry, proto.MapEntry.value);
+  return equalBytes(encodeStatement(channel, purpose, value), statement) ? value : undefined;
 }
 
 export function approve(statement: Uint8Array, approvers: readonly Approver[]): ApprovedStatement {

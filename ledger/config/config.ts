@@ -37,6 +37,8 @@ import { proto } from '../protobuf-fields.ts';
 import { layouts } from '../protobuf-layouts.ts';
 import { type Field, readMessage } from '../protobuf-messages.ts';
 import type { BlockNumber, ChannelId } from '../types.ts';
+import type { Spare } from './administrators.ts';
+import { type Consortium, readConsortium } from './consortium.ts';
 import {
   type Consenter,
   checkConsenters,
@@ -77,6 +79,10 @@ export type NextConfig = ChannelRules & {
    * change.
    */
   readonly administrators: readonly Uint8Array[];
+  /** Second keys of administrators. Only with `hardened`. */
+  readonly spares?: readonly Spare[] | undefined;
+  /** If members govern the channel. It then has no administrators. */
+  readonly consortium?: Consortium | undefined;
 };
 
 export type ChannelRules = VerbatimRules | FabricRules;
@@ -190,6 +196,10 @@ export function readConfig(crypto: Crypto, payload: Uint8Array, timeMs: number):
   checkWindow(settings, consenters);
   checkCounters(crypto, settings.faultModel, consenters);
   if (settings.proofs) checkCosigners(consenters);
+  const consortium = readConsortium(crypto, value('Members'), consenters, settings);
+  const { spares } = readMessage('Spares', value('Spares'));
+  if (!settings.hardened && (spares.length > 0 || consenters.some(({ addresses }) => addresses)))
+    throw new Error('a config with spare keys or addresses of orderers needs the setting hardened');
   return {
     kind: 'verbatim',
     channel: headers.channel,
@@ -199,6 +209,8 @@ export function readConfig(crypto: Crypto, payload: Uint8Array, timeMs: number):
     settings,
     writers: writers === 'anyone' ? [] : writers,
     administrators: majoritySigners(policy('Admins')),
+    ...(spares.length > 0 && { spares }),
+    ...(consortium && { consortium }),
   };
 }
 

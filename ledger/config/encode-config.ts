@@ -16,11 +16,11 @@ import { encodeMessage } from '../protobuf-messages.ts';
 import type { ChannelConfig } from './config.ts';
 import { type ConsenterEntry, encodeConsenters } from './membership.ts';
 import { anyonePolicy, majorityPolicy, signaturePolicy } from './policy.ts';
-import { encodeConsensusMetadata, type PreviousSettings } from './settings.ts';
+import { batchSizeOf, encodeConsensusMetadata, type PreviousSettings } from './settings.ts';
 
 export type ConfigContent = Pick<
   ChannelConfig,
-  'sequence' | 'settings' | 'writers' | 'administrators'
+  'sequence' | 'settings' | 'writers' | 'administrators' | 'spares' | 'consortium'
 > & { readonly consenters: readonly ConsenterEntry[] };
 
 /** `previous`: the settings of the config before it, if an update may change them. */
@@ -43,7 +43,7 @@ function channelGroup(config: ConfigContent, previous: PreviousSettings | undefi
 }
 
 function ordererGroup(
-  { consenters, settings }: ConfigContent,
+  { consenters, settings, spares = [], consortium }: ConfigContent,
   previous: PreviousSettings | undefined,
   policies: Record<string, Policy>,
 ): ConfigGroup {
@@ -55,16 +55,14 @@ function ordererGroup(
       : consenters.map((consenter) => ({ ...consenter, counter: undefined }));
   return newGroup({
     values: {
-      BatchSize: encodeMessage('BatchSize', {
-        maxMessageCount: settings.blockEnvelopesMax,
-        absoluteMaxBytes: settings.blockBytesMax,
-        preferredMaxBytes: settings.blockBytesPreferred,
-      }),
+      BatchSize: encodeMessage('BatchSize', batchSizeOf(settings)),
       BatchTimeout: encodeMessage('BatchTimeout', { timeout: '200ms' }),
       Capabilities: capability('V2_0'),
       ChannelRestrictions: empty,
       ConsensusType: encodeMessage('ConsensusType', { type: 'BFT', metadata }),
       Orderers: encodeConsenters(entries),
+      ...(spares.length > 0 && { Spares: encodeMessage('Spares', { spares }) }),
+      ...(consortium && { Members: encodeMessage('Members', consortium) }),
     },
     policies: {
       ...policies,

@@ -25,6 +25,7 @@ export type GenesisOptions = {
    * change.
    */
   readonly administrators: readonly Uint8Array[];
+  readonly spares?: ChannelConfig['spares'];
   readonly settings?: Partial<Omit<ChannelSettings, 'writers'>>;
   readonly timestampMs: number;
   /** 24 random bytes, which give two channels with the same name different chains. */

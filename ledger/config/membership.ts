@@ -2,10 +2,19 @@
 
 import type { CounterEntry } from '../counters.ts';
 import type { Crypto, PublicKey } from '../crypto-interface.ts';
-import { concat, empty, getBytes, getRepeatedBytes, messageField } from '../protobuf.ts';
+import {
+  concat,
+  empty,
+  fromUtf8,
+  getBytes,
+  getRepeatedBytes,
+  messageField,
+  textField,
+} from '../protobuf.ts';
 import { layouts } from '../protobuf-layouts.ts';
 import { encodeMessage, readMessage } from '../protobuf-messages.ts';
 import { publicKeyId } from '../public-key.ts';
+import { type Addresses, addressesError } from './addresses.ts';
 
 export type Consenter = {
   /**
@@ -33,6 +42,10 @@ export type Consenter = {
   readonly lastRestart?: Restart | undefined;
   /** Its trusted counter, with the instance in force. Only in the fault model `hybrid`. */
   readonly counter?: CounterEntry | undefined;
+  /** Where the others reach it, unless their own settings say otherwise. Only with `hardened`. */
+  readonly addresses?: Addresses | undefined;
+  /** PEM of the key with which the gateway and the commands of its member write. Only in a consortium. */
+  readonly clientKey?: string | undefined;
 };
 
 /** A consenter as the config lists it. */
@@ -51,13 +64,20 @@ export type Restart = {
 /** Additional fields of common.Consenter, which Fabric ignores. */
 const lastRestartField = 1001;
 const counterField = 1002;
+const addressesField = 1003;
+const clientKeyField = 1004;
 
 export function encodeConsenters(consenters: readonly ConsenterEntry[]): Uint8Array {
   // Only these fields: orderers refuse a config of Verbatim's rules with TLS certificates.
   const consenterMapping = consenters.map((entry) => {
     const { id, host, port, mspId, identity, lastRestart, counter } = entry;
     const consenter = encodeMessage('Consenter', { id, host, port, mspId, identity });
-    return concat([consenter, encodeRestart(lastRestart), encodeCounter(counter)]);
+    return concat([
+      consenter,
+      encodeRestart(lastRestart),
+      encodeCounter(counter),
+      encodeOwnPart(entry),
+    ]);
   });
   return encodeMessage('Orderers', { consenterMapping });
 }
@@ -83,6 +103,26 @@ function readCounter(consenter: Uint8Array): { counter?: CounterEntry } {
   return counter.length === 0 ? {} : { counter: readMessage('Counter', counter) };
 }
 
+function encodeOwnPart({ addresses, clientKey = '' }: ConsenterEntry): Uint8Array {
+  return concat([
+    addresses ? messageField(addressesField, encodeMessage('Addresses', addresses)) : empty,
+    textField(clientKeyField, clientKey),
+  ]);
+}
+
+function readOwnPart(
+  id: number,
+  consenter: Uint8Array,
+): Pick<Consenter, 'addresses' | 'clientKey'> {
+  const encoded = getBytes(consenter, addressesField);
+  if (encoded.length === 0) return {};
+  const addresses = readMessage('Addresses', encoded);
+  const error = addressesError(addresses);
+  if (error !== undefined) throw new Error(`consenter ${id}: ${error}`);
+  const clientKey = fromUtf8(getBytes(consenter, clientKeyField));
+  return { addresses, ...(clientKey !== '' && { clientKey }) };
+}
+
 /** With more, the rings and vote boards of a channel would exceed its budget of registered memory. */
 export const consentersMax = 64;
 
@@ -96,7 +136,7 @@ export function readConsenters(
   const entries = items.map((consenter) => {
     const { id, host, port, mspId, identity } = readMessage('Consenter', consenter);
     const additions = { ...readRestart(consenter, blockTimeMs), ...readCounter(consenter) };
-    return { id, host, port, mspId, identity, ...additions };
+    return { id, host, port, mspId, identity, ...additions, ...readOwnPart(id, consenter) };
   });
   return checkConsenters(crypto, entries);
 }

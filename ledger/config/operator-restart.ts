@@ -18,10 +18,10 @@ import {
 import type { Crypto, PublicKey, Signer } from '../crypto-interface.ts';
 import { encodeEnvelope, encodePayload, headerTypes } from '../envelope.ts';
 import { epochNonce } from '../epoch-nonce.ts';
+import { portableSha256 } from '../portable-hashes.ts';
 import { bytesField, concat, empty, equalBytes, getBytes, toUtf8 } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
-import { publicKeyId } from '../public-key.ts';
-import { identityPem } from './approval.ts';
+import { votersOf } from './administrators.ts';
 import { type ChannelConfig, orderOf, readConfig } from './config.ts';
 import { type ConfigContent, encodeConfig } from './encode-config.ts';
 
@@ -40,7 +40,12 @@ function restartEnvelope(
   change: RestartChange,
   salt: Uint8Array,
 ): Uint8Array {
-  const next = encodeConfig({ ...config, ...change, sequence: config.sequence + 1 });
+  // A new revision voids the approvals of proposals from before the restart.
+  const consortium = config.consortium && {
+    ...config.consortium,
+    revision: portableSha256(config.consortium.revision, previousHash),
+  };
+  const next = encodeConfig({ ...config, ...change, consortium, sequence: config.sequence + 1 });
   const payload = encodePayload({
     type: headerTypes.config,
     channel: config.channel,
@@ -93,19 +98,17 @@ export type SignerSet = {
 };
 
 /**
- * The signers of an operator restart: more than half of the administrators, numbered by their
- * position in the config, from 1. An administrator that is listed twice with the same key signs
- * once.
+ * The signers of an operator restart: a quorum of the members, or more than half of the administrators.
+ * Either key of an administrator signs under the same number.
  */
-export function restartSignerSet(crypto: Crypto, { administrators }: ChannelConfig): SignerSet {
-  const keyIds = administrators.map((identity) => publicKeyId(identityPem(identity)));
-  const members = administrators.flatMap((identity, index) => {
-    const key = crypto.publicKey(identityPem(identity));
-    return key === undefined || keyIds.indexOf(keyIds[index]) < index
-      ? []
-      : [{ id: index + 1, key }];
+export function restartSignerSet(crypto: Crypto, config: ChannelConfig) {
+  const { voters, quorum } = votersOf(config);
+  const members = voters.flatMap(({ id, name, keys: pems }) => {
+    const keys = pems.flatMap((pem) => crypto.publicKey(pem) ?? []);
+    const verify: PublicKey['verify'] = (...signed) => keys.some((key) => key.verify(...signed));
+    return keys[0] ? [{ id, name, key: { algorithm: keys[0].algorithm, verify } }] : [];
   });
-  return { members, quorum: Math.floor(administrators.length / 2) + 1 };
+  return { members, quorum };
 }
 
 /** How many administrators have signed these bytes, and how many a restart needs. */

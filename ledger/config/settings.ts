@@ -147,6 +147,12 @@ export function encodeConsensusMetadata(
   return withSwitches(withModel, settings, previous);
 }
 
+export const batchSizeOf = (settings: ChannelSettings): Fields<'BatchSize'> => ({
+  maxMessageCount: settings.blockEnvelopesMax,
+  absoluteMaxBytes: settings.blockBytesMax,
+  preferredMaxBytes: settings.blockBytesPreferred,
+});
+
 /** Reads the settings in orderer.BatchSize and ConsensusType.metadata. */
 export function readSettings(
   { maxMessageCount, absoluteMaxBytes, preferredMaxBytes }: Fields<'BatchSize'>,

@@ -3,7 +3,8 @@
 import { isSameCounter } from '../counters.ts';
 import { publicKeyId } from '../public-key.ts';
 import { type ChannelConfig, type ConfigRejection, type NextConfig, rejection } from './config.ts';
-import type { Consenter } from './membership.ts';
+import type { Consenter, Restart } from './membership.ts';
+import type { ChannelSettings } from './settings.ts';
 
 export function checkTransition(
   current: ChannelConfig,
@@ -40,4 +41,33 @@ function checkStayingConsenters(
   if (name !== 'hybrid' || current.faultModel.name !== 'hybrid') return undefined;
   const keeping = staying.filter((next) => isSameCounter(previous(next)?.counter, next.counter));
   return keeping.length < quorum ? tooFew(keeping.length, 'keep their counter') : undefined;
+}
+
+/**
+ * Minimum time between two restarts of one consenter. Each restart ends an epoch, so frequent ones
+ * would stall the channel.
+ */
+const restartIntervalMs = 10_000;
+export const restartNonceBytes = 24;
+
+export function checkRestartInterval(
+  lastRestart: Restart | undefined,
+  blockTimeMs: number,
+): ConfigRejection | undefined {
+  if (lastRestart === undefined || blockTimeMs >= lastRestart.timeMs + restartIntervalMs)
+    return undefined;
+  return rejection(
+    'restart-too-soon',
+    `the last restart was less than ${restartIntervalMs / 1000} s ago, so the next may follow in ${Math.ceil((lastRestart.timeMs + restartIntervalMs - blockTimeMs) / 1000)} s`,
+  );
+}
+
+/** Settings that earlier versions accepted, unless `current` has the same hazard. */
+export function findSettingsHazard(
+  next: ChannelSettings,
+  current?: ChannelSettings,
+): string | undefined {
+  // The state of a channel has one bit for each number of the window, in whole bytes.
+  const isNew = next.window < 8 && (current === undefined || current.window >= 8);
+  return isNew ? 'channel settings: window must be at least 8' : undefined;
 }

@@ -67,7 +67,7 @@ export function parseUpdate(envelopeBytes: Uint8Array): UpdateEnvelope | undefin
  * Encodes a payload with a common.ConfigEnvelope. The approvals are in
  * `last_update`, an unsigned envelope.
  */
-function encodeConfigPayload(
+export function encodeConfigPayload(
   { channel, timestampMs, creator, nonce }: EnvelopeOptions & Pick<Headers, 'creator'>,
   config: Uint8Array,
   approved: ApprovedStatement,

@@ -15,7 +15,8 @@ import {
   readNextConfig,
 } from '../config/config.ts';
 import { canVote } from '../config/membership.ts';
-import { type ChannelSettings, fabricSettings } from '../config/settings.ts';
+import { fabricSettings } from '../config/settings.ts';
+import { findSettingsHazard } from '../config/transition.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { parseHeaders } from '../envelope.ts';
 import { fabricConfigInUse } from '../fabric/config.ts';
@@ -39,8 +40,9 @@ export function checkProposedUpdate(
   envelope: Uint8Array,
   blockTimeMs: number,
   findObstacle?: (next: NextConfig) => string | undefined,
+  termsTimeMs = blockTimeMs,
 ): ProposalRejection | undefined {
-  const verdict = validateUpdate(crypto, configBlock, envelope, blockTimeMs);
+  const verdict = validateUpdate(crypto, configBlock, envelope, blockTimeMs, termsTimeMs);
   if (verdict.kind === 'rejected') return verdict;
   const current = configOf(crypto, configBlock);
   const why =
@@ -79,13 +81,6 @@ function findHazard(
   const before = fabricConfigInUse(crypto, next.channel, current.fabricConfig);
   const after = fabricConfigInUse(crypto, next.channel, next.fabricConfig);
   return findFabricHazard(crypto, before, after, creator);
-}
-
-/** Settings that earlier versions accepted, unless `current` has the same hazard. */
-function findSettingsHazard(next: ChannelSettings, current?: ChannelSettings): string | undefined {
-  // The state of a channel has one bit for each number of the window, in whole bytes.
-  const isNew = next.window < 8 && (current === undefined || current.window >= 8);
-  return isNew ? 'channel settings: window must be at least 8' : undefined;
 }
 
 /** Why orderers could not order the channel of this config block, which has passed Fabric's rules. */

@@ -1,10 +1,11 @@
 /**
  * Validates and creates config updates. Administrators may change anything, if the channel can
- * still work afterwards; a consenter may request its own restart. All orderers reach the same
- * result.
+ * still work afterwards; a consenter may request its own restart; `../consortium/` has the rules for
+ * updates that carry terms. All orderers reach the same result.
  */
 
 import { headerHash, parseBlock } from '../block.ts';
+import { administratorsError, approvingAdministrators } from '../config/administrators.ts';
 import {
   type Approver,
   approve,
@@ -30,13 +31,14 @@ import { droppedFaultModelError } from '../config/fault-model-field.ts';
 import type { Consenter, ConsenterEntry } from '../config/membership.ts';
 import type { ChannelSettings } from '../config/settings.ts';
 import { droppedSwitchError } from '../config/switch-fields.ts';
-import { checkTransition } from '../config/transition.ts';
+import { checkRestartInterval, checkTransition, restartNonceBytes } from '../config/transition.ts';
 import {
   type EnvelopeOptions,
   encodeUpdate,
   parseUpdate,
   type UpdateEnvelope,
 } from '../config/update-envelope.ts';
+import { excerptIn, validateMemberUpdate } from '../consortium/member-update.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { serializedIdentity } from '../envelope.ts';
 import {
@@ -45,24 +47,18 @@ import {
   validateFabricUpdate,
 } from '../fabric/updates/ordered-update.ts';
 import { empty, equalBytes } from '../protobuf.ts';
-import { publicKeyId } from '../public-key.ts';
-
-/**
- * Minimum time between two restarts of one consenter. Each restart ends an epoch, so frequent ones
- * would stall the channel.
- */
-const restartIntervalMs = 10_000;
-const restartNonceBytes = 24;
 
 /**
  * Validates a config envelope against the config in force, which `configBlock` contains.
- * `blockTimeMs` is the agreed time of the block that would contain the envelope.
+ * `blockTimeMs` is the agreed time of the block that would contain the envelope. Terms must not have
+ * expired at `termsTimeMs`.
  */
 export function validateUpdate(
   crypto: Crypto,
   configBlock: Uint8Array,
   envelope: Uint8Array,
   blockTimeMs: number,
+  termsTimeMs = blockTimeMs,
 ): ConfigVerdict {
   const currentConfig = configOf(crypto, configBlock);
   if (currentConfig.kind === 'fabric') {
@@ -75,6 +71,8 @@ export function validateUpdate(
   }
   const outdated = checkSequence(currentConfig, update.config);
   if (outdated !== undefined) return outdated;
+  if (excerptIn(update) !== undefined)
+    return validateMemberUpdate(crypto, currentConfig, update, { blockTimeMs, termsTimeMs });
   const { statement } = update.approved;
   const isStatementFor = (purpose: Purpose) =>
     equalBytes(statement, statementFor(purpose, crypto, configBlock, currentConfig, update.config));
@@ -125,11 +123,16 @@ function statementFor(
 
 function checkApprovals(
   crypto: Crypto,
-  { administrators }: ChannelConfig,
+  config: ChannelConfig,
   { approved }: UpdateEnvelope,
 ): ConfigRejection | undefined {
-  const count = countApprovals(crypto, approved, administrators);
-  const total = administrators.length;
+  if (config.consortium !== undefined)
+    return rejection(
+      'config-unauthorised',
+      'a consortium changes only by a proposal of its members',
+    );
+  const count = approvingAdministrators(crypto, config, approved).length;
+  const total = config.administrators.length;
   return count > total / 2
     ? undefined
     : rejection(
@@ -146,7 +149,12 @@ function checkConfig(
   config: NextConfig,
   update: UpdateEnvelope,
 ): ConfigRejection | undefined {
-  const { consenters, administrators, settings } = config;
+  const { consenters, consortium, settings } = config;
+  if (consortium !== undefined)
+    return rejection(
+      'config-unauthorised',
+      'only a proposal that all members approve makes a consortium',
+    );
   const previous = currentConfig.settings;
   const metadata = consensusMetadataOf(update.config);
   const dropped =
@@ -156,13 +164,8 @@ function checkConfig(
   if (!equalBytes(encodeConfig(canonical, previous), update.config)) {
     return rejection('config-invalid', 'the config is not canonically encoded');
   }
-  const keys = new Set(administrators.map((identity) => publicKeyId(identityPem(identity))));
-  if (keys.size === 0 || keys.size < administrators.length || keys.has(undefined)) {
-    return rejection(
-      'config-invalid',
-      'it needs at least one administrator, each with a valid and unique key',
-    );
-  }
+  const keysError = administratorsError(config);
+  if (keysError !== undefined) return rejection('config-invalid', keysError);
   if (update.payload.length > settings.envelopeBytesMax / 2) {
     return rejection('config-invalid', 'envelopeBytesMax is too small for the next config update');
   }
@@ -203,12 +206,7 @@ function checkRestart(
       `a restart may only give its consenter a new nonce of ${restartNonceBytes} bytes`,
     );
   }
-  if (lastRestart === undefined || blockTimeMs >= lastRestart.timeMs + restartIntervalMs)
-    return undefined;
-  return rejection(
-    'restart-too-soon',
-    `the last restart was less than ${restartIntervalMs / 1000} s ago, so the next may follow in ${Math.ceil((lastRestart.timeMs + restartIntervalMs - blockTimeMs) / 1000)} s`,
-  );
+  return checkRestartInterval(lastRestart, blockTimeMs);
 }
 
 function consenterIdentity({ mspId, identity }: ConsenterEntry): Uint8Array {
@@ -243,6 +241,7 @@ export type ConfigChange = {
   readonly consenters?: readonly ConsenterEntry[];
   readonly writers?: readonly Uint8Array[];
   readonly administrators?: readonly Uint8Array[];
+  readonly spares?: NextConfig['spares'];
   readonly settings?: Partial<ChannelSettings>;
 };
 

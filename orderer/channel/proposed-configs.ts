@@ -37,7 +37,7 @@ export class ProposedConfigs {
     const { findCounterMismatch } = this.#dependencies;
     return this.#check(
       envelope,
-      0,
+      'client',
       (next) => this.#findVersionObstacle(next, this.#peers.others) ?? findCounterMismatch(next),
     );
   }
@@ -54,7 +54,7 @@ export class ProposedConfigs {
     vouchers: readonly ReplicaId[],
   ): ProposalRejection | undefined {
     const { transport } = this.#dependencies;
-    return this.#check(envelope, clockAheadMsMax, (next) => {
+    return this.#check(envelope, 'peer', (next) => {
       const obstacles = vouchers.map((peer) =>
         this.#findVersionObstacle(next, transport.isConnected(peer) ? [peer] : []),
       );
@@ -62,12 +62,16 @@ export class ProposedConfigs {
     });
   }
 
-  /** Checks for the time `aheadMs` from now. */
+  /**
+   * A batch must not become invalid with time, or it would hold up its origin until the next epoch. So if the terms
+   * in a peer's batch have expired in this epoch, the time of the block decides.
+   */
   #check(
     envelope: Uint8Array,
-    aheadMs: number,
+    source: 'client' | 'peer',
     findObstacle: (next: NextConfig) => string | undefined,
   ): ProposalRejection | undefined {
+    const aheadMs = source === 'peer' ? clockAheadMsMax : 0;
     const timeMs = this.#ledgerClock(this.#getAgreedMs()) + aheadMs;
     const { crypto, epoch, configs } = this.#dependencies;
     return checkProposedUpdate(
@@ -77,6 +81,7 @@ export class ProposedConfigs {
       timeMs,
       (next) =>
         findRestartObstacle(configs.upTo(epoch.config.block), next, timeMs) ?? findObstacle(next),
+      source === 'peer' ? epoch.timeMs : timeMs,
     );
   }
 
@@ -87,7 +92,9 @@ export class ProposedConfigs {
   /** An earlier version would find a config with more consenters invalid, and stay in this epoch. */
   #findSizeObstacle(next: NextConfig, peers: readonly ReplicaId[]): string | undefined {
     const isLarge = ({ consenters }: NextConfig) => consenters.length > earlierConsentersMax;
-    if (!isLarge(next) || isLarge(this.#dependencies.epoch.config)) return undefined;
+    const { config } = this.#dependencies.epoch;
+    // A consortium has no earlier version, and a member must not block a change by staying away.
+    if (!isLarge(next) || isLarge(config) || config.consortium !== undefined) return undefined;
     const obstacles = this.#peers.findVersionObstacles(peers, largeChannelProtocolMin);
     if (obstacles.length === 0) return undefined;
     return `a channel can get more than ${earlierConsentersMax} consenters only while all orderers run a version that supports them: ${obstacles.join(', ')}`;

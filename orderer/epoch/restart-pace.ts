@@ -1,7 +1,8 @@
 /**
  * Limits how often one consenter can end the epoch by saying that it has lost its votes (protocol.md §9). Nobody can
  * check that claim, and each new epoch pauses the order. So the interval between two restarts of one consenter doubles
- * with each further one within a day. No correct orderer admits or attests a config that breaks this rule.
+ * with each further one within a day. No correct orderer admits or attests a config that breaks this rule. A member's
+ * change of its own part is recorded as a restart of its consenter, so both share the limit.
  *
  * The times of earlier restarts are those of their blocks, which the primary chooses. A faulty one could date each
  * restart back, so that none counts as one of today. Therefore such epochs begin with each consenter as primary in turn.
@@ -48,7 +49,12 @@ export function findRestartObstacle(
 
   const times = new Set<number>();
   for (const { consenters } of configs) {
-    const restartMs = consenters.find(({ id }) => id === restarted.id)?.lastRestart?.timeMs;
+    // A member does not inherit the count of the one whose number it has taken over.
+    const same = consenters.find(
+      ({ id, mspId }) =>
+        id === restarted.id && (next.consortium === undefined || mspId === restarted.mspId),
+    );
+    const restartMs = same?.lastRestart?.timeMs;
     if (restartMs !== undefined && restartMs > timeMs - dayMs) times.add(restartMs);
   }
   if (times.size < promptRestartsMax) return undefined;
