@@ -1,4 +1,5 @@
 /** Creates the files of a local network: keys, block 0, and a folder for each orderer and counter. */
+
 import { randomBytes } from 'node:crypto';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -9,6 +10,7 @@ import { createCounter } from '../../counter/process/folder.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
+import { type Card, consenterOf } from '../../ledger/consortium/card.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
@@ -67,6 +69,8 @@ export type NetworkOptions = Pick<Network, 'channel' | 'basePort' | 'hosts' | 'f
   readonly hardened?: boolean;
   /** Public keys of further listed clients, in PEM. */
   readonly writerKeys?: readonly string[];
+  /** Orderers that have made their keys on their own machines, by id from 1. They get no folders here. */
+  readonly cards?: readonly Card[];
 };
 
 /**
@@ -75,29 +79,42 @@ export type NetworkOptions = Pick<Network, 'channel' | 'basePort' | 'hosts' | 'f
  */
 export const unverifiedSettings = { batchEnvelopesMax: 2_500 };
 
-/** Creates the network. `home` is complete, or does not exist. */
-export async function initNetwork(home: string, options: NetworkOptions): Promise<Network> {
-  await createHome(home, findNetwork, (folder) => createFiles(folder, home, options));
+/** Creates the network. `home` is complete, with the files of `complete`, or does not exist. */
+export async function initNetwork(
+  home: string,
+  options: NetworkOptions,
+  complete?: (folder: string) => Promise<void>,
+): Promise<Network> {
+  await createHome(home, findNetwork, async (folder) => {
+    await createFiles(folder, home, options);
+    await complete?.(folder);
+  });
   return openNetwork(home);
 }
 
 async function createFiles(folder: string, home: string, options: NetworkOptions): Promise<void> {
-  const { channel, basePort, writers, durability, hosts, fastPath = isFastPathDefault } = options;
+  const { channel, basePort, writers, durability, cards, fastPath = isFastPathDefault } = options;
+  const apis = cards?.map(({ addresses }) => addresses.api.replace(/^https?:\/\//, ''));
+  const hosts = apis?.map((address) => address.replace(/:\d+$/, '')) ?? options.hosts;
   const { provider = hosts === undefined ? 'shm' : 'tcp', faultModel = 'byzantine' } = options;
   const client = await makeKey(keyFile(folder, 'client'));
   const administrator = await makeKey(keyFile(folder, 'admin'));
-  const orderers = idsUpTo(options.orderers);
+  const orderers = idsUpTo(cards?.length ?? options.orderers);
+  const createdHere = cards ? [] : orderers;
   const network = {
     home,
     channel,
     basePort,
     orderers,
     ...(hosts && { hosts }),
+    ...(apis && { addresses: Object.fromEntries(apis.map((api, index) => [index + 1, api])) }),
     faultModel,
     version,
   };
-  const consenters: ConsenterEntry[] = [];
-  for (const id of network.orderers) {
+  const consenters: ConsenterEntry[] = (cards ?? []).map((card, index) =>
+    consenterOf(card, index + 1, ordererMsp),
+  );
+  for (const id of createdHere) {
     const identity = await makeKey(ordererKeyFile(ordererHome(folder, id)));
     const counter =
       faultModel === 'hybrid'
@@ -133,7 +150,7 @@ async function createFiles(folder: string, home: string, options: NetworkOptions
   const api = { access, signForClients: hosts === undefined || access === 'clients' };
   const settings = { api, transport: { provider }, durability };
   await Promise.all(
-    network.orderers.map((id) =>
+    createdHere.map((id) =>
       createOrdererFolder(ordererHome(folder, id), block, createSettings(settings, network, id)),
     ),
   );
