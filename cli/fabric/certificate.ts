@@ -49,22 +49,34 @@ export async function createAuthority(subject: Subject): Promise<KeyPair> {
 
 /** Creates a key, and a certificate for it that is signed by `authority`. */
 export async function issueCertificate(
-  { certificate: authorityPem, privateKey }: KeyPair,
+  authority: KeyPair,
   subject: Subject,
   purpose: Purpose,
 ): Promise<KeyPair> {
+  const { signer, privateKeyPem: privateKey } = generateSigner('p256');
+  return {
+    certificate: await certifyKey(authority, subject, purpose, signer.publicKeyPem),
+    privateKey,
+  };
+}
+
+/** Creates a certificate for a key that was made elsewhere. */
+export async function certifyKey(
+  { certificate: authorityPem, privateKey }: KeyPair,
+  subject: Subject,
+  purpose: Purpose,
+  publicKeyPem: string,
+): Promise<string> {
   if (!new X509Certificate(authorityPem).checkPrivateKey(createPrivateKey(privateKey)))
     throw new Error('the private key of the certificate authority does not match its certificate');
   const authority = new x509.X509Certificate(authorityPem);
   const keyId = authority.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId;
-  const { signer, privateKeyPem } = generateSigner('p256');
   const issuer = { name: authority.subjectName, privateKey, certificate: authorityPem };
-  const certificate = await sign(issuer, nameOf(subject), signer.publicKeyPem, [
+  return sign(issuer, nameOf(subject), publicKeyPem, [
     ...extensionsFor(purpose),
     new x509.BasicConstraintsExtension(false, undefined, true),
     new x509.AuthorityKeyIdentifierExtension(keyId ?? keyIdOf(authority.publicKey)),
   ]);
-  return { certificate, privateKey: privateKeyPem };
 }
 
 function extensionsFor(purpose: Purpose): x509.Extension[] {
