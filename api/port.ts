@@ -151,6 +151,8 @@ export interface ChannelPort {
   readonly stopped: CancelSignal;
   /** Undefined for the channels of Fabric. */
   readonly administration?: Administration | undefined;
+  /** The `publicKeyId` of each orderer in the newest config. */
+  readonly ordererKeys?: readonly string[];
   /** Number of certified blocks at this orderer, numbered 0 … height−1. */
   readonly height: number;
   /** True while other orderers have certified blocks that this one is still fetching. */
@@ -227,6 +229,8 @@ export type Installation = Omit<InstallationJson, 'keys'> & {
 };
 
 export interface Administration {
+  /** True if the packed proposal is approved and current, and has a card with this key, which is PEM. */
+  admitsNewcomer(key: string, proposal: Uint8Array): Promise<boolean>;
   installation(challenge: string): Promise<Installation>;
   /**
    * With an approval, announces a restart block of the administrators. Without one, appends it.

@@ -1,4 +1,5 @@
 /** Requests with a token, a private CA or a client certificate, in Node. */
+import { createAgentFetch } from './agent-fetch.ts';
 import { type Fetch, withToken } from './request.ts';
 
 /** Certificates and keys are in PEM format. */
@@ -18,31 +19,11 @@ export const tlsOptionsOf = ({ ca, certificate, key }: Credentials) => ({
   ...(key !== undefined && { key }),
 });
 
-/**
- * The first copy of undici in a process installs its dispatcher for all others, and Node's `fetch` can
- * fail with that of another version. Node loads its own copy when one of the classes of `fetch` is read.
- */
-function importUndici() {
-  void [globalThis.Headers, globalThis.FormData, globalThis.Response];
-  return import('undici');
-}
-
 /** Returns `fetch` with these credentials, for the option `fetch` of a `Client`. */
 export function createFetch(credentials: Credentials): Fetch {
   const connect = tlsOptionsOf(credentials);
   if (Object.keys(connect).length === 0) return withToken(credentials.token);
-  // Loaded only here: it takes a tenth of a second.
-  let loading: Promise<Fetch> | undefined;
-  const load = async (): Promise<Fetch> => {
-    const { Agent, fetch } = await importUndici();
-    const dispatcher = new Agent({ connect });
-    // A faulty orderer could redirect a request to another route of a correct one, which would get the certificate.
-    const redirect = credentials.certificate === undefined ? 'follow' : 'manual';
-    return (url, init) =>
-      fetch(url, { ...init, dispatcher, redirect }) as unknown as Promise<Response>;
-  };
-  return withToken(credentials.token, async (url, init) => {
-    loading ??= load();
-    return (await loading)(url, init);
-  });
+  // A faulty orderer could redirect a request to another route of a correct one, which would get the certificate.
+  const redirect = credentials.certificate === undefined ? 'follow' : 'manual';
+  return withToken(credentials.token, createAgentFetch(redirect, connect));
 }

@@ -1,7 +1,8 @@
 /** The connections of `node-connection.ts`, which speak HTTP/1.1 without Node's client. */
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { type Credentials, tlsOptionsOf } from './credentials.ts';
+import { tlsOptionsOf } from './credentials.ts';
+import { type AnyCredentials, connectByKey } from './key-connection.ts';
 
 /**
  * Connects to the server of a URL. All bytes arrive in `buffer`, so that a read allocates nothing and
@@ -9,7 +10,7 @@ import { type Credentials, tlsOptionsOf } from './credentials.ts';
  */
 export function openHttpSocket(
   { protocol, hostname, port }: URL,
-  credentials: Credentials,
+  credentials: AnyCredentials,
   buffer: Buffer,
   onBytes: (bytes: Buffer) => void,
 ): Socket {
@@ -18,6 +19,8 @@ export function openHttpSocket(
     return true;
   };
   const options = { host: hostname.replace(/^\[|\]$/g, ''), onread: { buffer, callback } };
+  if ('identity' in credentials)
+    return connectByKey({ protocol, hostname, port }, credentials, options);
   const socket =
     protocol === 'https:'
       ? connectTls({
@@ -31,7 +34,8 @@ export function openHttpSocket(
 }
 
 /** The request line, and the headers that all requests have. */
-export function beginRequest(method: string, url: URL, { token }: Credentials): string {
+export function beginRequest(method: string, url: URL, credentials: AnyCredentials): string {
+  const token = 'identity' in credentials ? undefined : credentials.token;
   const authorization = token === undefined ? '' : `authorization: Bearer ${token}\r\n`;
   return `${method} ${url.pathname}${url.search} HTTP/1.1\r\nhost: ${url.host}\r\n${authorization}`;
 }

@@ -2,9 +2,10 @@
  * A connection to one orderer, for programs in Node that submit a transaction and read a block every
  * few milliseconds: `fetch` takes several times the CPU for each. It repeats and verifies nothing.
  */
-import { type Credentials, createFetch } from './credentials.ts';
+
 import { toFailure } from './http-response.ts';
 import { type HttpSource, httpSource } from './http-source.ts';
+import { type AnyCredentials, fetchWith } from './key-connection.ts';
 import { PostSocket } from './post-socket.ts';
 import { type Fetch, readBody } from './request.ts';
 import { type BlockListener, StoredStream } from './stored-stream.ts';
@@ -23,14 +24,14 @@ export class NodeConnection {
   readonly #source: HttpSource;
   readonly #base: string;
   readonly #submitUrl: URL;
-  readonly #credentials: Credentials;
+  readonly #credentials: AnyCredentials;
   readonly #fetch: Fetch;
   #sockets: PostSocket[] = [];
 
-  constructor(url: string, channel: string, credentials: Credentials = {}) {
+  constructor(url: string, channel: string, credentials: AnyCredentials = {}) {
     this.url = url;
     this.#credentials = credentials;
-    this.#fetch = createFetch(credentials);
+    this.#fetch = fetchWith(credentials);
     this.#base = `${url.replace(/\/$/, '')}/v1/channels/${encodeURIComponent(channel)}`;
     this.#submitUrl = new URL(`${this.#base}/transactions`);
     this.#source = httpSource(url, this.#base, this.#fetch);

@@ -23,6 +23,10 @@ export type ClientOptions = {
   readonly token?: string | undefined;
   /** Replaces `fetch`. In Node, `createFetch` returns one with a private CA or a client certificate. */
   readonly fetch?: Fetch | undefined;
+  /** Credentials that only one orderer gets, by its URL in `orderers`. There they replace `token` and `fetch`. */
+  readonly credentials?:
+    | Readonly<Record<string, Pick<ClientOptions, 'token' | 'fetch'>>>
+    | undefined;
   /** The trusted block 0. With it, blocks, transactions, receipts and proofs are verified before they are returned. */
   readonly trust?: Trust;
   /**

@@ -6,9 +6,9 @@
  * time are bounded, and the connection is closed after any response of another form.
  */
 import type { Socket } from 'node:net';
-import type { Credentials } from './credentials.ts';
 import { type HttpResponse, headerIn, ResponseReader } from './http-response.ts';
 import { beginRequest, openHttpSocket } from './http-socket.ts';
+import type { AnyCredentials } from './key-connection.ts';
 import { ResponseError } from './request.ts';
 
 const responseBytesMax = 1 << 16;
@@ -23,7 +23,7 @@ export class PostSocket {
   /** Not the socket's timeout, which a server could put off with a byte now and then. */
   readonly #timer = setTimeout(() => this.#fail(new Error('timeout')), timeoutMs).unref();
 
-  constructor(url: URL, type: string, credentials: Credentials = {}) {
+  constructor(url: URL, type: string, credentials: AnyCredentials = {}) {
     const onBytes = (bytes: Buffer): void => this.#onBytes(bytes);
     this.#socket = openHttpSocket(url, credentials, Buffer.allocUnsafe(readBytes), onBytes);
     this.#head = `${beginRequest('POST', url, credentials)}content-type: ${type}\r\ncontent-length: `;

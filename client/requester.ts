@@ -59,7 +59,7 @@ export class Requester {
     this.ranking = new OrdererRanking(channelBases(orderers, options.channel), silenceMs);
     const [first, second] = this.ranking.orderers;
     this.archive = options.isFirstArchive || second === undefined ? first : undefined;
-    this.fetch = withToken(options.token, options.fetch);
+    this.fetch = fetchOf(options);
     this.firstRetryMs = firstRetryMs;
     this.#laterRetryMs = retryMs;
     this.#trust = options.trust;
@@ -129,4 +129,17 @@ export class Requester {
     const attempt = this.attempt(`blocks/${name}/header`, {}, read);
     return askMedian(this.ranking, attempt, { retryMs, signal }, chain && bias);
   }
+}
+
+function fetchOf({ orderers, token, fetch, credentials = {} }: ClientOptions): Fetch {
+  const baseOf = (url: string): string => `${url.replace(/\/$/, '')}/v1/`;
+  const own = Object.entries(credentials).map(([url, each]) => {
+    // After a typing error, that orderer would get the common token.
+    if (!orderers.map(baseOf).includes(baseOf(url)))
+      throw new TypeError(`credentials has ${url}, which is not one of orderers`);
+    return { base: baseOf(url), send: withToken(each.token, each.fetch) };
+  });
+  const common = withToken(token, fetch);
+  if (own.length === 0) return common;
+  return (url, init) => (own.find(({ base }) => url.startsWith(base))?.send ?? common)(url, init);
 }

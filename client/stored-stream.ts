@@ -1,9 +1,9 @@
 /** Reads `/blocks/stored/stream` of one orderer, and hands each block over in the read that completes it. */
 import type { Socket } from 'node:net';
 import { empty, readVarint } from '../ledger/protobuf.ts';
-import type { Credentials } from './credentials.ts';
 import { toFailure } from './http-response.ts';
 import { beginRequest, openHttpSocket } from './http-socket.ts';
+import type { AnyCredentials } from './key-connection.ts';
 import { ResponseError } from './request.ts';
 import { StreamedResponse } from './streamed-response.ts';
 
@@ -32,7 +32,7 @@ export class StoredStream {
   #heartbeats = { count: 0, sinceMs: 0 };
   #isStopped = false;
 
-  constructor(url: URL, credentials: Credentials, listener: BlockListener) {
+  constructor(url: URL, credentials: AnyCredentials, listener: BlockListener) {
     this.#listener = listener;
     const onBytes = (bytes: Buffer): void => this.#onBytes(bytes);
     this.#socket = openHttpSocket(url, credentials, Buffer.allocUnsafe(readBytes), onBytes)

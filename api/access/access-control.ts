@@ -7,7 +7,10 @@ import type { BlockList, Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { keepConnection } from '../../base/limits/connection-limit.ts';
 import { isProblem, type Problem, problem } from '../http/errors.ts';
+import { type ProvedKey, provedKeyOf } from '../http/key-handshakes.ts';
+import type { ChannelPort } from '../port.ts';
 import type { ClientList } from './client-list.ts';
+import { findOrdererClient } from './orderer-clients.ts';
 import { findClientAddress, rateLimitHeaders } from './rate-limits.ts';
 import { RequestCounter } from './request-counter.ts';
 import { type Client, unrestrictedClient } from './roles.ts';
@@ -78,9 +81,9 @@ export class AccessControl {
     if (index >= 0) Atomics.add(this.counts.denied, index, 1n);
   }
 
-  /** A problem if the request has invalid credentials, or comes from another user. */
-  identify(request: AccessRequest): Client | Problem {
-    return this.#identify(request, this.#getPolicy()?.rule);
+  /** A problem if the request has invalid credentials, or comes from another user. The orderers of `channel` are clients, too. */
+  identify(request: AccessRequest, channel?: ChannelPort): Client | Problem {
+    return this.#identify(request, this.#getPolicy()?.rule, channel);
   }
 
   /**
@@ -93,8 +96,16 @@ export class AccessControl {
     return client;
   }
 
-  #identify(request: AccessRequest, rule: AccessRule | undefined): Client | Problem {
+  #identify(
+    request: AccessRequest,
+    rule: AccessRule | undefined,
+    channel: ChannelPort | undefined,
+  ): Client | Problem {
     const client = this.#findClient(request, rule);
+    const key = provedKeyOf(request.socket);
+    const guest = key && channel && findOrdererClient(key, channel);
+    // Its connections are not kept, so that a faulty orderer cannot take those of the clients.
+    if (guest) return isProblem(client) ? guest : { ...guest, roles: client.roles };
     // Where clients need no credentials, each of them has roles.
     if (!isProblem(client) && client.roles.size > 0) keepConnection(request.socket);
     return client;
@@ -111,9 +122,13 @@ export class AccessControl {
    * Like `identify`, and counts the request towards the limit of its client. Adds the headers of the
    * limit to `responseHeaders`.
    */
-  admit(request: AccessRequest, responseHeaders: Record<string, string>): Client | Problem {
+  admit(
+    request: AccessRequest,
+    responseHeaders: Record<string, string>,
+    channel?: ChannelPort,
+  ): Client | Problem {
     const policy = this.#getPolicy();
-    const client = this.#identify(request, policy?.rule);
+    const client = this.#identify(request, policy?.rule, channel);
     if (policy === undefined) return client;
     const known = isProblem(client) ? undefined : client;
     const limit = known?.requestsPerSecond ?? policy.requestsPerSecond;
@@ -156,6 +171,8 @@ export class AccessControl {
         })
       );
     }
+    const key = provedKeyOf(socket);
+    if (key !== undefined) return identifyKey(key, clients);
     if (!this.#certificates.has(socket)) this.#certificates.set(socket, readCertificate(socket));
     const certificate = this.#certificates.get(socket);
     if (certificate === undefined) return clients.anonymous;
@@ -166,6 +183,17 @@ export class AccessControl {
     const detail = `No client has the common name ${JSON.stringify(commonName)} of this certificate.`;
     return clients.findByCommonName(commonName) ?? problem('no-credentials', detail);
   }
+}
+
+/** An orderer that follows a public chain has a key that nobody lists. */
+function identifyKey({ id }: ProvedKey, clients: ClientList): Client | Problem {
+  const { anonymous } = clients;
+  const detail =
+    'The token is unknown, or was removed; or the key is that of an orderer which neither the channel config nor an approved, current proposal lists.';
+  return (
+    clients.findByKey(id) ??
+    (anonymous.roles.size > 0 ? anonymous : problem('no-credentials', detail))
+  );
 }
 
 /** Undefined if the client has presented none. */

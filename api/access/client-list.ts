@@ -23,6 +23,12 @@ export type ClientEntries = ReadonlyMap<string, ClientEntry>;
 /** The entry with this name has no credentials. All clients have its roles. */
 export const anyoneName = 'anyone';
 
+/**
+ * A `commonName` that begins like this names the id of a key, which its client proves in a key connection. It is no
+ * member of its own, because version 0.4 rejects a file with unknown ones.
+ */
+export const keyNamePrefix = 'key:';
+
 /** Tokens are random and long, so a fast hash without salt is enough. */
 export const hashToken = (token: string): string =>
   createHash('sha256').update(token).digest('hex');
@@ -54,7 +60,8 @@ export class ClientList {
     this.anonymous = toClient(undefined, entries.get(anyoneName));
     this.digest = digestOf(entries);
     this.hasCertificateClients = [...entries.values()].some(
-      ({ commonName, tokenSha256 }) => commonName !== undefined && tokenSha256 === undefined,
+      ({ commonName, tokenSha256 }) =>
+        commonName?.startsWith(keyNamePrefix) === false && tokenSha256 === undefined,
     );
     for (const [name, entry] of entries) {
       const client = toClient(name, entry);
@@ -68,7 +75,11 @@ export class ClientList {
   }
 
   findByCommonName(commonName: string): Client | undefined {
-    return this.#byCommonName.get(commonName);
+    return commonName.startsWith(keyNamePrefix) ? undefined : this.#byCommonName.get(commonName);
+  }
+
+  findByKey(id: string): Client | undefined {
+    return this.#byCommonName.get(keyNamePrefix + id);
   }
 }
 

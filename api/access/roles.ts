@@ -16,6 +16,10 @@ export type Client = {
   readonly roles: ReadonlySet<Role>;
   /** Overrides the setting `api.requestsPerSecond`. */
   readonly requestsPerSecond?: number;
+  /** True if the channel lets it in, and not this orderer's operator, who therefore cannot remove it. */
+  readonly isGuest?: boolean;
+  /** True for a key that the config of the channel lists for an orderer. */
+  readonly isOrderer?: boolean;
 };
 
 /** Every client of an orderer without access control. */

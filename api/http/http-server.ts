@@ -15,6 +15,12 @@ import type { Socket } from 'node:net';
 import { createConnectionLimit, isExcessConnection } from '../../base/limits/connection-limit.ts';
 import { type Problem, problem } from './errors.ts';
 import { Http2Sessions } from './http2-sessions.ts';
+import {
+  createKeyAcceptor,
+  hasUnreadHello,
+  type KeyAcceptorOptions,
+  provedKeyOf,
+} from './key-handshakes.ts';
 import type { Limits } from './limits.ts';
 import { rawProblemResponse, sendProblem } from './respond.ts';
 import { hostPattern } from './simple-head.ts';
@@ -26,6 +32,8 @@ export type AcceptConnection = (socket: Socket, serveByNode: (socket: Socket) =>
 export type HttpServerOptions = {
   /** Undefined: plain HTTP. */
   readonly getTls?: (() => TlsCredentials) | undefined;
+  /** Undefined: the server accepts no key connections. */
+  readonly getKeys?: KeyAcceptorOptions['getKeys'] | undefined;
   /** Gets each connection of HTTP/1.1 before Node's server does. */
   readonly accept?: AcceptConnection;
   /** Gets each connection when it is counted, before anything is read. Another thread may serve it. */
@@ -50,17 +58,35 @@ const nodeOptionsOf = (limits: Limits) => ({
 export function createHttpServer(
   limits: Limits,
   serve: RequestListener,
-  { getTls, accept, distribute }: HttpServerOptions = {},
+  { getTls, getKeys, accept, distribute }: HttpServerOptions = {},
 ): Server {
   const server = createServer(nodeOptionsOf(limits));
   onRequest(server, guard(onePerConnection(serve)));
   const [nodeListener] = server.listeners('connection');
   const serveByNode = (socket: Socket): void => void nodeListener?.call(server, socket);
-  const serveHttp1 = (socket: Socket): void =>
-    accept && !isExcessConnection(socket) ? accept(socket, serveByNode) : serveByNode(socket);
+  const serveHttp1 = (socket: Socket, handOver = serveByNode): void =>
+    accept && !isExcessConnection(socket) ? accept(socket, handOver) : serveByNode(socket);
+  const acceptKeysOr = (onOther: (socket: Socket) => void) =>
+    getKeys === undefined
+      ? onOther
+      : createKeyAcceptor({
+          getKeys,
+          getTls,
+          timeoutMs: limits.headersTimeoutMs,
+          // Only fastify's hooks can wait for the check of a proposal.
+          onConnection: (socket) =>
+            (provedKeyOf(socket)?.attachment ? serveByNode : serveHttp1)(socket),
+          onOther,
+        });
   server.removeAllListeners('connection');
   limitConnections(server, limits);
-  if (getTls === undefined) return onConnection(server, serveHttp1, distribute);
+  if (getTls === undefined) {
+    // `accept` hands over whatever is no submission, so submissions pass no test for TLS.
+    const acceptHello = acceptKeysOr(serveByNode);
+    const handOver = (socket: Socket) =>
+      (hasUnreadHello(socket) ? acceptHello : serveByNode)(socket);
+    return onConnection(server, (socket) => serveHttp1(socket, handOver), distribute);
+  }
 
   const sessions = new Http2Sessions(limits, guard(serve));
   const acceptTls = createTlsAcceptor({
@@ -76,7 +102,7 @@ export function createHttpServer(
     sessions.close();
     return close.call(server, callback);
   };
-  return onConnection(server, acceptTls, distribute);
+  return onConnection(server, acceptKeysOr(acceptTls), distribute);
 }
 
 function onConnection(

@@ -40,7 +40,7 @@ export type TlsOptions = {
 };
 
 /** The first byte that a client of TLS sends. */
-const handshakeRecord = 0x16;
+export const handshakeRecord = 0x16;
 
 const plainHttpProblem = problem(
   'malformed-request',

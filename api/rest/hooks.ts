@@ -3,9 +3,11 @@
  * request by returning a problem, which fastify passes to the error handler (`replies.ts`).
  */
 import type { FastifyReply, FastifyRequest, HookHandlerDoneFunction } from 'fastify';
+import { checkProposal } from '../access/orderer-clients.ts';
 import { ClientSignal } from '../http/client-signal.ts';
 import { isProblem, type Problem, problem } from '../http/errors.ts';
 import { forwardedPrefix } from '../http/respond.ts';
+import type { ChannelPort } from '../port.ts';
 import { locateChannel, missingChannelProblem } from './channel-urls.ts';
 import type { App } from './context.ts';
 import { authorise, checkRequest, clientWithoutRoles, negotiate } from './request-checks.ts';
@@ -34,7 +36,7 @@ export function addRequestHooks(app: App): void {
 }
 
 export function addRouteHooks(app: App): void {
-  app.addHook('onRequest', rejectIf(checkAccess));
+  app.addHook('onRequest', awaitAccess);
   app.addHook('onRequest', rejectIf(checkAccept));
   app.addHook('onRequest', rejectIf(checkQuery));
 }
@@ -67,12 +69,39 @@ export function addCurrentHeaders(request: FastifyRequest, reply: FastifyReply):
     reply.header('verbatim-height', String(channel.port.certifiedHeight ?? channel.port.height));
 }
 
-function checkAccess(request: FastifyRequest, reply: FastifyReply): Problem | undefined {
-  const { access, channels } = request.server.api;
-  const { config } = request.routeOptions;
+/** Only the request of a new orderer may have to wait. */
+function awaitAccess(
+  request: FastifyRequest,
+  reply: FastifyReply,
+  done: HookHandlerDoneFunction,
+): void {
+  const { channels } = request.server.api;
   const channel = channels.find(request.location.name)?.port;
+  // The orderers of the first channel may learn that another one is missing.
+  const listing = channel ?? channels.find()?.port;
+  const check = () => checkAccess(request, reply, channel, listing) as Error | undefined;
+  const checking = checkProposal(request.raw.socket, listing);
+  if (checking === undefined) done(check());
+  else void checking.then(check, check).then(done, done);
+}
+
+function checkAccess(
+  request: FastifyRequest,
+  reply: FastifyReply,
+  channel: ChannelPort | undefined,
+  listing: ChannelPort | undefined,
+): Problem | undefined {
+  const { access } = request.server.api;
+  const { config } = request.routeOptions;
   const rateLimitHeaders = {};
-  const client = authorise(access, config.role ?? 'reader', channel, request.raw, rateLimitHeaders);
+  const client = authorise(
+    access,
+    config.role ?? 'reader',
+    channel,
+    request.raw,
+    rateLimitHeaders,
+    listing,
+  );
   reply.headers(rateLimitHeaders);
   if (isProblem(client)) return client;
   request.client = client;

@@ -80,13 +80,15 @@ function sendParts(reply: FastifyReply, result: PartsResponse): void {
 
 function sendStream(reply: FastifyReply, stream: StreamResponse): void {
   const { limits, access, streams, responseBuffers: buffers } = reply.server.api;
-  const { streamsMax, slowReaderTimeoutMs } = limits;
+  const { slowReaderTimeoutMs } = limits;
+  // A faulty orderer must not take all streams from the clients.
+  const streamsMax = Math.ceil(limits.streamsMax / (reply.request.client.isGuest ? 2 : 1));
   if (streams.size >= streamsMax) {
     sendProblem(reply, problem('too-many-streams', `${streamsMax} streams are open.`));
     return;
   }
   const mayRead = (): boolean => {
-    const client = access.identify(reply.request.raw);
+    const client = access.identify(reply.request.raw, reply.request.channel?.port);
     return !isProblem(client) && client.roles.has('reader');
   };
   // The items of a binary stream have lengths, and it ends with its connection. Chunks of HTTP would

@@ -30,7 +30,7 @@ export function checkRequest(
 
 /**
  * Returns the client of a request if it is within its rate limit, and may use a route of this role.
- * `channel`: undefined if it does not run.
+ * `channel`: undefined if it does not run. `listing`: the channel whose orderers are clients.
  */
 export function authorise(
   access: AccessControl,
@@ -38,13 +38,14 @@ export function authorise(
   channel: ChannelPort | undefined,
   request: AccessRequest,
   responseHeaders: Record<string, string>,
+  listing = channel,
 ): Client | Problem {
   if (role === 'none') {
     // Probes and the page that asks for a token need no credentials, and have no limit.
-    const client = access.identify(request);
+    const client = access.identify(request, listing);
     return isProblem(client) ? clientWithoutRoles : client;
   }
-  const client = access.admit(request, responseHeaders);
+  const client = access.admit(request, responseHeaders, listing);
   if (isProblem(client)) return client;
   if (role !== 'writer') return checkRole(client, role) ?? client;
   // Only readers learn which channels exist.

@@ -38,6 +38,7 @@ export type ServerOptions = {
   readonly isDraining?: () => boolean;
   /** Default: plain HTTP. */
   readonly getTls?: HttpServerOptions['getTls'];
+  readonly getKeys?: HttpServerOptions['getKeys'];
   readonly distribute?: HttpServerOptions['distribute'];
 };
 
@@ -53,6 +54,7 @@ export function buildServer(port: Port, options: ServerOptions): FastifyInstance
     serverFactory: (serve) =>
       createHttpServer(limits, serve, {
         getTls: options.getTls,
+        getKeys: options.getKeys,
         distribute: options.distribute,
         accept: (socket, serveByNode) => submissions.accept(socket, serveByNode),
       }),

@@ -1,18 +1,43 @@
-/** The token and the certificates with which commands use orderers. */
+/** The tokens, keys and certificates of commands, and which orderer gets which. `docs/access.md` gives the rules. */
 import { existsSync } from 'node:fs';
-import { type Credentials, createFetch } from '../../client/credentials.ts';
-import { globalFetch, setDefaultFetch, withToken } from '../../client/request.ts';
+import { dirname, join } from 'node:path';
+import type { KeyIdentity } from '../../api/key-certificate.ts';
+import { AddressGuard } from '../../base/address-guard.ts';
+import { attempt } from '../../base/attempt.ts';
+import type { Credentials } from '../../client/credentials.ts';
+import {
+  type AnyCredentials,
+  createRandomIdentity,
+  fetchWith,
+  firstAccepted,
+  identityOfToken,
+} from '../../client/key-connection.ts';
+import { type Fetch, globalFetch, setDefaultFetch, withToken } from '../../client/request.ts';
+import type { NextConfig } from '../../ledger/config/config.ts';
+import {
+  type Introduction,
+  introductionFile,
+  readIntroduction,
+} from '../../orderer/files/introduction.ts';
 import {
   isToken,
   readCertificates,
   readKeyPair,
   readToken,
 } from '../../orderer/files/tls-files.ts';
+import { guardOf, readKeyIdentities } from '../../orderer/host/rest/key-identities.ts';
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
-import { findInstalledConfig } from '../machine/orderer-folder.ts';
-import { caFile, networkHome, tokenFile } from '../network/home.ts';
+import { withoutBrackets } from '../machine/addresses.ts';
+import { findInstalledConfig, ownApiUrl } from '../machine/orderer-folder.ts';
+import {
+  caFile,
+  findOrdererFolders,
+  networkHome,
+  ordererHome,
+  tokenFile,
+} from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
-import { channelInUrls } from './connection.ts';
+import { channelInUrls, networkUrls } from './connection.ts';
 
 /** The files that count if the environment has no credentials. */
 type CredentialFiles = { readonly token: string; readonly ca: string | undefined };
@@ -68,15 +93,100 @@ function readIfValid(file: string | undefined, read: (file: string) => string): 
   }
 }
 
+/** The orderer that has joined with a card on this machine. The token of the command line is valid only at `url`. */
+type OwnOrderer = { readonly url: string; readonly guard: AddressGuard; readKeys(): KeyIdentity[] };
+
+let own:
+  | { readonly credentials: Credentials; readonly orderer: OwnOrderer | undefined }
+  | undefined;
+/** What the configs that this process has read say about other parties. */
+const listed = { isConsortium: false, origins: new Set<string>() };
+/** By origin. */
+const fetches = new Map<string, Fetch>();
+
+const originOf = (url: string): string => attempt(() => new URL(url).origin) ?? url;
+const guardAt = (url: string) =>
+  new AddressGuard(withoutBrackets(attempt(() => new URL(url).hostname) ?? ''));
+
 /** Gives the credentials to every request of this process to an orderer. */
-export const useCredentials = (): void => setCredentials(readCredentials());
+export function useCredentials(): void {
+  const installed = attempt(() => findInstalledConfig(networkHome()));
+  setCredentials(readCredentials(), installed && findOwnOrderer(installed));
+}
 
 /** The same, with the credentials of an orderer on this machine. */
-export const useCredentialsOf = (config: OrdererConfig): void =>
-  setCredentials(readCredentials(filesOf(config)));
+export function useCredentialsOf(config: OrdererConfig): void {
+  const [orderer, home] = [findOwnOrderer(config), dirname(config.home)];
+  const hasOwnToken = orderer !== undefined && existsSync(tokenFile(home));
+  const files = hasOwnToken ? { token: tokenFile(home), ca: caFile(home) } : filesOf(config);
+  setCredentials(readCredentials(files), orderer);
+}
 
-function setCredentials({ token, ...tls }: Credentials): void {
-  const hasTls = tls.ca !== undefined || tls.certificate !== undefined;
-  if (token === undefined && !hasTls) return;
-  setDefaultFetch(withToken(token, hasTls ? createFetch(tls) : globalFetch));
+/** The same, for an orderer that has no settings yet. `url` is that of its card. */
+export function useOrdererKey(keyFile: string, url: string, introduction?: Introduction): void {
+  const readKeys = () => readKeyIdentities(keyFile, introduction?.proposal);
+  setCredentials(readCredentials(), { url, guard: guardAt(url), readKeys });
+}
+
+function findOwnOrderer(config: OrdererConfig): OwnOrderer | undefined {
+  if (!existsSync(introductionFile(config.home))) return undefined;
+  const readKeys = () =>
+    readKeyIdentities(config.key, attempt(() => readIntroduction(config.home))?.proposal);
+  return { url: ownApiUrl(config), guard: guardOf(config), readKeys };
+}
+
+/** Call it before a request to an address from this config. */
+export function noteAddresses({ consenters, consortium }: NextConfig): void {
+  const before = `${listed.isConsortium} ${listed.origins.size}`;
+  listed.isConsortium ||= consortium !== undefined;
+  for (const { addresses } of consenters)
+    if (addresses) listed.origins.add(originOf(addresses.api));
+  if (before !== `${listed.isConsortium} ${listed.origins.size}`) fetches.clear();
+}
+
+/** The credentials to try at this URL, the most likely first. */
+export function credentialsAt(url: string): AnyCredentials[] {
+  const { credentials, orderer } = own ?? { credentials: readCredentials() };
+  const origin = originOf(url);
+  const tokenKey = identityOfToken(credentials.token);
+  const usual = tokenKey ? { identity: tokenKey, certified: { ca: credentials.ca } } : credentials;
+  if (
+    orderer ? origin === originOf(orderer.url) : !listed.isConsortium && !listed.origins.has(origin)
+  )
+    return [usual];
+  // On a member's server, the default URLs come from the chain.
+  const given =
+    orderer && !process.env['VERBATIM_API'] ? [] : (attempt(networkUrls) ?? []).map(originOf);
+  const isGiven = given.includes(origin);
+  if (isGiven && (!orderer || (given.length === 1 && process.env['VERBATIM_TOKEN'])))
+    return [usual];
+  const guard = isGiven ? undefined : (orderer?.guard ?? guardAt(given[0] ?? ''));
+  const ordererKeys = orderer?.readKeys() ?? readNetworkKeys();
+  if (!orderer && !listed.isConsortium && ordererKeys.length === 0) return [usual];
+  // This may be the orderer of another party, so it gets only what it cannot use elsewhere.
+  const keys = [...ordererKeys, tokenKey ?? createRandomIdentity()];
+  return keys.map((identity) => ({ identity, guard }));
+}
+
+/** With these, a founder reads the orderers of other parties while its network becomes a consortium. */
+const readNetworkKeys = (home = networkHome()): KeyIdentity[] =>
+  findOrdererFolders(home).flatMap((id) =>
+    readKeyIdentities(join(ordererHome(home, id), 'key.pem')),
+  );
+
+function setCredentials(credentials: Credentials, orderer: OwnOrderer | undefined): void {
+  own = { credentials, orderer };
+  fetches.clear();
+  setDefaultFetch((url, init) => {
+    const send = fetches.get(originOf(url)) ?? firstAccepted(credentialsAt(url).map(toFetch));
+    fetches.set(originOf(url), send);
+    return send(url, init);
+  });
+}
+
+/** Without TLS, `fetchWith` would call the default `fetch`, which this one becomes. */
+function toFetch(credentials: AnyCredentials): Fetch {
+  const isPlain =
+    !('identity' in credentials) && (credentials.ca ?? credentials.certificate) === undefined;
+  return isPlain ? withToken(credentials.token, globalFetch) : fetchWith(credentials);
 }

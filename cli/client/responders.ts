@@ -11,6 +11,7 @@ import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { formatAddress } from '../machine/addresses.ts';
 import { fetchCluster, requestTimeoutMs } from '../network/health.ts';
 import { apiUrl, findNetwork, inChannelOf, networkHome } from '../network/home.ts';
+import { noteAddresses } from './credentials.ts';
 
 /** An orderer that responds as a member of the channel. */
 export type Responder = {
@@ -29,6 +30,7 @@ export async function findResponders(
   needsProof = config.settings.hardened,
   timeoutMs = requestTimeoutMs,
 ): Promise<Responder[]> {
+  noteAddresses(config);
   const asked = new Set<string>();
   const candidates: Candidate[] = [];
   let first: Candidate | undefined;
@@ -97,7 +99,7 @@ function selectAddresses(candidates: readonly Candidate[], config: ChannelConfig
  * Otherwise its address in the config, which may be outdated. The scheme and the channel are those of `url`.
  */
 export function urlsOf(
-  { id, host, port }: ConsenterEntry,
+  { id, host, port, addresses }: ConsenterEntry,
   others: readonly Responder[],
   { faultModel, kind }: ChannelConfig,
   url = others[0]?.url,
@@ -113,6 +115,7 @@ export function urlsOf(
     .filter(([endpoint, { size }]) => size > Math.max(1, faultModel.b) || endpoint === recorded)
     .sort(([, a], [, b]) => b.size - a.size)
     .map(([endpoint]) => endpoint);
+  if (addresses && !named.includes(addresses.api)) named.push(addresses.api);
   // The config of a Fabric channel has the addresses for gRPC.
   if (named.length === 0 && kind !== 'fabric')
     named.push(`${new URL(url).protocol}//${formatAddress(host, port)}`);

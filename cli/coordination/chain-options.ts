@@ -12,7 +12,7 @@ import { serializedIdentity } from '../../ledger/envelope.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { channelOption, networkUrls, readTrustedGenesis } from '../client/connection.ts';
-import { readCredentials } from '../client/credentials.ts';
+import { credentialsAt } from '../client/credentials.ts';
 import { findGatewayOrderers } from '../client/readers.ts';
 import {
   channelUrl,
@@ -90,10 +90,9 @@ export async function followerOptions(flags: ChainFlags, log: Log = () => {}) {
     genesis,
   );
   const urls = found.map((url) => url.slice(0, -path.length));
-  const credentials = readCredentials();
   return {
     credentials: { crypto: fastestCrypto, genesis, signer, creator },
-    orderers: urls.map((url) => new NodeConnection(url, config.channel, credentials)),
+    orderers: urls.map((url) => new NodeConnection(url, config.channel, credentialsAt(url)[0])),
     snapshotFolder: flags.snapshots ?? defaultSnapshotFolder(toHex(hash)),
     log,
   } satisfies FollowerOptions;

@@ -9,9 +9,11 @@ import {
   type ClientEntry,
   formatClients,
   hashToken,
+  keyNamePrefix,
   parseClients,
 } from '../../api/access/client-list.ts';
 import { type Role, roles } from '../../api/access/roles.ts';
+import { identityOfToken, keyTokenPrefix } from '../../client/key-connection.ts';
 import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { readToken } from '../../orderer/files/tls-files.ts';
@@ -25,7 +27,14 @@ const orderersName = 'orderers';
 const commandLineName = 'command-line';
 
 /** 256 random bits. The prefix lets scanners find tokens that were published by mistake. */
-export const createToken = (): string => `vbt_${randomBytes(32).toString('base64url')}`;
+export const createToken = (isKeyToken = false): string =>
+  `${isKeyToken ? keyTokenPrefix : 'vbt_'}${randomBytes(32).toString('base64url')}`;
+
+/** The members of an entry by which orderers recognise this token, and its key if it has one. */
+export function credentialsOfToken(token: string): Pick<ClientEntry, 'tokenSha256' | 'commonName'> {
+  const key = identityOfToken(token);
+  return { tokenSha256: hashToken(token), ...(key && { commonName: keyNamePrefix + key.id }) };
+}
 
 /** Empty if the file does not exist. */
 export function readClients(file: string): Map<string, ClientEntry> {
@@ -72,7 +81,7 @@ export async function grantAdministratorRole(home: string): Promise<void> {
 /** Gives the orderers and the command line a token and an entry, unless they have them. */
 export async function createOwnClients(
   home: string,
-  { ownRoles = commonRoles as readonly Role[], hasOrderersToken = true } = {},
+  { ownRoles = commonRoles as readonly Role[], hasOrderersToken = true, isKeyToken = false } = {},
 ): Promise<void> {
   const entries = readClients(clientsFile(home));
   const own = [
@@ -84,12 +93,27 @@ export async function createOwnClients(
       // The orderers on other machines may still use the token of the entry.
       if (name === orderersName && entries.has(name)) continue;
       await mkdir(dirname(file), { recursive: true, mode: 0o700 });
-      await writeDurably(file, `${createToken()}\n`, { mode: 0o600, isNew: true });
+      await writeDurably(file, `${createToken(isKeyToken && name === commandLineName)}\n`, {
+        mode: 0o600,
+        isNew: true,
+      });
     }
-    const tokenSha256 = hashToken(readToken(file));
+    const credentials = credentialsOfToken(readToken(file));
+    const { tokenSha256 } = credentials;
     if ([...entries.values()].some((entry) => entry.tokenSha256 === tokenSha256)) continue;
     // Without a limit, which would slow down copying and verifying the chain.
-    entries.set(name, { roles, requestsPerSecond: 0, ...entries.get(name), tokenSha256 });
+    entries.set(name, {
+      roles,
+      requestsPerSecond: 0,
+      ...withoutKey(entries.get(name)),
+      ...credentials,
+    });
   }
   await writeClients(clientsFile(home), entries);
+}
+
+/** The key of a token ends with that token. */
+function withoutKey(entry: Partial<ClientEntry> = {}): Partial<ClientEntry> {
+  const { commonName, ...rest } = entry;
+  return commonName?.startsWith(keyNamePrefix) ? rest : entry;
 }

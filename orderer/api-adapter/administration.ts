@@ -24,8 +24,10 @@ export function createAdministration(
   getSettings: () => Settings,
   readKeys: () => readonly (Signer | Error)[],
   hasCounterSocket: () => boolean,
+  admitsNewcomer: Administration['admitsNewcomer'] = async () => false,
 ): Administration {
   return {
+    admitsNewcomer,
     async installation(challenge) {
       const isCounterKnown = () => epochs.counter.identity !== undefined || !hasCounterSocket();
       await pollUntil(isCounterKnown, counterWaitMs);

@@ -19,6 +19,7 @@ import { pollUntil } from '../../base/waits.ts';
 import { type BlockRecord, readSignedValue } from '../../ledger/block-record.ts';
 import { type Claim, createClaim } from '../../ledger/claim.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { publicKeyId } from '../../ledger/public-key.ts';
 import { unknownIndex } from '../../ledger/types.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
 import type { LogReads } from '../../proofs/log-reads.ts';
@@ -41,6 +42,7 @@ export type ChannelState = Pick<ChannelPort, 'isCatchingUp' | 'isPoolFull' | 'en
   /** Undefined if this orderer is not a consenter. */
   readonly signsAs: SigningConsenter | undefined;
   readonly isAdministered: boolean;
+  readonly ordererKeys: readonly string[];
 };
 
 /** A channel that can be served to another thread. */
@@ -59,6 +61,7 @@ const handoverWaitMs = 1_500;
 export class ChannelApi implements MirroredPort {
   readonly #changeListeners = new Set<() => void>();
   readonly #dependencies: ApiDependencies;
+  #listed: { readonly config: ChannelConfig; readonly keys: readonly string[] } | undefined;
   readonly channel: string;
   readonly stopped: CancelSignal;
   readonly ledger: LedgerReads;
@@ -77,6 +80,16 @@ export class ChannelApi implements MirroredPort {
   /** The channel in the running epoch. */
   get #activeChannel(): Channel {
     return this.#dependencies.epochs.channel;
+  }
+
+  get ordererKeys(): readonly string[] {
+    const config = this.#dependencies.epochs.configs.newest;
+    if (this.#listed?.config !== config)
+      this.#listed = {
+        config,
+        keys: config.consenters.flatMap(({ identity }) => publicKeyId(identity) ?? []),
+      };
+    return this.#listed.keys;
   }
 
   get envelopeBytesMax(): number {
@@ -152,6 +165,7 @@ export class ChannelApi implements MirroredPort {
       heldBackHeight,
       writers: writers.length === last?.writers.length ? last.writers : writers,
       signsAs: signsAs?.id === last?.signsAs?.id && isSameConfig ? last.signsAs : signsAs,
+      ordererKeys: this.ordererKeys,
       isAdministered: this.administration !== undefined,
     };
   }

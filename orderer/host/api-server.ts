@@ -6,7 +6,7 @@ import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import type { Log } from '../observability/log.ts';
 import type { Host } from './host.ts';
 
-export type ApiServerOptions = Pick<ServerOptions, 'getTls' | 'distribute'> & {
+export type ApiServerOptions = Pick<ServerOptions, 'getTls' | 'getKeys' | 'distribute'> & {
   readonly host: Host;
   readonly log: Log;
 };
@@ -30,13 +30,14 @@ export const browserHosts = (names: readonly string[], host: Host) => ({
 export function buildApiServer(
   port: Port,
   names: readonly string[],
-  { host, getTls, distribute, log }: ApiServerOptions,
+  { host, getTls, getKeys, distribute, log }: ApiServerOptions,
 ): ReturnType<typeof buildServer> {
   return buildServer(withHostStatus(port, host), {
     crypto: fastestCrypto,
     browsers: browserHosts(names, host),
     access: host.access,
     getTls,
+    getKeys,
     distribute,
     isDraining: () => host.isDraining,
     logger: { error: (details, message) => log({ level: 'error', message, ...details }) },

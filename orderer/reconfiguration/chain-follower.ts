@@ -29,7 +29,11 @@ export type RemoteChains = {
   addresses(config: ChannelConfig): readonly string[];
   /** API addresses of one orderer. */
   addressesOf(consenter: Consenter): readonly string[];
-  open(address: string): RemoteChain;
+  /**
+   * `expected`: the consenter as whose word the answers count. Where orderers read by key, it must prove its key. Blocks
+   * verify themselves, so an orderer that has missed a change of keys can read them from anyone.
+   */
+  open(address: string, expected?: Consenter): RemoteChain;
 };
 
 export type ChainFollowerDependencies = PrunedGapDependencies &

@@ -156,9 +156,14 @@ export class FetchGuard {
     const { remoteChains, crypto, timers, isSelf } = this.#dependencies;
     const witnesses = new Set<Consenter>();
     const others = config.consenters.filter((consenter) => !this.#isClosed && !isSelf(consenter));
-    // An address counts once, also if an earlier consenter had it.
+    // An address counts once, also if an earlier consenter had it. But a liar can list the address of a correct
+    // orderer as its own, so there the key decides.
     const owners = new Map(
-      others.flatMap((each) => remoteChains.addressesOf(each).map((url) => [url, each] as const)),
+      others.flatMap((consenter) =>
+        remoteChains
+          .addressesOf(consenter)
+          .map((url) => [this.#chainAt(url, consenter.addresses && consenter), consenter] as const),
+      ),
     );
     const startMs = timers.nowMs();
     const verdict = new Promise<boolean>((resolve) => {
@@ -166,12 +171,12 @@ export class FetchGuard {
         if (witnesses.size > b) resolve(true);
         else if (new Set(owners.values()).size <= b) resolve(false);
       };
-      for (const [address, consenter] of owners)
-        void readHeaders(crypto, this.#chainAt(address), block.number, 1)
+      for (const [chain, consenter] of owners)
+        void readHeaders(crypto, chain, block.number, 1)
           .catch(() => [])
           .then(([found]) => {
             if (found !== undefined && toHex(found.hash) === block.hash) witnesses.add(consenter);
-            else owners.delete(address);
+            else owners.delete(chain);
             decide();
           });
       decide();
@@ -187,9 +192,10 @@ export class FetchGuard {
     });
   }
 
-  #chainAt(address: string): RemoteChain {
-    const chain = this.#chains.get(address) ?? this.#dependencies.remoteChains.open(address);
-    this.#chains.set(address, chain);
+  #chainAt(address: string, expected?: Consenter): RemoteChain {
+    const name = address + (expected?.identity ?? '');
+    const chain = this.#chains.get(name) ?? this.#dependencies.remoteChains.open(address, expected);
+    this.#chains.set(name, chain);
     return chain;
   }
 

@@ -46,7 +46,7 @@ export class FollowerIndex {
     const consenter = this.#config.consenters[position] as Consenter;
     if (isSelf(consenter)) return false;
     for (const address of remoteChains.addressesOf(consenter)) {
-      const chain = remoteChains.open(address);
+      const chain = remoteChains.open(address, consenter);
       void Promise.resolve(chain.confirmedHeight?.())
         .then((height) => height !== undefined && this.#claims.onAnswer(position, round, height))
         .catch(() => {}) // The question is repeated.

@@ -8,6 +8,7 @@
  */
 import { basename, dirname, join } from 'node:path';
 import type { MessagePort } from 'node:worker_threads';
+import type { AddressGuard } from '../../base/address-guard.ts';
 import { budget } from '../../base/limits/budget.ts';
 import { toHex } from '../../base/text.ts';
 import { version } from '../../base/version.ts';
@@ -25,6 +26,7 @@ import {
   isInOwnSubnet,
 } from './channel-addresses.ts';
 import { FallbackTransport } from './fallback-transport.ts';
+import { ListedAddresses } from './listed-addresses.ts';
 import { joinAddress, splitAddress } from './listen-addresses.ts';
 import { claimMemory, type MemoryClaim } from './memory-claims.ts';
 import { type Subscription, subscribe } from './port-subscription.ts';
@@ -39,6 +41,8 @@ export type TransportOptions = {
   readonly channel: string;
   /** True for the first channel of a REST orderer. */
   readonly isFirstChannel: boolean;
+  /** For the addresses that consenters list in the config. Without it they are not used. */
+  readonly guard?: AddressGuard;
   /** From `SharedPorts.connectChannel`. */
   readonly sharedPorts: MessagePort;
   /** The certificate in force, where orderers may be behind a proxy that routes by TLS. */
@@ -52,6 +56,7 @@ type Member = TransportOptions & {
   readonly self: PeerId;
   readonly signer: Signer;
   readonly tunnels: TlsTunnels | undefined;
+  readonly listed: ListedAddresses | undefined;
 };
 
 /** The addresses at which a consenter may listen, the most likely first. Empty if unknown. */
@@ -67,29 +72,37 @@ export function transportOpener(
   options: TransportOptions,
 ): (epoch: Epoch, self: PeerId, signer: Signer) => Transport {
   const tunnels = options.tlsCertificate && new TlsTunnels(options.tlsCertificate);
+  const listed = options.guard && new ListedAddresses(options.guard, options.log);
   return (epoch, self, signer) => {
-    const member = { ...options, epoch, self, signer, tunnels };
+    const member = { ...options, epoch, self, signer, tunnels, listed };
     const hasAddresses = Object.keys(options.settings().addresses).length > 0;
     return hasAddresses ? openAtSettings(member) : openAtChannelConfig(member);
   };
 }
 
-/** The transport of a REST orderer, whose settings have the address of each consenter id. */
+/**
+ * The transport of a REST orderer. It dials the address in its settings first, and then that in the config, because
+ * the setting may have been made for an orderer that has moved or was replaced since.
+ */
 function openAtSettings(member: Member): Transport {
   const { settings, channel, isFirstChannel, epoch, self, log } = member;
   const { consenters } = epoch.config;
   const { provider, addresses, fallback, listen } = settings();
   const ownId = consenters[self]!.id;
-  for (const { id } of consenters) {
-    if (addresses[id] !== undefined || provider === 'shm') continue;
+  for (const { id, addresses: inConfig } of consenters) {
+    if ((addresses[id] ?? inConfig) !== undefined || provider === 'shm') continue;
     const message = 'transport.addresses has no address for an orderer';
     log({ level: 'warn', message, orderer: id });
   }
-  const addressesOf: AddressesOf = ({ id }) => {
+  const addressesOf: AddressesOf = ({ id, addresses: inConfig }) => {
     // On shm, an orderer that is not in the settings has its socket in the same folder.
     const sibling = provider === 'shm' ? join(dirname(addresses[ownId] ?? ''), `${id}`) : undefined;
     const address = settings().addresses[id] ?? sibling;
-    if (address === undefined) return [];
+    const isUsed = inConfig && inConfig.transport !== address && id !== ownId && provider !== 'shm';
+    const listed = isUsed ? member.listed?.resolve(id, inConfig.transport) : undefined;
+    return [address ?? [], listed ?? []].flat().flatMap(ofChannel);
+  };
+  const ofChannel = (address: string): string[] => {
     if (isFirstChannel || provider === 'tcp') return [address];
     if (provider === 'shm') return [channelSocket(dirname(address), channel, basename(address))];
     const { host, port } = splitAddress(address);

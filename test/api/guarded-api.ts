@@ -33,7 +33,7 @@ export const bearer = (token: string | undefined): Record<string, string> =>
 export async function startGuardedApi(
   t: Test,
   fake: FakeOptions = {},
-  options: Pick<ServerOptions, 'getTls' | 'limits' | 'browsers'> = {},
+  options: Pick<ServerOptions, 'getTls' | 'getKeys' | 'limits' | 'browsers'> = {},
 ) {
   const port = new FakePort({ signsForClients: true, ...fake });
   const state = { policy: policyOf(testClients) };

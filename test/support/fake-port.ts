@@ -115,6 +115,7 @@ export class FakeChannel implements ChannelPort {
       restartChallenge: '00',
     }),
     restart: async (block) => (block.length > 1 ? undefined : 'it is not a block'),
+    admitsNewcomer: async () => false,
     takeRestartStep: async () => undefined,
     reportVotedBlocks: async () => ({ blocks: [] }),
     checkVotedBlocks: async (blocks) => ({ accepted: blocks.length, signatures: [] }),
@@ -323,6 +324,8 @@ export class FakeChannel implements ChannelPort {
     }
     return blocks;
   }
+
+  ordererKeys: readonly string[] = [];
 
   writersAt(): 'listed' | 'anyone' {
     return this.#options.writers === undefined ? 'anyone' : 'listed';

@@ -61,6 +61,7 @@ export class ChannelProxy implements MirroredPort {
     this.#findSigner();
     if (!state.isAdministered) return;
     this.administration = {
+      admitsNewcomer: this.#forward('admitsNewcomer'),
       installation: this.#forward('installation'),
       restart: this.#forward('restart'),
       takeRestartStep: this.#forward('takeRestartStep'),
@@ -171,6 +172,10 @@ export class ChannelProxy implements MirroredPort {
 
   chain(): ChannelState['chain'] {
     return this.#state.chain;
+  }
+
+  get ordererKeys(): readonly string[] {
+    return this.#state.ordererKeys;
   }
 
   writersAt(number: number): 'listed' | 'anyone' {

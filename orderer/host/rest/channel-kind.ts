@@ -1,28 +1,30 @@
 /**
  * The kind of channel that a REST orderer has: it signs with the orderer's key, finds the others at the
- * addresses in the settings, and reads their chains through their REST API.
+ * addresses in the settings and in the chain, and reads their chains through their REST API.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { diskFolder } from '../../../base/io/disk.ts';
 import { makeDurable } from '../../../base/io/durable-folder.ts';
-import { RemoteChain } from '../../../client/remote-chain.ts';
 import type { Fetch } from '../../../client/request.ts';
-import type { Consenter } from '../../../ledger/config/membership.ts';
+import type { ChannelConfig } from '../../../ledger/config/config.ts';
+import { admitsOrderer } from '../../../ledger/consortium/member-update.ts';
 import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
 import { readGenesis } from '../../../ledger/verify/audit.ts';
 import { createAdministration } from '../../api-adapter/administration.ts';
 import { findSigner, loadOrdererKeys } from '../../files/identity.ts';
+import { unpackProposal } from '../../files/introduction.ts';
 import { checkFoldersWritable, explainStartError } from '../../files/start-error.ts';
 import { FileError, readStoredFile } from '../../files/stored-file.ts';
 import { hasForeignFiles } from '../../recovery/incarnation.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
-import { joinAddress } from '../../transport/listen-addresses.ts';
 import { transportOpener } from '../../transport/open-transport.ts';
 import { genesisFile } from '../channels/channel-folders.ts';
 import type { RunContext } from '../channels/channel-run.ts';
 import type { ChannelConnections } from '../channels/open-channel.ts';
 import { oneOfMany } from '../channels/open-storage.ts';
+import { guardOf } from './key-identities.ts';
+import { otherOrderers } from './other-orderers.ts';
 import { openPeerCredentials, peerFetchOf } from './peer-fetch.ts';
 
 /** The settings at the start of the orderer, and as they are in its file now. */
@@ -56,20 +58,15 @@ export async function openRestChannel(
   if (await hasForeignFiles(diskFolder(folder)))
     await Promise.all([folder, genesis].map(makeDurable));
   const isFirstChannel = folder === atStart.home;
+  let newest = (): ChannelConfig => config;
   const connections: ChannelConnections = {
-    remoteChains: {
-      addresses: ({ consenters }) => remoteAddresses(current(), consenters),
-      addressesOf: (consenter) => {
-        const address = apiAddress(atStart, consenter);
-        return [...new Set([current().api.endpoints[consenter.id] ?? address, address])];
-      },
-      open: (address) => new RemoteChain(address, name, peerFetch),
-    },
+    remoteChains: otherOrderers({ settings: current, config: () => newest(), peerFetch, log }),
     signer: (own) => findSigner(atStart.key, own),
     transport: transportOpener({
       settings: () => current().transport,
       channel: name,
       isFirstChannel,
+      guard: guardOf(atStart),
       sharedPorts,
       log,
     }),
@@ -79,15 +76,17 @@ export async function openRestChannel(
     block,
     connections,
   );
+  newest = () => opened.epochs.configs.newest;
   const dependencies = {
     ...opened,
     signForClients: atStart.api.signForClients,
-    endpoints: () => current().api.endpoints,
+    endpoints: () => ({ ...listedEndpoints(newest()), ...current().api.endpoints }),
     administration: createAdministration(
       opened.epochs,
       () => ({ ...atStart, api: current().api, transport: current().transport }),
       () => loadOrdererKeys(atStart.key, atStart.id),
       () => existsSync(atStart.counter.socket),
+      async (key, proposal) => admitsNewcomer(newest(), key, proposal),
     ),
   };
   return { dependencies, calls: { pruneOldest: opened.pruneOldest } };
@@ -104,20 +103,13 @@ export function readGenesisFile(file: string) {
   }
 }
 
-/** With TLS, an orderer expects it of the others, too: it must not send its token unencrypted. */
-function apiAddress({ tls }: OrdererConfig, consenter: Consenter): string {
-  return `${tls.certificateFile === undefined ? 'http' : 'https'}://${joinAddress(consenter)}`;
-}
+const listedEndpoints = ({ consenters }: ChannelConfig): Record<number, string> =>
+  Object.fromEntries(
+    consenters.flatMap(({ id, addresses }) => (addresses ? [[id, addresses.api]] : [])),
+  );
 
-/** API addresses of the other orderers, from the settings and from the channel config. */
-function remoteAddresses(config: OrdererConfig, consenters: readonly Consenter[]): string[] {
-  const configured = Object.entries(config.api.endpoints).map(([id, url]) => ({
-    id: Number(id),
-    url,
-  }));
-  const fromChannel = consenters.map((member) => ({
-    id: member.id,
-    url: apiAddress(config, member),
-  }));
-  return [...configured, ...fromChannel].filter(({ id }) => id !== config.id).map(({ url }) => url);
+function admitsNewcomer(config: ChannelConfig, key: string, proposal: Uint8Array): boolean {
+  const shown = unpackProposal(proposal);
+  if (shown === undefined) return false;
+  return admitsOrderer(fastestCrypto, config, shown.terms, shown.approvals, key, Date.now());
 }

@@ -10,6 +10,7 @@ import type { RunningOrderer } from '../process.ts';
 import { readGenesisFile } from './channel-kind.ts';
 import { openRestChannels, type RestChannels } from './channels.ts';
 import { DiskLimit } from './disk-limit.ts';
+import { openServerKeys } from './key-identities.ts';
 import { openPeerCredentials, peerFetchOf } from './peer-fetch.ts';
 import { openServerTls } from './server-tls.ts';
 import { openApiServers } from './servers.ts';
@@ -44,7 +45,8 @@ export async function openOrderer(
       firstChannel,
     ),
   );
-  const servers = await openApiServers(config, port, { host, getTls, log });
+  const getKeys = openServerKeys(config.key);
+  const servers = await openApiServers(config, port, { host, getTls, getKeys, log });
   const { incarnation, consenterIds } = await channels.opened.catch(async (error) => {
     await servers.close();
     throw error;

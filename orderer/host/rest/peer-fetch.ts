@@ -1,5 +1,6 @@
 /** How a REST orderer calls the API of other orderers. Token and CAs follow their files. */
 import { existsSync } from 'node:fs';
+import { refusedAddressCode } from '../../../base/address-guard.ts';
 import { createFetch } from '../../../client/credentials.ts';
 import { type Fetch, isTlsFailure, reasonOf } from '../../../client/request.ts';
 import { LiveFiles } from '../../files/live-files.ts';
@@ -27,6 +28,16 @@ export function openPeerCredentials(
 /** The same failure of one orderer is logged again after this time. */
 const warningIntervalMs = 60_000;
 
+function warningLogger(log: Log): (url: string, why: string) => void {
+  const warnedAtMs = new Map<string, number>();
+  return (url, why) => {
+    const { origin } = new URL(url);
+    if (performance.now() - (warnedAtMs.get(origin) ?? -Infinity) < warningIntervalMs) return;
+    warnedAtMs.set(origin, performance.now());
+    log({ level: 'warn', message: 'API of another orderer not usable', url: origin, why });
+  };
+}
+
 /**
  * Returns `fetch` for the API of other orderers. It logs rejected credentials and certificates,
  * because its callers treat every failure like an orderer that is down.
@@ -37,15 +48,12 @@ export function peerFetchOf(
   log: Log,
 ): Fetch {
   const { api } = settings.get();
-  const warnedAtMs = new Map<string, number>();
+  const logWarning = warningLogger(log);
   const warn = (url: string, why: string): void => {
     // The addresses in the channel config are tried, too, and a certificate need not name them.
     const endpoints = Object.values(settings.get().api.endpoints);
     if (endpoints.length > 0 && !endpoints.some((endpoint) => url.startsWith(endpoint))) return;
-    const { origin } = new URL(url);
-    if (performance.now() - (warnedAtMs.get(origin) ?? -Infinity) < warningIntervalMs) return;
-    warnedAtMs.set(origin, performance.now());
-    log({ level: 'warn', message: 'API of another orderer not usable', url: origin, why });
+    logWarning(url, why);
   };
   return async (url, init) => {
     try {
@@ -60,5 +68,24 @@ export function peerFetchOf(
         warn(url, `${reasonOf(error).trim()}: check tls.caFile and api.endpoints`);
       throw error;
     }
+  };
+}
+
+/** Logs the same for requests by key. */
+export function keyFailureLogger(log: Log): (send: Fetch) => Fetch {
+  const warn = warningLogger(log);
+  return (send) => async (url, init) => {
+    const response = await send(url, init).catch((error) => {
+      if (error.cause?.code === refusedAddressCode) warn(url, reasonOf(error));
+      if (isTlsFailure(error))
+        warn(url, `${reasonOf(error).trim()}: a proxy between orderers must pass TCP on unchanged`);
+      throw error;
+    });
+    if (response.status === 401)
+      warn(
+        url,
+        'status 401: neither its config nor a current proposal lists the key of this orderer',
+      );
+    return response;
   };
 }

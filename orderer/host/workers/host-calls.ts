@@ -1,6 +1,7 @@
 /** What a worker can ask of the main thread. `host-proxy.ts` is the other end. */
 import type { MessagePort } from 'node:worker_threads';
 import type { TlsCredentials } from '../../../api/http/tls-handshakes.ts';
+import type { KeyIdentity } from '../../../api/key-certificate.ts';
 import { ParticipationError, type Port } from '../../../api/port.ts';
 import type { MirroredPort } from '../../api-adapter/api-adapter.ts';
 import { ChannelMirror } from '../channels/channel-mirror.ts';
@@ -16,12 +17,13 @@ export type HostParts = {
     readonly settings: Pick<Host['settings'], 'get'>;
   };
   readonly getTls?: (() => TlsCredentials) | undefined;
+  readonly getKeys?: (() => readonly KeyIdentity[]) | undefined;
 };
 
 export type BlockingHostCalls = ReturnType<typeof createBlockingHostCalls>;
 
 /** For one worker. */
-export function createBlockingHostCalls({ port, host, getTls }: HostParts) {
+export function createBlockingHostCalls({ port, host, getTls, getKeys }: HostParts) {
   let sentRules: readonly unknown[] = [];
   return {
     checks: (channel?: string) => port.checks(channel),
@@ -36,6 +38,7 @@ export function createBlockingHostCalls({ port, host, getTls }: HostParts) {
         clients: clients?.entries,
         tls: getTls?.(),
         isDraining,
+        keys: getKeys?.(),
       };
       const isSame = Object.values(rules).every((value, index) => value === sentRules[index]);
       sentRules = Object.values(rules);

@@ -3,6 +3,7 @@ import { MessageChannel, type MessagePort, receiveMessageOnPort } from 'node:wor
 import type { AccessPolicy } from '../../../api/access/access-control.ts';
 import { ClientList } from '../../../api/access/client-list.ts';
 import type { TlsCredentials } from '../../../api/http/tls-handshakes.ts';
+import type { KeyIdentity } from '../../../api/key-certificate.ts';
 import {
   ChannelStoppedError,
   type Participation,
@@ -22,6 +23,7 @@ import type { WorkerSetup } from './worker-messages.ts';
 type Rules = {
   readonly policy: AccessPolicy;
   readonly tls: TlsCredentials | undefined;
+  readonly keys: readonly KeyIdentity[] | undefined;
   readonly isDraining: boolean;
 };
 
@@ -64,10 +66,11 @@ export class HostProxy implements Port {
     if (nowMs - this.#rulesAtMs < checkIntervalMs) return this.#rules!;
     const changed = this.#ask('changedRules');
     if (changed !== undefined) {
-      const { api, clients, tls, isDraining } = changed;
+      const { api, clients, tls, keys, isDraining } = changed;
       this.#rules = {
         policy: createAccessPolicy(api, clients && new ClientList(clients)),
         tls,
+        keys,
         isDraining,
       };
     }

@@ -28,6 +28,7 @@ const app = buildServer(host, {
   limits: setup.limits,
   access: new AccessControl(() => host.rules.policy, setup.accessCounts),
   getTls: host.rules.tls && (() => host.rules.tls!),
+  getKeys: host.rules.keys && (() => host.rules.keys!),
   isDraining: () => host.rules.isDraining,
   logger: { error: (details, message) => log({ level: 'error', message, ...details }) },
 });

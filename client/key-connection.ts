@@ -1,0 +1,133 @@
+/**
+ * Opens key connections (`api/key-certificate.ts`), for orderers, commands and gateways. The proof of a key holds for one
+ * connection, so unlike a token, the orderer that gets it cannot use it at another one.
+ */
+import { createHmac, createPrivateKey, randomUUID, X509Certificate } from 'node:crypto';
+import { isIP, Socket } from 'node:net';
+import { connect, type TLSSocket } from 'node:tls';
+import { encodeKeyCertificate, type KeyIdentity, keyProtocols } from '../api/key-certificate.ts';
+import type { AddressGuard } from '../base/address-guard.ts';
+import { attempt } from '../base/attempt.ts';
+import { signerFromPem } from '../ledger/crypto/node.ts';
+import { publicKeyId } from '../ledger/public-key.ts';
+import { createAgentFetch } from './agent-fetch.ts';
+import { type Credentials, createFetch } from './credentials.ts';
+import type { Fetch } from './request.ts';
+
+export type KeyCredentials = {
+  readonly identity: KeyIdentity;
+  /** With this, the server of an `https` URL needs a certificate of these CAs, or of those that Node trusts. */
+  readonly certified?: Pick<Credentials, 'ca'> | undefined;
+  /** For addresses from the chain. */
+  readonly guard?: AddressGuard | undefined;
+};
+
+export type AnyCredentials = Credentials | KeyCredentials;
+
+/** Commands and gateways do not send a token that begins like this, and prove `identityOfToken` instead. */
+export const keyTokenPrefix = 'vbk_';
+
+const handshakeTimeoutMs = 10_000;
+/** PKCS #8, up to the 32 bytes of the key. */
+const ed25519Prefix = Buffer.from('302e020100300506032b657004220420', 'hex');
+
+/** `key`: a private key as PEM. */
+export function createKeyIdentity(key: string, attachment?: Uint8Array): KeyIdentity {
+  const signer = signerFromPem(key);
+  const certificate = new X509Certificate(encodeKeyCertificate(signer, attachment)).toString();
+  return { id: publicKeyId(signer.publicKeyPem)!, key, certificate };
+}
+
+/**
+ * Undefined for an ordinary token. The token is the message of the HMAC, because a long key would be replaced by its
+ * hash, which the orderers know.
+ */
+export function identityOfToken(token: string | undefined): KeyIdentity | undefined {
+  if (!token?.startsWith(keyTokenPrefix)) return undefined;
+  const seed = createHmac('sha256', 'verbatim/token-key/1').update(token).digest();
+  const key = createPrivateKey({
+    key: Buffer.concat([ed25519Prefix, seed]),
+    format: 'der',
+    type: 'pkcs8',
+  });
+  return createKeyIdentity(key.export({ format: 'pem', type: 'pkcs8' }).toString());
+}
+
+export const createRandomIdentity = (): KeyIdentity =>
+  identityOfToken(keyTokenPrefix + randomUUID())!;
+
+/** `more`: further options of the socket. `serverKey` is only asked for here, and the caller compares it. */
+export function connectByKey(
+  { protocol, hostname, port }: Pick<URL, 'protocol' | 'hostname' | 'port'>,
+  { identity, certified, guard }: KeyCredentials,
+  more: object = {},
+  serverKey = '',
+): Socket {
+  const host = hostname.replace(/^\[|\]$/g, '');
+  const refusal = guard?.check(host);
+  if (refusal !== undefined) return new Socket().destroy(refusal);
+  const isCertified = certified !== undefined && protocol === 'https:';
+  return connect({
+    ...more,
+    host,
+    port: Number(port || (protocol === 'https:' ? 443 : 80)),
+    ...(!isIP(host) && { servername: host }),
+    ...(guard && { lookup: guard.lookup }),
+    key: identity.key,
+    cert: identity.certificate,
+    ca: isCertified ? certified.ca : [],
+    rejectUnauthorized: isCertified,
+    minVersion: 'TLSv1.3',
+    ALPNProtocols: [
+      isCertified ? keyProtocols.certified : keyProtocols.bare + serverKey,
+      'http/1.1',
+    ],
+  }).setNoDelay(true);
+}
+
+function serverKeyOf(socket: TLSSocket): string {
+  const { publicKey } = new X509Certificate(socket.getPeerCertificate().raw);
+  return publicKey.export({ type: 'spki', format: 'der' }).toString('hex');
+}
+
+/**
+ * With `serverKey`, a `publicKeyId`, requests go only to a server that proves that key. No redirect is followed: a faulty
+ * orderer could otherwise choose the requests that another one gets.
+ */
+export function createKeyFetch(credentials: KeyCredentials, serverKey?: string): Fetch {
+  return createAgentFetch('manual', (url, callback) => {
+    const socket = connectByKey(url, credentials, {}, serverKey);
+    const fail = (why: string, code: string) =>
+      socket.destroy(Object.assign(new Error(why), { code }));
+    const timer = setTimeout(
+      () => fail('the handshake has timed out', 'UND_ERR_CONNECT_TIMEOUT'),
+      handshakeTimeoutMs,
+    ).unref();
+    const onError = (error: Error): void => {
+      clearTimeout(timer);
+      callback(error, null);
+    };
+    socket.on('error', () => {}).once('error', onError);
+    socket.once('secureConnect', () => {
+      if (serverKey !== undefined && attempt(() => serverKeyOf(socket as TLSSocket)) !== serverKey)
+        return void fail('it has another key than the channel config lists', 'OTHER_KEY');
+      clearTimeout(timer);
+      callback(null, socket.off('error', onError));
+    });
+  });
+}
+
+export const fetchWith = (credentials: AnyCredentials): Fetch =>
+  'identity' in credentials ? createKeyFetch(credentials) : createFetch(credentials);
+
+/** Sends a request in one way after the other, until the orderer accepts the credentials. */
+export function firstAccepted(ways: readonly Fetch[]): Fetch {
+  return async (url, init) => {
+    for (const way of ways) {
+      const response = await way(url, init);
+      if (way === ways.at(-1) || response.status !== 401) return response;
+      await response.body?.cancel().catch(() => {});
+    }
+    throw new Error('the key of the orderer on this machine cannot be read');
+  };
+}
