@@ -10,10 +10,10 @@
  *     footer        offset and length of the metaindex, then of the index · zeros · magic
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { maskedCrc32c } from '../../base/crc32c.ts';
 import { type Folder, readIntactPages, withFile } from '../../base/io/disk.ts';
 import { uncompressBlock } from '../../base/io/snappy-block.ts';
 import { readVarint } from '../protobuf.ts';
-import { maskedCrc32c } from './crc32c.ts';
 
 const footerBytes = 48;
 /** The last eight bytes of every table. */

@@ -6,9 +6,9 @@
  */
 
 import { readFile } from 'node:fs/promises';
+import { maskedCrc32c } from '../../base/crc32c.ts';
 import { type Folder, ignoreUnreadable } from '../../base/io/disk.ts';
 import { writeFileDurably } from '../../base/io/durable-write.ts';
-import { maskedCrc32c } from './crc32c.ts';
 import { fileNames } from './file-names.ts';
 import type { Damage } from './store.ts';
 

@@ -4,9 +4,9 @@ import { cp, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Level } from 'level';
 import t, { type Test } from 'tap';
+import { crc32c } from '../../../base/crc32c.ts';
 import { diskFolder, type Folder } from '../../../base/io/disk.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
-import { crc32c } from '../../../ledger/store/crc32c.ts';
 import { openStore } from '../../../ledger/store/disk-store.ts';
 import { openLedgerReader } from '../../../ledger/store/ledger-reader.ts';
 import {
