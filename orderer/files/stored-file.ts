@@ -2,7 +2,7 @@
  * Reads files that an orderer or a command cannot do without. An error names the file, the cause and
  * the remedy: Node's own errors of failed reads do not say which file it was.
  */
-import { readFileSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
 import { isDamageError } from '../../base/io/disk.ts';
 
 export class FileError extends Error {
@@ -18,9 +18,34 @@ export class FileError extends Error {
 
 /** Throws a FileError if the file cannot be read, or is empty. `remedy`: what replaces the file. */
 export function readStoredFile(file: string, remedy = ''): Buffer {
+  return readOrExplain(file, remedy, () => readFileSync(file));
+}
+
+/** As `readStoredFile`, for a file from another party. It may be a pipe without an end. */
+export function readBoundedFile(file: string, bytesMax: number, remedy = ''): Buffer {
+  const content = readOrExplain(file, remedy, () => readStart(file, bytesMax + 1));
+  if (content.length <= bytesMax) return content;
+  throw new FileError(`${file} is too large: it may have ${bytesMax} bytes`);
+}
+
+function readStart(file: string, bytesMax: number): Buffer {
+  const descriptor = openSync(file, 'r');
+  try {
+    const [chunk, chunks] = [Buffer.allocUnsafe(1 << 16), [] as Buffer[]];
+    for (let total = 0, length = 1; length > 0 && total < bytesMax; total += length) {
+      length = readSync(descriptor, chunk);
+      chunks.push(Buffer.from(chunk.subarray(0, length)));
+    }
+    return Buffer.concat(chunks);
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+function readOrExplain(file: string, remedy: string, read: () => Buffer): Buffer {
   let content: Buffer;
   try {
-    content = readFileSync(file);
+    content = read();
   } catch (error) {
     throw fileError(file, remedy, error as NodeJS.ErrnoException);
   }
