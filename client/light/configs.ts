@@ -3,42 +3,30 @@
  * signed. Whether the orderers still have it is another question, which `witnesses.ts` answers.
  */
 import { toHex } from '../../base/text.ts';
-import { headerHash, parseBlock, parseRawDataBlock } from '../../ledger/block.ts';
+import { headerHash, parseRawDataBlock } from '../../ledger/block.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
 import { extendHistory } from '../../ledger/claim.ts';
-import type { ChannelConfig } from '../../ledger/config/config.ts';
-import { isOperatorRestart } from '../../ledger/config/operator-restart.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { empty } from '../../ledger/protobuf.ts';
-import { auditBlock, readGenesis } from '../../ledger/verify/audit.ts';
+import {
+  configsUpTo,
+  findAbandonable,
+  findConfigRow,
+  isForgeable,
+  isShutOut,
+  readAnchor,
+  type VerifiedConfig,
+  verifyConfig,
+} from '../../ledger/verify/anchor.ts';
 import { requireValid, type Source, VerificationError } from './source.ts';
 
-/** A root of trust, or a config that descends from one. */
-export type VerifiedConfig = ChannelConfig & {
-  /** Its block. The signatures in it differ between orderers. */
-  readonly bytes: Uint8Array;
-  /** The administrators have signed its block, as they do after a restore. */
-  readonly isRestart: boolean;
-  /** Identifies this config together with all before it (`ledger/claim.ts`). */
-  readonly history: string;
-  readonly previous: VerifiedConfig | undefined;
-};
+export { configsUpTo, type VerifiedConfig };
 
 export type ConfigSource = Pick<Source, 'blocks' | 'configs' | 'lastConfigAt'>;
 
-/** The root of trust that a block 0 gives. Throws an Error if it is no block 0. */
-export function rootOf(crypto: Crypto, genesis: Uint8Array): VerifiedConfig {
-  const { config } = readGenesis(crypto, genesis);
-  const history = extendHistory(crypto, '', config.hash);
-  return { ...config, bytes: genesis, isRestart: false, history, previous: undefined };
-}
-
-/** From the root to this one. */
-export function configsUpTo(newest: VerifiedConfig): VerifiedConfig[] {
-  const configs = [newest];
-  for (let next = newest.previous; next; next = next.previous) configs.push(next);
-  return configs.reverse();
-}
+/** The root of trust that a block 0 or an anchor gives. Throws an Error if the file is neither. */
+export const rootOf = (crypto: Crypto, file: Uint8Array): VerifiedConfig =>
+  readAnchor(crypto, file).config;
 
 /** The config under which this block is signed, in the chain that has `newest`. */
 export function configAt(newest: VerifiedConfig, block: number): VerifiedConfig {
@@ -51,31 +39,18 @@ export function configAt(newest: VerifiedConfig, block: number): VerifiedConfig 
 export const descendsFrom = (later: VerifiedConfig, earlier: VerifiedConfig): boolean =>
   configAt(later, earlier.block + 1).history === earlier.history;
 
-/** True if the liars that today's config allows may have been a quorum of an old one, as in a chain that began with one orderer. */
-export const isForgeable = (old: ChannelConfig, today: ChannelConfig): boolean =>
-  Math.max(1, old.faultModel.quorum) <= today.faultModel.b;
-
 /**
  * The config under which a block is signed, and the one that ends its epoch. `configs`: a result of `configsUpTo`.
  * `needsWitnesses`: another block with this number may have valid signatures, too.
+ * `isShutOut`: the anchor says so, and then signatures never suffice.
  */
 export function findEpoch(configs: readonly VerifiedConfig[], block: number) {
-  let row = 0;
-  for (let end = configs.length; end - row > 1; ) {
-    const middle = (row + end) >>> 1;
-    if (configs[middle]!.block < block) row = middle;
-    else end = middle;
-  }
+  const row = findConfigRow(configs, block);
   const [config, next] = [configs[row]!, configs[row + 1]];
-  // A restart keeps up to two windows of blocks from the journals, and the abandoned chain may have others in their
-  // place. The last kept block may be a config. In Fabric's channels, any config may be a restart.
-  const reach = 2 * config.settings.window;
-  const isBeforeRestart = configs
-    .slice(row + 1, row + 3)
-    .some((later) => (later.isRestart || later.kind === 'fabric') && later.block - block <= reach);
+  const isBeforeRestart = block >= findAbandonable(configs, row);
   const isConfig = block === config.block || block === next?.block;
   const needsWitnesses = !isConfig && (isBeforeRestart || isForgeable(config, configs.at(-1)!));
-  return { config, next, needsWitnesses };
+  return { config, next, needsWitnesses, isShutOut: isShutOut(configs, block) };
 }
 
 /** The configs that sources have shown. They form a tree, because a restore abandons some. Each is verified once. */
@@ -97,7 +72,8 @@ export class ConfigTree {
   /** Forgets all branches but these. Whoever has the keys of an old config can make up any number. */
   keepOnly(newest: readonly VerifiedConfig[]): void {
     this.#byHistory.clear();
-    for (const config of newest.flatMap(configsUpTo)) this.#byHistory.set(config.history, config);
+    for (const config of newest.flatMap(configsUpTo))
+      if (config.block >= this.root.block) this.#byHistory.set(config.history, config);
   }
 
   /** The config in block `last` of this source. Throws a VerificationError unless it descends from `from`. */
@@ -120,9 +96,7 @@ export class ConfigTree {
   }
 
   #verify(previous: VerifiedConfig, bytes: Uint8Array, history: string): VerifiedConfig {
-    const { config } = requireValid(auditBlock(this.#crypto, previous, bytes)).head;
-    const isRestart = isOperatorRestart(this.#crypto, previous, parseBlock(bytes)!);
-    const verified = { ...config, bytes, isRestart, history, previous };
+    const verified = requireValid(verifyConfig(this.#crypto, previous, bytes));
     this.#byHistory.set(history, verified);
     return verified;
   }

@@ -9,11 +9,11 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { growingTimeout } from '../../base/signals.ts';
-import { configsUpTo, isForgeable } from '../../client/light/configs.ts';
 import { witnessesAmong } from '../../client/light/witnesses.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { isOperatorRestart } from '../../ledger/config/operator-restart.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import { configsUpTo, isForgeable } from '../../ledger/verify/anchor.ts';
 import type { ChainHead } from '../../ledger/verify/audit.ts';
 import type { AppliedChain } from './applied-chain.ts';
 import type { ChainReader, ChainSources, CurrentChain } from './current-chain.ts';

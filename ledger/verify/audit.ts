@@ -31,6 +31,10 @@ import { isRaftConfig, verifyRaftBlock } from '../fabric/block-signatures.ts';
 import { empty, equalBytes } from '../protobuf.ts';
 import type { NewBlock } from '../store/store.ts';
 import { checkChannelName, checkEpoch } from './foreign-blocks.ts';
+import { type Restarted, readRestart } from './restarts.ts';
+
+/** A config, with the restarts that the audit has passed on the way to it. */
+export type AuditedConfig = ChannelConfig & Restarted;
 
 /** The newest verified block of a chain, and the config for the block after it. */
 export type ChainHead = {
@@ -39,7 +43,7 @@ export type ChainHead = {
   /** Header hash of the newest block. */
   readonly tip: Uint8Array;
   /** The config that applies to the next block. */
-  readonly config: ChannelConfig;
+  readonly config: AuditedConfig;
 };
 
 /** A valid block: the head of the chain that ends with it, and the block as a ledger appends it. */
@@ -161,7 +165,7 @@ export function auditHeader(
 /** `block` has only the envelope that may be a config. `data`: the encoded common.BlockData. */
 function auditCertificate(
   crypto: Crypto,
-  config: ChannelConfig,
+  config: AuditedConfig,
   block: Block,
   data: Uint8Array,
 ): Pick<CertifiedBlock, 'head' | 'certificate'> | string {
@@ -194,7 +198,11 @@ function auditCertificate(
   const isAccepting = next.acceptsRaftBlocks === true;
   const inForce = isRaftBlock === isAccepting ? next : { ...next, acceptsRaftBlocks: isRaftBlock };
   const tip = crypto.sha256(der);
-  return { head: { height: header.number + 1, tip, config: inForce }, certificate };
+  const restarts = isRestart
+    ? [...(config.restarts ?? []), readRestart(config, next, certificate)]
+    : config.restarts;
+  const audited = isConfig && restarts ? { ...inForce, restarts } : inForce;
+  return { head: { height: header.number + 1, tip, config: audited }, certificate };
 }
 
 function consenterSignerSet({ consenters, faultModel }: ChannelConfig): SignerSet {

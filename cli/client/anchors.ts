@@ -1,0 +1,69 @@
+/** The roots of trust that this machine keeps for its commands. */
+import { existsSync } from 'node:fs';
+import { mkdir } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { armoredBytesMax } from '../../base/armor.ts';
+import { attempt } from '../../base/attempt.ts';
+import { replaceFile } from '../../base/io/durable-write.ts';
+import { configsUpTo, rootOf, type VerifiedConfig } from '../../client/light/configs.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { anchorBytesMax, encodeAnchor } from '../../ledger/verify/anchor.ts';
+import { readBoundedFile } from '../../orderer/files/stored-file.ts';
+import { findInstalledConfig } from '../machine/orderer-folder.ts';
+import { channelFile, genesisFile, networkHome } from '../network/home.ts';
+import { Failure } from '../terminal/failure.ts';
+import { escapeForTerminal } from '../terminal/terminal-text.ts';
+
+export const ownAnchorFile = (home: string, channel: string): string =>
+  join(home, 'anchors', `${encodeURIComponent(channel)}.anchor`);
+
+/** Reads an anchor or a block 0. `remedy`: what replaces the file if it is missing. */
+export function readAnchorFile(file: string, remedy?: string): VerifiedConfig {
+  const bytes = readBoundedFile(file, armoredBytesMax(anchorBytesMax), remedy);
+  try {
+    return rootOf(nodeCrypto, bytes);
+  } catch (error) {
+    const why = escapeForTerminal(Buffer.from((error as Error).message));
+    throw new Failure(
+      'configuration',
+      `${file} is not a block 0 in stored form, nor an anchor (${why}). Copy it again, as a binary file.`,
+    );
+  }
+}
+
+const readIfPresent = (file: string): VerifiedConfig | undefined =>
+  existsSync(file) ? readAnchorFile(file, 'copy it from any machine of the network') : undefined;
+
+/** The newest root of trust that a home has for a channel, by default for the first. Throws if its file is damaged. */
+export function findOwnAnchor(
+  channel: string | undefined,
+  home = networkHome(),
+): VerifiedConfig | undefined {
+  const first = findFirstRoot(channel, home);
+  const name = channel ?? first?.channel;
+  const saved = name === undefined ? undefined : readIfPresent(ownAnchorFile(home, name));
+  if (saved === undefined || saved.channel !== name) return first;
+  if (first === undefined) return saved;
+  // The channel may have been created again, or the operator may have installed a later anchor.
+  const isSameChain = configsUpTo(saved)[0]!.history === configsUpTo(first)[0]!.history;
+  return isSameChain && saved.block > first.block ? saved : first;
+}
+
+/** The root with which this machine has begun. */
+function findFirstRoot(channel: string | undefined, home: string): VerifiedConfig | undefined {
+  if (channel === undefined) return readIfPresent(genesisFile(home));
+  const orderer = attempt(() => findInstalledConfig(home))?.home;
+  const joined = orderer === undefined ? [] : [genesisFile(join(orderer, 'channels', channel))];
+  for (const file of [...joined, channelFile(home, channel), genesisFile(home)]) {
+    const root = readIfPresent(file);
+    if (root?.channel === channel) return root;
+  }
+  return undefined;
+}
+
+export async function saveOwnAnchor(config: VerifiedConfig, home = networkHome()): Promise<void> {
+  const file = ownAnchorFile(home, config.channel);
+  await mkdir(dirname(file), { recursive: true });
+  // Several commands may do this at once.
+  await replaceFile(file, `${file}.${crypto.randomUUID()}`, encodeAnchor(config), 0o644);
+}
