@@ -115,6 +115,7 @@ const layers: Readonly<Record<string, Rule>> = {
   cli: command,
   'cli/commands/': command,
   'cli/coordination/': command,
+  'cli/consortium/': command,
   'cli/volume/': command,
   'cli/backup/': command,
   'cli/fabric/': {

@@ -41,7 +41,7 @@ export function requireHosts(hosts: readonly string[], provider?: string): void 
     throw new Failure('usage', `--hosts needs up to ${orderersMax} different machines.`);
 }
 
-const isHostName = (text: string): boolean =>
+export const isHostName = (text: string): boolean =>
   text.length <= 253 &&
   text
     .replace(/\.$/, '')

@@ -48,7 +48,7 @@ export function createHome(
  * Creates a folder and those above it. Node's recursive `mkdir` never ends on a file system that
  * responds with ENOENT, such as `/proc`.
  */
-async function makeFolder(folder: string): Promise<void> {
+export async function makeFolder(folder: string): Promise<void> {
   if (existsSync(folder)) return;
   await makeFolder(dirname(folder));
   await mkdir(folder, { mode: 0o700 });

@@ -38,7 +38,7 @@ export type Place<Orderer extends { readonly member: unknown }> = {
 };
 
 /** A new orderer counts as caught up once it has reached the height of the others within this time. */
-const keepsUpMs = 10_000;
+export const keepsUpMs = 10_000;
 
 /** The orderer copies all chains first, so that it can vote as soon as a config lists it. */
 export async function admitOrderer<Orderer extends { readonly member: unknown }>(

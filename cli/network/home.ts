@@ -12,7 +12,7 @@ import { withoutBrackets } from '../machine/addresses.ts';
 import { type NetworkBase, readNetworkFile } from '../machine/network-file.ts';
 import { findNicAddress } from '../machine/nics.ts';
 import { operationsPortOffset } from '../machine/ports.ts';
-import { describeInstalled } from '../machine/unit.ts';
+import { describeInstalled, unitHome } from '../machine/unit.ts';
 import { Failure } from '../terminal/failure.ts';
 
 /** The content of `network.json`. */
@@ -37,13 +37,23 @@ export const ordererMsp = 'OrdererMSP';
 
 /**
  * `$VERBATIM_HOME`. By default `.verbatim/` in a checkout, and a folder of the user where Verbatim is
- * installed as a package: npm deletes whatever is in `node_modules`. `name`: that of the default
- * folder.
+ * installed as a package: npm deletes whatever is in `node_modules`. If that has no network, and root has made a
+ * card on this machine, it is the folder of the unit. `name`: that of the default folder.
  */
 export function networkHome(name = 'verbatim'): string {
   if (process.env['VERBATIM_HOME']) return resolve(process.env['VERBATIM_HOME']);
-  if (!packageFolder.split('/').includes('node_modules')) return join(packageFolder, `.${name}`);
-  return resolve(process.env['XDG_DATA_HOME'] || join(homedir(), '.local/share'), name);
+  const home = packageFolder.split('/').includes('node_modules')
+    ? resolve(process.env['XDG_DATA_HOME'] || join(homedir(), '.local/share'), name)
+    : join(packageFolder, `.${name}`);
+  const isServer = name === 'verbatim' && existsSync(ownCardFile(unitHome));
+  return isServer && !existsSync(networkFile(home)) ? unitHome : home;
+}
+
+/** The home for a new card. Root gets that of the systemd unit, so that `join --service` finds the key in its place. */
+export function serverHome(): string {
+  const home = networkHome();
+  const isChosen = process.env['VERBATIM_HOME'] || existsSync(networkFile(home));
+  return isChosen || process.geteuid?.() !== 0 ? home : unitHome;
 }
 
 /** `$VERBATIM_BASE_PORT` */
@@ -55,6 +65,8 @@ export function networkBasePort(defaultPort: number): number {
 }
 
 export const networkFile = (home: string): string => join(home, 'network.json');
+/** Exists in the home of a server that has made the key of its orderer. Such a home has no `network.json`. */
+export const ownCardFile = (home: string): string => join(home, 'card');
 export const genesisFile = (home: string): string => join(home, 'genesis.block');
 export const readGenesisFile = (home: string): Uint8Array =>
   readStoredFile(genesisFile(home), 'copy it from any machine of the network');

@@ -1,0 +1,31 @@
+/** Reads and formats the files of cards. */
+import { existsSync } from 'node:fs';
+import { armor, armoredBytesMax, unarmor } from '../../base/armor.ts';
+import { type Card, cardBytesMax, parseCard } from '../../ledger/consortium/card.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { readBoundedFile } from '../../orderer/files/stored-file.ts';
+import { Failure } from '../terminal/failure.ts';
+import { ownCardFile } from './home.ts';
+
+const label = 'CARD';
+
+export const formatCard = (bytes: Uint8Array): string => armor(label, bytes);
+
+/** Throws a Failure unless the file has one card, which its orderer's key has signed. */
+export function readCard(file: string): Card {
+  const card = parseCardText(readBoundedFile(file, armoredBytesMax(cardBytesMax)));
+  if (typeof card !== 'string') return card;
+  throw new Failure('configuration', `${file} cannot be used: ${card}.`);
+}
+
+/** Returns the card, or why the text is none. */
+export function parseCardText(text: string | Uint8Array): Card | string {
+  const blocks = unarmor(text, label, cardBytesMax);
+  if (typeof blocks === 'string') return blocks;
+  if (blocks.length > 1) return `it has ${blocks.length} cards, and each needs a file of its own`;
+  return parseCard(nodeCrypto, blocks[0]!);
+}
+
+/** The newest card that was made in this home. */
+export const findOwnCard = (home: string): Card | undefined =>
+  existsSync(ownCardFile(home)) ? readCard(ownCardFile(home)) : undefined;
