@@ -109,6 +109,7 @@ export async function checkChange(
 ): Promise<{ readonly envelope: Uint8Array; readonly chain: ChainSurvey } | undefined> {
   const chain = await confirmChain(access.urls);
   const [config, current] = [chain.config, chain.config.bytes];
+  requireOwner(config);
   const change = await createChange(config);
   if (change === undefined) return undefined;
   const administrator = findAdministrator(config, access.adminKey);
@@ -141,8 +142,17 @@ export function findAdministrator(
   );
 }
 
+/** Throws a Failure in a consortium. `form`: the command that its members use. */
+export function requireOwner({ consortium }: ChannelConfig, form = 'propose'): void {
+  if (consortium === undefined) return;
+  throw new Failure(
+    'rejected',
+    `Nothing was changed: the network is a consortium, and has no administrator. Its members use \`verbatim ${form}\`.`,
+  );
+}
+
 /** Waits until the orderers that respond use the config of this block. */
-async function waitUntilActive({ urls, config }: ChainSurvey, block: number): Promise<void> {
+export async function waitUntilActive({ urls, config }: ChainSurvey, block: number): Promise<void> {
   const lagging = new Set(urls);
   let endMs = Number.POSITIVE_INFINITY;
   const waitFor = async (url: string): Promise<void> => {

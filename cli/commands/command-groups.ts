@@ -9,6 +9,7 @@ export type CommandGroups = Readonly<Record<string, Group>>;
 const backup: Group = () => import('./backup.ts');
 const container: Group = () => import('./container.ts');
 const orderer: Group = () => import('./orderer.ts');
+const proposals: Group = () => import('./proposals.ts');
 const read: Group = () => import('./read.ts');
 const write: Group = () => import('./write.ts');
 
@@ -21,6 +22,9 @@ export const commandGroups: CommandGroups = {
   tail: read,
   status: read,
   verify: () => import('./verify.ts'),
+  propose: proposals,
+  approve: proposals,
+  apply: proposals,
   start: orderer,
   scrub: orderer,
   backup,

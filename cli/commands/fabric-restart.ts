@@ -1,6 +1,5 @@
 /** `verbatim fabric network restart`: continues channels whose orderers were restored or moved. */
 import { join } from 'node:path';
-import { createInterface } from 'node:readline/promises';
 import { Command } from 'commander';
 import {
   administratorFolder,
@@ -28,6 +27,7 @@ import { requireChannelName } from '../network/channels.ts';
 import { acceptLossOption, toAcceptedLosses } from '../restart/losses.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import { countersOption, exampleHelp, type FlagsOf } from '../terminal/output.ts';
+import { askYesOrNo } from '../terminal/question.ts';
 
 type Flags = FlagsOf<typeof command>;
 type Access = Pick<
@@ -182,12 +182,5 @@ async function askOperator(channel: string, { yes }: Flags): Promise<boolean> {
       'usage',
       `Channel "${channel}" was not changed: there is no terminal on which to ask. Add --yes to accept these risks.`,
     );
-  const terminal = createInterface({ input: process.stdin, output: process.stdout });
-  try {
-    return /^y(es)?$/i.test((await terminal.question('Continue? [y/N] ')).trim());
-  } catch {
-    return false; // Ctrl-C or Ctrl-D
-  } finally {
-    terminal.close();
-  }
+  return (await askYesOrNo('Continue?')) === true;
 }

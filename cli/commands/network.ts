@@ -43,6 +43,7 @@ import { accessCommands } from './access.ts';
 import { addressCommand } from './address.ts';
 import { channelsCommand } from './channels.ts';
 import { memberCommands } from './members.ts';
+import { refuseInConsortium } from './owner-commands.ts';
 import { type NetworkKind, processCommands } from './processes.ts';
 import { settingsCommand } from './settings.ts';
 import { tlsCommand } from './tls.ts';
@@ -269,5 +270,6 @@ for (const command of [
 ]) {
   network.addCommand(command);
 }
+network.hook('preAction', (_, command) => refuseInConsortium(command));
 
 export const commands = [network];

@@ -1,7 +1,7 @@
 /** `verbatim network writers [add | remove]` and `allow`: the keys that may submit transactions. */
 import { createPublicKey } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
@@ -46,7 +46,7 @@ export function printWriters(config: ChannelConfig): void {
 const isCertificate = (pem: string): boolean => pem.includes('BEGIN CERTIFICATE');
 
 /** A certificate as it is, or the public key in the form that clients send it. */
-function readPublicKey(file: string): string {
+export function readPublicKey(file: string): string {
   const text = readTextFile(file);
   if (parsePublicKey(text) !== undefined) {
     return isCertificate(text)
@@ -64,18 +64,27 @@ function readPublicKey(file: string): string {
   return publicKeyPem;
 }
 
+/** `name`: a file with a key, or the beginning of its fingerprint. */
+export function readFingerprint(name: string): string {
+  if (existsSync(name)) return fingerprintOf(readPublicKey(name));
+  if (/^[0-9a-f]{8,64}$/i.test(name)) return name.toLowerCase();
+  throw new Failure(
+    'configuration',
+    `${name} is neither a file nor 8 to 64 hex digits of a fingerprint.`,
+  );
+}
+
 function parseMsp(text: string): string {
   if (/^[^\p{C}]{1,256}$/u.test(text)) return text;
   throw new InvalidArgumentError('It must have 1 to 256 characters, and no control characters.');
 }
 
-const addingCommand = (name: string) =>
-  channelCommand(name).option(
-    '--msp <name>',
-    'MSP id, the organisation of the key',
-    parseMsp,
-    clientMsp,
-  );
+export const mspOption = () =>
+  new Option('--msp <name>', 'MSP id, the organisation of the key')
+    .argParser(parseMsp)
+    .default(clientMsp);
+
+const addingCommand = (name: string) => channelCommand(name).addOption(mspOption());
 
 type AddFlags = FlagsOf<typeof addingCommand> & { readonly new?: true };
 
@@ -142,14 +151,7 @@ const remove = channelCommand('remove')
   )
   .action(async (name, _, command) => {
     const flags = command.optsWithGlobals();
-    const isFile = existsSync(name);
-    if (!isFile && !/^[0-9a-f]{8,64}$/i.test(name)) {
-      throw new Failure(
-        'configuration',
-        `${name} is neither a file nor 8 to 64 hex digits of a fingerprint.`,
-      );
-    }
-    const prefix = isFile ? fingerprintOf(readPublicKey(name)) : name.toLowerCase();
+    const prefix = readFingerprint(name);
     await withAccess(flags, async (access) => {
       const fingerprint = findFingerprint(await fetchConfig(access.urls), prefix);
       await changeConfig(access, (config) => withoutKey(config, fingerprint, flags.force === true));

@@ -1,0 +1,187 @@
+/** `verbatim propose`, `approve` and `apply`: the changes on which the members of a network agree. */
+import { Command, Option } from 'commander';
+import type { VerifiedConfig } from '../../client/light/configs.ts';
+import type { ChannelTerms } from '../../ledger/consortium/terms.ts';
+import { serializedIdentity } from '../../ledger/envelope.ts';
+import { findFingerprint } from '../channel/writers.ts';
+import { applyProposal } from '../consortium/apply.ts';
+import { approveChange } from '../consortium/approve.ts';
+import * as changes from '../consortium/changes.ts';
+import { dayMs, draftChange, fetchConfigs, validDaysDefault } from '../consortium/draft.ts';
+import { formatProposal, type Proposal, readProposal } from '../consortium/proposal-file.ts';
+import { describeApprovals, reviewOn } from '../consortium/review.ts';
+import { readMemberKey, signingCommand } from '../consortium/signer.ts';
+import { readCard } from '../network/card-file.ts';
+import { Failure } from '../terminal/failure.ts';
+import { exampleHelp, integerParser } from '../terminal/output.ts';
+import { parseSettings, withFittingBatches } from './settings.ts';
+import { mspOption, readFingerprint, readPublicKey } from './writers.ts';
+
+function proposing(name: string, description: string, example: string) {
+  return new Command(name)
+    .description(description)
+    .option(
+      '--days <n>',
+      'days until the proposal expires',
+      integerParser(1, 365),
+      validDaysDefault,
+    )
+    .addHelpText('after', exampleHelp(`verbatim propose ${example} > p`));
+}
+
+const proposingForChannel = (...texts: Parameters<typeof proposing>) =>
+  proposing(...texts).option('--channel <name>', "the channel (default: the network's first)");
+
+type Flags = { readonly days: number; readonly channel?: string };
+type Configs = readonly VerifiedConfig[];
+
+/** Prints the file to standard output, and its meaning to standard error. */
+function printProposal(
+  configs: Configs,
+  { days }: Flags,
+  create: (configs: Configs) => ChannelTerms[],
+) {
+  let proposal: Proposal;
+  try {
+    const channels = create(configs);
+    if (channels.length === 0) throw new Error('it would change nothing');
+    proposal = draftChange(configs, channels, days * dayMs);
+  } catch (error) {
+    if (error instanceof Failure) throw error;
+    throw new Failure('rejected', `No proposal was made: ${(error as Error).message}.`);
+  }
+  const chains = configs.map((config) => ({ config, shown: config, root: config }));
+  const review = reviewOn(proposal, chains);
+  process.stdout.write(formatProposal(proposal));
+  console.error([...review.lines, describeApprovals(review)].join('\n'));
+}
+
+async function proposeForAll(flags: Flags, create: (configs: Configs) => ChannelTerms[]) {
+  printProposal(await fetchConfigs(), flags, create);
+}
+
+async function proposeForOne(flags: Flags, create: (config: VerifiedConfig) => ChannelTerms[]) {
+  const configs = await fetchConfigs(flags.channel === undefined ? [] : [flags.channel]);
+  printProposal(configs, flags, () => create(configs.at(-1)!));
+}
+
+const aboutMember = 'name of the member, or number of its orderer';
+
+const network = proposing('network', 'found a network without an owner', 'network *.card')
+  .argument('<cards...>', 'the card of each founder, at least four')
+  .option('--channel <name>', 'name of the first channel', 'main')
+  .action((files, flags) => {
+    const cards = files.map((file) => readCard(file));
+    printProposal([], flags, () => changes.foundNetwork(flags.channel, cards));
+  });
+
+const add = proposing('add', 'add a member and its orderer to all channels', 'add epsilon.card')
+  .argument('<card>', 'its card')
+  .action((file, flags) => {
+    const card = readCard(file);
+    return proposeForAll(flags, (configs) => changes.addSeat(configs, card));
+  });
+
+const remove = proposing('remove', 'remove a member from all channels', 'remove delta')
+  .argument('<member>', aboutMember)
+  .action((who, flags) => proposeForAll(flags, (configs) => changes.removeSeat(configs, who)));
+
+const replace = proposing('replace', 'replace a member or an orderer', 'replace delta zeta.card')
+  .argument('<member>', aboutMember)
+  .argument('<card>', 'the card of its successor')
+  .action((who, file, flags) => {
+    const card = readCard(file);
+    return proposeForAll(flags, (configs) => changes.replaceSeat(configs, who, card));
+  });
+
+const key = proposing('key', "replace a member's key, even a lost one", 'key beta next.pub')
+  .argument('<member>', aboutMember)
+  .argument('<file>', 'its new public key, which must approve, too')
+  .action((who, file, flags) => {
+    const pem = readMemberKey(file);
+    return proposeForAll(flags, (configs) => changes.changeKey(configs, who, pem));
+  });
+
+const members = proposing('members', "turn an owner's network into a consortium", 'members *.card')
+  .argument('<cards...>', 'the card of each orderer of the network')
+  .action((files, flags) => {
+    const cards = files.map((file) => readCard(file));
+    return proposeForAll(flags, (configs) => changes.convertNetwork(configs, cards));
+  });
+
+const channel = proposing('channel', 'add or remove a further channel', 'channel trade')
+  .argument('<name>', 'name of the channel')
+  .option('--remove', 'remove it; each orderer keeps its folder until the operator deletes that')
+  .action((name, flags) => {
+    const change = flags.remove ? changes.removeChannel : changes.addChannel;
+    return proposeForOne(flags, (first) => change(first, name));
+  });
+
+const addWriter = proposingForChannel('add', 'let a key submit', 'writers add shop.pub --msp beta')
+  .argument('<file>', 'its public key or certificate in PEM')
+  .addOption(mspOption())
+  .action((file, flags) => {
+    const writer = serializedIdentity(flags.msp, readPublicKey(file));
+    return proposeForOne(flags, (config) => changes.addWriter(config, writer));
+  });
+
+const removeWriter = proposingForChannel('remove', 'shut a key out', 'writers remove shop.pub')
+  .argument('<writer>', 'file with its key or certificate, or 8 to 64 digits of its fingerprint')
+  .action((name, flags) => {
+    const prefix = readFingerprint(name);
+    return proposeForOne(flags, (config) =>
+      changes.removeWriter(config, findFingerprint(config, prefix)),
+    );
+  });
+
+const writers = new Command('writers')
+  .description('add or remove a key that may submit transactions')
+  .addCommand(addWriter)
+  .addCommand(removeWriter);
+
+const settings = proposingForChannel('settings', 'change channel settings', 'settings window=512')
+  .argument('<name=value...>', 'as `verbatim network settings` lists them')
+  .action((assignments, flags) => {
+    const requested = parseSettings(assignments);
+    return proposeForOne(flags, (config) =>
+      changes.changeSettings(config, withFittingBatches(requested, config.settings)),
+    );
+  });
+
+const propose = new Command('propose').description('print a proposal, which the members approve');
+for (const command of [network, add, remove, replace, key, members, channel, writers, settings])
+  propose.addCommand(command);
+
+const anchorOption = () =>
+  new Option(
+    '--anchor <file>',
+    'the anchor of the first channel, and again for further ones (default: those of this machine)',
+  ).argParser((file, others: readonly string[] | undefined) => [...(others ?? []), file]);
+
+const approve = signingCommand('approve')
+  .description('say what a proposal changes, ask, and sign it; needs no network')
+  .argument('<files...>', 'copies of the proposal; the first one gets all approvals')
+  .addOption(anchorOption())
+  .option('--card <file>', "your own card, if the proposal has one (default: this machine's)")
+  .option('--yes', 'sign without asking')
+  .addHelpText(
+    'after',
+    exampleHelp('verbatim approve p', 'verbatim approve p --anchor main.anchor'),
+  )
+  .action(async (files, flags) => {
+    const proposal = readProposal(files);
+    await approveChange(proposal, files[0]!, flags);
+  });
+
+const apply = new Command('apply')
+  .description('put an approved proposal in force, in all its channels')
+  .argument('<files...>', 'copies of the proposal, whose approvals are merged')
+  .addOption(anchorOption())
+  .addHelpText('after', exampleHelp('verbatim apply p', 'verbatim apply p.alpha p.beta p.gamma'))
+  .action(async (files, flags) => {
+    const proposal = readProposal(files);
+    const { lines } = await applyProposal(proposal, undefined, flags.anchor);
+    console.log([...lines, 'The proposal is in force.'].join('\n'));
+  });
+
+export const commands = [propose, approve, apply];

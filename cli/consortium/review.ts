@@ -1,0 +1,114 @@
+/** Finds out, without a network, what a proposal would change and who must approve it. */
+import { configsUpTo, type VerifiedConfig } from '../../client/light/configs.ts';
+import { channelConfig, type NextConfig } from '../../ledger/config/config.ts';
+import { type Tally, tallyApprovals } from '../../ledger/consortium/approvals.ts';
+import { isFounding } from '../../ledger/consortium/channel-terms.ts';
+import { foundingBlock } from '../../ledger/consortium/founding.ts';
+import { approversOf } from '../../ledger/consortium/history.ts';
+import { configAfter } from '../../ledger/consortium/next-config.ts';
+import { type ChannelTerms, parseTerms, type Terms } from '../../ledger/consortium/terms.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import { Failure } from '../terminal/failure.ts';
+import { type Chain, followChains, nonceFor, refusal } from './chains.ts';
+import type { Proposal } from './proposal-file.ts';
+import { describeProposal, type Effect, formatTime, listNames } from './wording.ts';
+
+export type Review = {
+  readonly id: string;
+  readonly terms: Terms;
+  readonly chains: readonly Chain[];
+  /** The newest known config of each channel, beginning with the first one. */
+  readonly configs: readonly VerifiedConfig[];
+  readonly effects: readonly Effect[];
+  /** One for each channel in which the proposal is not known to be in force. */
+  readonly tallies: readonly Tally[];
+  readonly lines: readonly string[];
+};
+
+export const verifyChains = (proposal: Proposal, anchorFiles?: readonly string[]) =>
+  followChains(proposal, anchorFiles).map(({ config }) => config);
+
+/** Throws a Failure if the proposal is invalid, of another chain, or can no longer take effect. */
+export const reviewProposal = (proposal: Proposal, anchorFiles?: readonly string[]): Review =>
+  reviewOn(proposal, followChains(proposal, anchorFiles));
+
+function readTerms(proposal: Proposal): Terms {
+  const terms = parseTerms(nodeCrypto, proposal.terms);
+  if (typeof terms === 'string') throw refusal(terms);
+  return terms;
+}
+
+export function reviewOn(proposal: Proposal, chains: readonly Chain[]): Review {
+  const terms = readTerms(proposal);
+  const isNamedById = equalBytes(terms.nonce, nonceFor(chains.map(({ shown }) => shown)));
+  if (!isNamedById && chains.some(({ root }) => root === undefined))
+    throw refusal('its configs are not those on which it was made');
+  const changes = terms.channels.flatMap((part) =>
+    isFounding(part) ? [] : findEffect(terms, part, chains),
+  );
+  if (changes.length === 0 && chains.length > 0)
+    throw refusal('it founds a network, but has the configs of one');
+  const founded = terms.channels.filter(isFounding).map((part) => {
+    const first = changes.find(({ chain }) => chain === chains[0])?.after;
+    const after = foundedConfig(terms, part, first);
+    return { part, chain: undefined, before: undefined, after, isInForce: false };
+  });
+  const open = (changes.length > 0 ? changes : founded).filter(({ isInForce }) => !isInForce);
+  const tallies = open.map(({ before }) =>
+    tallyApprovals(nodeCrypto, before, terms, proposal.approvals),
+  );
+  // A founding that all have approved has made its block 0. The others may be ordering when the last founder joins.
+  const isDone = changes.length > 0 ? open.length === 0 : tallies[0]?.lack === undefined;
+  if (!isDone && Date.now() > terms.expiresMs)
+    throw refusal(`it expired on ${formatTime(terms.expiresMs)}`);
+  const effects = [...changes, ...founded];
+  return {
+    id: terms.id,
+    terms,
+    chains,
+    configs: chains.map(({ config }) => config),
+    effects,
+    tallies,
+    lines: describeProposal(terms, effects, chains),
+  };
+}
+
+function findEffect(terms: Terms, part: ChannelTerms, chains: readonly Chain[]): Effect {
+  const chain = chains.find(({ config }) => config.channel === part.channel);
+  if (chain === undefined) throw refusal(`it lacks the configs of the channel ${part.channel}`);
+  const after = configAfter(nodeCrypto, chain.config, terms);
+  if (after.kind !== 'rejected')
+    return { part, chain, before: chain.config, after, isInForce: false };
+  const made = findConfigOf(terms, chain.config);
+  if (made === undefined) throw refusal(after.why.replace(/^the proposal/, 'it'));
+  return { part, chain, before: made.previous, after: made, isInForce: true };
+}
+
+/** The config that these terms have made in this chain, if any. */
+export const findConfigOf = ({ id }: Terms, newest: VerifiedConfig): VerifiedConfig | undefined =>
+  configsUpTo(newest).findLast(
+    ({ previous, bytes }) => previous && approversOf(nodeCrypto, previous, bytes).proposal === id,
+  );
+
+function foundedConfig(terms: Terms, { channel }: ChannelTerms, first: NextConfig | undefined) {
+  try {
+    return channelConfig(nodeCrypto, foundingBlock(nodeCrypto, terms, first && { channel, first }));
+  } catch (error) {
+    throw refusal((error as Error).message);
+  }
+}
+
+export const findLack = ({ tallies }: Review): string | undefined =>
+  tallies.find(({ lack }) => lack !== undefined)?.lack;
+
+export function describeApprovals(review: Review): string {
+  const parties = review.tallies.flatMap((tally) => tally.parties);
+  const names = parties.filter(({ hasApproved }) => hasApproved).map(({ name }) => name);
+  return `Approved by ${listNames(names) || 'nobody'}; ${findLack(review) ?? 'that is enough'}.`;
+}
+
+export function requireApproved(review: Review): void {
+  if (findLack(review) === undefined) return;
+  throw new Failure('rejected', `The proposal lacks approvals. ${describeApprovals(review)}`);
+}
