@@ -18,10 +18,11 @@ STRICT_BLOCKS_FIELD = 1014
 
 # `signatures`: pairs of identifier header and signature.
 Block = namedtuple("Block", "number previous_hash data_hash envelopes value signatures")
-# `consenters` and `administrators`: the PEM of each by its id. `quorum` and `liars`: of the
-# consenters. `nonce`: what a signature under this config has as its nonce.
+# `consenters` and `voters`: the name and the PEMs of each by its id. Voters are the members or the
+# administrators. `quorum` and `liars`: of the consenters. `nonce`: what a signature under this
+# config has as its nonce.
 Config = namedtuple(
-    "Config", "block channel sequence consenters quorum liars administrators nonce is_strict"
+    "Config", "block channel sequence consenters quorum liars voters voter_quorum nonce is_strict"
 )
 
 
@@ -67,6 +68,21 @@ def quorum_and_liars(fault_model, n):
     return (n + (n - 1) // 3 + 2) // 2, (n - 1) // 3
 
 
+def read_voters(group, orderer_group, quorum):
+    """Who may sign a restart, and how many must."""
+    members = repeated(get(entry(orderer_group, 3, b"Members"), 2), 1)
+    if members:
+        named = {get_integer(item, 3): (get(item, 1).decode(), [get(item, 2)]) for item in members}
+        return named, quorum
+    admins = repeated(get(entry(group, 4, b"Admins"), 2, 2), 3)
+    spares = repeated(get(entry(orderer_group, 3, b"Spares"), 2), 1)
+    voters = {}
+    for number, admin in enumerate(admins, 1):
+        items = [admin] + [spare for spare in spares if get_integer(spare, 1) == number]
+        voters[number] = f"administrator {number}", [get(item, 2, 2) for item in items]
+    return voters, len(voters) // 2 + 1
+
+
 def read_config(block):
     """None unless the block is a config block."""
     channel_header = get(block.envelopes[0], 1, 1, 1)
@@ -77,24 +93,25 @@ def read_config(block):
     orderer_group = entry(group, 2, b"Orderer")
     orderers = repeated(get(entry(orderer_group, 3, b"Orderers"), 2), 1)
     metadata = get(entry(orderer_group, 3, b"ConsensusType"), 2, 2)
-    admins = repeated(get(entry(group, 4, b"Admins"), 2, 2), 3)
     quorum, liars = quorum_and_liars(get_integer(metadata, FAULT_MODEL_FIELD), len(orderers))
+    voters, voter_quorum = read_voters(group, orderer_group, quorum)
     fabric_rule = get(entry(orderer_group, 4, b"VerbatimStrictBlocks"), 2, 2, 1)
     return Config(
         block=block.number,
         channel=get(channel_header, 4),
         sequence=get_integer(config, 1),
-        consenters={get_integer(item, 1): get(item, 5) for item in orderers},
+        consenters={get_integer(item, 1): ("", [get(item, 5)]) for item in orderers},
         quorum=quorum,
         liars=liars,
-        administrators={index + 1: get(item, 2, 2) for index, item in enumerate(admins)},
+        voters=voters,
+        voter_quorum=voter_quorum,
         nonce=b"epoch:" + sha256(header_der(block)).digest()[:18],
         is_strict=get_integer(metadata, STRICT_BLOCKS_FIELD) == 1 or fabric_rule == b"true",
     )
 
 
 def verify_signature(pem, message, signature):
-    """Returns the key in DER, which is the same for every PEM of it."""
+    """Returns the key in DER, which is the same for every PEM of it. None if it has not signed."""
     if b"BEGIN CERTIFICATE" in pem:
         key = x509.load_pem_x509_certificate(pem).public_key()
     else:
@@ -106,7 +123,7 @@ def verify_signature(pem, message, signature):
         else:
             key.verify(signature, message)
     except InvalidSignature:
-        raise ValueError("step 4: a signature is invalid") from None
+        return None
     return key.public_bytes(
         serialization.Encoding.DER, serialization.PublicFormat.SubjectPublicKeyInfo
     )
@@ -124,8 +141,8 @@ def verify_chain(config, block, liars):
     require(is_own, "step 5: the block is not signed for this chain and epoch")
 
 
-def verify_block(config, block):
-    """Steps 1 to 5. Returns the config that applies to the next block."""
+def verify_block(config, block, restarts):
+    """Steps 1 to 5. Returns the config that applies to the next block, and adds to `restarts`."""
     for envelope in block.envelopes:
         payload, signature = get(envelope, 1), get(envelope, 2)
         is_exact = payload and signature and envelope == field(1, payload) + field(2, signature)
@@ -143,20 +160,21 @@ def verify_block(config, block):
     require(block.envelopes and data_hash == block.data_hash, "step 2: the data hash is wrong")
 
     new_config = read_config(block)
-    if new_config and creator_and_nonce(block.envelopes[0]) == (b"", block.previous_hash):
-        signers = config.administrators
-        needed, liars = len(signers) // 2 + 1, 0
-        require(new_config.administrators == signers, "step 3: a restart changes administrators")
+    is_restart = new_config and creator_and_nonce(block.envelopes[0]) == (b"", block.previous_hash)
+    if is_restart:
+        signers, needed, liars = config.voters, config.voter_quorum, 0
+        require(new_config.voters == signers, "step 3: a restart changes who may sign one")
     else:
         signers, needed, liars = config.consenters, config.quorum, config.liars
 
-    keys = set()
+    keys = {}
     for header, signature in block.signatures:
-        pem = signers.get(get_integer(header, 1))
-        require(pem, "step 4: a signer is not in the config")
-        key = verify_signature(pem, block.value + header + header_der(block), signature)
-        require(key not in keys, "step 4: a key has signed twice")
-        keys.add(key)
+        signer, message = get_integer(header, 1), block.value + header + header_der(block)
+        require(signer in signers, "step 4: a signer is not in the config")
+        found = [key for pem in signers[signer][1] if (key := verify_signature(pem, message, signature))]
+        require(found, "step 4: a signature is invalid")
+        require(signer not in keys and found[0] not in keys.values(), "step 4: a key has signed twice")
+        keys[signer] = found[0]
     require(len(keys) >= max(needed, 1), f"step 4: {len(keys)} signatures, {needed} are needed")
 
     require(last_config == (new_config or config).block, "step 5: the last config block is wrong")
@@ -164,16 +182,18 @@ def verify_block(config, block):
         is_next = new_config.sequence == config.sequence + 1
         require(is_next, "step 5: the config does not follow the present one")
     verify_chain(config, block, liars)
+    if is_restart:
+        restarts.append({"block": block.number, "signers": [signers[each][0] for each in keys]})
     return new_config or config
 
 
 def verify_receipt(genesis_bytes, receipt):
     """Returns what the receipt proves. Raises an exception if it is invalid."""
     genesis = parse_block(genesis_bytes)
-    config = read_config(genesis)
+    config, restarts = read_config(genesis), []
     for text in receipt["members"]["blocks"]:
         block = parse_block(b64decode(text))
-        config = verify_block(config, block)
+        config = verify_block(config, block, restarts)
         require(config.block == block.number, "step 5: one of members.blocks has no config")
     header, signatures = receipt["header"], receipt["signatures"]
     block = Block(
@@ -184,7 +204,7 @@ def verify_receipt(genesis_bytes, receipt):
         b64decode(receipt["metadataValue"]),
         [(b64decode(item["identifierHeader"]), b64decode(item["signature"])) for item in signatures],
     )
-    verify_block(config, block)
+    verify_block(config, block, restarts)
 
     envelope, index = b64decode(receipt["envelope"]), receipt["index"]
     is_included = 0 <= index < len(block.envelopes) and block.envelopes[index] == envelope
@@ -201,4 +221,5 @@ def verify_receipt(genesis_bytes, receipt):
         "step 7: a member does not match the blocks",
     )
     time_ms = get_integer(get(block.value, 2), 3)
-    return {"id": receipt["id"], "block": block.number, "index": index, "timeMs": time_ms}
+    proved = {"id": receipt["id"], "block": block.number, "index": index, "timeMs": time_ms}
+    return {**proved, "restarts": restarts} if restarts else proved

@@ -64,6 +64,10 @@ func openCheckpoint(policy string, checkpoint []byte) tlog.Tree {
 	quorum := 0
 	for _, line := range strings.Split(policy, "\n") {
 		switch words := strings.Split(line, " "); words[0] {
+		case "#":
+			if strings.HasPrefix(line, "# This rests on the restart") {
+				log.Print(line[2:])
+			}
 		case "log":
 			logs = append(logs, must(note.NewVerifier(words[1])))
 		case "witness":

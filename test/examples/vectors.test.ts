@@ -55,6 +55,9 @@ t.test('Python example: agrees with the test vectors', { skip: skipReason() }, a
       block: Number(header.number),
       index,
       timeMs: 1_700_000_000_000,
+      ...(Number(header.number) >= 4 && {
+        restarts: [{ block: 4, signers: ['administrator 1', 'administrator 2'] }],
+      }),
     })),
   );
   for (const [index, { step, what }] of vectors.forgeries.entries())
