@@ -10,6 +10,7 @@ import { readEnvelopeIds } from '../../ledger/bulk/block-data-reader.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 
@@ -56,6 +57,17 @@ export class ConfigHistory {
     if (this.#configs.some(({ block }) => block === config.block)) return;
     this.#configs.push(config);
     this.#configs.sort((a, b) => a.block - b.block);
+  }
+
+  /** Throws an Error if a ledger of this height has other configs than those of an anchor. */
+  requireAnchored(anchored: readonly ChannelConfig[], height: number): void {
+    const expected = anchored.findLast(({ block }) => block < height);
+    if (expected === undefined || this.#unreadableBlocks.length > 0) return;
+    const { block } = anchored.at(-1)!;
+    if (equalBytes(this.at(block + 1).hash, expected.hash)) return;
+    throw new Error(
+      `the ledger is not of the chain that has the anchor of block ${block}. If a restart has abandoned that block, put a new anchor into genesis.block. Otherwise restore this orderer`,
+    );
   }
 
   /** Damaged blocks of the ledger that may contain unknown configs. */

@@ -57,6 +57,8 @@ export type Environment = Omit<
     /** Returns the verifier of client signatures, set to this rule. */
     signatureVerifiers(rule: EnvelopeRule): SignatureVerifier;
     readonly remoteChains: RemoteChains;
+    /** The configs of the anchor that this orderer was given in place of block 0. */
+    readonly anchored?: readonly ChannelConfig[];
     /** Why this orderer must not take part in an epoch, although its config lists it. */
     readonly findStandbyCause?: (epoch: Epoch, store: Store) => Promise<string | undefined>;
     /**

@@ -143,6 +143,7 @@ export class EpochManager {
   ): Promise<void> {
     const { crypto, store, bulk } = this.#environment;
     const ledgerConfigBlock = await this.configs.load(crypto, store);
+    this.configs.requireAnchored(this.#environment.anchored ?? [], store.height);
     await this.summaries.load();
     const isRestarted =
       restartBlock !== undefined && (await this.restart.applyAtStart(restartBlock));

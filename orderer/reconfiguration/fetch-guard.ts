@@ -6,6 +6,8 @@
  * - b+1 other consenters have it, or
  * - hashes link the block to an anchor (`anchor-search.ts`), such as the block that a restart has named last.
  *
+ * Below the anchor that an orderer was given, only hash links to that count: the consenters there may be former ones.
+ *
  * That the orderer has signed a block does not suffice: after an interruption, the next command may choose another chain.
  */
 import { attempt } from '../../base/attempt.ts';
@@ -25,7 +27,15 @@ type FetchedBlock = Pick<NewBlock, 'number' | 'headerHash'>;
 
 export type FetchGuardDependencies = Pick<
   Environment,
-  'remoteChains' | 'crypto' | 'store' | 'log' | 'timers' | 'random' | 'isSelf' | 'signer'
+  | 'remoteChains'
+  | 'crypto'
+  | 'store'
+  | 'log'
+  | 'timers'
+  | 'random'
+  | 'isSelf'
+  | 'signer'
+  | 'anchored'
 > & {
   readonly configs: ConfigHistory;
   /** The channel in the running epoch. */
@@ -49,6 +59,7 @@ export class FetchGuard {
   /** The block that a restart has named last: the tip to copy, or the announced restart block. */
   #anchor: Anchor | undefined;
   #search: AnchorSearch | undefined;
+  #trustedSearch: AnchorSearch | undefined;
   /** `live`: b+1 others were seen to vote in this epoch, so no restart had ended it. `ended`: one ends it. */
   #epoch: 'unknown' | 'live' | 'ended' = 'unknown';
   #refusedHeight = 0;
@@ -74,6 +85,7 @@ export class FetchGuard {
    * the proofs and signatures of abandoned decisions.
    */
   get isEpochInDoubt(): boolean {
+    if (this.#trusted !== undefined) return true;
     if (this.#epoch === 'live' || !this.#isNeeded()) return false;
     const channel = this.#dependencies.channel();
     if (this.#epoch === 'unknown' && countReportedVoters(channel) > channel.config.faultModel.b)
@@ -83,7 +95,7 @@ export class FetchGuard {
 
   /** The height up to which this orderer has read blocks that it may not append yet. */
   get seenHeight(): number {
-    return Math.max(this.#refusedHeight, this.#search?.readHeight ?? 0);
+    return Math.max(this.#refusedHeight, (this.#trustedSearch ?? this.#search)?.readHeight ?? 0);
   }
 
   /** How many of these consecutive certified blocks may be appended. */
@@ -93,6 +105,16 @@ export class FetchGuard {
   ): Promise<number> => {
     const { configs, store, log } = this.#dependencies;
     const last = blocks.at(-1);
+    const trusted = this.#trusted;
+    if (trusted === undefined) this.#trustedSearch = undefined;
+    else if (last !== undefined) {
+      if (blocks[0]!.number <= trusted.number) return this.#countLinked(blocks, trusted);
+      // A skip of pruned blocks passes the anchor.
+      const { anchored = [] } = this.#dependencies;
+      const missing = anchored.filter(({ block }) => block >= store.height);
+      const passed = new Set(later.map(({ hash }) => toHex(hash)));
+      if (!missing.every(({ hash }) => passed.has(toHex(hash)))) return 0;
+    }
     if (last === undefined || !this.#isNeeded(later)) return blocks.length;
     const known = this.#countKnown(blocks);
     if (known > 0) return known;
@@ -110,6 +132,37 @@ export class FetchGuard {
     this.#startSearch();
     return 0;
   };
+
+  /** The block of the given anchor, while the ledger is on the way to it. A restart from an older backup ends that. */
+  get #trusted(): Anchor | undefined {
+    const { anchored, configs, store } = this.#dependencies;
+    const last = anchored?.at(-1);
+    if (last === undefined || last.block === 0 || last.block < store.height) return undefined;
+    const own = anchored![configs.newest.sequence - anchored![0]!.sequence];
+    if (own === undefined || !equalBytes(own.hash, configs.newest.hash)) return undefined;
+    return { number: last.block, hash: toHex(last.hash) };
+  }
+
+  #countLinked(blocks: readonly FetchedBlock[], trusted: Anchor): number {
+    const { remoteChains, configs } = this.#dependencies;
+    const last = blocks.findLastIndex(
+      ({ number, headerHash }) =>
+        toHex(headerHash) === trusted.hash || this.#trustedSearch?.has(number, headerHash),
+    );
+    if (last >= 0 || this.#isClosed) return last + 1;
+    if (this.#trustedSearch === undefined) {
+      const why = `hash links must first lead to the anchor of block ${trusted.number}`;
+      this.#dependencies.log({
+        level: 'info',
+        message: 'chain follower: blocks not appended yet',
+        why,
+      });
+      this.#trustedSearch = this.#createSearch();
+    }
+    for (const address of remoteChains.addresses(configs.newest))
+      this.#trustedSearch.start(this.#chainAt(address), trusted);
+    return 0;
+  }
 
   #countKnown(blocks: readonly FetchedBlock[]): number {
     const unknown = blocks.findIndex(({ number, headerHash }) => {
@@ -132,10 +185,17 @@ export class FetchGuard {
   }
 
   #startSearch(): void {
-    const { remoteChains, configs, isSelf, signer } = this.#dependencies;
+    const { remoteChains, configs } = this.#dependencies;
     if (this.#isClosed) return;
     const anchor = this.#openAnchor;
-    this.#search ??= new AnchorSearch({
+    this.#search ??= this.#createSearch();
+    for (const address of remoteChains.addresses(configs.newest))
+      this.#search.start(this.#chainAt(address), anchor);
+  }
+
+  #createSearch(): AnchorSearch {
+    const { configs, isSelf, signer } = this.#dependencies;
+    return new AnchorSearch({
       ...this.#dependencies,
       isOwn: (consenter) => isSelf(consenter) && attempt(() => signer(consenter)) !== undefined,
       // A channel that has shrunk since the own ledger may have no more than a quorum of running orderers.
@@ -144,8 +204,6 @@ export class FetchGuard {
         return this.#isWitnessed(block, config, b);
       },
     });
-    for (const address of remoteChains.addresses(configs.newest))
-      this.#search.start(this.#chainAt(address), anchor);
   }
 
   /**
@@ -228,6 +286,7 @@ export class FetchGuard {
 
   close(): void {
     this.#isClosed = true;
+    this.#trustedSearch?.close();
     this.#endSearch();
     this.onEpoch();
   }

@@ -14,7 +14,7 @@ import { equalBytes } from '../../ledger/protobuf.ts';
 import { fileNames } from '../../ledger/store/file-names.ts';
 import type { Damage, Store } from '../../ledger/store/store.ts';
 import { checkGuards } from '../../ledger/store/version-guards.ts';
-import { readGenesis } from '../../ledger/verify/audit.ts';
+import { readAnchor } from '../../ledger/verify/anchor.ts';
 import { treeFolderName } from '../../proofs/log/tree-files.ts';
 import type { ConfigHistory } from '../epoch/config-history.ts';
 import {
@@ -116,7 +116,7 @@ async function checkGenesis({
   store,
   configs,
 }: CheckedChannel): Promise<Damage[]> {
-  const hash = attempt(() => readGenesis(crypto, readFileSync(subject)).hash);
+  const hash = attempt(() => readAnchor(crypto, readFileSync(subject)).genesis.hash);
   if (hash !== undefined && equalBytes(hash, configs.at(0).hash)) return [];
   const remedy = 'copy the right file from another orderer';
   // A valid block is not replaced. It is what the operator trusts, and the ledger may be the wrong one.

@@ -6,7 +6,7 @@ import { diskFolder, type Folder } from '../../base/io/disk.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import { openStore } from '../../ledger/store/disk-store.ts';
 import { fileNames } from '../../ledger/store/file-names.ts';
-import { readGenesis } from '../../ledger/verify/audit.ts';
+import { readAnchor } from '../../ledger/verify/anchor.ts';
 import { identifyLog } from '../../proofs/chain-policy.ts';
 import { checkStoppedTree } from '../../proofs/log/tree-check.ts';
 import { nativeHasher, referenceHasher } from '../../proofs/log/tree-hasher.ts';
@@ -101,12 +101,14 @@ export async function withStoppedChannel<T>(
     for (const note of store.notes) onNote(note);
     await store.keep([0]);
     const first = await store.block(0);
-    const genesis = attempt(() =>
-      readGenesis(crypto, first.kind === 'block' ? first.bytes : readFileSync(genesisFile)),
+    const genesis = attempt(
+      () =>
+        readAnchor(crypto, first.kind === 'block' ? first.bytes : readFileSync(genesisFile))
+          .genesis,
     );
     if (genesis === undefined)
       throw new Error(`${genesisFile} is missing or damaged: copy it from another orderer`);
-    const configs = new ConfigHistory(genesis.config);
+    const configs = new ConfigHistory(genesis);
     await configs.load(crypto, store);
     evidence = await EvidenceFile.open(home, ({ message }) => onNote(message));
     if (evidence.isReplaced) onNote(`the evidence in ${folder} cannot be read: moved it aside`);

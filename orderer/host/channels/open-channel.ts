@@ -51,7 +51,10 @@ export type ChannelSettings = StorageSettings &
 export type ChannelConnections = Pick<Environment, 'remoteChains' | 'signer' | 'transport'> &
   /** By default, the consenter with the id of the settings. */
   Partial<
-    Pick<Environment, 'isSelf' | 'onEpoch' | 'onClusterReport' | 'writer' | 'findStandbyCause'>
+    Pick<
+      Environment,
+      'isSelf' | 'onEpoch' | 'onClusterReport' | 'writer' | 'findStandbyCause' | 'anchored'
+    >
   >;
 
 /** The channel has stopped when `onFatal` is called, and can only be closed. */

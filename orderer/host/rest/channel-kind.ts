@@ -10,7 +10,7 @@ import type { Fetch } from '../../../client/request.ts';
 import type { ChannelConfig } from '../../../ledger/config/config.ts';
 import { admitsOrderer } from '../../../ledger/consortium/member-update.ts';
 import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
-import { readGenesis } from '../../../ledger/verify/audit.ts';
+import { readAnchor } from '../../../ledger/verify/anchor.ts';
 import { createAdministration } from '../../api-adapter/administration.ts';
 import { findSigner, loadOrdererKeys } from '../../files/identity.ts';
 import { unpackProposal } from '../../files/introduction.ts';
@@ -51,7 +51,7 @@ export async function openRestChannel(
 ) {
   const { atStart } = setup();
   const current = (): OrdererConfig => setup().current;
-  const { block, config } = readGenesisFile(genesis);
+  const { block, config, anchored } = readGenesisFile(genesis);
   if (config.channel !== name)
     throw new FileError(`${genesis} is block 0 of channel ${config.channel}: ${genesisRemedy}`);
   checkFoldersWritable(folder);
@@ -60,6 +60,7 @@ export async function openRestChannel(
   const isFirstChannel = folder === atStart.home;
   let newest = (): ChannelConfig => config;
   const connections: ChannelConnections = {
+    anchored,
     remoteChains: otherOrderers({ settings: current, config: () => newest(), peerFetch, log }),
     signer: (own) => findSigner(atStart.key, own),
     transport: transportOpener({
@@ -92,11 +93,12 @@ export async function openRestChannel(
   return { dependencies, calls: { pruneOldest: opened.pruneOldest } };
 }
 
-/** Throws a FileError if the file is missing, or holds no block 0. */
+/** Throws a FileError if the file is missing, or holds no block 0 or anchor. */
 export function readGenesisFile(file: string) {
-  const block = readStoredFile(file, genesisRemedy);
+  const bytes = readStoredFile(file, genesisRemedy);
   try {
-    return { block, ...readGenesis(fastestCrypto, block) };
+    const { genesis, configs } = readAnchor(fastestCrypto, bytes);
+    return { block: genesis.bytes, config: genesis, hash: genesis.hash, anchored: configs };
   } catch (cause) {
     const { message } = cause as Error;
     throw new FileError(`${file} cannot be used (${message}): ${genesisRemedy}, as a binary file`);
