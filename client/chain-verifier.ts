@@ -19,14 +19,22 @@ import { describeCreator } from '../ledger/creator.ts';
 import type { Crypto } from '../ledger/crypto-interface.ts';
 import { computeEnvelopeId } from '../ledger/envelope.ts';
 import { equalBytes } from '../ledger/protobuf.ts';
-import { auditBlock, auditHeader, type ChainHead, readGenesis } from '../ledger/verify/audit.ts';
+import {
+  type Anchor,
+  checkUnlinked,
+  configFor,
+  keepToAnchor,
+  readAnchor,
+} from '../ledger/verify/anchor.ts';
+import { auditBlock, auditHeader, type ChainHead } from '../ledger/verify/audit.ts';
+import { type Restarted, restartsOf } from '../ledger/verify/restarts.ts';
 import { requireValid } from './light/source.ts';
 
-/** `genesis`: block 0 in stored form, from a source that the application trusts. */
+/** `genesis`: block 0 in stored form, or the file of an anchor, from a source that the application trusts. */
 export type Trust = { readonly crypto: Crypto; readonly genesis: Uint8Array };
 
 /** A transaction of a verified block. */
-export type VerifiedTransaction = {
+export type VerifiedTransaction = Restarted & {
   readonly id: string;
   /** A name of common.HeaderType, such as `MESSAGE` or `CONFIG`. */
   readonly type: string;
@@ -41,7 +49,7 @@ export type VerifiedTransaction = {
   readonly position: string;
 };
 
-export type VerifiedHeader = {
+export type VerifiedHeader = Restarted & {
   readonly number: number;
   readonly hash: string;
   /** The agreed time, as that of a transaction. */
@@ -59,22 +67,22 @@ export type ChainVerdict<Verified> =
 type Signed = Pick<Block, 'header' | 'metadata'>;
 
 /**
- * Takes blocks or headers in ascending order. Blocks may be left out, except config blocks, because these
+ * Takes blocks or headers in ascending order. Blocks may be left out, except config blocks after the anchor, which
  * name the signers of the following ones. The link of a block is verified if it directly follows the last
  * valid one. Invalid input returns a reason, never throws, and changes nothing.
  */
 export class ChainVerifier {
   readonly #trust: Trust;
+  readonly #anchor: Anchor | undefined;
   /** The chain that ends with the last valid block. */
   #head: ChainHead;
 
   /** Begins after the block of `config`, which must be trusted, or else after block 0. Throws if `genesis` is none. */
-  constructor(
-    trust: Trust,
-    config: ChannelConfig = readGenesis(trust.crypto, trust.genesis).config,
-  ) {
+  constructor(trust: Trust, config?: ChannelConfig) {
     this.#trust = trust;
-    this.#head = { height: config.block + 1, tip: config.hash, config };
+    this.#anchor = config ? undefined : readAnchor(trust.crypto, trust.genesis);
+    const first = config ?? this.#anchor!.genesis;
+    this.#head = { height: first.block + 1, tip: first.hash, config: first };
   }
 
   /** The number of the newest valid config block. */
@@ -109,7 +117,9 @@ export class ChainVerifier {
         head = after;
       } else {
         this.#checkSuccession(signed);
-        head = requireValid(auditHeader(this.#trust.crypto, this.#head.config, signed));
+        head = this.#requireAnchored(
+          requireValid(auditHeader(this.#trust.crypto, this.#configFor(signed), signed)),
+        );
       }
       const header = this.#describe(signed, head, json);
       this.#head = head;
@@ -122,11 +132,24 @@ export class ChainVerifier {
     const block = parseBlock(bytes);
     if (block === undefined) throw new Error('the block is not canonically encoded');
     if (block.header.number === 0 && this.#head.height === 1) {
-      if (!equalBytes(bytes, genesis)) throw new Error('block 0 is not the trusted one');
+      if (!equalBytes(bytes, readAnchor(crypto, genesis).genesis.bytes))
+        throw new Error('block 0 is not the trusted one');
       return [block, this.#head];
     }
     this.#checkSuccession(block);
-    return [block, requireValid(auditBlock(crypto, this.#head.config, bytes)).head];
+    const { head } = requireValid(auditBlock(crypto, this.#configFor(block), bytes));
+    return [block, this.#requireAnchored(head)];
+  }
+
+  #configFor({ header }: Pick<Signed, 'header'>): ChannelConfig {
+    const { config } = this.#head;
+    return this.#anchor ? configFor(this.#anchor, config, header.number) : config;
+  }
+
+  #requireAnchored(head: ChainHead): ChainHead {
+    const anchor = this.#anchor;
+    if (anchor === undefined) return head;
+    return requireValid(checkUnlinked(anchor, head.height - 1) ?? keepToAnchor(anchor, head));
   }
 
   #checkSuccession({ header: { number, previousHash } }: Signed): void {
@@ -142,7 +165,7 @@ export class ChainVerifier {
     const { consenterMetadata, signatures } = parseCertificate(metadata)!;
     const agreed = parseConsenterMetadata(consenterMetadata);
     const time = agreed === undefined ? null : new Date(agreed.timeMs).toJSON();
-    const verified = { number, hash: toHex(head.tip), time };
+    const verified = { number, hash: toHex(head.tip), time, ...restartsOf(head.config) };
     if (json === undefined) return verified;
     const kind = head.config.block === number ? 'config' : 'transactions';
     const sequence = agreed === undefined ? null : String(agreed.sequence);
@@ -151,7 +174,7 @@ export class ChainVerifier {
     for (const [index, { consenter }] of signatures.entries())
       compare(json, json.certificate.signatures[index], { consenter });
     // Version 0.1 omits this member. A config block may name the rule before it, or its own.
-    if (json.writers !== undefined && json.writers !== this.#head.config.settings.writers)
+    if (json.writers !== undefined && json.writers !== this.#configFor({ header }).settings.writers)
       compare(json, json, { writers: head.config.settings.writers });
     return verified;
   }
@@ -159,7 +182,7 @@ export class ChainVerifier {
 
 function describeTransactions(
   { sha256 }: Crypto,
-  { number: block, hash, time }: VerifiedHeader,
+  { number: block, hash, time, ...restarted }: VerifiedHeader,
   envelopes: readonly Uint8Array[],
 ): VerifiedTransaction[] {
   return envelopes.map((envelope, index) => {
@@ -170,7 +193,7 @@ function describeTransactions(
     const { type, creator } = content;
     // Copies: a view would keep the whole block in memory, and creators are cached.
     const copies = { creator: { ...creator }, data: new Uint8Array(data) };
-    return { id, type, time, ...copies, block, index, position };
+    return { id, type, time, ...copies, block, index, position, ...restarted };
   });
 }
 

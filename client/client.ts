@@ -15,8 +15,10 @@ import type {
   TransactionJson,
   TransactionStage,
 } from '../api/json-types.ts';
+import { encodeAnchor } from '../ledger/verify/anchor.ts';
 import type { Evidence } from '../ledger/verify/evidence.ts';
 import type { Receipt } from '../ledger/verify/receipt.ts';
+import { type Restarted, restartsOf } from '../ledger/verify/restarts.ts';
 import { type BlockName, encodeBlockName, requireBytes } from './arguments.ts';
 import { askAll } from './ask-all.ts';
 import type { StreamOptions } from './block-stream.ts';
@@ -154,6 +156,12 @@ export class Client {
    */
   policy(block?: number): Promise<string> {
     return this.#log.readPolicy(block);
+  }
+
+  /** The anchor of the config in force, for the next `trust`, and the restarts on which all verified answers rest. */
+  async anchor(): Promise<Restarted & { readonly anchor: Uint8Array }> {
+    const config = (await this.#log.readConfigs()).at(-1)!;
+    return { anchor: encodeAnchor(config), ...restartsOf(config) };
   }
 
   /** Checks that today's chain extends an earlier result of `checkpoint`. It needs `trust`. */

@@ -49,7 +49,7 @@ export class CurrentChain {
   /** Calls that run at the same time share one survey. */
   #surveying: Promise<Known> | undefined;
 
-  /** Throws if the trusted block is not a block 0, so that no orderer is blamed for that. */
+  /** Throws if the trusted file is no block 0 or anchor, so that no orderer is blamed for that. */
   constructor(trust: Trust, bases: readonly string[], fetch: Fetch | undefined) {
     const { crypto, genesis } = trust;
     const sources = bases.map((base) => httpSource(base, base, fetch));
@@ -133,7 +133,7 @@ export class CurrentChain {
     number: number,
     check: Check<Verified>,
   ): Promise<Verified> {
-    const { config, next, needsWitnesses } = findEpoch(configs, number);
+    const { config, next, needsWitnesses, needsProof } = findEpoch(configs, number);
     const fail = (why: string, isTemporary = false) =>
       new ResponseError(`verification failed: ${why}`, isTemporary);
     const verifier = new ChainVerifier(this.trust, config);
@@ -147,9 +147,9 @@ export class CurrentChain {
     if (!isNextConfig && verifier.lastConfigBlock !== config.block)
       throw fail(abandoned, next === undefined);
     // The hash of one orderer is all there is if the others are down, or have pruned the block.
-    if (needsWitnesses && survey.doubt === undefined && this.#sources.length > 1) {
+    if (needsProof || (needsWitnesses && survey.doubt === undefined && this.#sources.length > 1)) {
       const hash = await this.light.hashAt(survey, number).catch((error) => {
-        if (isPruned(error)) return verdict.hash;
+        if (isPruned(error) && !needsProof) return verdict.hash;
         // The problem that a witness has sent must not pass for a rejection by the orderer that has sent the block.
         throw fail(error.message, true);
       });

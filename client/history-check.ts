@@ -5,6 +5,8 @@
  * After a restore, a faulty orderer can go on showing the history that was lost, with valid signatures. So the
  * checkpoints of 2b+1 orderers are compared, and b+1 must agree.
  */
+
+import { type Restarted, restartsOf } from '../ledger/verify/restarts.ts';
 import { formatPolicy, identifyLog } from '../proofs/chain-policy.ts';
 import { type Checkpoint, parseCheckpoint, verifyCheckpoint } from '../proofs/checkpoint.ts';
 import { toVerdict } from '../proofs/text-format.ts';
@@ -17,12 +19,12 @@ import { ResponseError, totalFailure } from './request.ts';
  * `isReplaced` is false if the given checkpoint is invalid, or belongs to a log that was switched off.
  */
 export type HistoryVerdict =
-  | {
+  | (Restarted & {
       readonly ok: true;
       readonly checkpoint: string;
       readonly size: number;
       readonly earlierSize: number;
-    }
+    })
   | { readonly ok: false; readonly isReplaced: boolean; readonly why: string };
 
 const invalid = (why: string): HistoryVerdict => ({ ok: false, isReplaced: false, why });
@@ -67,7 +69,7 @@ export async function checkHistory(reader: LogReader, text: string): Promise<His
     throw errors[0] ?? totalFailure('the history cannot be checked', [new ResponseError(why)]);
   }
   const { text: checkpoint, size } = await reader.selectLargest(extending);
-  return { ok: true, checkpoint, size, earlierSize: earlier.size };
+  return { ok: true, checkpoint, size, earlierSize: earlier.size, ...restartsOf(configs.at(-1)!) };
 }
 
 /** Undefined if the checkpoint is one of today's log, and the consenters of one of its configs have signed it. */
@@ -109,6 +111,6 @@ function replaced(
   const restart = configs.findLast(({ isRestart, block }) => isRestart && block <= blockMax);
   const cause =
     restart &&
-    `. The administrators restarted the network at block ${restart.block}, as after a restore`;
+    `. The ${restart.consortium ? 'members' : 'administrators'} restarted the network at block ${restart.block}, as after a restore`;
   return { ok: false, isReplaced: true, why: `history was replaced: ${what}${cause ?? ''}` };
 }

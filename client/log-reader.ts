@@ -2,6 +2,7 @@
 import { toHex } from '../base/text.ts';
 import { computeEnvelopeId } from '../ledger/envelope.ts';
 import { equalBytes, fromUtf8 } from '../ledger/protobuf.ts';
+import { hasFormerKey, isForgeable } from '../ledger/verify/anchor.ts';
 import { formatPolicy, proofsOffCause } from '../proofs/chain-policy.ts';
 import { type Checkpoint, parseCheckpoint, verifyCheckpoint } from '../proofs/checkpoint.ts';
 import { type Consistency, checkConsistency } from '../proofs/consistency.ts';
@@ -13,7 +14,7 @@ import { askAll } from './ask-all.ts';
 import type { Trust } from './chain-verifier.ts';
 import type { CurrentChain } from './current-chain.ts';
 import { type Attempt, hedgedRequest, slowResponseMsMax } from './hedged-request.ts';
-import type { VerifiedConfig } from './light/configs.ts';
+import { rootOf, type VerifiedConfig } from './light/configs.ts';
 import { witnessCount } from './light/witnesses.ts';
 import { fetchBody, ProblemError, ResponseError, totalFailure } from './request.ts';
 import type { Requester } from './requester.ts';
@@ -59,6 +60,16 @@ export class LogReader {
 
   async readPolicy(block = Number.POSITIVE_INFINITY): Promise<string> {
     const configs = (await this.readConfigs()).filter((config) => config.block <= block);
+    const { crypto, genesis } = this.trust;
+    const [config, root] = [configs.at(-1), rootOf(crypto, genesis)];
+    if (
+      config &&
+      config.block < root.block &&
+      (hasFormerKey(config, root) || isForgeable(config, root))
+    )
+      throw new RangeError(
+        `the anchor of block ${root.block} shuts out the keys of block ${block}: get a new proof, or use an earlier anchor`,
+      );
     return formatPolicy(this.trust.crypto.sha256, configs) ?? throwNotLogged();
   }
 

@@ -13,6 +13,7 @@ import { encodeBlock } from '../ledger/block.ts';
 import { describeCreator } from '../ledger/creator.ts';
 import { computeEnvelopeId } from '../ledger/envelope.ts';
 import { equalBytes } from '../ledger/protobuf.ts';
+import { readAnchor } from '../ledger/verify/anchor.ts';
 import { type Receipt, rebuildBlock, verifyReceipt } from '../ledger/verify/receipt.ts';
 import { isBlockNumber } from './arguments.ts';
 import type { VerifiedHeader } from './chain-verifier.ts';
@@ -104,7 +105,9 @@ export async function checkReceipt(
   id: string,
   receipt: Receipt,
 ): Promise<void> {
-  const verdict = verifyReceipt(chain.trust.crypto, receipt, chain.trust.genesis);
+  const { crypto, genesis } = chain.trust;
+  // The last step holds the block to the anchor, and can also prove one that is older.
+  const verdict = verifyReceipt(crypto, receipt, readAnchor(crypto, genesis).genesis.bytes);
   if (!verdict.ok) throw new ResponseError(`invalid receipt: ${verdict.why}`);
   if (receipt.id !== id) throw new ResponseError('the receipt is for another transaction');
   await chain.verify(verdict.block, (verifier) => verifier.verifyBlock(rebuildBlock(receipt)));

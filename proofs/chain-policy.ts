@@ -9,6 +9,8 @@ import type { Consenter } from '../ledger/config/membership.ts';
 import { describeTolerance } from '../ledger/fault-model.ts';
 import { parsePublicKey } from '../ledger/public-key.ts';
 import type { BlockNumber } from '../ledger/types.ts';
+import type { AuditedConfig } from '../ledger/verify/audit.ts';
+import { describeRestarts } from '../ledger/verify/restarts.ts';
 import type { Sha256 } from './merkle.ts';
 import { formatKey, type KeyRole, type NoteKey, noteKey } from './signed-note.ts';
 
@@ -48,7 +50,7 @@ export function consenterKey(
 /** The text of the policy under the last of these configs, as for `identifyLog`. */
 export function formatPolicy(
   sha256: Sha256,
-  configs: readonly ChannelConfig[],
+  configs: readonly AuditedConfig[],
 ): string | undefined {
   const [log, config] = [identifyLog(configs), configs.at(-1)];
   if (log === undefined || config === undefined) return undefined;
@@ -59,6 +61,7 @@ export function formatPolicy(
   return [
     `# Channel ${channel} under the config of block ${block}, in the fault model ${faultModel.name}.`,
     `# ${describeTolerance(faultModel)}`,
+    ...describeRestarts(config).map((line) => `# ${line}`),
     ...consenters.map((consenter) => `log ${keyOf(consenter, 'log')}`),
     ...consenters.map((consenter) => `witness ${nameOf(consenter)} ${keyOf(consenter, 'witness')}`),
     `group orderers ${faultModel.quorum} ${consenters.map(nameOf).join(' ')}`,

@@ -6,6 +6,7 @@ import { toBase64 } from '../base/text.ts';
 import type { Crypto } from '../ledger/crypto-interface.ts';
 import { concat, equalBytes, toUtf8 } from '../ledger/protobuf.ts';
 import { ed25519Pem } from '../ledger/public-key.ts';
+import { type Restarted, restartsOf } from '../ledger/verify/restarts.ts';
 import { hashBytes } from './merkle.ts';
 import { hasQuorum, type Policy, parsePolicy } from './policy.ts';
 import { type Note, type NoteKey, parseNote } from './signed-note.ts';
@@ -19,10 +20,11 @@ export type Checkpoint = {
   readonly root: Uint8Array;
 };
 
-export type CosignedCheckpoint = Checkpoint & {
-  /** The witnesses with a valid cosignature, by their names in the policy. */
-  readonly cosigners: readonly string[];
-};
+export type CosignedCheckpoint = Checkpoint &
+  Restarted & {
+    /** The witnesses with a valid cosignature, by their names in the policy. */
+    readonly cosigners: readonly string[];
+  };
 
 export type CheckpointVerdict = (CosignedCheckpoint & { readonly ok: true }) | Rejected;
 
@@ -84,7 +86,7 @@ export function openCheckpoint(crypto: Crypto, text: string, policy: Policy): Co
     throw new InvalidText(
       `${cosigners.length} witnesses of the policy have cosigned the checkpoint, which is no quorum. ${hint}`,
     );
-  return { ...checkpoint, cosigners };
+  return { ...checkpoint, cosigners, ...restartsOf(policy) };
 }
 
 /** Throws if the note has an invalid signature in the name of this key. */

@@ -1,5 +1,6 @@
 /** Reads a trust policy of c2sp.org/tlog-policy: the keys of logs and witnesses, and the quorum. */
 import { toHex } from '../base/text.ts';
+import { parseRestart, type Restarted } from '../ledger/verify/restarts.ts';
 import type { Sha256 } from './merkle.ts';
 import { type KeyRole, type NoteKey, parseKey } from './signed-note.ts';
 import { InvalidText, parseDecimal, requireLines } from './text-format.ts';
@@ -8,7 +9,7 @@ import { InvalidText, parseDecimal, requireLines } from './text-format.ts';
 type Group = { readonly threshold: number; readonly members: readonly string[] };
 
 /** Witnesses and groups are listed by their names in the policy, each group after its members. */
-export type Policy = {
+export type Policy = Restarted & {
   readonly logs: readonly NoteKey[];
   readonly witnesses: ReadonlyMap<string, NoteKey>;
   readonly groups: ReadonlyMap<string, Group>;
@@ -32,7 +33,9 @@ export function parsePolicy(sha256: Sha256, text: string): Policy {
   requireLines('the policy', text, policyBytesMax);
   const reader = new PolicyReader(sha256);
   for (const [row, line] of text.split('\n').entries()) reader.readLine(row + 1, line);
-  return reader.finish();
+  // The format has no line for restarts, so `chain-policy.ts` names them in comments.
+  const restarts = (text.match(/(?<=^# ).*/gm) ?? []).flatMap((line) => parseRestart(line) ?? []);
+  return { ...reader.finish(), ...(restarts.length > 0 && { restarts }) };
 }
 
 class PolicyReader {

@@ -7,6 +7,7 @@ import type { Crypto } from '../ledger/crypto-interface.ts';
 import { computeEnvelopeId } from '../ledger/envelope.ts';
 import { concat, equalBytes } from '../ledger/protobuf.ts';
 import type { Digest, Place } from '../ledger/types.ts';
+import { type Restarted, restartsOf } from '../ledger/verify/restarts.ts';
 import { type CosignedCheckpoint, openCheckpoint } from './checkpoint.ts';
 import { entryBytes, parseEntry } from './entry.ts';
 import { hashBytes, leafHash, rootOfInclusion } from './merkle.ts';
@@ -29,14 +30,15 @@ export type EntryProof = {
 };
 
 export type ProofVerdict =
-  | (Place & {
-      readonly ok: true;
-      readonly id: Digest;
-      readonly envelope: Uint8Array;
-      /** The agreed time of the block, in ms since 1970. */
-      readonly timeMs: number;
-      readonly checkpoint: CosignedCheckpoint;
-    })
+  | (Place &
+      Restarted & {
+        readonly ok: true;
+        readonly id: Digest;
+        readonly envelope: Uint8Array;
+        /** The agreed time of the block, in ms since 1970. */
+        readonly timeMs: number;
+        readonly checkpoint: CosignedCheckpoint;
+      })
   | Rejected;
 
 const firstLine = 'c2sp.org/tlog-proof@v1';
@@ -91,6 +93,7 @@ export function verifyProof(crypto: Crypto, proof: string, policy: string): Proo
     const { envelopeHash, ...position } = parseEntry(entry);
     if (!equalBytes(sha256(envelope), envelopeHash))
       throw new InvalidText('the envelope in the proof is not the one that was ordered');
-    return { id: toHex(computeEnvelopeId(sha256, envelope)), envelope, ...position, checkpoint };
+    const id = toHex(computeEnvelopeId(sha256, envelope));
+    return { id, envelope, ...position, checkpoint, ...restartsOf(trusted) };
   });
 }

@@ -42,7 +42,7 @@ export const descendsFrom = (later: VerifiedConfig, earlier: VerifiedConfig): bo
 /**
  * The config under which a block is signed, and the one that ends its epoch. `configs`: a result of `configsUpTo`.
  * `needsWitnesses`: another block with this number may have valid signatures, too.
- * `isShutOut`: the anchor says so, and then signatures never suffice.
+ * `needsProof`: the anchor says so, and then signatures never suffice.
  */
 export function findEpoch(configs: readonly VerifiedConfig[], block: number) {
   const row = findConfigRow(configs, block);
@@ -50,7 +50,8 @@ export function findEpoch(configs: readonly VerifiedConfig[], block: number) {
   const isBeforeRestart = block >= findAbandonable(configs, row);
   const isConfig = block === config.block || block === next?.block;
   const needsWitnesses = !isConfig && (isBeforeRestart || isForgeable(config, configs.at(-1)!));
-  return { config, next, needsWitnesses, isShutOut: isShutOut(configs, block) };
+  const needsProof = isShutOut(configs, block);
+  return { config, next, needsWitnesses: needsWitnesses || needsProof, needsProof };
 }
 
 /** The configs that sources have shown. They form a tree, because a restore abandons some. Each is verified once. */
@@ -92,7 +93,9 @@ export class ConfigTree {
       onConfig?.(config);
     }
     if (config.block === last) return config;
-    throw new VerificationError(`block ${last} comes before the trusted config`);
+    throw new VerificationError(
+      `block ${last} comes before the trusted config of block ${from.block}: the orderer lags, or its chain is not that of the anchor`,
+    );
   }
 
   #verify(previous: VerifiedConfig, bytes: Uint8Array, history: string): VerifiedConfig {

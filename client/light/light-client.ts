@@ -6,6 +6,7 @@ import { toHex } from '../../base/text.ts';
 import { parseRawDataBlock } from '../../ledger/block.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { empty, equalBytes } from '../../ledger/protobuf.ts';
+import { isShutOut } from '../../ledger/verify/anchor.ts';
 import { auditNextBlock, type CertifiedBlock, type ChainHead } from '../../ledger/verify/audit.ts';
 import {
   configAt,
@@ -15,10 +16,11 @@ import {
   readHash,
   type VerifiedConfig,
 } from './configs.ts';
+import { HashLinks } from './hash-links.ts';
 import { isPruned, requireValid, type Source, VerificationError } from './source.ts';
 import { allFailed, Requests, SourcePicker } from './source-picker.ts';
 import { type Purpose, patienceMs, type Survey, type SurveyOptions, Surveyor } from './survey.ts';
-import { areEnough, isOwnAddress } from './witnesses.ts';
+import { areEnough, countOrderers, isOwnAddress } from './witnesses.ts';
 
 /** `config`: the one under which the block is signed. */
 export type ChainBlock = CertifiedBlock & {
@@ -36,10 +38,14 @@ export class LightClient<S extends Source = Source> {
   readonly faults = new Map<S, string>();
   readonly #options: SurveyOptions<S>;
   readonly #surveyor: Surveyor<S>;
+  readonly #anchored: readonly VerifiedConfig[];
+  readonly #links: HashLinks;
 
   constructor(options: SurveyOptions<S>) {
     this.#options = options;
     this.#surveyor = new Surveyor(options);
+    this.#anchored = configsUpTo(options.root);
+    this.#links = new HashLinks(options.crypto, this.#anchored);
     this.picker = new SourcePicker(options.runtime);
   }
 
@@ -64,6 +70,23 @@ export class LightClient<S extends Source = Source> {
 
   /** The header hash that enough orderers have for a block, in hex. Throws like `blocks`. */
   async hashAt(survey: Survey<S>, number: number, signal?: AbortSignal): Promise<string> {
+    if (!isShutOut(this.#anchored, number)) return this.#askWitnesses(survey, number, 0, signal);
+    // All sources together may be liars with former keys.
+    const countMin = survey.config.faultModel.b + 1;
+    return this.#askWitnesses(survey, number, countMin, signal).catch(async () => {
+      const follow = (source: S, signal: AbortSignal) => this.#links.hashAt(source, number, signal);
+      const result = await this.picker.ask(this.#options.sources, follow, signal);
+      if (!(result instanceof Map)) return result.value;
+      return this.#fail(survey, `block ${number} is older than the anchor, and not proved`, result);
+    });
+  }
+
+  async #askWitnesses(
+    survey: Survey<S>,
+    number: number,
+    countMin: number,
+    signal: AbortSignal | undefined,
+  ): Promise<string> {
     const { crypto, runtime, sources } = this.#options;
     const requests = new Requests(runtime, signal);
     const hashes = new Map<S, string>();
@@ -80,7 +103,8 @@ export class LightClient<S extends Source = Source> {
       };
       const onHash = (hash: string): void => {
         hashes.set(source, hash);
-        if (this.#areWitnesses(completed, (each) => hashes.get(each) === hash)) agreed ??= hash;
+        if (this.#areWitnesses(completed, (each) => hashes.get(each) === hash, countMin))
+          agreed ??= hash;
       };
       const onError = (error: unknown) => errors.set(source, error);
       requests.start(read, onHash, onError);
@@ -170,13 +194,18 @@ export class LightClient<S extends Source = Source> {
    * True if enough sources agree on something that they have not signed. A liar could pass on the claim of another
    * orderer, and then speak in its name. So an orderer that has answered at its own address counts only there.
    */
-  #areWitnesses({ answers, config }: Survey<S>, agrees: (source: S) => boolean): boolean {
+  #areWitnesses(
+    { answers, config }: Survey<S>,
+    agrees: (source: S) => boolean,
+    countMin = 0,
+  ): boolean {
     const { sources } = this.#options;
     const direct = answers.filter(({ id, source, claim }) => id && isOwnAddress(source.url, claim));
     const others = answers.filter(({ id }) => !direct.some((each) => each.id === id));
     const witnesses = [...direct, ...others].filter(
       (each) => agrees(each.source) && descendsFrom(each.config, config),
     );
+    if (countOrderers(witnesses, config) < countMin) return false;
     return sources.every(agrees) || areEnough(witnesses, config, sources.length);
   }
 

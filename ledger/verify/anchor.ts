@@ -175,6 +175,12 @@ export function followConfigs(
   return config;
 }
 
+/** The config for a block that comes some time after `known`. The anchor supplies those that were left out. */
+export function configFor({ configs }: Anchor, known: AuditedConfig, block: number): AuditedConfig {
+  const own = configs[findConfigRow(configs, block)]!;
+  return own.block > known.block ? own : known;
+}
+
 const describeOtherBranch = (block: number): string =>
   `block ${block} is not in the chain of the anchor: it is forged, or a restart has abandoned it`;
 

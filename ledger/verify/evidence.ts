@@ -16,14 +16,16 @@
 import { fromBase64, toBase64, toHex } from '../../base/text.ts';
 import { headerDer } from '../block.ts';
 import { metadataValue, signedBytes, signerHeader } from '../certificate.ts';
+import { memberOf } from '../config/consortium.ts';
 import type { Consenter } from '../config/membership.ts';
 import type { Crypto, PublicKey } from '../crypto-interface.ts';
 import { empty, equalBytes, FieldReader, hasBytesAt, toUtf8, wireTypes } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { ed25519Pem } from '../public-key.ts';
 import type { BlockNumber } from '../types.ts';
-import { auditBlocks, readGenesis } from './audit.ts';
+import { followConfigs, hasFormerKey, readAnchor } from './anchor.ts';
 import { areOfEpoch } from './evidence-scope.ts';
+import { type Restarted, restartsOf } from './restarts.ts';
 
 /** Signed bytes, and the signature of an orderer or its counter. */
 export type SignedStatement = { readonly signed: Uint8Array; readonly signature: Uint8Array };
@@ -199,26 +201,31 @@ export function makeEvidence(
 }
 
 export type EvidenceVerdict =
-  | { readonly ok: true; readonly consenter: number; readonly kind: StatementKind }
+  | (Restarted & {
+      readonly ok: true;
+      readonly consenter: number;
+      /** In a consortium, the member that had this orderer at that time. */
+      readonly member?: string;
+      readonly kind: StatementKind;
+    })
   | { readonly ok: false; readonly why: string };
 
 /**
- * Verifies evidence against a trusted block 0. `evidence` may be any JSON value: invalid input
+ * Verifies evidence against a trusted block 0 or anchor. `evidence` may be any JSON value: invalid input
  * returns a reason and never throws.
  */
 export function verifyEvidence(
   crypto: Crypto,
   evidence: unknown,
-  genesisBlockBytes: Uint8Array,
+  trusted: Uint8Array,
 ): EvidenceVerdict {
   try {
     const { consenter, statements, members } = evidence as Partial<Evidence>;
     const configBlocks = [...(members?.blocks ?? [])].map(decodeBytes);
-    const head = auditBlocks(crypto, readGenesis(crypto, genesisBlockBytes).head, configBlocks);
-    if (typeof head === 'string') throw new Error(head);
-    if (head.config.block !== head.height - 1)
-      throw new Error(`block ${head.height - 1} is not a config block`);
-    const signer = head.config.consenters.find(({ id }) => id === consenter);
+    const root = readAnchor(crypto, trusted).config;
+    const config = followConfigs(crypto, root, configBlocks);
+    if (typeof config === 'string') throw new Error(config);
+    const signer = config.consenters.find(({ id }) => id === consenter);
     if (signer === undefined)
       throw new Error(`consenter ${consenter} is not in the channel config`);
     const [first, second, ...others] = (statements ?? []).map(({ signed, signature }) => {
@@ -231,9 +238,20 @@ export function verifyEvidence(
     if (!first || !second || others.length > 0) throw new Error('expected two valid statements');
     const isContradiction = first.subject === second.subject && first.content !== second.content;
     if (!isContradiction) throw new Error('the two statements do not contradict each other');
-    if (!areOfEpoch(crypto, configBlocks.at(-1) ?? genesisBlockBytes, [first, second]))
+    if (!areOfEpoch(crypto, config.bytes, [first, second]))
       throw new Error('the statements were signed under another config');
-    return { ok: true, consenter: consenter as number, kind: first.kind };
+    const member = memberOf(config, signer.id)?.name;
+    if (config.block < root.block && hasFormerKey({ consenters: [signer] }, root))
+      throw new Error(
+        `a former key of ${member ?? `consenter ${signer.id}`} has signed both statements, and may have been in other hands by then. An earlier anchor accepts them`,
+      );
+    return {
+      ok: true,
+      consenter: signer.id,
+      ...(member && { member }),
+      kind: first.kind,
+      ...restartsOf(config),
+    };
   } catch (error) {
     return { ok: false, why: (error as Error).message };
   }

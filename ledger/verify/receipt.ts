@@ -14,7 +14,9 @@ import { type FaultModel, faultModelOf } from '../fault-model.ts';
 import { getBytes, getUint } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import type { BlockNumber, ChannelId, Digest } from '../types.ts';
-import { auditBlocks, readGenesis } from './audit.ts';
+import { checkUnlinked, followConfigs, keepToAnchor, readAnchor } from './anchor.ts';
+import { auditBlock } from './audit.ts';
+import { type Restarted, restartsOf } from './restarts.ts';
 
 /**
  * A receipt as JSON. Hashes and IDs are lowercase hex, other bytes base64, block numbers decimal
@@ -101,7 +103,7 @@ export function makeReceipt(crypto: Crypto, source: ReceiptSource): Receipt | un
 }
 
 export type ReceiptVerdict =
-  | {
+  | (Restarted & {
       readonly ok: true;
       readonly signatures: number;
       readonly quorum: number;
@@ -119,31 +121,34 @@ export type ReceiptVerdict =
       readonly timeMs: number;
       /** The keys of the orderers, in PEM. If one is the creator, it has signed for a client. */
       readonly ordererKeys: readonly string[];
-    }
+    })
   | { readonly ok: false; readonly why: string };
 
 /**
- * Verifies a receipt against a trusted block 0. `receipt` may be any JSON value: invalid input
+ * Verifies a receipt against a trusted block 0 or anchor. `receipt` may be any JSON value: invalid input
  * returns a reason and never throws.
  */
 export function verifyReceipt(
   crypto: Crypto,
   receipt: unknown,
-  genesisBlockBytes: Uint8Array,
+  trusted: Uint8Array,
 ): ReceiptVerdict {
   try {
-    const genesis = readGenesis(crypto, genesisBlockBytes);
+    const anchor = readAnchor(crypto, trusted);
     const index = property(receipt, 'index');
     const blockBytes = rebuildBlock(receipt);
     const configBlocks = arrayProperty(property(receipt, 'members'), 'blocks').map(decodeBytes);
-    const before = auditBlocks(crypto, genesis.head, configBlocks);
+    const before = followConfigs(crypto, anchor.config, configBlocks);
     if (typeof before === 'string') throw new Error(before);
-    const after = auditBlocks(crypto, before, [blockBytes]);
+    const audited = auditBlock(crypto, before, blockBytes);
+    const after = typeof audited === 'string' ? audited : keepToAnchor(anchor, audited.head);
     if (typeof after === 'string') throw new Error(after);
+    const unproved = checkUnlinked(anchor, after.height - 1);
+    if (unproved !== undefined) throw new Error(unproved);
     // The block is valid. All other members of the receipt must match it.
     const expected = makeReceipt(crypto, {
-      channel: genesis.config.channel,
-      genesisHash: toHex(genesis.hash),
+      channel: anchor.genesis.channel,
+      genesisHash: toHex(anchor.genesis.hash),
       blockBytes,
       configBlocks,
       index: typeof index === 'number' ? index : -1,
@@ -151,13 +156,13 @@ export function verifyReceipt(
     if (expected === undefined) throw new Error('the block has no envelope at this index');
     const mismatch = findDifference(expected, receipt, 'receipt');
     if (mismatch !== undefined) throw new Error(`${mismatch} does not match the block`);
-    const { n, quorum } = before.config.faultModel;
+    const { n, quorum } = before.faultModel;
     // Fabric's Raft orderers tolerate only crashes, whatever the model of later blocks is.
     const isRaftBlock = after.config.acceptsRaftBlocks === true;
-    const faultModel = isRaftBlock ? faultModelOf('crash', n) : before.config.faultModel;
+    const faultModel = isRaftBlock ? faultModelOf('crash', n) : before.faultModel;
     const signatures = expected.signatures.length;
     const block = Number(expected.header.number);
-    const { writers } = before.config.settings;
+    const { writers } = before.settings;
     const signedValue = decodeBytes(expected.metadataValue);
     return {
       ok: true,
@@ -169,7 +174,8 @@ export function verifyReceipt(
       index: expected.index,
       writers,
       timeMs: readAgreedTime(getBytes(signedValue, proto.OrdererBlockMetadata.consenterMetadata)),
-      ordererKeys: before.config.consenters.map(({ identity }) => identity),
+      ordererKeys: before.consenters.map(({ identity }) => identity),
+      ...restartsOf(after.config),
     };
   } catch (error) {
     return { ok: false, why: (error as Error).message };
