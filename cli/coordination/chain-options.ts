@@ -9,7 +9,7 @@ import type { Log } from '../../coordination/chain/log.ts';
 import { isOrdererIdentity } from '../../coordination/state/apply.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
-import { readGenesis } from '../../ledger/verify/audit.ts';
+import { readAnchor } from '../../ledger/verify/anchor.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { channelOption, networkUrls, readTrustedGenesis } from '../client/connection.ts';
 import { credentialsAt } from '../client/credentials.ts';
@@ -50,7 +50,10 @@ export const chainCommand = (name: string) => withVariables(new Command(name), c
 const chainFlags = () =>
   new Command()
     .addOption(channelOption())
-    .option('--genesis <file>', 'the trusted block 0 (default: that of the local network)')
+    .option(
+      '--genesis <file>',
+      'the trusted block 0 or anchor (default: that of the local network)',
+    )
     .option(
       '--key <file>',
       'the private key of a writer of the channel (default: the local client)',
@@ -71,7 +74,7 @@ function defaultSnapshotFolder(genesis: string): string {
 export async function followerOptions(flags: ChainFlags, log: Log = () => {}) {
   const given = [...new Set(networkUrls())];
   const genesis = readTrustedGenesis(flags.genesis);
-  const { config, hash } = readGenesis(fastestCrypto, genesis);
+  const { config, genesis: first } = readAnchor(fastestCrypto, genesis);
   if (config.fabricConfig !== undefined)
     throw new Failure(
       'configuration',
@@ -93,7 +96,7 @@ export async function followerOptions(flags: ChainFlags, log: Log = () => {}) {
   return {
     credentials: { crypto: fastestCrypto, genesis, signer, creator },
     orderers: urls.map((url) => new NodeConnection(url, config.channel, credentialsAt(url)[0])),
-    snapshotFolder: flags.snapshots ?? defaultSnapshotFolder(toHex(hash)),
+    snapshotFolder: flags.snapshots ?? defaultSnapshotFolder(toHex(first.hash)),
     log,
   } satisfies FollowerOptions;
 }

@@ -3,6 +3,7 @@
 import { parseRawDataBlock } from '../../ledger/block.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import { readAnchor } from '../../ledger/verify/anchor.ts';
 import {
   auditNextBlock,
   type CertifiedBlock,
@@ -34,9 +35,10 @@ export class AppliedChain {
     this.state = state;
   }
 
-  /** Throws an Error if `genesis` is not a block 0. */
+  /** Throws an Error if `genesis` is no block 0 or anchor. */
   static initial(crypto: Crypto, genesis: Uint8Array): AppliedChain {
-    return new AppliedChain(crypto, readGenesis(crypto, genesis).head, [], createState());
+    const { head } = readGenesis(crypto, readAnchor(crypto, genesis).genesis.bytes);
+    return new AppliedChain(crypto, head, [], createState());
   }
 
   /** Verifies and applies the next block. Returns why it is invalid, if it is. */

@@ -10,6 +10,7 @@
 import { randomBytes } from 'node:crypto';
 import { headerTypes, signedEnvelope } from '../../ledger/envelope.ts';
 import { auditNextBlock } from '../../ledger/verify/audit.ts';
+import { describeRestart } from '../../ledger/verify/restarts.ts';
 import { type BundleVerdict, isOrdererIdentity } from '../state/apply.ts';
 import type { Result } from '../state/execute.ts';
 import { unfinishedImportZxid } from '../state/import-mark.ts';
@@ -109,6 +110,7 @@ export class Follower {
   /** The first bundle is confirmed when the newest block has been applied. */
   start(listener: FollowerListener): void {
     this.#listener = listener;
+    this.#logRestarts(0);
     this.snapshots.watch(this.appliedChain);
     this.selector.start();
     this.sequencer.heartbeat();
@@ -131,6 +133,16 @@ export class Follower {
     this.#loggedObstacle = why;
   }
 
+  #logRestarts(blockMin: number): void {
+    for (const restart of this.appliedChain.head.config.restarts ?? [])
+      if (restart.block >= blockMin && restart.block > this.recovery.anchor.config.block)
+        this.#log({
+          level: 'warn',
+          message: 'tree rests on a restart',
+          why: describeRestart(restart),
+        });
+  }
+
   #append(block: Uint8Array): Refusal | undefined {
     const { appliedChain } = this;
     const audited = auditNextBlock(this.#credentials.crypto, appliedChain.head, block);
@@ -144,6 +156,7 @@ export class Follower {
     const refusal = this.recovery.refuse(block, audited.head);
     if (refusal !== undefined) return refusal;
     const content = appliedChain.appendVerified(block, audited, this.#onEvent);
+    if (content.number === audited.head.config.block) this.#logRestarts(content.number);
     if (content.number === this.#restoredAt) this.#endRestoredSessions();
     this.publisher.onBlock(content);
     this.sequencer.onBlockEnd();

@@ -13,7 +13,15 @@ import { witnessesAmong } from '../../client/light/witnesses.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { isOperatorRestart } from '../../ledger/config/operator-restart.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import { configsUpTo, isForgeable } from '../../ledger/verify/anchor.ts';
+import {
+  type Anchor,
+  configsUpTo,
+  followConfigs,
+  isForgeable,
+  isShutOut,
+  keepToAnchor,
+  readAnchor,
+} from '../../ledger/verify/anchor.ts';
 import type { ChainHead } from '../../ledger/verify/audit.ts';
 import type { AppliedChain } from './applied-chain.ts';
 import type { ChainReader, ChainSources, CurrentChain } from './current-chain.ts';
@@ -56,6 +64,9 @@ const forgeableTipsMax = 10_000;
 export class Recovery {
   /** Resolves when a new follower would get further than this one. */
   readonly prepared: Promise<Reopening>;
+  readonly anchor: Anchor;
+  /** Why the snapshot with which the follower began is not of the anchor's chain. */
+  readonly #startError: string | undefined;
   readonly #port: RecoveryPort;
   readonly #closed = new AbortController();
   #onPrepared!: (reopening: Reopening) => void;
@@ -71,6 +82,11 @@ export class Recovery {
 
   constructor(port: RecoveryPort) {
     this.#port = port;
+    const { crypto, genesis } = port.credentials;
+    this.anchor = readAnchor(crypto, genesis);
+    const anchored = port.appliedChain.configBlocks.slice(0, this.anchor.configs.length - 1);
+    const start = followConfigs(crypto, this.anchor.config, anchored);
+    this.#startError = typeof start === 'string' ? start : undefined;
     this.#witnessed = port.witnessed;
     this.prepared = new Promise((resolve) => {
       this.#onPrepared = resolve;
@@ -111,6 +127,8 @@ export class Recovery {
 
   /** Why the follower must not apply this valid block, which leads to `head`. */
   refuse(block: Uint8Array, head: ChainHead): Refusal | undefined {
+    const anchored = this.#startError ?? keepToAnchor(this.anchor, head);
+    if (typeof anchored === 'string') return { kind: 'other chain', why: anchored };
     if (this.#isNextForgeable && !this.#witnessed?.tips.has(head.height))
       return {
         kind: 'unconfirmed',
@@ -141,7 +159,8 @@ export class Recovery {
 
   /** The first orderer of a chain that began with one could sign a whole other chain, with the gateway's own bundles. */
   get #isNextForgeable(): boolean {
-    const { config } = this.#port.appliedChain.head;
+    const { config, height } = this.#port.appliedChain.head;
+    if (isShutOut(this.anchor.configs, height)) return true;
     const today = this.#witnessed?.chain.survey.config;
     if (today !== undefined) return config.block < today.block && isForgeable(config, today);
     return config.faultModel.quorum < witnessesAmong(this.#port.orderers.length);
@@ -198,7 +217,10 @@ export class Recovery {
     const end =
       configsUpTo(today).find((each) => each.block >= height && !isForgeable(each, today)) ?? today;
     for (const passed of tips.keys()) if (passed <= height) tips.delete(passed);
-    const count = Math.min(forgeableTipsMax, end.block + 1 - height);
+    const count = Math.min(
+      forgeableTipsMax,
+      Math.max(end.block, this.anchor.config.block) + 1 - height,
+    );
     await chain.read(height, count, ({ head }) => tips.set(head.height, head.tip)).catch(() => {});
   }
 

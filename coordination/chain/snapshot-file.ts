@@ -19,6 +19,7 @@ import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
 import { parseSerializedIdentity } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import { readAnchor } from '../../ledger/verify/anchor.ts';
 import { auditBlocks, readGenesis } from '../../ledger/verify/audit.ts';
 import { isOrdererIdentity } from '../state/apply.ts';
 import { areDefaultLimits } from '../state/limits.ts';
@@ -80,7 +81,7 @@ export function encodeSnapshot(
   { head, configBlocks, state }: AppliedChain,
   { crypto, genesis, signer, creator }: Credentials,
 ): EncodedSnapshot {
-  const position = new JuteWriter().buffer(readGenesis(crypto, genesis).hash);
+  const position = new JuteWriter().buffer(readAnchor(crypto, genesis).genesis.hash);
   position.long(head.height).buffer(head.tip);
   position.list(configBlocks, (writer, block) => writer.buffer(block));
   const chunks = [[position.finish()], encodeState(state)];
@@ -171,7 +172,7 @@ function readPosition(chunk: Uint8Array, { crypto, genesis }: Credentials) {
   const [genesisHash, height, tip] = [reader.buffer(), reader.long(), reader.buffer()];
   const configBlocks: Uint8Array[] = reader.list(() => reader.buffer());
   if (!reader.isValid) throw new Error(damaged);
-  const { head, hash } = readGenesis(crypto, genesis);
+  const { head, hash } = readGenesis(crypto, readAnchor(crypto, genesis).genesis.bytes);
   if (!equalBytes(hash, genesisHash)) throw new Error('the snapshot is of another chain');
   const audited = auditBlocks(crypto, head, configBlocks);
   if (typeof audited === 'string') throw new Error(damaged);
