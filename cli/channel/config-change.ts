@@ -14,6 +14,7 @@ import type { Signer } from '../../ledger/crypto-interface.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
 import { type ConfigChange, configUpdate, validateUpdate } from '../../ledger/updates/update.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
+import { trustedBytes } from '../client/anchors.ts';
 import { type ChainSurvey, confirmChain, type SurveyOptions } from '../client/chain-survey.ts';
 import { fetchChain } from '../network/health.ts';
 import { recordNewestConfig } from '../network/newest-config.ts';
@@ -79,7 +80,7 @@ async function submitChange(access: ChannelAccess, createChange: CreateChange): 
     const { envelope, chain } = update;
     const client = new Client({
       orderers: chain.urls,
-      trust: { crypto: nodeCrypto, genesis: chain.root.bytes },
+      trust: { crypto: nodeCrypto, genesis: trustedBytes(chain.root) },
     });
     try {
       const { block, status } = await client.submit(envelope);

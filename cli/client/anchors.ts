@@ -5,9 +5,16 @@ import { dirname, join } from 'node:path';
 import { armoredBytesMax } from '../../base/armor.ts';
 import { attempt } from '../../base/attempt.ts';
 import { replaceFile } from '../../base/io/durable-write.ts';
-import { configsUpTo, rootOf, type VerifiedConfig } from '../../client/light/configs.ts';
+import {
+  configsUpTo,
+  descendsFrom,
+  rootOf,
+  type VerifiedConfig,
+} from '../../client/light/configs.ts';
+import type { Survey } from '../../client/light/survey.ts';
+import { countOrderers } from '../../client/light/witnesses.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { anchorBytesMax, encodeAnchor } from '../../ledger/verify/anchor.ts';
+import { anchorBytesMax, encodeAnchor, hasFormerKey } from '../../ledger/verify/anchor.ts';
 import { readBoundedFile } from '../../orderer/files/stored-file.ts';
 import { findInstalledConfig } from '../machine/orderer-folder.ts';
 import { channelFile, genesisFile, networkHome } from '../network/home.ts';
@@ -31,6 +38,10 @@ export function readAnchorFile(file: string, remedy?: string): VerifiedConfig {
   }
 }
 
+/** What a verifier is given for this root of trust. */
+export const trustedBytes = (root: VerifiedConfig): Uint8Array =>
+  root.block === 0 ? root.bytes : encodeAnchor(root);
+
 const readIfPresent = (file: string): VerifiedConfig | undefined =>
   existsSync(file) ? readAnchorFile(file, 'copy it from any machine of the network') : undefined;
 
@@ -40,8 +51,8 @@ export function findOwnAnchor(
   home = networkHome(),
 ): VerifiedConfig | undefined {
   const first = findFirstRoot(channel, home);
-  const name = channel ?? first?.channel;
-  const saved = name === undefined ? undefined : readIfPresent(ownAnchorFile(home, name));
+  const name = channel ?? first?.channel ?? 'main';
+  const saved = readIfPresent(ownAnchorFile(home, name));
   if (saved === undefined || saved.channel !== name) return first;
   if (first === undefined) return saved;
   // The channel may have been created again, or the operator may have installed a later anchor.
@@ -66,4 +77,34 @@ export async function saveOwnAnchor(config: VerifiedConfig, home = networkHome()
   await mkdir(dirname(file), { recursive: true });
   // Several commands may do this at once.
   await replaceFile(file, `${file}.${crypto.randomUUID()}`, encodeAnchor(config), 0o644);
+}
+
+/**
+ * Moves this machine's anchor to the last config that shuts something out. The survey must have asked enough URLs that
+ * no orderer has chosen, of which the first is a member's own. An owner's anchor stays, because a restore is an
+ * ordinary procedure there, and may abandon any config.
+ */
+export async function advanceOwnAnchor(
+  { config, doubt, answers }: Survey,
+  root: VerifiedConfig,
+  firstUrl: string,
+): Promise<void> {
+  const isConfirmed =
+    doubt === undefined &&
+    answers.some(({ source }) => source.url === firstUrl) &&
+    answers.every((answer) => descendsFrom(answer.config, config)) &&
+    countOrderers(answers, config) >= config.faultModel.quorum;
+  if (config.consortium === undefined || !isConfirmed) return;
+  const next = configsUpTo(config).findLast((each) => each.block > root.block && shutsOut(each));
+  if (next === undefined || attempt(() => findOwnAnchor(root.channel))?.history !== root.history)
+    return;
+  // The home may be read-only, or belong to another user.
+  await saveOwnAnchor(next).catch(() => {});
+}
+
+function shutsOut(config: VerifiedConfig): boolean {
+  const before = config.previous!;
+  const keysOf = ({ consortium }: VerifiedConfig) =>
+    consortium?.members.map(({ key }) => key).join();
+  return config.isRestart || hasFormerKey(before, config) || keysOf(before) !== keysOf(config);
 }

@@ -8,14 +8,16 @@ import { reasonOf } from '../../client/request.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import { checkUnlinked, keepToAnchor, readAnchor } from '../../ledger/verify/anchor.ts';
 import { auditNextBlock, type ChainHead, readGenesis } from '../../ledger/verify/audit.ts';
+import { type Restarted, restartsOf } from '../../ledger/verify/restarts.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import { Failure } from '../terminal/failure.ts';
 import { type ChainSurvey, surveyChain, warnUnconfirmed, widenSurvey } from './chain-survey.ts';
 import { ordererUrls, parseUrl } from './connection.ts';
 
 /** The blocks from `oldest` up to `head` are valid. */
-type Audit = { readonly head: ChainHead; readonly oldest: number };
+type Audit = Restarted & { readonly head: ChainHead; readonly oldest: number };
 type OnBlock = (bytes: Uint8Array, number: number) => void;
 
 /** How often the orderers may prune the next block of an audit. Faulty ones could claim that without end. */
@@ -42,15 +44,17 @@ export async function verifyChain(
 }
 
 function auditFolder(folder: string, genesis: Uint8Array, onBlock: OnBlock): Audit | string {
-  let { head } = readGenesis(nodeCrypto, genesis);
+  const anchor = readAnchor(nodeCrypto, genesis);
+  let { head } = readGenesis(nodeCrypto, anchor.genesis.bytes);
   for (const bytes of readFolder(folder)) {
-    if (head.height === 1 && equalBytes(bytes, genesis)) continue;
+    if (head.height === 1 && equalBytes(bytes, anchor.genesis.bytes)) continue;
     const audited = auditNextBlock(nodeCrypto, head, bytes);
-    if (typeof audited === 'string') return audited;
+    const next = typeof audited === 'string' ? audited : keepToAnchor(anchor, audited.head);
+    if (typeof next === 'string') return next;
     onBlock(bytes, head.height);
-    head = audited.head;
+    head = next;
   }
-  return { head, oldest: 0 };
+  return checkUnlinked(anchor, head.height - 1) ?? { head, oldest: 0, ...restartsOf(head.config) };
 }
 
 function* readFolder(folder: string): Generator<Uint8Array> {
@@ -76,7 +80,8 @@ async function auditOrderers(
   for (const [{ url }, error] of failures)
     console.error(`${url} shows no valid chain, and may have newer blocks: ${reasonOf(error)}.`);
   const listFaults = () => [...light.faults].map(([{ url }, why]) => `${url}: ${why}`);
-  let { head } = readGenesis(nodeCrypto, genesis);
+  const anchor = readAnchor(nodeCrypto, genesis);
+  let { head } = readGenesis(nodeCrypto, anchor.genesis.bytes);
   for (let oldest = 0, skips = 0; ; skips++) {
     try {
       for await (const block of light.blocks(chain, Math.max(1, oldest))) {
@@ -85,7 +90,13 @@ async function auditOrderers(
       }
       for (const fault of listFaults())
         console.error(`An orderer has sent an invalid block. ${fault}.`);
-      return (await compareWithMembers(chain, head)) ?? { head, oldest };
+      return (
+        (await compareWithMembers(chain, head)) ?? {
+          head,
+          oldest,
+          ...restartsOf(configAt(chain.config, head.height)),
+        }
+      );
     } catch (error) {
       const next = Math.max(oldest, head.height);
       chain = await surveyForAudit(urls, genesis);

@@ -3,12 +3,15 @@
  * administrator's key is often valid in several channels. So a faulty orderer that could pass off the config of
  * another channel would get an update that it could submit there.
  */
+import { existsSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { chain as chainSchema } from '../../api/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { toHex } from '../../base/text.ts';
 import { sleep } from '../../base/waits.ts';
 import { httpSource, systemRuntime } from '../../client/http-source.ts';
 import {
+  configsUpTo,
   descendsFrom,
   readBlock,
   rootOf,
@@ -21,11 +24,11 @@ import { patienceMs, type Survey } from '../../client/light/survey.ts';
 import { countOrderers, witnessesAmong } from '../../client/light/witnesses.ts';
 import { isRejection } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import { fetchJson, requestTimeoutMs } from '../network/health.ts';
 import { channelFile, genesisFile, networkHome } from '../network/home.ts';
 import { watchStarts } from '../network/starting-orderers.ts';
 import { Failure } from '../terminal/failure.ts';
+import { advanceOwnAnchor, findOwnAnchor, ownAnchorFile, trustedBytes } from './anchors.ts';
 import { channelOfUrl } from './connection.ts';
 import { findResponders } from './responders.ts';
 
@@ -36,6 +39,7 @@ import { findResponders } from './responders.ts';
  */
 export async function findRoot(urls: readonly string[]): Promise<VerifiedConfig> {
   const { channel, files, local } = findLocalRoot(urls);
+  const localHash = local && toHex(configsUpTo(local)[0]!.hash);
   const distinct = [...new Set(urls)];
   const needed = witnessesAmong(distinct.length);
   const reported: string[] = [];
@@ -46,7 +50,7 @@ export async function findRoot(urls: readonly string[]): Promise<VerifiedConfig>
   const ask = async (url: string): Promise<string> => {
     const { genesis } = await fetchJson(`${url}/v1/chain`, chainSchema, timeoutMs);
     reported.push(genesis);
-    const expected = local ? toHex(local.hash) : findAgreed(needed);
+    const expected = localHash ?? findAgreed(needed);
     if (expected !== undefined && genesis === expected) return genesis;
     throw new VerificationError('block 0 is not confirmed');
   };
@@ -60,29 +64,29 @@ export async function findRoot(urls: readonly string[]): Promise<VerifiedConfig>
       'unverified',
       `Too few orderers agree on block 0 of the channel: ${needed} must. Start those that are down, or copy the right block 0 to ${files[0]}.`,
     );
-  const root = local && hash === toHex(local.hash) ? local : await fetchRoot(distinct, hash);
+  const root = local && hash === localHash ? local : await fetchRoot(distinct, hash);
   if ((channel ?? root.channel) === root.channel) return root;
   throw new Failure('unverified', `The blocks at ${urls[0]} are those of channel ${root.channel}.`);
 }
 
-/** The block 0 that this machine has for the channel at these URLs, and the files in which it may be. */
+/** The root of trust that this machine has for the channel at these URLs, and the files in which it may be. */
 export function findLocalRoot(urls: readonly string[]) {
   const [home, channel] = [networkHome(), channelOfUrl(urls[0]!)];
   const files = [...(channel ? [channelFile(home, channel)] : []), genesisFile(home)];
-  const local = files
-    .map((file) => attempt(() => rootOf(nodeCrypto, readStoredFile(file))))
-    .find((root) => root && (channel ?? root.channel) === root.channel);
+  const find = () => findOwnAnchor(channel, home);
+  // The orderers can replace a damaged block 0, but not an anchor.
+  const local = existsSync(ownAnchorFile(home, channel ?? 'main')) ? find() : attempt(find);
   return { channel, files, local };
 }
 
 export const isAccessDenied = (error: unknown): boolean =>
   isRejection(error) && [401, 403].includes(error.problem.status);
 
-async function fetchRoot(urls: readonly string[], hash: string): Promise<VerifiedConfig> {
+export async function fetchRoot(urls: readonly string[], hash: string): Promise<VerifiedConfig> {
   const read = async (url: string, signal: AbortSignal): Promise<VerifiedConfig> => {
     const bytes = await readBlock(httpSource(url), 0, signal);
     const root = attempt(() => rootOf(nodeCrypto, bytes));
-    if (root !== undefined && toHex(root.hash) === hash) return root;
+    if (root?.block === 0 && toHex(root.hash) === hash) return root;
     throw new VerificationError(`block 0 at ${url} does not match its header, or the hash ${hash}`);
   };
   const result = await new SourcePicker<string>(systemRuntime).ask(urls, read);
@@ -111,7 +115,7 @@ export type ChainSurvey = Survey & {
 };
 
 export type SurveyOptions = {
-  /** The trusted block 0. Without it, `findRoot` chooses one. */
+  /** The trusted block 0 or anchor. Without it, `findRoot` chooses one. */
   readonly genesis?: Uint8Array;
   /** For commands that must work while too few orderers are left to confirm the config. */
   readonly acceptsDoubt?: boolean;
@@ -125,6 +129,13 @@ export async function surveyChain(
   const root = genesis ? rootOf(nodeCrypto, genesis) : await findRoot(urls);
   const light = openLightClient(urls, root);
   return { ...(await light.survey().catch(throwFailure)), light, root, urls };
+}
+
+/** As `surveyChain`, for URLs that no orderer has chosen. So the result may advance the anchor of this machine. */
+export async function surveyGiven(urls: readonly string[], genesis?: Uint8Array) {
+  const survey = await surveyChain(urls, genesis);
+  if (hasEnoughUrls(survey)) await advanceOwnAnchor(survey, survey.root, urls[0]!);
+  return survey;
 }
 
 /** The fault model must not decide this: a liar can show an old config, in which all orderers were trusted. */
@@ -148,7 +159,7 @@ export async function addMemberUrls(
 export async function widenSurvey(first: ChainSurvey, timeoutMs?: number): Promise<ChainSurvey> {
   if (hasEnoughUrls(first)) return first;
   const urls = await addMemberUrls(first, timeoutMs);
-  const wide = await surveyChain(urls, first.root.bytes).catch(() => first);
+  const wide = await surveyChain(urls, trustedBytes(first.root)).catch(() => first);
   return { ...wide, doubt: wide.doubt ?? describeShortage(wide) };
 }
 
@@ -172,7 +183,7 @@ export async function confirmChain(
   given: readonly string[],
   { genesis, acceptsDoubt }: SurveyOptions = {},
 ): Promise<ChainSurvey> {
-  const first = await whileStarting(given, () => surveyChain(given, genesis));
+  const first = await whileStarting(given, () => surveyGiven(given, genesis));
   const { doubt, root } = first;
   const isFirstRead = !readChains.has(root.history);
   readChains.add(root.history);
@@ -207,7 +218,11 @@ function throwFailure(error: unknown): never {
     );
   const errors = error instanceof AggregateError ? error.errors : [];
   const invalid = errors.find((each) => each instanceof VerificationError);
+  const anchors = dirname(ownAnchorFile(networkHome(), ''));
+  const advice = existsSync(anchors)
+    ? ` If a restart has abandoned the anchor in ${anchors}, replace it by a new one.`
+    : '';
   throw invalid
-    ? new Failure('unverified', `No orderer served a valid config: ${invalid.message}.`)
+    ? new Failure('unverified', `No orderer served a valid config: ${invalid.message}.${advice}`)
     : error;
 }

@@ -3,7 +3,7 @@
  */
 import { existsSync } from 'node:fs';
 import { type CommandUnknownOpts, Option } from 'commander';
-import { attempt, succeeds } from '../../base/attempt.ts';
+import { attempt } from '../../base/attempt.ts';
 import { AbandonedBlockError } from '../../client/abandoned-blocks.ts';
 import { Client } from '../../client/client.ts';
 import {
@@ -16,23 +16,20 @@ import {
   ResponseError,
 } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { readGenesis } from '../../ledger/verify/audit.ts';
-import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import { findInstalledConfig, ownApiUrl } from '../machine/orderer-folder.ts';
 import { describeInstalled } from '../machine/unit.ts';
 import {
   apiUrl,
   channelFile,
   channelUrl,
-  findAddedChannels,
   findNetwork,
   genesisFile,
   type Network,
   networkFile,
   networkHome,
-  readGenesisFile,
 } from '../network/home.ts';
 import { errorCode, Failure } from '../terminal/failure.ts';
+import { findOwnAnchor, readAnchorFile, trustedBytes } from './anchors.ts';
 
 /** The value of `--channel`. Undefined stands for the channel in the URLs, or else the first one. */
 let selectedChannel: string | undefined;
@@ -122,44 +119,28 @@ export function createClient(
   });
 }
 
+/** The option that names the root of trust. */
+export const genesisOption = () =>
+  new Option('--genesis <file>', "trusted block 0 or anchor of the chain (default: the network's)");
+
 /**
- * Reads block 0 from the file, else from the local network. Never fetched from an orderer, because
+ * Reads block 0 or an anchor from the file, else from the local network. Never fetched from an orderer, because
  * all verification is based on it.
  */
 export function readTrustedGenesis(file?: string): Uint8Array {
-  const genesis = file === undefined ? findLocalGenesis() : readStoredFile(file);
-  if (genesis && !succeeds(() => readGenesis(nodeCrypto, genesis))) {
-    throw new Failure(
-      'configuration',
-      `${file ?? findGenesisFile()} is not a block 0 in stored form. Copy it again, as a binary file.`,
-    );
-  }
+  const genesis = file === undefined ? findLocalGenesis() : trustedBytes(readAnchorFile(file));
   if (genesis) return genesis;
+  const [home, name] = [networkHome(), selectedChannel];
+  const isFurther = name !== undefined && existsSync(genesisFile(home));
   throw new Failure(
     'configuration',
-    `No trusted block 0 found in ${findGenesisFile()}. Name its file with --genesis <file>.`,
+    `No trusted block 0 found in ${isFurther ? channelFile(home, name) : genesisFile(home)}. Name its file with --genesis <file>.`,
   );
 }
 
-/** The file with block 0 of the selected channel. It need not exist. */
-function findGenesisFile(): string {
-  const [home, name] = [networkHome(), selectedChannel ?? channelInUrls()];
-  if (name === undefined) return genesisFile(home);
-  const isOfFirst = selectedChannel === undefined || name === readFirstChannel(home);
-  const isAdded = findAddedChannels(home).includes(name);
-  return isOfFirst && !isAdded ? genesisFile(home) : channelFile(home, name);
-}
-
 function findLocalGenesis(): Uint8Array | undefined {
-  const file = findGenesisFile();
-  return existsSync(file)
-    ? readStoredFile(file, 'copy it from any machine of the network')
-    : undefined;
-}
-
-function readFirstChannel(home: string): string | undefined {
-  const genesis = attempt(() => readGenesis(nodeCrypto, readGenesisFile(home)));
-  return genesis?.config.channel ?? selectedChannel; // The caller reports a missing or damaged file.
+  const root = findOwnAnchor(selectedChannel ?? channelInUrls()) ?? findOwnAnchor(selectedChannel);
+  return root && trustedBytes(root);
 }
 
 /**

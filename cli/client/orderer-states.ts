@@ -5,7 +5,7 @@ import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { fetchCluster, fetchHealth, fetchJson, notReadyReasons } from '../network/health.ts';
 import { inChannelOf } from '../network/home.ts';
 import type { Providers } from '../supervisor/orderer-state.ts';
-import { surveyChain, widenSurvey } from './chain-survey.ts';
+import { type ChainSurvey, surveyGiven, widenSurvey } from './chain-survey.ts';
 import { findResponders, type Responder, urlsOf } from './responders.ts';
 
 /** Readiness shown for a failed check of `/readyz`. The first failed one of this list counts. */
@@ -62,6 +62,7 @@ export type NetworkStatus = {
   readonly states: readonly OrdererStatus[];
   /** Undefined if no orderer shows a valid one. */
   readonly config?: ChannelConfig | undefined;
+  readonly survey?: ChainSurvey | undefined;
   /** Why the members and the settings may be others. */
   readonly doubt?: string | undefined;
   /** How many orderers must agree: enough to include a correct one, or all that could be asked. */
@@ -75,10 +76,11 @@ export async function fetchNetworkStatus(
 ): Promise<NetworkStatus> {
   await Promise.any(urls.map((url) => fetchCluster(url)));
   // The status is needed most when something is broken, so it does without a config if it must.
-  const { config, doubt } = await surveyChain(urls).then(widenSurvey, ({ message }: Error) => ({
+  const found = await surveyGiven(urls).then(widenSurvey, ({ message }: Error) => ({
     config: undefined,
     doubt: message,
   }));
+  const { config, doubt } = found;
   const askUnverified = (url: string) =>
     fetchCluster(url).then(
       (cluster) => ({ id: cluster.self, url, cluster }),
@@ -112,7 +114,7 @@ export async function fetchNetworkStatus(
     });
     return { id, readiness: elsewhere.length >= witnessCount ? 'not asked' : 'unreachable' };
   });
-  return { states, config, doubt, witnessCount };
+  return { states, config, doubt, witnessCount, survey: found.config && found };
 }
 
 async function fetchOrdererStatus(

@@ -2,6 +2,7 @@
 import type { Client } from '../../client/client.ts';
 import { rootOf } from '../../client/light/configs.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { trustedBytes } from './anchors.ts';
 import {
   addMemberUrls,
   findLocalRoot,
@@ -91,5 +92,5 @@ async function findGenesis(urls: readonly string[]) {
     console.error(
       `${urls[0]} has another block 0 than this machine, so its answers are not proved.`,
     );
-  return { genesis: root.bytes, isTrusted };
+  return { genesis: trustedBytes(root), isTrusted };
 }

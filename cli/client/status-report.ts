@@ -1,5 +1,6 @@
 /** The output of `verbatim status`: a table of the orderers, and sentences about what needs attention. */
 
+import { memberOf } from '../../ledger/config/consortium.ts';
 import { describeProviders } from '../supervisor/orderer-state.ts';
 import { describeFaultModel } from '../terminal/output.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
@@ -17,7 +18,10 @@ const isReachable = (state: OrdererStatus): state is Reachable => 'role' in stat
 export const isOrdering = ({ states, witnessCount }: NetworkStatus): boolean =>
   states.filter(({ readiness }) => readiness === 'ready').length >= witnessCount;
 
-export function statusRows(states: readonly OrdererStatus[]): object[] {
+export function statusRows(
+  states: readonly OrdererStatus[],
+  config?: NetworkStatus['config'],
+): object[] {
   const reachable = states.filter(isReachable);
   const hasDisks = reachable.some(({ disk }) => disk !== undefined);
   const hasTls = reachable.some(({ certificateExpires }) => certificateExpires !== undefined);
@@ -38,7 +42,8 @@ export function statusRows(states: readonly OrdererStatus[]): object[] {
       protocol,
       provider: describeProviders(known.providers),
     };
-    const row = { id: state.id, ...columns, ...cells, readiness: state.readiness };
+    const member = config?.consortium && { member: memberOf(config, state.id)?.name };
+    const row = { id: state.id, ...member, ...columns, ...cells, readiness: state.readiness };
     return Object.fromEntries(Object.entries(row).map(([name, value]) => [name, value ?? '-']));
   });
 }
@@ -78,7 +83,8 @@ export function statusNotes(status: NetworkStatus, nowMs: number): string[] {
     ...(isOrdering(status) ? [] : [`Ordering has stopped: ${few}.`]),
     ...reachable.flatMap((state) => notesOf(state, nowMs)),
     ...describeRefusedVersions(reachable, config),
-    ...describeClientLists(reachable),
+    // Each member of a consortium has clients of its own.
+    ...(config?.consortium ? [] : describeClientLists(reachable)),
     ...(doubt ? [`The members and settings are not confirmed: ${doubt.replace(/\.$/, '')}.`] : []),
     ...(notAsked.length > 0
       ? [

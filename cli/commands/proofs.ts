@@ -2,25 +2,28 @@
 import { Command } from 'commander';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { ed25519Pem } from '../../ledger/public-key.ts';
+import { restartsOf } from '../../ledger/verify/restarts.ts';
 import { decodeText } from '../../orderer/files/text-file.ts';
 import { parsePolicy, policyBytesMax } from '../../proofs/policy.ts';
 import { proofBytesMax, verifyProof } from '../../proofs/proof.ts';
 import { noteBytesMax } from '../../proofs/signed-note.ts';
 import { verificationFailure } from '../client/block-source.ts';
 import { warnUnconfirmed } from '../client/chain-survey.ts';
-import { createClient, ordererUrls, parseUrl, readTrustedGenesis } from '../client/connection.ts';
+import {
+  createClient,
+  genesisOption,
+  ordererUrls,
+  parseUrl,
+  readTrustedGenesis,
+} from '../client/connection.ts';
 import { openInput } from '../client/envelopes.ts';
 import { provenTransactionJson, provenTransactionLines } from '../client/proven-transaction.ts';
 import { openClient, openProvingClient } from '../client/readers.ts';
 import { Failure } from '../terminal/failure.ts';
-import { exampleHelp, integerParser, printJson } from '../terminal/output.ts';
+import { exampleHelp, integerParser, printJson, printRestarts } from '../terminal/output.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
 
-const getCommand = (name: string) =>
-  new Command(name).option(
-    '--genesis <file>',
-    "trusted block 0 of the chain (default: the network's)",
-  );
+const getCommand = (name: string) => new Command(name).addOption(genesisOption());
 
 const clientFor = async (file: string | undefined) =>
   file === undefined ? openProvingClient() : openClient(readTrustedGenesis(file));
@@ -56,7 +59,12 @@ export const getPolicy = getCommand('policy')
   )
   .addHelpText('after', exampleHelp('verbatim get policy > policy'))
   .action(async ({ genesis, block }) => {
-    process.stdout.write(await (await openClient(readTrustedGenesis(genesis))).policy(block));
+    const client = await openClient(readTrustedGenesis(genesis));
+    const policy = await client.policy(block).catch((error) => {
+      throw error instanceof RangeError ? verificationFailure(error.message) : error;
+    });
+    process.stdout.write(policy);
+    printRestarts(parsePolicy(nodeCrypto.sha256, policy), console.error);
   });
 
 export const verifyProofCommand = new Command('proof')
@@ -73,9 +81,17 @@ export const verifyProofCommand = new Command('proof')
     const ordererKeys = [...witnesses.values()].map(({ publicKey }) => ed25519Pem(publicKey));
     const proven = { ...verdict, writers: undefined, ordererKeys };
     const { origin, size, cosigners } = verdict.checkpoint;
-    if (flags.json) return printJson({ ...provenTransactionJson(proven), origin, size, cosigners });
+    if (flags.json)
+      return printJson({
+        ...provenTransactionJson(proven),
+        origin,
+        size,
+        cosigners,
+        ...restartsOf(verdict),
+      });
     const signed = `${cosigners.length} of ${witnesses.size} cosignatures valid`;
     console.log(`block ${verdict.block}, index ${verdict.index}: ${signed}`);
+    printRestarts(verdict);
     console.log(`log:      ${escapeForTerminal(Buffer.from(origin))}`);
     console.log(provenTransactionLines(proven).join('\n'));
   });
@@ -94,6 +110,7 @@ export async function verifySince(file: string, genesis: Uint8Array, from: strin
   console.log(
     `The chain extends the checkpoint: it had ${earlierSize} transactions, and has ${size}.`,
   );
+  printRestarts(verdict);
 }
 
 /**

@@ -10,13 +10,14 @@ import { toHex } from '../../base/text.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { getBytes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
-import { readGenesis } from '../../ledger/verify/audit.ts';
+import { readAnchor } from '../../ledger/verify/anchor.ts';
 import {
   channelOfUrl,
   ordererUrls,
   readTrustedGenesis,
   withChannelOption,
 } from '../client/connection.ts';
+import { governanceNotes, printHistory } from '../client/governance-report.ts';
 import { fetchNetworkStatus } from '../client/orderer-states.ts';
 import { PositionFile } from '../client/position-file.ts';
 import { openClient, openEvidenceClient, openProvingClient } from '../client/readers.ts';
@@ -29,6 +30,7 @@ import {
 import { exitCodes } from '../terminal/failure.ts';
 import { exampleHelp, integerParser, printJson, printTable } from '../terminal/output.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
+import { getAnchor } from './anchors.ts';
 import { getCheckpoint, getPolicy, getProof } from './proofs.ts';
 
 const blockNames =
@@ -149,15 +151,15 @@ const getEvidence = new Command('evidence')
 
 const getGenesis = new Command('genesis')
   .description('print the hash of block 0 from its file, for the verification in the dashboard')
-  .option('--genesis <file>', 'file with block 0 (default: that of the local network)')
+  .option('--genesis <file>', 'file with block 0 or an anchor (default: that of the local network)')
   .addHelpText('after', exampleHelp('verbatim get genesis'))
   .action(({ genesis }) =>
-    console.log(toHex(readGenesis(nodeCrypto, readTrustedGenesis(genesis)).hash)),
+    console.log(toHex(readAnchor(nodeCrypto, readTrustedGenesis(genesis)).genesis.hash)),
   );
 
 const get = new Command('get')
   .description(
-    'print a block, a header, transactions, a proof, a checkpoint, the policy, a receipt, evidence against orderers, or the genesis hash',
+    'print a block, a header, transactions, a proof, a checkpoint, the policy, a receipt, evidence against orderers, an anchor, or the genesis hash',
   )
   .addCommand(getBlock)
   .addCommand(getHeader)
@@ -168,6 +170,7 @@ const get = new Command('get')
   .addCommand(getPolicy)
   .addCommand(getReceipt)
   .addCommand(getEvidence)
+  .addCommand(getAnchor)
   .addCommand(getGenesis);
 
 const tail = new Command('tail')
@@ -223,19 +226,27 @@ const status = new Command('status')
     'show role, view, height, lag, rate and readiness of each orderer, and the fault model',
   )
   .option('-w, --watch', 'repeat every second')
+  .addOption(
+    new Option(
+      '--history',
+      'instead, list all changes of the config, and who approved each',
+    ).conflicts('watch'),
+  )
   .option('--json', 'print JSON')
   .addHelpText(
     'after',
     `\nEach row is what that orderer says of itself. The exit code is 1 unless more orderers are ready than may lie.\n${exampleHelp('verbatim status --watch')}`,
   )
-  .action(async ({ watch, json }) => {
+  .action(async ({ watch, json, history }) => {
+    if (history) return printHistory(ordererUrls(), json === true);
     do {
       const urls = ordererUrls();
       const found = await fetchNetworkStatus(urls, { withReasons: true });
       const { states, config } = found;
+      const governance = found.survey && !json ? await governanceNotes(found.survey) : [];
       if (watch && process.stdout.isTTY) console.clear();
       if (json) printJson(states);
-      else printTable(statusRows(states));
+      else printTable(statusRows(states, config));
       const remedy = `${restRemedy(channelOfUrl(urls[0]!))}, or for Fabric with ${fabricRemedy}`;
       const notes = [
         ...statusNotes(found, Date.now()),
@@ -243,6 +254,7 @@ const status = new Command('status')
           ? [describeMissingSettings(config.settings, remedy)]
           : []),
         ...faultModelNotes(found),
+        ...governance,
       ];
       if (notes.length > 0 && !json) console.log(`\n${notes.join('\n')}`);
       if (!watch && !isOrdering(found)) process.exitCode = exitCodes.failed;

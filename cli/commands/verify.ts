@@ -1,6 +1,6 @@
 /**
  * `verbatim verify …`: verifies receipts, evidence, blocks and chains offline, trusting only block
- * 0. `proofs.ts` has the commands of the transparency log.
+ * 0 or an anchor. `proofs.ts` has the commands of the transparency log.
  */
 import { buffer } from 'node:stream/consumers';
 import { Command } from 'commander';
@@ -10,22 +10,24 @@ import { parseCertificate } from '../../ledger/certificate.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
+import { checkUnlinked, configFor, keepToAnchor, readAnchor } from '../../ledger/verify/anchor.ts';
 import { auditBlock, readGenesis } from '../../ledger/verify/audit.ts';
 import { verifyEvidence } from '../../ledger/verify/evidence.ts';
 import { type Receipt, verifyReceipt } from '../../ledger/verify/receipt.ts';
+import { restartsOf } from '../../ledger/verify/restarts.ts';
 import { decodeText } from '../../orderer/files/text-file.ts';
 import { verificationFailure, verifyChain } from '../client/block-source.ts';
-import { channelOption, readTrustedGenesis } from '../client/connection.ts';
+import { channelOption, genesisOption, readTrustedGenesis } from '../client/connection.ts';
 import { openInput } from '../client/envelopes.ts';
 import { provenTransactionJson, provenTransactionLines } from '../client/proven-transaction.ts';
 import { Failure } from '../terminal/failure.ts';
-import { describeFaultModel, exampleHelp, printJson } from '../terminal/output.ts';
+import { describeFaultModel, exampleHelp, printJson, printRestarts } from '../terminal/output.ts';
+import { verifyAnchor } from './anchors.ts';
 import { verifyProofCommand, verifySince } from './proofs.ts';
 
 function verifyCommand(name: string) {
-  return new Command(name)
-    .option('--genesis <file>', "trusted block 0 of the chain (default: the network's)")
-    .addOption(channelOption());
+  return new Command(name).addOption(genesisOption()).addOption(channelOption());
 }
 
 /** `after`: the config after a block, which says whether Fabric's Raft orderers signed that block. */
@@ -48,8 +50,15 @@ const receipt = verifyCommand('receipt')
     if (!verdict.ok) throw verificationFailure(verdict.why);
     const { signatures, n, block, index, faultModel } = verdict;
     const proven = { ...verdict, envelope: Buffer.from((input as Receipt).envelope, 'base64') };
-    if (json) return printJson({ ...provenTransactionJson(proven), signatures, faultModel });
+    if (json)
+      return printJson({
+        ...provenTransactionJson(proven),
+        signatures,
+        faultModel,
+        ...restartsOf(verdict),
+      });
     console.log(`block ${block}, index ${index}: ${signatures} of ${n} signatures valid`);
+    printRestarts(verdict);
     console.log(describeFaultModel(faultModel));
     console.log(provenTransactionLines(proven).join('\n'));
   });
@@ -76,12 +85,13 @@ const evidence = verifyCommand('evidence')
         firstError ??= verdict.why;
         continue;
       }
-      const { consenter, kind } = verdict;
+      const { consenter, member, kind } = verdict;
       console.log(
         kind === 'report'
           ? `the counter of consenter ${consenter} signed two contradictory votes: it was copied, rolled back or subverted`
-          : `consenter ${consenter} signed two contradictory messages (${kind})`,
+          : `consenter ${consenter}${member ? ` of the member ${member}` : ''} signed two contradictory messages (${kind})`,
       );
+      printRestarts(verdict);
     }
     if (firstError !== undefined) throw verificationFailure(firstError);
     if (items.length === 0) console.log('no evidence');
@@ -91,11 +101,15 @@ const block = verifyCommand('block')
   .description('verify that a quorum signed a block; does not check the link to the previous block')
   .argument(
     '[files...]',
-    'common.Block in stored form (default: standard input), preceded by all earlier config blocks in order',
+    'common.Block in stored form (default: standard input), preceded by the config blocks since block 0 or the anchor, in order',
   )
   .addHelpText('after', exampleHelp('verbatim get block 1 --raw | verbatim verify block'))
   .action(async (files, { genesis }) => {
-    let { config } = readGenesis(nodeCrypto, readTrustedGenesis(genesis));
+    const anchor = readAnchor(nodeCrypto, readTrustedGenesis(genesis));
+    let { head } = readGenesis(nodeCrypto, anchor.genesis.bytes);
+    // A block from before the anchor may be proved only by the links of those that follow it.
+    let unproved: string | undefined;
+    const lines: string[] = [];
     let described = '';
     for (const file of files.length > 0 ? files : [undefined]) {
       const bytes = await buffer(openInput(file));
@@ -106,16 +120,23 @@ const block = verifyCommand('block')
           'The input is not a block in stored form. `verbatim get block <number> --raw` prints one.',
         );
       }
+      const { number, previousHash } = storedBlock.header;
+      if (unproved && !equalBytes(previousHash, head.tip)) break;
+      const config = configFor(anchor, head.config, number);
       const audited = auditBlock(nodeCrypto, config, bytes);
-      if (typeof audited === 'string') throw verificationFailure(audited);
+      const next = typeof audited === 'string' ? audited : keepToAnchor(anchor, audited.head);
+      if (typeof next === 'string') throw verificationFailure(next);
       const signatures = parseCertificate(storedBlock.metadata)?.signatures.length;
-      const n = config.consenters.length;
-      console.log(`block ${storedBlock.header.number}: ${signatures} of ${n} signatures valid`);
-      const model = describeModel(config, audited.head.config);
-      if (model !== described) console.log(model);
+      lines.push(`block ${number}: ${signatures} of ${config.consenters.length} signatures valid`);
+      const model = describeModel(config, next.config);
+      if (model !== described) lines.push(model);
       described = model;
-      config = audited.head.config;
+      head = next;
+      unproved = checkUnlinked(anchor, number);
+      if (unproved === undefined) console.log(lines.splice(0).join('\n'));
     }
+    if (unproved !== undefined) throw verificationFailure(unproved);
+    printRestarts(head.config);
   });
 
 const chain = verifyCommand('chain')
@@ -150,15 +171,17 @@ const chain = verifyCommand('chain')
     console.log(`${height - oldest} blocks valid; hash of the newest: ${toHex(tip)}`);
     if (oldest > 0)
       console.log(`The blocks below ${oldest} were pruned. Only their configs were verified.`);
+    printRestarts(verified);
     console.log(describeModel(config, config));
   });
 
 export const commands = [
   new Command('verify')
-    .description('verify a proof, a receipt, a block, a whole chain or evidence offline')
+    .description('verify a proof, a receipt, a block, a whole chain, an anchor or evidence offline')
     .addCommand(verifyProofCommand)
     .addCommand(receipt)
     .addCommand(evidence)
     .addCommand(block)
-    .addCommand(chain),
+    .addCommand(chain)
+    .addCommand(verifyAnchor),
 ];

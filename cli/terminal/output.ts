@@ -2,6 +2,7 @@
 import { InvalidArgumentError, Option } from 'commander';
 import { type CounterEntry, parseCounter } from '../../ledger/counters.ts';
 import { describeTolerance, type FaultModel, faultModelNames } from '../../ledger/fault-model.ts';
+import { describeRestarts, type Restarted } from '../../ledger/verify/restarts.ts';
 
 /**
  * The flags that a command declares, or the command that a function returns. `tsconfig.json` gives
@@ -112,4 +113,8 @@ export function writersOption() {
     '--writers <policy>',
     'listed, by default: only the client and the orderers may sign transactions. anyone: no signature is verified, so any creator can be forged',
   ).choices(['listed', 'anyone']);
+}
+
+export function printRestarts(verdict: Restarted, print = console.log): void {
+  for (const line of describeRestarts(verdict)) print(line);
 }

@@ -1,0 +1,54 @@
+/** `verbatim get anchor` and `verbatim verify anchor`. */
+import { Command } from 'commander';
+import { configAt, configsUpTo, rootOf, type VerifiedConfig } from '../../client/light/configs.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { anchorId, encodeAnchor, followConfigs } from '../../ledger/verify/anchor.ts';
+import { findOwnAnchor, readAnchorFile } from '../client/anchors.ts';
+import { verificationFailure } from '../client/block-source.ts';
+import { confirmChain } from '../client/chain-survey.ts';
+import { genesisOption, ordererUrls, readTrustedGenesis } from '../client/connection.ts';
+import { exampleHelp, integerParser, printRestarts } from '../terminal/output.ts';
+
+function describeAnchor(config: VerifiedConfig): string {
+  const members = config.consortium?.members.map(({ name }) => name).join(', ');
+  return `Anchor ${anchorId(config)}: block ${config.block} of the channel ${config.channel}${members ? `, with the members ${members}` : ''}.`;
+}
+
+export const getAnchor = new Command('anchor')
+  .description('print the config in force as a root of trust, which takes the place of block 0')
+  .addOption(genesisOption())
+  .option(
+    '--block <number>',
+    'the config after this block',
+    integerParser(0, Number.MAX_SAFE_INTEGER),
+  )
+  .addHelpText('after', exampleHelp('verbatim get anchor > main.anchor'))
+  .action(async ({ genesis, block = Number.POSITIVE_INFINITY }) => {
+    const survey = await confirmChain(ordererUrls(), { genesis: readTrustedGenesis(genesis) });
+    const config = configAt(survey.config, block + 1);
+    await new Promise((resolve) => process.stdout.write(encodeAnchor(config), resolve));
+    console.error(describeAnchor(config));
+    printRestarts(config, console.error);
+  });
+
+export const verifyAnchor = new Command('anchor')
+  .description('print the id of an anchor, and verify that it descends from the trusted one')
+  .argument('<file>')
+  .addOption(genesisOption())
+  .addHelpText('after', exampleHelp('verbatim verify anchor main.anchor --genesis genesis.block'))
+  .action((file, { genesis }) => {
+    const anchor = readAnchorFile(file);
+    const root = genesis === undefined ? findOwnAnchor(anchor.channel) : readAnchorFile(genesis);
+    const blocks = configsUpTo(anchor).map(({ bytes }) => bytes);
+    const config = followConfigs(nodeCrypto, root ?? rootOf(nodeCrypto, blocks[0]!), blocks);
+    if (typeof config === 'string') throw verificationFailure(config);
+    if (root !== undefined && config.block < root.block)
+      throw verificationFailure(`the anchor is outdated: the trusted one has block ${root.block}`);
+    console.log(describeAnchor(config));
+    printRestarts(config);
+    console.log(
+      root === undefined
+        ? 'This machine trusts no block of that chain. Compare the id with a source that you trust.'
+        : `It descends from the trusted block ${root.block}. Former keys could forge that, so compare the id, too.`,
+    );
+  });
