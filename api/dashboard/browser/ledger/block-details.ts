@@ -8,6 +8,7 @@ import { type ConfigSource, readLastConfig } from '../../../../client/light/conf
 import { parseBlock } from '../../../../ledger/block.ts';
 import { isSignerHeader } from '../../../../ledger/certificate.ts';
 import { type ChannelConfig, channelConfig } from '../../../../ledger/config/config.ts';
+import { memberOf } from '../../../../ledger/config/consortium.ts';
 import { isOperatorRestart, restartSignerSet } from '../../../../ledger/config/operator-restart.ts';
 import { portableCrypto } from '../../../../ledger/crypto/portable.ts';
 import { splitList } from '../../../../ledger/envelope.ts';
@@ -95,7 +96,9 @@ export function describeBlock(
     ({ identifierHeader }) => fromBase64(identifierHeader) ?? empty,
   );
   const signers = members.map((member) => ({
-    name: `${isRestart ? 'Administrator' : 'Orderer'} ${member.id}`,
+    name:
+      (isRestart && memberOf(before, member.id)?.name) ||
+      `${isRestart ? 'Administrator' : 'Orderer'} ${member.id}`,
     mspId: 'mspId' in member ? `${member.mspId}` : '',
     hasSigned: headers.some((bytes) => isSignerHeader(member, bytes)),
   }));

@@ -1,16 +1,12 @@
 /** Fetches the proof of a transaction, and verifies it under the policy that block 0 and the configs give. */
-import { toHex } from '../../../../base/text.ts';
-import { configsUpTo, rootOf } from '../../../../client/light/configs.ts';
+import { configsUpTo } from '../../../../client/light/configs.ts';
 import { portableCrypto as crypto } from '../../../../ledger/crypto/portable.ts';
 import { equalBytes, fromUtf8 } from '../../../../ledger/protobuf.ts';
 import { formatPolicy, proofsOffCause } from '../../../../proofs/chain-policy.ts';
 import { verifyProof } from '../../../../proofs/proof.ts';
-import type { ChainJson } from '../../../json-types.ts';
-import { getBytes, getJson } from '../api.ts';
-import { isBlockNumber } from '../format.ts';
-import { getBlockBytes } from './block-details.ts';
+import { getBytes } from '../api.ts';
 import type { ShownTransaction } from './inclusion.ts';
-import { describeRestart, readConfig } from './verify.ts';
+import { describeDoubt, readNewestConfig, type Trust } from './trusted-configs.ts';
 
 export type CheckedProof = {
   readonly proof: string;
@@ -24,16 +20,11 @@ export type CheckedProof = {
 /** Throws an Error with the first fault. */
 export async function checkProof(
   { id, place, envelope }: ShownTransaction,
-  genesisHash: string,
+  trust: Trust,
   signal: AbortSignal,
 ): Promise<CheckedProof> {
   const proof = fromUtf8(await getBytes(`v1/transactions/${id}/proof`, signal, 'text/plain'));
-  const root = rootOf(crypto, await getBlockBytes(0, signal));
-  if (toHex(root.hash) !== genesisHash)
-    throw new Error(`block 0 of this orderer does not have the hash ${genesisHash}`);
-  const { lastConfigBlock } = await getJson<ChainJson>('v1/chain', signal);
-  if (!isBlockNumber(lastConfigBlock)) throw new Error('the orderer names no config block');
-  const config = await readConfig(root, Number(lastConfigBlock), signal);
+  const config = await readNewestConfig(trust, signal);
   const policy = formatPolicy(crypto.sha256, configsUpTo(config));
   if (policy === undefined) throw new Error(proofsOffCause);
   const verdict = verifyProof(crypto, proof, policy);
@@ -47,6 +38,6 @@ export async function checkProof(
     policy,
     cosignerCount,
     consenterCount: config.consenters.length,
-    doubt: describeRestart(config),
+    doubt: describeDoubt(config),
   };
 }

@@ -2,6 +2,7 @@
 import { readBlockDetails } from './block-details.ts';
 import { checkProof } from './check-proof.ts';
 import { decodeTransaction } from './decode-transaction.ts';
+import { readGovernance } from './trusted-configs.ts';
 import { verify } from './verify.ts';
 
-export const ledger = { readBlockDetails, decodeTransaction, verify, checkProof };
+export const ledger = { readBlockDetails, decodeTransaction, verify, checkProof, readGovernance };

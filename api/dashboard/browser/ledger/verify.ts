@@ -1,15 +1,11 @@
 /**
  * Verifies what a page shows, step by step, with the code that audits chains and receipts. Only the
- * genesis hash is trusted. Each value on the page is compared with one derived from verified bytes.
+ * genesis hash or an anchor is trusted. Each value on the page is compared with one derived from verified bytes.
  */
 
 import { fromBase64, fromHex, toHex } from '../../../../base/text.ts';
-import {
-  ConfigTree,
-  configsUpTo,
-  rootOf,
-  type VerifiedConfig,
-} from '../../../../client/light/configs.ts';
+import { HashLinks } from '../../../../client/light/hash-links.ts';
+import { requireValid } from '../../../../client/light/source.ts';
 import {
   type Block,
   encodeBlock,
@@ -27,6 +23,13 @@ import { portableCrypto as crypto } from '../../../../ledger/crypto/portable.ts'
 import { isConfigEnvelope } from '../../../../ledger/envelope.ts';
 import { describeTolerance } from '../../../../ledger/fault-model.ts';
 import { empty, equalBytes } from '../../../../ledger/protobuf.ts';
+import {
+  type Anchor,
+  anchorId,
+  checkUnlinked,
+  findConfigRow,
+  keepToAnchor,
+} from '../../../../ledger/verify/anchor.ts';
 import { auditBlock, readGenesis } from '../../../../ledger/verify/audit.ts';
 import type { BlockJson, HeaderJson } from '../../../json-types.ts';
 import { getJson, hasCode, RequestError } from '../api.ts';
@@ -48,6 +51,7 @@ import {
   type ShownRows,
   type ShownTransaction,
 } from './inclusion.ts';
+import { describeDoubt, readConfig, readTrusted, type Trust } from './trusted-configs.ts';
 
 /** All that a page shows of the chain. */
 export type Shown = {
@@ -59,11 +63,8 @@ export type Shown = {
   readonly transaction?: ShownTransaction;
 };
 
-export type Trust = {
-  readonly genesisHash: string;
-  /** False if the hash comes from the orderer. */
-  readonly isPasted: boolean;
-};
+/** The page follows no more hash links than this, because each takes a request. */
+const linksMax = 200;
 
 /** Reports the beginning and the result of each step, and stops at the first one that fails. */
 export async function verify(
@@ -82,23 +83,22 @@ export async function verify(
   const end = (result: StepResult): void => report(current, result);
   try {
     await begin('genesis');
-    const genesisBytes = await getBlockBytes(0, signal);
-    const first = rootOf(crypto, genesisBytes);
-    end(checkGenesis(toHex(first.hash), trust));
+    const anchor = await readTrusted(trust, signal);
+    end(describeRoot(anchor, trust));
 
     await begin('configs');
     const isGenesis = shown.block.number === '0';
     const configNumber = isGenesis ? 0 : await findConfigBefore(shown.block, signal);
-    const config = await readConfig(first, configNumber, signal);
-    const count = config.sequence - first.sequence;
+    const config = await readConfig(anchor.config, configNumber, signal);
+    const count = config.sequence - anchor.genesis.sequence;
     const changes = count === 0 ? '' : `, after ${plural(count, 'config change')}`;
     const text = `Block ${formatCount(config.block)} names ${plural(config.consenters.length, 'orderer')}${changes}.`;
-    const doubt = describeRestart(config);
+    const doubt = describeDoubt(config);
     end(doubt === undefined ? passed(text) : { state: 'unproven', text: `${text} ${doubt}` });
 
     await begin('hash');
     const block = parseBlock(
-      isGenesis ? genesisBytes : await getBlockBytes(Number(shown.block.number), signal),
+      isGenesis ? anchor.genesis.bytes : await getBlockBytes(Number(shown.block.number), signal),
     );
     if (block === undefined) throw new Error('the block is not canonically encoded');
     end(checkHashes(shown, block));
@@ -107,7 +107,10 @@ export async function verify(
     end(isGenesis ? passed('Block 0 has no previous block.') : await checkLink(block, signal));
 
     await begin('certificate');
-    end(checkCertificate(shown, block, config));
+    const certified = checkCertificate(shown, block, config, anchor);
+    const unproved = await followLinks(anchor, block, signal);
+    if (unproved !== undefined) return end({ state: 'interrupted', text: `The ${unproved}.` });
+    end(certified);
 
     await begin('inclusion');
     const { transaction, rows } = shown;
@@ -123,28 +126,23 @@ export async function verify(
   }
 }
 
-/** The configs that were verified in this tab. */
-let configs: ConfigTree | undefined;
-
-export function readConfig(root: VerifiedConfig, number: number, signal: AbortSignal) {
-  if (configs?.root.history !== root.history) configs = new ConfigTree(crypto, root);
-  return configs.read(ownOrderer, number, signal);
+/** Returns why a block is not proved, if its signatures do not count, and the anchor is too far away. */
+async function followLinks(anchor: Anchor, { header }: Block, signal: AbortSignal) {
+  const [{ configs }, { number }] = [anchor, header];
+  const unproved = checkUnlinked(anchor, number);
+  if (!unproved || configs[findConfigRow(configs, number) + 1]!.block > number + linksMax)
+    return unproved;
+  const linked = await new HashLinks(crypto, configs).hashAt(ownOrderer, number, signal);
+  expectSame('the hash', toHex(headerHash(crypto.sha256, header)), linked);
+  return undefined;
 }
 
-/** Only other orderers could confirm a restart. */
-export function describeRestart(config: VerifiedConfig): string | undefined {
-  const restart = configsUpTo(config).findLast(({ isRestart }) => isRestart);
-  return (
-    restart &&
-    `The restart in block ${formatCount(restart.block)} is signed by the administrators alone, and no other orderer was asked whether it took place.`
-  );
-}
-
-function checkGenesis(hash: string, { genesisHash, isPasted }: Trust): StepResult {
-  if (hash !== genesisHash) {
-    const source = isPasted ? 'that you pasted' : 'that the orderer names';
-    throw new Error(`block 0 of this orderer has the hash ${hash}, and not the one ${source}`);
-  }
+function describeRoot({ config }: Anchor, { isPasted }: Trust): StepResult {
+  if (config.block > 0)
+    return passed(
+      `You pasted the anchor ${anchorId(config)}, of block ${formatCount(config.block)}.`,
+    );
+  const hash = toHex(config.hash);
   return isPasted
     ? passed(`Block 0 has the hash that you pasted, ${shorten(hash)}.`)
     : { state: 'unproven', text: `No hash was pasted. ${shorten(hash)} comes from this orderer.` };
@@ -199,6 +197,7 @@ function checkCertificate(
   { block: json, details }: Shown,
   block: Block,
   config: ChannelConfig,
+  anchor: Anchor,
 ): StepResult {
   const isGenesis = block.header.number === 0;
   const metadata = metadataOf(json);
@@ -207,6 +206,7 @@ function checkCertificate(
   if (!certificate) throw new Error('the certificate is not canonically encoded');
   const audited = isGenesis ? readGenesis(crypto, bytes) : auditBlock(crypto, config, bytes);
   if (typeof audited === 'string') throw new Error(audited);
+  const after = requireValid(keepToAnchor(anchor, audited.head)).config;
   const agreed = parseConsenterMetadata(certificate.consenterMetadata);
   const isConfig =
     isGenesis || (block.data.length === 1 && isConfigEnvelope(block.data[0] ?? empty));
@@ -220,6 +220,8 @@ function checkCertificate(
     throw new Error('the signers or the config on this page are not those of the verified blocks');
   }
   if (isGenesis) return passed('Block 0 needs no signatures: its hash is trusted.');
+  if (after.restarts?.at(-1)?.block === block.header.number)
+    return { state: 'unproven', text: describeDoubt(after)! };
   if (derived.quorum === 0)
     return passed('A Raft orderer of Fabric signed it, as the policy of the channel requires.');
   const names = derived.signers.filter(({ hasSigned }) => hasSigned).map(({ name }) => name);

@@ -6,11 +6,15 @@ import { type Child, h, prose } from '../../markup.ts';
 import { curlLine, getJson } from '../api.ts';
 import { saveFile } from '../dom.ts';
 import { formatClock } from '../format.ts';
+import type { Governance } from '../ledger/trusted-configs.ts';
+import { loadLedger } from '../load-ledger.ts';
 import type { Change, Status } from '../monitor.ts';
 import { Loaded, type Page, type PageContext } from '../page.ts';
 import { drawFaultModel, faultModelName } from '../parts/fault-model.ts';
+import { drawHistory, drawMembers } from '../parts/governance.ts';
 import { drawHost } from '../parts/host.ts';
 import { drawMember, drawTolerance } from '../parts/member.ts';
+import { readTrust } from '../parts/verification.ts';
 
 /** Evidence is rare, and comes with all config blocks. */
 const evidenceIntervalMs = 10_000;
@@ -18,6 +22,7 @@ const evidenceIntervalMs = 10_000;
 export function createOrderersPage({ monitor, signal }: PageContext): Page {
   const health = new Loaded<HealthJson>();
   const evidence = new Loaded<readonly Evidence[]>();
+  const governance = new Loaded<Governance>();
   const countEvidence = (id: number) =>
     evidence.value?.filter(({ consenter }) => consenter === id).length ?? 0;
   return {
@@ -28,6 +33,9 @@ export function createOrderersPage({ monitor, signal }: PageContext): Page {
       await health.update(`${nowMs}`, status, () => getJson('readyz', signal));
       const period = `${Math.floor(nowMs / evidenceIntervalMs)}`;
       await evidence.update(period, status, () => getJson('v1/evidence', signal));
+      await governance.update(status.chain.lastConfigBlock, status, async () =>
+        (await loadLedger()).readGovernance(readTrust(status), signal),
+      );
     },
     drawAside: drawTolerance,
     draw: (status) => [
@@ -38,6 +46,7 @@ export function createOrderersPage({ monitor, signal }: PageContext): Page {
           drawMember(member, status.cluster, countEvidence(member.id)),
         ),
       ),
+      governance.value && drawMembers(governance.value),
       h(
         'div.columns',
         card(
@@ -55,9 +64,14 @@ export function createOrderersPage({ monitor, signal }: PageContext): Page {
           drawFaultModel(status.cluster),
           drawHost(status.cluster),
           drawChanges(monitor.changes),
-          card('Evidence', undefined, evidence.draw(status, drawEvidence)),
+          card(
+            'Evidence',
+            undefined,
+            evidence.draw(status, (items) => drawEvidence(items, governance.value)),
+          ),
         ),
       ),
+      card('History', undefined, governance.draw(status, drawHistory)),
     ],
     getCommands: () => ['v1/cluster', 'readyz', 'v1/evidence'].map((path) => curlLine(path)),
   };
@@ -108,17 +122,21 @@ function drawChanges(changes: readonly Change[]): Child {
   );
 }
 
-function drawEvidence(items: readonly Evidence[]): Child {
+function drawEvidence(items: readonly Evidence[], governance: Governance | undefined): Child {
   if (items.length === 0)
     return h('p.note', 'No orderer is known to have signed contradictory messages.');
   const onclick = () => saveFile('evidence.json', new TextEncoder().encode(JSON.stringify(items)));
+  const ownerOf = (consenter: number, configBlock: string): string => {
+    const name = governance?.findMember(consenter, Number(configBlock));
+    return name === undefined ? '' : ` of the member ${name}`;
+  };
   return [
-    items.map(({ consenter, kind }) =>
+    items.map(({ consenter, kind, members }) =>
       h(
         'p.notice.bad',
         kind === 'report'
           ? `The counter of orderer ${consenter} signed two contradictory reports. It was copied, rolled back or subverted.`
-          : `Orderer ${consenter} signed two contradictory statements of the kind ${kind}.`,
+          : `Orderer ${consenter}${ownerOf(consenter, members?.configBlock)} signed two contradictory statements of the kind ${kind}.`,
       ),
     ),
     h(

@@ -9,7 +9,7 @@ import type { ShownTransaction } from '../ledger/inclusion.ts';
 import { loadLedger } from '../load-ledger.ts';
 import type { Status } from '../monitor.ts';
 import { describeError, type PageContext } from '../page.ts';
-import { readPastedGenesis } from './verification.ts';
+import { readTrust } from './verification.ts';
 
 type Outcome = (CheckedProof & { readonly isTrusted: boolean }) | { readonly error: unknown };
 
@@ -18,12 +18,12 @@ const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 export function createProofCard(fileName: string, { signal, redraw }: PageContext) {
   let outcome: Outcome | undefined;
 
-  async function check(transaction: ShownTransaction, { chain }: Status): Promise<void> {
-    const pasted = readPastedGenesis();
+  async function check(transaction: ShownTransaction, status: Status): Promise<void> {
+    const trust = readTrust(status);
     try {
       const { checkProof } = await loadLedger();
-      const checked = await checkProof(transaction, pasted || chain.genesis, signal);
-      outcome = { ...checked, isTrusted: !!pasted };
+      const checked = await checkProof(transaction, trust, signal);
+      outcome = { ...checked, isTrusted: trust.isPasted };
     } catch (error) {
       outcome = { error };
     }

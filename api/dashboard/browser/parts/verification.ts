@@ -4,6 +4,7 @@ import { type Child, element, h, prose } from '../../markup.ts';
 import { baseUrl } from '../api.ts';
 import { onSubmitted } from '../dom.ts';
 import { cleanPasted, isDigest } from '../format.ts';
+import type { Trust } from '../ledger/trusted-configs.ts';
 import type { Shown } from '../ledger/verify.ts';
 import { loadLedger } from '../load-ledger.ts';
 import type { Status } from '../monitor.ts';
@@ -13,8 +14,13 @@ import { readStored, writeStored } from '../storage.ts';
 
 const storedName = `genesis ${baseUrl.pathname}`;
 
-/** The genesis hash with which this browser has last verified a page of this channel. */
-export const readPastedGenesis = (): string | undefined => readStored('localStorage', storedName);
+/** The genesis hash or the anchor with which this browser has last verified a page of this channel. */
+const readPastedGenesis = (): string | undefined => readStored('localStorage', storedName);
+
+export function readTrust({ chain }: Status): Trust {
+  const pasted = readPastedGenesis();
+  return { text: pasted || chain.genesis, isPasted: !!pasted };
+}
 
 /** One verification. It holds only for what the page showed, and the hash that was pasted then. */
 type Run = {
@@ -28,9 +34,10 @@ export function createVerification({ signal, redraw }: PageContext) {
   let isInvalid = false;
 
   async function start(text: string, shown: Shown, { chain }: Status): Promise<void> {
-    const pasted = cleanPasted(text);
+    const isAnchor = text.includes('VERBATIM');
+    const pasted = isAnchor ? text : cleanPasted(text);
     const isPasted = text.trim() !== '';
-    isInvalid = isPasted && !isDigest(pasted);
+    isInvalid = isPasted && !isAnchor && !isDigest(pasted);
     run = undefined;
     if (isInvalid) return redraw();
     writeStored('localStorage', storedName, isPasted ? pasted : undefined);
@@ -43,12 +50,7 @@ export function createVerification({ signal, redraw }: PageContext) {
     report('genesis', { state: 'running', text: '' });
     try {
       const { verify } = await loadLedger();
-      await verify(
-        shown,
-        { genesisHash: isPasted ? pasted : chain.genesis, isPasted },
-        signal,
-        report,
-      );
+      await verify(shown, { text: isPasted ? pasted : chain.genesis, isPasted }, signal, report);
     } catch (error) {
       report('genesis', { state: 'interrupted', text: describeError(error) });
     }
@@ -72,7 +74,7 @@ export function createVerification({ signal, redraw }: PageContext) {
     const field = element('input.hash', {
       id: 'genesis',
       value: readPastedGenesis(),
-      placeholder: '64 hexadecimal digits',
+      placeholder: '64 hexadecimal digits, or the text of an anchor',
       ...literalInput,
       'aria-invalid': `${isInvalid}`,
       'aria-describedby': 'verdict',
@@ -87,8 +89,8 @@ export function createVerification({ signal, redraw }: PageContext) {
         element(
           'label',
           { for: 'genesis' },
-          'Genesis hash from a source that you trust ',
-          h('span.note', '(optional; verbatim get genesis prints it)'),
+          'Genesis hash from a source that you trust, or an anchor ',
+          h('span.note', '(optional; verbatim get genesis or get anchor prints it)'),
         ),
         h('div.field', field, element('button.primary', { type: 'submit' }, 'Verify')),
       ),
@@ -127,7 +129,9 @@ function drawVerdict(results: Run['results']): Child {
       'No genesis hash was pasted, so the orderer could have made up the whole chain.',
     );
   }
-  if (results.get('configs')?.state === 'unproven')
+  if (
+    [results.get('configs'), results.get('certificate')].some((each) => each?.state === 'unproven')
+  )
     return notice(
       'warning',
       'Signed, but not confirmed.',
@@ -137,7 +141,7 @@ function drawVerdict(results: Run['results']): Child {
   return notice(
     'good',
     'Signatures verified.',
-    `This was certified in the chain with your genesis hash. Only this orderer says that no restore has abandoned it since.${isUnsigned ? ' Its creator is not proven.' : ''}`,
+    `This was certified in the chain with your genesis hash or anchor. Only this orderer says that no restore has abandoned it since.${isUnsigned ? ' Its creator is not proven.' : ''}`,
   );
 }
 
