@@ -20,6 +20,8 @@ export type KeyIdentity = {
   readonly certificate: string;
 };
 
+export const keyCertificateName = 'Verbatim key';
+
 /** OpenSSL accepts a certificate of 100 KiB. */
 export const attachmentBytesMax = 96 * 1024;
 
@@ -35,7 +37,7 @@ export function encodeKeyCertificate(signer: Signer, attachment?: Uint8Array): U
     identifier(42, 134, 72, 206, 61, 4, 3, 2),
   ];
   const algorithm = sequence(signer.algorithm === 'ed25519' ? ed25519 : ecdsaWithSha256);
-  const commonName = sequence(identifier(85, 4, 3), text(tags.utf8String, 'verbatim'));
+  const commonName = sequence(identifier(85, 4, 3), text(tags.utf8String, keyCertificateName));
   const name = sequence(encodeElement(tags.set, commonName));
   // The arc 2.25 needs no registration.
   const extension =

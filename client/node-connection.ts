@@ -13,6 +13,8 @@ import { type BlockListener, StoredStream } from './stored-stream.ts';
 const responseBytesMax = 1 << 16;
 const socketsMax = 8;
 
+const keyOf = (credentials: AnyCredentials) => 'identity' in credentials && credentials.identity.id;
+
 export class NodeConnection {
   /** Such as `http://127.0.0.1:8001`. */
   readonly url: string;
@@ -24,14 +26,32 @@ export class NodeConnection {
   readonly #source: HttpSource;
   readonly #base: string;
   readonly #submitUrl: URL;
-  readonly #credentials: AnyCredentials;
+  #credentials: AnyCredentials;
   readonly #fetch: Fetch;
+  readonly #renew: () => void;
   #sockets: PostSocket[] = [];
 
-  constructor(url: string, channel: string, credentials: AnyCredentials = {}) {
+  /** `renew` is called for each stream and after each refusal, because the key may have been changed. */
+  constructor(
+    url: string,
+    channel: string,
+    credentials: AnyCredentials = {},
+    renew = () => credentials,
+  ) {
     this.url = url;
     this.#credentials = credentials;
-    this.#fetch = fetchWith(credentials);
+    let send = fetchWith(credentials);
+    this.#renew = () => {
+      const next = renew();
+      if (keyOf(next) === keyOf(this.#credentials)) return;
+      [this.#credentials, send] = [next, fetchWith(next)];
+      this.close();
+    };
+    this.#fetch = async (target, init) => {
+      const response = await send(target, init);
+      if (response.status === 401) this.#renew();
+      return response;
+    };
     this.#base = `${url.replace(/\/$/, '')}/v1/channels/${encodeURIComponent(channel)}`;
     this.#submitUrl = new URL(`${this.#base}/transactions`);
     this.#source = httpSource(url, this.#base, this.#fetch);
@@ -43,6 +63,7 @@ export class NodeConnection {
   async submit(envelope: Uint8Array): Promise<void> {
     const socket = this.#sockets.find(({ isFree }) => isFree) ?? this.#openSocket();
     const { status, body } = await socket.post(envelope);
+    if (status === 401) this.#renew();
     if (status !== 200 && status !== 202) throw toFailure(status, body);
   }
 
@@ -58,6 +79,7 @@ export class NodeConnection {
   /** Reads blocks from a number on, without end. Returns a function that stops it. */
   follow(from: number, listener: BlockListener): () => void {
     const url = new URL(`${this.#base}/blocks/stored/stream?from=${from}`);
+    this.#renew();
     const stream = new StoredStream(url, this.#credentials, listener);
     return () => stream.stop();
   }

@@ -174,7 +174,10 @@ function explainRequestError(error: unknown): unknown {
   }
   if (error instanceof ProblemError) {
     const { code, detail, status } = error.problem;
-    const hint = code === 'no-credentials' ? ' VERBATIM_TOKEN sets the token of this command.' : '';
+    const hint =
+      code === 'no-credentials'
+        ? ' VERBATIM_TOKEN sets the token of this command. One that begins with vbk_ does not pass an HTTP proxy.'
+        : '';
     return new Failure(status === 404 ? 'failed' : 'rejected', `${detail} (${code})${hint}`);
   }
   if (error instanceof AggregateError) {

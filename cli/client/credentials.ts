@@ -12,7 +12,13 @@ import {
   firstAccepted,
   identityOfToken,
 } from '../../client/key-connection.ts';
-import { type Fetch, globalFetch, setDefaultFetch, withToken } from '../../client/request.ts';
+import {
+  type Fetch,
+  globalFetch,
+  isTlsFailure,
+  setDefaultFetch,
+  withToken,
+} from '../../client/request.ts';
 import type { NextConfig } from '../../ledger/config/config.ts';
 import {
   type Introduction,
@@ -32,6 +38,7 @@ import { findInstalledConfig, ownApiUrl } from '../machine/orderer-folder.ts';
 import {
   caFile,
   findOrdererFolders,
+  networkFile,
   networkHome,
   ordererHome,
   tokenFile,
@@ -184,9 +191,28 @@ function setCredentials(credentials: Credentials, orderer: OwnOrderer | undefine
   });
 }
 
-/** Without TLS, `fetchWith` would call the default `fetch`, which this one becomes. */
 function toFetch(credentials: AnyCredentials): Fetch {
-  const isPlain =
-    !('identity' in credentials) && (credentials.ca ?? credentials.certificate) === undefined;
-  return isPlain ? withToken(credentials.token, globalFetch) : fetchWith(credentials);
+  // Without TLS, `fetchWith` would call the default `fetch`, which this one becomes.
+  if (!('identity' in credentials) && (credentials.ca ?? credentials.certificate) === undefined)
+    return withToken(credentials.token, globalFetch);
+  const send = fetchWith(credentials);
+  if (!('certified' in credentials)) return send;
+  // An HTTP proxy or an earlier version takes no key. It is then asked without credentials, and never gets the token.
+  return (url, init) =>
+    send(url, init).catch((error) => {
+      if (url.startsWith('http:') && isTlsFailure(error)) return globalFetch(url, init);
+      throw error;
+    });
+}
+
+/** For `status`, about a network whose orderers have a list of clients. */
+export function describeSentToken(): string[] {
+  const token = own?.credentials.token;
+  if (token === undefined || identityOfToken(token) !== undefined) return [];
+  const home = networkHome();
+  if (!existsSync(networkFile(home)) || token !== attempt(() => readToken(tokenFile(home))))
+    return [];
+  return [
+    'Each orderer gets the token of this command line, and could use it at the others. Once all have version 0.5, `verbatim network clients renew` ends that.',
+  ];
 }

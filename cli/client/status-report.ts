@@ -4,6 +4,7 @@ import { memberOf } from '../../ledger/config/consortium.ts';
 import { describeProviders } from '../supervisor/orderer-state.ts';
 import { describeFaultModel } from '../terminal/output.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
+import { describeSentToken } from './credentials.ts';
 import type { NetworkStatus, OrdererStatus } from './orderer-states.ts';
 
 type Reachable = Extract<OrdererStatus, { readonly role: unknown }>;
@@ -83,8 +84,11 @@ export function statusNotes(status: NetworkStatus, nowMs: number): string[] {
     ...(isOrdering(status) ? [] : [`Ordering has stopped: ${few}.`]),
     ...reachable.flatMap((state) => notesOf(state, nowMs)),
     ...describeRefusedVersions(reachable, config),
-    // Each member of a consortium has clients of its own.
+    // The clients of a member are its own matter.
     ...(config?.consortium ? [] : describeClientLists(reachable)),
+    ...(config?.kind !== 'fabric' && reachable.some(({ clientsDigest }) => clientsDigest)
+      ? describeSentToken()
+      : []),
     ...(doubt ? [`The members and settings are not confirmed: ${doubt.replace(/\.$/, '')}.`] : []),
     ...(notAsked.length > 0
       ? [

@@ -2,14 +2,21 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Command, InvalidArgumentError } from 'commander';
-import { anyoneName, type ClientEntry, hashToken } from '../../api/access/client-list.ts';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { anyoneName, type ClientEntry, keyNamePrefix } from '../../api/access/client-list.ts';
 import { type Role, roles } from '../../api/access/roles.ts';
 import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
 import { withLock } from '../machine/processes.ts';
 import type { AccessRow } from '../network/access-and-tls.ts';
-import { createToken, hasOrderersEntry, readClients, writeClients } from '../network/clients.ts';
-import { type Access, clientsFile } from '../network/home.ts';
+import {
+  createToken,
+  credentialsOfToken,
+  hasOrderersEntry,
+  readClients,
+  writeClients,
+} from '../network/clients.ts';
+import { type Access, clientsFile, tokenFile } from '../network/home.ts';
+import { renewToken } from '../network/token-renewal.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, integerParser, printJson, printTable } from '../terminal/output.ts';
 
@@ -18,6 +25,8 @@ export type ClientsNetwork = { readonly home: string; readonly hosts?: readonly 
 /** What differs between `verbatim network` and `verbatim fabric network`. */
 export type AccessKind<N extends ClientsNetwork = ClientsNetwork> = {
   readonly command: string;
+  /** True if its orderers take key connections. */
+  readonly hasKeyTokens?: boolean;
   open(): N;
   setAccess(network: N, access: Access): Promise<void>;
   fetchAccess(network: N): Promise<readonly AccessRow[]>;
@@ -43,12 +52,12 @@ const findFile = (kind: AccessKind, { file }: FileFlag): string =>
 async function changeClients(
   kind: AccessKind,
   flags: FileFlag,
-  change: (entries: Map<string, ClientEntry>) => void,
+  change: (entries: Map<string, ClientEntry>) => void | Promise<void>,
 ): Promise<void> {
   const file = findFile(kind, flags);
   await withLock(`clients ${file}`, async () => {
     const entries = readClients(file);
-    change(entries);
+    await change(entries);
     await writeClients(file, entries);
   });
   await sleep(liveFilesAgeMaxMs);
@@ -86,6 +95,14 @@ const addCommand = (kind: AccessKind) =>
       '--common-name <name>',
       'it has a client certificate with this common name, and gets no token',
     )
+    .addOption(
+      new Option(
+        '--key-token',
+        'commands and gateways do not send this token, and prove its key instead',
+      )
+        .conflicts('commonName')
+        .hideHelp(!kind.hasKeyTokens),
+    )
     .option('--requests-per-second <n>', 'its own rate limit; 0 for none', integerParser(0, 1e9))
     .option('--replace', 'replace a client of this name; its previous token no longer works')
     .option(...fileOption)
@@ -99,13 +116,16 @@ const addCommand = (kind: AccessKind) =>
     )
     .action(async (name, flags) => {
       const { role, commonName, requestsPerSecond, replace } = flags;
-      const token = name === anyoneName || commonName !== undefined ? undefined : createToken();
+      const token =
+        name === anyoneName || commonName !== undefined
+          ? undefined
+          : createToken(flags.keyToken && kind.hasKeyTokens);
       await changeClients(kind, flags, (entries) => {
         if (entries.has(name) && !replace)
           throw new Failure('failed', `Client "${name}" exists. --replace replaces it.`);
         entries.set(name, {
           roles: role,
-          ...(token !== undefined && { tokenSha256: hashToken(token) }),
+          ...(token !== undefined && credentialsOfToken(token)),
           ...(commonName !== undefined && { commonName }),
           ...(requestsPerSecond !== undefined && { requestsPerSecond }),
         });
@@ -113,6 +133,8 @@ const addCommand = (kind: AccessKind) =>
       if (token !== undefined) console.log(token);
       const note = token === undefined ? '' : ' Its token is not shown again.';
       console.error(`Client "${name}" has the role ${role.join(' and ')}.${note}`);
+      const keyName = token && credentialsOfToken(token).commonName;
+      if (keyName) console.error(`Other parties can let it in with --common-name ${keyName}`);
     });
 
 const removeCommand = (kind: AccessKind) =>
@@ -137,6 +159,21 @@ const removeCommand = (kind: AccessKind) =>
         );
     });
 
+const renewCommand = (kind: AccessKind) =>
+  new Command('renew')
+    .description("replace the command line's token by one that no orderer can use at the others")
+    .addHelpText('after', exampleHelp(`${kind.command} clients renew`))
+    .action(async () => {
+      const { home } = kind.open();
+      await changeClients(kind, {}, (entries) => renewToken(home, entries));
+      console.log(
+        `${tokenFile(home)} has a new token, which commands do not send. Replace all copies of the old one.`,
+      );
+    });
+
+const describeName = (name: string): string =>
+  name.startsWith(keyNamePrefix) ? 'key' : `certificate ${JSON.stringify(name)}`;
+
 const listCommand = (kind: AccessKind) =>
   new Command('list')
     .description('list the clients with their roles')
@@ -156,7 +193,7 @@ const listCommand = (kind: AccessKind) =>
           name,
           roles: roles.join(','),
           credentials:
-            [tokenSha256 && 'token', commonName && `certificate ${JSON.stringify(commonName)}`]
+            [tokenSha256 && 'token', commonName && describeName(commonName)]
               .filter(Boolean)
               .join(', ') || 'none',
           requestsPerSecond:
@@ -165,10 +202,12 @@ const listCommand = (kind: AccessKind) =>
       );
     });
 
-export const clientsCommand = (kind: AccessKind) =>
-  new Command('clients')
+export function clientsCommand(kind: AccessKind) {
+  const command = new Command('clients')
     .description('list, add and remove the clients of the API, with their tokens and roles')
     .addHelpText('after', exampleHelp(`${kind.command} clients add billing --role writer`))
     .addCommand(listCommand(kind), { isDefault: true })
     .addCommand(addCommand(kind))
     .addCommand(removeCommand(kind));
+  return kind.hasKeyTokens ? command.addCommand(renewCommand(kind)) : command;
+}

@@ -231,6 +231,7 @@ const adviseElsewhere: NonNullable<NetworkKind['adviseElsewhere']> = (name, id) 
 const access = accessCommands({
   command: 'verbatim network',
   open: () => openNetwork(networkHome()),
+  hasKeyTokens: true,
   setAccess,
   // The folders of a network on several machines are only templates, so the running orderers are asked.
   fetchAccess: async (network) =>

@@ -95,7 +95,10 @@ export async function followerOptions(flags: ChainFlags, log: Log = () => {}) {
   const urls = found.map((url) => url.slice(0, -path.length));
   return {
     credentials: { crypto: fastestCrypto, genesis, signer, creator },
-    orderers: urls.map((url) => new NodeConnection(url, config.channel, credentialsAt(url)[0])),
+    orderers: urls.map((url) => {
+      const read = () => credentialsAt(url)[0]!;
+      return new NodeConnection(url, config.channel, read(), read);
+    }),
     snapshotFolder: flags.snapshots ?? defaultSnapshotFolder(toHex(first.hash)),
     log,
   } satisfies FollowerOptions;

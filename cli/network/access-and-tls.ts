@@ -5,13 +5,16 @@ import { readFile, rename } from 'node:fs/promises';
 import type { AddressInfo } from 'node:net';
 import { resolve } from 'node:path';
 import { connect, createServer } from 'node:tls';
+import { attempt } from '../../base/attempt.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
 import { type KeyPair, readCertificates, readKeyPair } from '../../orderer/files/tls-files.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { readFolderConfig } from '../machine/orderer-folder.ts';
 import { listOrdererFolders } from '../machine/unit.ts';
 import { Failure } from '../terminal/failure.ts';
 import { createOwnClients } from './clients.ts';
-import { type Access, caFile, findOrdererFolders, type Network } from './home.ts';
+import { type Access, caFile, findOrdererFolders, type Network, readGenesisFile } from './home.ts';
 import { prepareSettings, writeNetwork } from './orderer-settings.ts';
 import { supervise } from './orderers.ts';
 
@@ -35,7 +38,9 @@ export async function setAccess(network: Network, access: Access): Promise<void>
     ...settings,
     api: { ...settings.api, access },
   }));
-  if (access === 'clients') await createOwnClients(network.home);
+  const genesis = attempt(() => readGenesis(nodeCrypto, readGenesisFile(network.home)));
+  const isKeyToken = genesis?.config.settings.hardened === true;
+  if (access === 'clients') await createOwnClients(network.home, { isKeyToken });
   await write();
 }
 

@@ -24,7 +24,7 @@ import { clientsFile, orderersTokenFile, tokenFile } from './home.ts';
 
 /** The entry with which orderers read each other's chain. */
 const orderersName = 'orderers';
-const commandLineName = 'command-line';
+export const commandLineName = 'command-line';
 
 /** 256 random bits. The prefix lets scanners find tokens that were published by mistake. */
 export const createToken = (isKeyToken = false): string =>
@@ -113,7 +113,7 @@ export async function createOwnClients(
 }
 
 /** The key of a token ends with that token. */
-function withoutKey(entry: Partial<ClientEntry> = {}): Partial<ClientEntry> {
+export function withoutKey(entry: Partial<ClientEntry> = {}): Partial<ClientEntry> {
   const { commonName, ...rest } = entry;
   return commonName?.startsWith(keyNamePrefix) ? rest : entry;
 }

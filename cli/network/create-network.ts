@@ -145,7 +145,9 @@ async function createFiles(folder: string, home: string, options: NetworkOptions
   });
   await writeFile(genesisFile(folder), block);
   const { access = hosts === undefined ? 'owner' : 'clients' } = options;
-  if (access === 'clients') await createOwnClients(folder, { ownRoles: roles });
+  // Without `hardened`, the orderers may have version 0.4, which takes no key connections.
+  const isKeyToken = options.hardened ?? true;
+  if (access === 'clients') await createOwnClients(folder, { ownRoles: roles, isKeyToken });
   // Otherwise the orderers would sign data for every host that reaches the API.
   const api = { access, signForClients: hosts === undefined || access === 'clients' };
   const settings = { api, transport: { provider }, durability };

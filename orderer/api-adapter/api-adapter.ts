@@ -147,6 +147,7 @@ export class ChannelApi implements MirroredPort {
     const isSameConfig = last?.chain.lastConfigBlock === config.block;
     const isSameChain =
       isSameConfig &&
+      last.ordererKeys === this.ordererKeys &&
       last.chain.height === store.height &&
       last.chain.oldest === store.oldest &&
       last.certifiedHeight === certifiedHeight &&

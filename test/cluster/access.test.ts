@@ -3,6 +3,8 @@
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'node:tls';
@@ -88,6 +90,47 @@ t.test('access clients: tokens count at once, without a restart', async (t) => {
     stderr: /VERBATIM_TOKEN/,
   });
 });
+
+t.test(
+  'clients renew: status recommends it, and afterwards no orderer gets the token',
+  async (t) => {
+    const readOwn = () => readFileSync(join(home, 'client/token'), 'utf8').trim();
+    t.match(readOwn(), /^vbk_/, 'a new network needs no renewal');
+    save('client/token', 'vbt_earlier');
+    await run('network access clients');
+    const received = new Set<string | undefined>();
+    const mock = createServer(({ headers }, response) => {
+      received.add(headers.authorization);
+      response.writeHead(404).end();
+    }).listen(0, '127.0.0.1');
+    t.teardown(() => void mock.close());
+    await once(mock, 'listening');
+    const { port } = mock.address() as AddressInfo;
+    const VERBATIM_API = [...network.orderers.map(urlOf), `127.0.0.1:${port}`].join();
+    t.match(Object.values(await run('status', { VERBATIM_API })).join(), 'network clients renew');
+    t.strictSame([...received], ['Bearer vbt_earlier']);
+
+    const description = readFileSync(join(home, 'network.json'), 'utf8');
+    save(
+      'network.json',
+      JSON.stringify({ ...JSON.parse(description), basePort: port, orderers: [1] }),
+    );
+    t.match(await run('network clients renew'), { code: 1, stderr: /version before 0.5/ });
+    save('network.json', description);
+    t.equal(readOwn(), 'vbt_earlier');
+
+    t.match(await run('network clients renew'), { code: 0 });
+    received.clear();
+    const status = await run('status', { VERBATIM_API });
+    t.match(status.stdout, /(^\d .* ready\n){4}/m);
+    t.notMatch(status.stdout + status.stderr, 'renew');
+    t.strictSame([...received], [undefined]);
+    const statuses = ['vbt_earlier', readOwn(), token].map((each) =>
+      statusOf(`${urlOf(2)}/v1/chain`, { token: each }),
+    );
+    t.strictSame(await Promise.all(statuses), [401, 200, 200]);
+  },
+);
 
 t.test('access clients: an invalid file changes nothing, and is logged', async (t) => {
   const valid = readFileSync(clientsFile(home), 'utf8');

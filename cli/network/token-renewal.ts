@@ -1,0 +1,53 @@
+/** Gives the command line of an existing network a key token. It is a new one, because all orderers have seen the old one. */
+import { once } from 'node:events';
+import { mkdir } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import type { TLSSocket } from 'node:tls';
+import { type ClientEntry, hashToken } from '../../api/access/client-list.ts';
+import { keyCertificateName } from '../../api/key-certificate.ts';
+import { attempt } from '../../base/attempt.ts';
+import { connectByKey, createRandomIdentity } from '../../client/key-connection.ts';
+import { readToken } from '../../orderer/files/tls-files.ts';
+import { writeDurably } from '../machine/durable-files.ts';
+import { errorCode, Failure } from '../terminal/failure.ts';
+import { commandLineName, createToken, credentialsOfToken, withoutKey } from './clients.ts';
+import { requestTimeoutMs } from './health.ts';
+import { apiUrl, findNetwork, tokenFile } from './home.ts';
+
+/** Writes the token, and changes its entry, which the caller writes. It needs no valid token, so it can be repeated. */
+export async function renewToken(home: string, entries: Map<string, ClientEntry>): Promise<void> {
+  const [file, entry] = [tokenFile(home), entries.get(commandLineName)];
+  const hash = attempt(() => hashToken(readToken(file))) ?? '';
+  const name =
+    [...entries].find(([, { tokenSha256 }]) => tokenSha256 === hash)?.[0] ?? commandLineName;
+  if (name !== commandLineName || entry === undefined || withoutKey(entry).commonName)
+    throw new Failure(
+      'configuration',
+      `Nothing was changed: the list has no client "${commandLineName}" with only the token in ${file}. \`verbatim network access clients\` creates a missing one. For another client, put the output of \`verbatim network clients add NAME --role ROLES --replace --key-token\` into that file.`,
+    );
+  const network = findNetwork(home);
+  await Promise.all(
+    network?.orderers.map((id) => requireKeyConnections(apiUrl(network, id))) ?? [],
+  );
+  const token = createToken(true);
+  await mkdir(dirname(file), { recursive: true, mode: 0o700 });
+  await writeDurably(file, `${token}\n`, { mode: 0o600 });
+  entries.set(name, { ...entry, ...credentialsOfToken(token) });
+}
+
+/** An orderer that does not answer is no obstacle. */
+async function requireKeyConnections(url: string): Promise<void> {
+  const socket = connectByKey(new URL(url), { identity: createRandomIdentity() }) as TLSSocket;
+  const isRefused = await once(socket, 'secureConnect', {
+    signal: AbortSignal.timeout(requestTimeoutMs),
+  }).then(
+    () => socket.getPeerCertificate().subject?.CN !== keyCertificateName,
+    (error) => /SSL/.test(errorCode(error) ?? ''),
+  );
+  socket.on('error', () => {}).destroy();
+  if (isRefused)
+    throw new Failure(
+      'failed',
+      `Nothing was changed: ${url} would not accept the new token from commands, because it has a version before 0.5, or is an HTTP proxy. Upgrade or stop that orderer.`,
+    );
+}

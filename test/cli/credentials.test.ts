@@ -1,0 +1,38 @@
+/** Which credentials a command chooses for which URL. Nothing is connected to. */
+import { join } from 'node:path';
+import t from 'tap';
+import {
+  credentialsAt,
+  noteAddresses,
+  useCredentials,
+  useOrdererKey,
+} from '../../cli/client/credentials.ts';
+import { makeKey } from '../../cli/network/create-network.ts';
+import type { NextConfig } from '../../ledger/config/config.ts';
+import { publicKeyId } from '../../ledger/public-key.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
+
+const home = await makeTempFolder(t);
+const [own, other] = ['https://a.invalid:8001', 'https://b.invalid:8001'];
+Object.assign(process.env, { VERBATIM_HOME: home, VERBATIM_API: own, VERBATIM_TOKEN: 'secret' });
+const hasToken = (url: string): boolean => credentialsAt(url).some((each) => 'token' in each);
+
+t.test('credentials: the other members of a consortium do not get an ordinary token', async (t) => {
+  useCredentials();
+  t.strictSame([own, other].map(hasToken), [true, true]);
+  noteAddresses({ consenters: [], consortium: {} } as unknown as NextConfig);
+  t.strictSame([own, other].map(hasToken), [true, false]);
+  t.match(credentialsAt(other), [{ guard: Object }]);
+});
+
+t.test(
+  "credentials: a member's server shows its orderer's key to all others, even to given ones",
+  async (t) => {
+    const id = publicKeyId(await makeKey(join(home, 'key.pem')));
+    process.env['VERBATIM_API'] = `${own},${other}`;
+    useOrdererKey(join(home, 'key.pem'), own);
+    t.strictSame([own, other, `${own}0`].map(hasToken), [true, false, false]);
+    t.match(credentialsAt(other)[0], { identity: { id } });
+    t.match(credentialsAt('https://c.invalid')[0], { identity: { id }, guard: Object });
+  },
+);
