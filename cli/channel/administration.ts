@@ -1,4 +1,5 @@
 /** Finds the orderers that a command of the administrator changes, and what they report. */
+import { existsSync } from 'node:fs';
 import type { InstallationJson } from '../../api/json-types.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { SurveyOptions } from '../client/chain-survey.ts';
@@ -15,6 +16,7 @@ import {
   type Network,
   networkHome,
   openNetwork,
+  ownCardFile,
 } from '../network/home.ts';
 import { supervise } from '../network/orderers.ts';
 import { Failure } from '../terminal/failure.ts';
@@ -60,6 +62,7 @@ export async function openAdministration(key?: string): Promise<Administration> 
  */
 export async function findRemoteUrls(): Promise<string[] | undefined> {
   const network = findNetwork(networkHome());
+  if (network === undefined && existsSync(ownCardFile(networkHome()))) return networkUrls();
   if (!process.env['VERBATIM_API'] && network?.hosts === undefined) return undefined;
   const urls = networkUrls();
   const withAddress = (url: string): string => url.replace('//localhost', '//127.0.0.1');
