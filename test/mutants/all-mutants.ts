@@ -14,6 +14,7 @@ import type { Mutant } from './mutant.ts';
 import { omittedGuards } from './omitted-guards.ts';
 import { omittedRules } from './omitted-rules.ts';
 import { primaryBlameBugs } from './primary-blame.ts';
+import { proposalBugs } from './proposals.ts';
 import { pruningBugs } from './pruning.ts';
 import { rareCases } from './rare-cases.ts';
 import { restartBugs } from './restart.ts';
@@ -48,6 +49,7 @@ export const allMutants: readonly Mutant[] = [
   ...twoPhaseStalls,
   ...twoPhaseRules,
   ...brokenPromises,
+  ...proposalBugs,
   ...pruningBugs,
   ...primaryBlameBugs,
   ...rareCases,

@@ -1,0 +1,71 @@
+/** `apply` against orderers that lie, and a member that moves the config on. */
+import t, { type Test } from 'tap';
+import { toHex } from '../../../base/text.ts';
+import { applyProposal } from '../../../cli/consortium/apply.ts';
+import { addSeat } from '../../../cli/consortium/changes.ts';
+import { draftChange } from '../../../cli/consortium/draft.ts';
+import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import { computeEnvelopeId } from '../../../ledger/envelope.ts';
+import { mockOrderers, problemResponse } from '../../client/mock-orderers.ts';
+import { approved, ProposedChain, parties } from './proposed-chain.ts';
+
+const certified = (envelope: Uint8Array): Response =>
+  Response.json({ id: toHex(computeEnvelopeId(nodeCrypto.sha256, envelope)), status: 'certified' });
+
+/** `onSubmit` may answer in place of the orderer with that number. */
+async function serve(
+  t: Test,
+  chain: ProposedChain,
+  onSubmit?: (id: number, envelope: Uint8Array) => Response | undefined,
+) {
+  const mock = await mockOrderers(t, Array(4).fill(chain));
+  for (const [index, url] of mock.urls.entries()) {
+    const { main } = mock.ports[index]!;
+    const [read, state] = [mock.handlers.get(url)!, main.chain];
+    main.chain = () => ({ ...state(), lastConfigBlock: chain.config.block });
+    mock.handlers.set(url, async (path, init) => {
+      if (init.method !== 'POST') return read(path, init);
+      const envelope = init.body as Uint8Array;
+      return (
+        onSubmit?.(index + 1, envelope) ??
+        (chain.submit(envelope) ? certified(envelope) : problemResponse(409, 'config-outdated'))
+      );
+    });
+  }
+  return mock;
+}
+
+t.test(
+  'apply: believes neither the success nor the rejection that one orderer reports',
+  async (t) => {
+    for (const lie of [certified, () => problemResponse(400, 'config-invalid')]) {
+      const chain = new ProposedChain();
+      const { urls } = await serve(t, chain, (id, envelope) =>
+        id === 1 ? lie(envelope) : undefined,
+      );
+      await applyProposal(approved(chain.proposeWindow(512)), urls);
+      t.equal(chain.config.settings.window, 512);
+    }
+  },
+);
+
+t.test('apply: outlasts new epochs, can be repeated, and knows what is outdated', async (t) => {
+  const chain = new ProposedChain();
+  const { urls } = await serve(t, chain, () => void (chain.blocks.length < 7 && chain.moveOn()));
+  const [first, second] = [chain.proposeWindow(512), chain.proposeWindow(1024)];
+  await t.rejects(applyProposal(approved(first, parties.slice(0, 2)), urls), /1 of gamma, delta/);
+  await applyProposal(approved(first), urls);
+  await t.rejects(applyProposal(approved(second), urls), /outdated/);
+  chain.apply(approved(chain.proposeWindow(128)));
+  await applyProposal(approved(first), urls);
+  t.match(chain.config, { block: 8, settings: { window: 128 } });
+});
+
+t.test('apply: reports what a quorum rejects, and leaves a running quorum', async (t) => {
+  const chain = new ProposedChain();
+  const { urls, handlers } = await serve(t, chain, () => problemResponse(400, 'config-invalid'));
+  await t.rejects(applyProposal(approved(chain.proposeWindow(512)), urls), /config-invalid/);
+  handlers.delete(urls[3]!);
+  const addition = draftChange([chain.config], addSeat([chain.config], parties[4]!.card));
+  await t.rejects(applyProposal(approved(addition, parties), urls), /4, 5 do not respond/);
+});
