@@ -114,6 +114,7 @@ const layers: Readonly<Record<string, Rule>> = {
 
   cli: command,
   'cli/commands/': command,
+  'cli/ssh/': command,
   'cli/coordination/': command,
   'cli/consortium/': command,
   'cli/volume/': command,

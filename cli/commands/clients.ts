@@ -17,10 +17,15 @@ import {
 } from '../network/clients.ts';
 import { type Access, clientsFile, tokenFile } from '../network/home.ts';
 import { renewToken } from '../network/token-renewal.ts';
-import { Failure } from '../terminal/failure.ts';
+import { requireDestination } from '../ssh/connection.ts';
+import { exitCodes, Failure } from '../terminal/failure.ts';
 import { exampleHelp, integerParser, printJson, printTable } from '../terminal/output.ts';
 
-export type ClientsNetwork = { readonly home: string; readonly hosts?: readonly string[] };
+export type ClientsNetwork = {
+  readonly home: string;
+  readonly hosts?: readonly string[];
+  readonly ssh?: object;
+};
 
 /** What differs between `verbatim network` and `verbatim fabric network`. */
 export type AccessKind<N extends ClientsNetwork = ClientsNetwork> = {
@@ -30,6 +35,8 @@ export type AccessKind<N extends ClientsNetwork = ClientsNetwork> = {
   open(): N;
   setAccess(network: N, access: Access): Promise<void>;
   fetchAccess(network: N): Promise<readonly AccessRow[]>;
+  /** Gives the list to the named machines, or to all. Undefined for a kind without `--ssh`. */
+  copyBySsh?(home: string, machines?: readonly string[]): Promise<void>;
   /** For the steps on other machines: the setting, the files that `clients` needs, and their place. */
   readonly elsewhere: {
     setting(rule?: Access): string;
@@ -38,7 +45,15 @@ export type AccessKind<N extends ClientsNetwork = ClientsNetwork> = {
   };
 };
 
-type FileFlag = { readonly file?: string };
+type FileFlag = { readonly file?: string; readonly ssh?: readonly string[] };
+
+const sshOption = (kind: AccessKind) =>
+  new Option(
+    '--ssh <machines...>',
+    'copy the list there (default: to the machines installed with --ssh)',
+  )
+    .conflicts('file')
+    .hideHelp(kind.copyBySsh === undefined);
 
 const fileOption = [
   '--file <path>',
@@ -55,13 +70,20 @@ async function changeClients(
   change: (entries: Map<string, ClientEntry>) => void | Promise<void>,
 ): Promise<void> {
   const file = findFile(kind, flags);
-  await withLock(`clients ${file}`, async () => {
-    const entries = readClients(file);
-    await change(entries);
-    await writeClients(file, entries);
-  });
+  flags.ssh?.forEach(requireDestination);
+  const isCopied = kind.copyBySsh && flags.file === undefined && (flags.ssh ?? kind.open().ssh);
+  try {
+    await withLock(`clients ${file}`, async () => {
+      const entries = readClients(file);
+      await change(entries);
+      await writeClients(file, entries);
+    });
+  } finally {
+    // Also if the change is refused: an interrupted command may have made it only here.
+    if (isCopied) await kind.copyBySsh?.(kind.open().home, flags.ssh).catch(reportAndContinue);
+  }
   await sleep(liveFilesAgeMaxMs);
-  if (flags.file !== undefined) return;
+  if (flags.file !== undefined || isCopied) return;
   const network = kind.open();
   if (network.hosts !== undefined) {
     console.error(
@@ -74,6 +96,12 @@ async function changeClients(
       `The orderers do not use this list yet: \`${kind.command} access clients\` turns it on.`,
     );
   }
+}
+
+/** A new token is still printed, because the machines that were reached accept it. */
+function reportAndContinue(error: Error): void {
+  console.error(error.message);
+  process.exitCode = error instanceof Failure ? error.exitCode : exitCodes.failed;
 }
 
 function parseRoles(text: string, previous: readonly Role[] = []): Role[] {
@@ -105,6 +133,7 @@ const addCommand = (kind: AccessKind) =>
     )
     .option('--requests-per-second <n>', 'its own rate limit; 0 for none', integerParser(0, 1e9))
     .option('--replace', 'replace a client of this name; its previous token no longer works')
+    .addOption(sshOption(kind))
     .option(...fileOption)
     .addHelpText(
       'after',
@@ -141,6 +170,7 @@ const removeCommand = (kind: AccessKind) =>
   new Command('remove')
     .description('remove a client; its next request is rejected, and its streams end')
     .argument('<name>', 'its name')
+    .addOption(sshOption(kind))
     .option(...fileOption)
     .addHelpText('after', exampleHelp(`${kind.command} clients remove billing`))
     .action(async (name, flags) => {
@@ -202,6 +232,20 @@ const listCommand = (kind: AccessKind) =>
       );
     });
 
+const copyCommand = (kind: AccessKind) =>
+  new Command('copy')
+    .description("copy clients.json, orderers.token and ca.pem to the orderers' machines by ssh")
+    .addOption(sshOption(kind))
+    .addHelpText('after', exampleHelp(`${kind.command} clients copy`))
+    .action(async ({ ssh }) => {
+      const { home, hosts } = kind.open();
+      if (hosts === undefined)
+        throw new Failure('usage', 'This network runs on this machine, and needs no copy.');
+      await kind.copyBySsh?.(home, ssh);
+      await sleep(liveFilesAgeMaxMs);
+      console.log('The list of clients was copied.');
+    });
+
 export function clientsCommand(kind: AccessKind) {
   const command = new Command('clients')
     .description('list, add and remove the clients of the API, with their tokens and roles')
@@ -209,5 +253,6 @@ export function clientsCommand(kind: AccessKind) {
     .addCommand(listCommand(kind), { isDefault: true })
     .addCommand(addCommand(kind))
     .addCommand(removeCommand(kind));
+  if (kind.copyBySsh) command.addCommand(copyCommand(kind));
   return kind.hasKeyTokens ? command.addCommand(renewCommand(kind)) : command;
 }

@@ -31,6 +31,7 @@ export const commandGroups: CommandGroups = {
   restore: backup,
   seed: container,
   probe: container,
+  host: () => import('./host.ts'),
   counter: () => import('./counter.ts'),
   coordination: () => import('./coordination.ts'),
   fabric: () => import('./fabric.ts'),

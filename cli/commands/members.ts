@@ -1,11 +1,15 @@
-/** `verbatim network add | remove | replace | rekey | restart`: changes the orderers of all channels. */
+/** `verbatim network add | remove | replace | move | rekey | restart | attach`: changes the orderers of all channels. */
+import { Option } from 'commander';
 import { type Administration, administer, surveyNetwork } from '../channel/administration.ts';
 import { requireMember } from '../machine/orderer-ids.ts';
 import { joinOrderer, removeOrderer } from '../members/members.ts';
 import { rekeyOrderer } from '../members/rekey.ts';
-import type { Network } from '../network/home.ts';
+import { findNetwork, type Network } from '../network/home.ts';
 import { acceptLossOption, toAcceptedLosses } from '../restart/losses.ts';
 import { restartNetwork } from '../restart/rest-network.ts';
+import { attachMachines } from '../ssh/attach.ts';
+import { joinBySsh, rekeyBySsh, removeBySsh } from '../ssh/changes.ts';
+import { restartBySsh } from '../ssh/restart.ts';
 import { Failure } from '../terminal/failure.ts';
 import {
   countersOption,
@@ -40,9 +44,16 @@ function requireLocalChange(network: Network, ids: readonly number[], flags: obj
   );
 }
 
+/** Defined if the orderer was installed with `--ssh`, or attached. */
+const machineOf = ({ home }: Administration, id: number): string | undefined =>
+  findNetwork(home)?.ssh?.[id];
+
 /** A command with the options for a new orderer on another machine. */
 function joiningCommand(name: string) {
   return changeCommand(name)
+    .addOption(
+      new Option('--ssh <machine>', 'install it there, such as root@h5').conflicts('counter'),
+    )
     .option('--api <host:port>', 'on another machine: address of its API')
     .option('--transport <host:port>', 'on another machine: its address for the other orderers')
     .option('--fallback <host:port>', 'the same for TCP, if transport.fallback is used')
@@ -59,15 +70,14 @@ function joiningCommand(name: string) {
 
 const add = joiningCommand('add')
   .description('create another orderer, add it to all channels, and start it')
-  .addHelpText(
-    'after',
-    exampleHelp(
-      'verbatim network add',
-      'VERBATIM_API=10.0.0.1:8001 verbatim network add --api 10.0.0.5:8001 --transport 10.0.0.5:7001',
-    ),
-  )
+  .addHelpText('after', exampleHelp('verbatim network add', 'verbatim network add --ssh root@h5'))
   .action((flags) =>
-    runChange(flags, [], async (orderers) => joinOrderer(await surveyNetwork(orderers), flags)),
+    runChange(flags, [], async (orderers) => {
+      const survey = await surveyNetwork(orderers);
+      return flags.ssh === undefined
+        ? joinOrderer(survey, flags)
+        : joinBySsh(survey, flags.ssh, { kind: 'add' }, flags);
+    }),
   );
 
 const remove = changeCommand('remove')
@@ -75,18 +85,49 @@ const remove = changeCommand('remove')
   .argument('<orderer>', 'number of the orderer', parseOrdererId)
   .addHelpText('after', exampleHelp('verbatim network remove 2'))
   .action((id, flags) =>
-    runChange(flags, [id], async (orderers) => removeOrderer(await surveyNetwork(orderers), id)),
+    runChange(flags, [id], async (orderers) => {
+      const survey = await surveyNetwork(orderers);
+      return machineOf(orderers, id) ? removeBySsh(survey, id) : removeOrderer(survey, id);
+    }),
   );
 
 const replace = joiningCommand('replace')
   .description('replace a broken or lost orderer by a new one with a new key')
   .argument('<orderer>', 'number of the orderer', parseOrdererId)
-  .addHelpText('after', exampleHelp('verbatim network replace 2'))
+  .addHelpText(
+    'after',
+    exampleHelp('verbatim network replace 2', 'verbatim network replace 2 --ssh root@h6'),
+  )
   .action((id, flags) =>
-    runChange(flags, [id], async (orderers) =>
-      joinOrderer(await surveyNetwork(orderers), flags, id),
-    ),
+    runChange(flags, [id], async (orderers) => {
+      const survey = await surveyNetwork(orderers);
+      const isByHand = (flags.api ?? flags.transport ?? flags.counter) !== undefined;
+      const machine = flags.ssh ?? (isByHand ? undefined : machineOf(orderers, id));
+      return machine === undefined
+        ? joinOrderer(survey, flags, id)
+        : joinBySsh(survey, machine, { kind: 'replace', id }, flags);
+    }),
   );
+
+const move = joiningCommand('move')
+  .description('move an orderer to another machine, where it gets a new key and copies the chain')
+  .argument('<orderer>', 'number of the orderer', parseOrdererId)
+  .addHelpText('after', exampleHelp('verbatim network move 2 --ssh root@h6'))
+  .action((id, flags) => {
+    const { ssh } = flags;
+    if (ssh === undefined) throw new Failure('usage', 'Name the new machine with --ssh.');
+    return runChange(flags, [id], async (orderers) =>
+      joinBySsh(await surveyNetwork(orderers), ssh, { kind: 'move', id }, flags),
+    );
+  });
+
+const attach = changeCommand('attach')
+  .description(
+    'run orderers that were restored or installed by hand as services, and reach them by ssh from now on',
+  )
+  .requiredOption('--ssh <machines...>', 'their machines')
+  .addHelpText('after', exampleHelp('verbatim network attach --ssh root@h1 root@h2'))
+  .action((flags) => runChange(flags, [], (orderers) => attachMachines(orderers, flags.ssh)));
 
 const rekey = changeCommand('rekey')
   .description('change the key of an orderer')
@@ -95,9 +136,13 @@ const rekey = changeCommand('rekey')
   .option('--without-proof', 'also if it does not respond, and cannot prove that it holds the key')
   .addHelpText('after', exampleHelp('verbatim network rekey 2'))
   .action((id, flags) =>
-    runChange(flags, [id], async (orderers) =>
-      rekeyOrderer(await surveyNetwork(orderers), id, flags),
-    ),
+    runChange(flags, [id], async (orderers) => {
+      const survey = await surveyNetwork(orderers);
+      const machine = flags.publicKey === undefined && machineOf(orderers, id);
+      return machine
+        ? rekeyBySsh(survey, id, machine, flags.withoutProof)
+        : rekeyOrderer(survey, id, flags);
+    }),
   );
 
 const restart = changeCommand('restart')
@@ -110,6 +155,7 @@ const restart = changeCommand('restart')
     (text: string, others: readonly number[]) => [...others, parseOrdererId(text)],
     [],
   )
+  .option('--ssh <machines...>', 'install the new orderers there, in the order of --replace')
   .addOption(countersOption())
   .addOption(acceptLossOption())
   .option('--dry-run', 'only say after which block it would continue, and what that risks')
@@ -125,7 +171,9 @@ const restart = changeCommand('restart')
       counters: flags.counter,
     };
     // `--replace` is checked against the config later: after a restore, network.json may list other members.
-    return runChange(flags, [], (orderers) => restartNetwork(orderers, options));
+    return runChange(flags, [], (orderers) =>
+      flags.ssh ? restartBySsh(orderers, flags.ssh, options) : restartNetwork(orderers, options),
+    );
   });
 
-export const memberCommands = [add, remove, replace, rekey, restart];
+export const memberCommands = [add, remove, replace, move, rekey, restart, attach];

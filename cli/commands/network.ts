@@ -1,4 +1,5 @@
 /** `verbatim network …`: creates and runs a local network, for evaluation and development. */
+
 import { existsSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import { fetchMembers } from '../channel/administration.ts';
@@ -28,6 +29,9 @@ import {
 import { fetchNetworkState, supervise } from '../network/orderers.ts';
 import { assignToThisMachine, describeInstallation } from '../network/other-machines.ts';
 import { describeMissingSettings, restRemedy } from '../network/recommended-settings.ts';
+import { findHost } from '../ssh/connection.ts';
+import { initBySsh } from '../ssh/init.ts';
+import { copySharedFiles } from '../ssh/machines.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import {
   describeFaultModel,
@@ -92,7 +96,14 @@ const init = creatingCommand('init')
   .option('--channel <name>', 'name of the channel', defaults.channel)
   .addOption(writersOption())
   .addOption(providerOption())
-  .option('--hosts <addresses...>', 'for several machines: the address of each orderer')
+  .option(
+    '--ssh <machines...>',
+    'install an orderer on each, such as root@h1, and wait until they order',
+  )
+  .option(
+    '--hosts <addresses...>',
+    'for several machines: the address of each orderer (default: that of --ssh)',
+  )
   .addOption(
     new Option(
       '--access <rule>',
@@ -106,10 +117,11 @@ const init = creatingCommand('init')
     exampleHelp(
       'verbatim network init --orderers 7 --writers anyone',
       'verbatim network init --orderers 5 --fault-model crash',
-      'verbatim network init --hosts 10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4',
+      'verbatim network init --ssh root@h1 root@h2 root@h3 root@h4',
     ),
   )
   .action(async (flags) => {
+    if (flags.ssh) return initMachines(flags.ssh, flags);
     const { hosts } = flags;
     if (hosts) requireValidHosts(hosts, flags);
     if (hosts && (flags.orderers ?? hosts.length) !== hosts.length) {
@@ -127,6 +139,29 @@ const init = creatingCommand('init')
         : `Created a network in ${home}. Start it with \`verbatim network up\`.`,
     );
   });
+
+async function initMachines(
+  destinations: readonly string[],
+  flags: Partial<NetworkOptions>,
+): Promise<void> {
+  const orderers = destinations.length;
+  if ([flags.orderers, flags.hosts?.length].some((count = orderers) => count !== orderers))
+    throw new Failure(
+      'usage',
+      `--ssh names ${orderers} machines, and --orderers or --hosts another number.`,
+    );
+  if (orderers > orderersMax || new Set(destinations).size < orderers)
+    throw new Failure('usage', `--ssh needs up to ${orderersMax} different machines.`);
+  const options = networkOptions({ ...flags, orderers });
+  const found = await Promise.all(destinations.map(findHost));
+  const hosts = flags.hosts?.map((host) => host.toLowerCase()) ?? found;
+  requireValidHosts(hosts, flags);
+  const network = await initBySsh(networkHome(), destinations, { ...options, hosts });
+  console.log(describeFaultModel(faultModelIn(network)));
+  console.log(
+    `The network orders, such as at ${apiUrl(network, 1)}. Keep a copy of ${network.home}: it has the administrator's keys.`,
+  );
+}
 
 const printWarning = ({ message }: Error): void => console.error(message);
 
@@ -233,6 +268,7 @@ const access = accessCommands({
   open: () => openNetwork(networkHome()),
   hasKeyTokens: true,
   setAccess,
+  copyBySsh: copySharedFiles,
   // The folders of a network on several machines are only templates, so the running orderers are asked.
   fetchAccess: async (network) =>
     network.hosts === undefined

@@ -124,6 +124,12 @@ export async function provideServiceCounter(id: number): Promise<CounterEntry> {
   return entry;
 }
 
+/** Its folder is kept. */
+export function stopServiceCounter(id: number): void {
+  if (hasCounter(join(countersHome, String(id))))
+    run('systemctl', 'disable', '--now', `verbatim-counter@${id}`);
+}
+
 async function installUnit(program: Program, user: string): Promise<void> {
   provideUser(user);
   const text = readFileSync(join(packageFolder, 'deploy/systemd', templateOf(program)), 'utf8');

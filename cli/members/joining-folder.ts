@@ -1,5 +1,5 @@
 /** The folder of a new orderer of a REST network, from its creation until the orderer has joined. */
-import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { attempt } from '../../base/attempt.ts';
 import { makeDurable, syncEntry } from '../../base/io/durable-folder.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
@@ -23,6 +23,7 @@ import {
   readSettings,
   readSettingsFile,
   settingsFile,
+  writeJson,
 } from '../network/orderer-settings.ts';
 import { supervise } from '../network/orderers.ts';
 import { Failure } from '../terminal/failure.ts';
@@ -34,11 +35,13 @@ import { type Addresses, addressFlags } from './remote-steps.ts';
 /** The content of the file `joining`. Earlier versions leave it empty. */
 type JoiningRecord = {
   /** The command that has created the folder. */
-  readonly command?: 'add' | 'replace' | 'restart';
+  readonly command?: 'init' | 'add' | 'replace' | 'restart';
   /** The private key may be deleted here once the folder was copied. */
   readonly publicKey?: string;
   /** True if the other orderers had another address for it, or none. */
   readonly hasNewAddress?: boolean;
+  /** True if its entry in the channel config has its addresses. */
+  readonly listsAddresses?: boolean;
 };
 
 /** An orderer whose folder was created here, and that is not known to have joined. */
@@ -50,7 +53,11 @@ export type JoiningOrderer = Omit<JoiningRecord, 'publicKey'> & {
   readonly addresses: Addresses;
 };
 
-export type TypedOptions = Addresses & Pick<RemoteOptions, 'settings'>;
+export type TypedOptions = Addresses &
+  Pick<RemoteOptions, 'settings'> & {
+    /** The public key of an orderer that has made its key on its machine. The folder here then has only its settings. */
+    readonly ownKey?: string;
+  };
 
 /**
  * Creates the folder, unless `check` throws. An orderer with this id is stopped if it runs here, and
@@ -59,7 +66,7 @@ export type TypedOptions = Addresses & Pick<RemoteOptions, 'settings'>;
 export async function createJoiningFolder(
   survey: Survey,
   id: number,
-  { command, ...typed }: TypedOptions & Required<Pick<JoiningRecord, 'command'>>,
+  { command, ownKey, ...typed }: TypedOptions & Required<Pick<JoiningRecord, 'command'>>,
   check?: (entry: ConsenterEntry) => Promise<void>,
 ): Promise<JoiningOrderer> {
   const { home, local, installations, responders } = survey;
@@ -78,11 +85,18 @@ export async function createJoiningFolder(
   const usual = mostFrequent(installations.map(({ addresses }) => addresses))[id];
   const address = settings.transport.addresses?.[id];
   const hasNewAddress = usual === undefined ? typed.transport !== undefined : usual !== address;
+  // The others may know the address of a replaced orderer only from the chain.
+  const listsAddresses =
+    ownKey !== undefined ||
+    survey.config.consenters.some((each) => each.id === id && each.addresses);
   rmSync(newFolder, { recursive: true, force: true });
   try {
-    const publicKey = await makeKey(ordererKeyFile(newFolder));
-    await createOrdererFolder(newFolder, genesis, settings);
-    writeFileSync(joiningFile(newFolder), JSON.stringify({ command, publicKey, hasNewAddress }));
+    mkdirSync(newFolder, { recursive: true, mode: 0o700 });
+    const publicKey = ownKey ?? (await makeKey(ordererKeyFile(newFolder)));
+    if (ownKey === undefined) await createOrdererFolder(newFolder, genesis, settings);
+    else await writeJson(settingsFile(newFolder), settings);
+    const record: JoiningRecord = { command, publicKey, hasNewAddress, listsAddresses };
+    writeFileSync(joiningFile(newFolder), JSON.stringify(record));
     await makeDurable(newFolder);
     const orderer = readJoining(newFolder, id)!;
     if (!local) requireFreeAddresses(survey, orderer);
@@ -166,10 +180,13 @@ export function readJoining(folder: string, id: number): JoiningOrderer | undefi
   const { hostname, port, protocol } = new URL(url);
   const host = withoutBrackets(hostname);
   const apiPort = Number(port || (protocol === 'https:' ? 443 : 80));
+  const listed = record.listsAddresses && {
+    addresses: { api: url, transport: transport.addresses![id]! },
+  };
   return {
     ...record,
     folder,
-    member: { id, host, port: apiPort, mspId: ordererMsp, identity },
+    member: { id, host, port: apiPort, mspId: ordererMsp, identity, ...listed },
     url,
     addresses: {
       api: url.replace(/^https?:\/\//, ''),

@@ -35,11 +35,19 @@ import { admitOrderer, changeEntry, describeSetAside, keepOldFolder } from './pr
 import { requireInstalled } from './remote-join.ts';
 import { layoutOf, placeOf, step } from './remote-steps.ts';
 
+/** Does the steps on other machines, which are otherwise printed for the operator. */
+type Installer = {
+  install(orderer: JoiningOrderer): Promise<void>;
+  /** Called when all channels list the orderer, and again if the command was interrupted. */
+  record(): Promise<void>;
+};
+
 /** Adds an orderer, or replaces orderer `replacedId` by one with a new key and empty ledgers. */
 export async function joinOrderer(
   survey: Survey,
   { counter: typedCounter, ...typed }: TypedOptions & { readonly counter?: CounterEntry },
   replacedId?: number,
+  installer?: Installer,
 ): Promise<string> {
   const { home, config, local } = survey;
   if (replacedId !== undefined) findConsenter(config, replacedId);
@@ -63,6 +71,7 @@ export async function joinOrderer(
     },
     async start(orderer) {
       if (supervisor) await supervisor.startListening([id]);
+      else if (installer) await installer.install(orderer);
       else await requireInstalled(survey, orderer, !!unfinished);
       await requireFittingVersion(configs, orderer);
       if (counter)
@@ -89,6 +98,7 @@ export async function joinOrderer(
     async record(orderer) {
       if (orderer.hasNewAddress !== false) await recordAddresses(home, id, orderer.addresses);
       await recordMembers(survey);
+      await installer?.record();
       // Once the orderer counts as joined, the same command creates another one. For `add` on other machines,
       // that must wait until it is ready.
       if (local || command === 'replace') endJoining(orderer);
@@ -147,7 +157,7 @@ async function requireFittingVersion(
 }
 
 /** The lowest number that is neither that of a member nor that of a folder. */
-function findFreeId({ home, config, local }: Survey): number {
+export function findFreeId({ home, config, local }: Survey): number {
   requireRoom(config.consenters.length);
   const used = new Set([...config.consenters.map(({ id }) => id), ...findOrdererFolders(home)]);
   const id = idsUpTo(used.size + 1).find((id) => !used.has(id))!;

@@ -33,6 +33,8 @@ export type RekeyOptions = {
   readonly publicKey?: string;
   /** True if an orderer that does not respond gets the key, too. */
   readonly withoutProof?: boolean;
+  /** Does the steps on the orderer's machine, which are otherwise printed. */
+  readonly machine?: { createNextKey(): Promise<string>; useNextKey(): Promise<unknown> };
 };
 
 export async function rekeyOrderer(
@@ -41,13 +43,17 @@ export async function rekeyOrderer(
   options: RekeyOptions,
 ): Promise<string> {
   const { config, responders, installations, local } = survey;
-  const { publicKey: file, withoutProof = false } = options;
+  const { publicKey: file, withoutProof = false, machine } = options;
   const consenter = findConsenter(config, id);
   const place = placeOf(survey, id);
   const keyFile = local
     ? ordererKeyFile(ordererHome(local.home, id))
     : `${folderAt(installations, id)}/key.pem`;
-  const identity = local ? await prepareNextKey(local, keyFile, id) : file && readPublicKey(file);
+  const identity = local
+    ? await prepareNextKey(local, keyFile, id)
+    : file
+      ? readPublicKey(file)
+      : await machine?.createNextKey();
   if (!identity) throw new Failure('unfinished', stepsForKey(survey, id, keyFile));
   const member = { ...consenter, identity, counter: undefined };
   const url = responders.find((found) => found.id === id)?.url;
@@ -60,14 +66,20 @@ export async function rekeyOrderer(
     await syncEntry(dirname(keyFile));
     return `Orderer ${id} uses a new key.`;
   }
-  const rename = `mv --backup ${keyFile}.next ${keyFile}`;
-  if (isAbsent)
-    return step(
-      `The channel has the new key of orderer ${id}. Run this${place}, and start it:`,
-      rename,
-    );
-  await inEach(channels, ({ name }) => waitUntilVoting(accessTo(survey, name).urls, id));
-  return step(`Orderer ${id} uses the new key. Now run${place}:`, rename);
+  if (!isAbsent)
+    await inEach(channels, ({ name }) => waitUntilVoting(accessTo(survey, name).urls, id));
+  if (machine) {
+    await machine.useNextKey();
+    return isAbsent
+      ? `Orderer ${id} has a new key. Start it${place}.`
+      : `Orderer ${id} uses a new key.`;
+  }
+  return step(
+    isAbsent
+      ? `The channel has the new key of orderer ${id}. Run this${place}, and start it:`
+      : `Orderer ${id} uses the new key. Now run${place}:`,
+    `mv --backup ${keyFile}.next ${keyFile}`,
+  );
 }
 
 /** Creates the successor of a key on this machine. Returns its public key. */

@@ -29,7 +29,8 @@ export const step = (text: string, ...commands: readonly string[]): string =>
 
 export function listSteps(steps: readonly string[], layout: Layout): string {
   const list = steps.map((text, index) => `${index + 1}. ${text}`);
-  const note = 'Where systemd runs the orderers, docs/operations.md has these steps for the unit.';
+  const note =
+    'Where systemd runs the orderers, --ssh does these steps, as docs/operations.md shows.';
   return [...list, ...(layout === 'unknown' ? [note] : [])].join('\n');
 }
 
@@ -50,7 +51,7 @@ export function installSteps(layout: Layout, folder: string, id: number, api: st
         `(umask 077; tar -czf ${archive} -C ${quote(dirname(folder))} ${names})`,
       ),
       step(
-        `There, as root. On a new machine, first prepare the service as "Install" in docs/operations.md says:`,
+        `There, as root. On a new machine, first create the user verbatim and ${unitHome}, and copy the unit and /etc/verbatim as on the others:`,
         `tar -tzf ${archive} orderer${id}/key.pem && systemctl stop ${unitName(id)} &&`,
         `{ [ ! -e ${unitFolder(id)} ] || mv -T --backup=numbered ${unitFolder(id)}{,.old}; } &&`,
         `tar -xzf ${archive} -C ${unitHome} && rm ${archive}`,

@@ -19,6 +19,8 @@ import { Failure } from '../terminal/failure.ts';
 export type Network = NetworkBase & {
   /** With `hosts`: `host:port` of the API of orderers that were added or moved, by id. */
   readonly addresses?: Readonly<Record<string, string>>;
+  /** The destination for `ssh` of each orderer whose machine the commands change themselves, by id. */
+  readonly ssh?: Readonly<Record<string, string>>;
   /** The version that created the network, or started it first; undefined before 0.2.0. */
   readonly version?: string;
   /** Undefined if the API has no TLS. */
@@ -141,7 +143,7 @@ export function isOwnAddress(host: string): boolean {
 }
 
 /** Between orderers on several machines. The API has the port 8001 by default, this one 7001. */
-const transportPort = ({ basePort }: Endpoints): number =>
+export const transportPort = ({ basePort }: Endpoints): number =>
   basePort > 2000 ? basePort - 1000 : basePort + 1000;
 
 /** Which clients may use the orderers. */
@@ -204,7 +206,8 @@ const networkRemedy =
 
 /** Undefined if there is no network in this folder. */
 export function findNetwork(home: string): Network | undefined {
-  return readNetworkFile(networkFile(home), networkRemedy, ({ addresses, version, tls }) => ({
+  return readNetworkFile(networkFile(home), networkRemedy, ({ addresses, ssh, version, tls }) => ({
+    ...(ssh instanceof Object && { ssh }),
     ...(addresses instanceof Object && { addresses }),
     ...(typeof version === 'string' && { version }),
     ...(typeof tls?.settings === 'object' && { tls }),

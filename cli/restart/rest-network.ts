@@ -23,6 +23,7 @@ import {
   endJoining,
   type JoiningOrderer,
   readJoining,
+  type TypedOptions,
 } from '../members/joining-folder.ts';
 import { changeEntry, inEach } from '../members/procedure.ts';
 import { stepsForOthers, stepsToInstall } from '../members/remote-join.ts';
@@ -54,6 +55,8 @@ export type RestartOptions = RestartConsent & {
   readonly lost: readonly number[];
   /** New counters on other machines. */
   readonly counters?: NamedCounters | undefined;
+  /** The keys and addresses of new orderers that the caller installs, by id. */
+  readonly ownKeys?: ReadonlyMap<number, TypedOptions>;
 };
 
 /** `name`: undefined for the first channel. */
@@ -180,13 +183,14 @@ function describeLostOrderers(
 /** Returns the result, with the steps that are left for other machines. */
 async function appendRestartBlocks(
   { survey, further, stopped, named }: StoppedNetwork,
-  { lost, counters }: RestartOptions,
+  { lost, counters, ownKeys }: RestartOptions,
 ): Promise<string> {
   const { home, local } = survey;
   // A restore may have undone changes of the members, or of the fault model.
   await recordMembers(survey);
   const joining: JoiningOrderer[] = [];
-  for (const id of lost) joining.push(await prepareReplacement(survey, id, stopped));
+  for (const id of lost)
+    joining.push(await prepareReplacement(survey, id, stopped, ownKeys?.get(id)));
   const members = joining.map(({ member }) => ({ ...member, counter: named?.get(member.id) }));
   for (const member of members) {
     const channels = memberChannels(survey, further, member.id, true);
@@ -219,6 +223,8 @@ async function appendRestartBlocks(
     if (orderer.hasNewAddress) await recordAddresses(home, orderer.member.id, orderer.addresses);
     steps.push(...stepsForOthers(survey, orderer), ...stepsToInstall(survey, orderer));
   }
+  if (ownKeys && !stopped.some(({ chain }) => takesOnlyFiles(chain)))
+    return `${result}, which the administrator has signed.`;
   if (lost.length > 0 && further.length > 0) {
     const commands = further.map((name) => `verbatim network channels add ${name}`);
     steps.push(step('On this machine, join the new orderers to the other channels:', ...commands));
@@ -271,6 +277,7 @@ async function prepareReplacement(
   survey: Survey,
   id: number,
   stopped: readonly StoppedChannel[],
+  typed?: TypedOptions,
 ): Promise<JoiningOrderer> {
   const { home, config } = survey;
   const earlier = readJoining(ordererHome(home, id), id);
@@ -278,8 +285,11 @@ async function prepareReplacement(
   const isNewestBlock = stopped.some(
     ({ name, chain }) => !name && config.block === chain.height - 1,
   );
-  if (earlier && (!isListed(config, earlier.member) || isNewestBlock)) return earlier;
-  return createJoiningFolder(survey, id, { command: 'restart' });
+  const isAsTyped =
+    typed === undefined ||
+    (typed.ownKey === earlier?.member.identity && typed.api === earlier?.addresses.api);
+  if (earlier && isAsTyped && (!isListed(config, earlier.member) || isNewestBlock)) return earlier;
+  return createJoiningFolder(survey, id, { ...typed, command: 'restart' });
 }
 
 /**

@@ -1,0 +1,211 @@
+/** Carries out the administrator's requests on the machine of an orderer, with the installer of `card` and `join`. */
+import { existsSync } from 'node:fs';
+import { mkdir, rename, rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { syncEntry } from '../../base/io/durable-folder.ts';
+import { version } from '../../base/version.ts';
+import { type Card, signCard } from '../../ledger/consortium/card.ts';
+import { generateSigner } from '../../ledger/crypto/node.ts';
+import { loadIdentity } from '../../orderer/files/identity.ts';
+import { formatIntroduction, introductionFile } from '../../orderer/files/introduction.ts';
+import { installOrderer, nextKeyFile, ownSettings, tlsFiles } from '../consortium/install.ts';
+import { hasKey, newOrdererFolder, provideCard, provideKey } from '../consortium/own-card.ts';
+import {
+  findExitReason,
+  provideServiceCounter,
+  requireServicePossible,
+  startOrderer,
+  stopOrderer,
+  stopServiceCounter,
+} from '../consortium/service.ts';
+import { writeDurably } from '../machine/durable-files.ts';
+import { asOwner, readFolderConfig } from '../machine/orderer-folder.ts';
+import { probe } from '../machine/probe.ts';
+import { listOrdererFolders, unitFolder, unitHome, unitOrdererOf } from '../machine/unit.ts';
+import { setAddresses } from '../members/addresses.ts';
+import { keepOldFolder } from '../members/procedure.ts';
+import type { Addresses } from '../members/remote-steps.ts';
+import { ordererKeyFile } from '../network/create-network.ts';
+import { ownCardFile } from '../network/home.ts';
+import { readSettingsFile, settingsFile } from '../network/orderer-settings.ts';
+import { Failure } from '../terminal/failure.ts';
+import { chainOf } from './machines.ts';
+import { cardIn } from './new-orderer.ts';
+import {
+  type Answer,
+  type CardRequest,
+  type InstallRequest,
+  type Message,
+  type SharedFiles,
+  sharedNames,
+} from './requests.ts';
+
+const tls = tlsFiles(unitHome);
+/** An earlier orderer of this machine uses its key until the new one is installed. */
+const nextTlsKeyFile = `${tls.keyFile}.next`;
+/** An orderer with wrong settings exits within this time. For a slow one, the administrator's command goes on waiting. */
+const startTimeoutMs = 30_000;
+
+export async function serve(message: Message): Promise<Answer> {
+  requireFittingMachine(message, listOrdererFolders(unitHome)[0]);
+  switch (message.kind) {
+    case 'card':
+      return createCard(message);
+    case 'identify': {
+      const { name, addresses } = message;
+      return answerWith(signCard({ name, addresses }, loadIdentity(ordererKeyFile(openFolder()))));
+    }
+    case 'create-next-key': {
+      const key = await asOwner(openFolder(), () => provideKey(nextKeyFile(openFolder())));
+      return { publicKey: key.publicKeyPem };
+    }
+    default:
+      await change(message);
+      return {};
+  }
+}
+
+function openFolder(): string {
+  const [folder] = listOrdererFolders(unitHome);
+  if (folder !== undefined) return folder;
+  throw new Failure('failed', `It has no orderer in ${unitHome}.`);
+}
+
+async function change(message: Message): Promise<void> {
+  if (message.kind === 'install') return install(message);
+  if (message.kind === 'retire') return retire(message.id, message.keptKey);
+  const folder = openFolder();
+  switch (message.kind) {
+    case 'files':
+      return asOwner(unitHome, () => writeFiles(message.files));
+    case 'start':
+      await asOwner(unitHome, () => writeFiles(message.files));
+      return start(folder);
+    case 'address':
+      return asOwner(folder, () => updateOverrides(folder, message.orderer, message.addresses));
+    case 'use-next-key':
+      await rename(nextKeyFile(folder), ordererKeyFile(folder));
+      return syncEntry(folder);
+    default:
+      throw new Failure('usage', `Its verbatim ${version} does not know this request.`);
+  }
+}
+
+function requireFittingMachine(message: Message, folder: string | undefined): void {
+  // Other requests pass, because a token may have to be revoked in the middle of an upgrade.
+  if (['card', 'install'].includes(message.kind) && message.version !== version)
+    throw new Failure(
+      'configuration',
+      `It has verbatim ${version}, and the administrator has ${message.version}. Install the same version on both.`,
+    );
+  if (folder === undefined) return;
+  if (chainOf(unitHome) !== message.chain)
+    throw new Failure(
+      'configuration',
+      `It has an orderer of another network. To give that up, stop it, and move ${unitHome} to another place.`,
+    );
+  if ('id' in message && folder !== unitFolder(message.id))
+    throw new Failure(
+      'usage',
+      `It is the machine of orderer ${unitOrdererOf(folder)}, and not of orderer ${message.id}.`,
+    );
+}
+
+const answerWith = ({ bytes }: Card): Answer => ({ card: Buffer.from(bytes).toString('base64') });
+
+async function createCard({ id, addresses, hasCounter, earlierKey }: CardRequest): Promise<Answer> {
+  requireServicePossible(unitHome);
+  const counter = hasCounter && { counter: await provideServiceCounter(id) };
+  const isNewOrderer = !earlierKey || !hasKey(ordererKeyFile(unitFolder(id)), earlierKey);
+  const card = await provideCard(unitHome, {
+    name: `orderer${id}`,
+    addresses,
+    ...counter,
+    isNewOrderer,
+  });
+  // That file marks the server of a consortium's member.
+  await rm(ownCardFile(unitHome));
+  const publicKey = await asOwner(dirname(tls.keyFile), provideTlsKey);
+  return { ...answerWith(card), publicKey, time: new Date().toISOString() };
+}
+
+/** Each new orderer gets a new one. Returns the public key. */
+async function provideTlsKey(): Promise<string> {
+  if (!existsSync(nextTlsKeyFile)) {
+    if (existsSync(tls.keyFile) && !existsSync(newOrdererFolder(unitHome)))
+      return loadIdentity(tls.keyFile).publicKeyPem;
+    await mkdir(dirname(tls.keyFile), { recursive: true, mode: 0o700 });
+    await writeDurably(nextTlsKeyFile, generateSigner('p256').privateKeyPem, { mode: 0o600 });
+  }
+  return loadIdentity(nextTlsKeyFile).publicKeyPem;
+}
+
+async function install(request: InstallRequest): Promise<void> {
+  const { settings: model, certificate, urls } = request;
+  const [card, folder] = [cardIn(request, 'The administrator'), unitFolder(model.id)];
+  // Only this machine knows at which of its addresses it can listen.
+  const own = ownSettings(card, model.id);
+  const settings = {
+    ...model,
+    api: { ...model.api, listen: own.api['listen'] },
+    transport: { ...own.transport, ...model.transport },
+  };
+  const { certificateFile } = readFolderConfig(folder, JSON.stringify(settings)).tls;
+  const isCertified = certificate !== undefined && certificateFile === tls.certificateFile;
+  if (!isCertified && certificateFile !== undefined && !existsSync(certificateFile))
+    throw new Failure(
+      'configuration',
+      `The network uses certificates of your own CA, and ${certificateFile} is missing. Put it there with its key, for the user verbatim.`,
+    );
+  const roots = [Uint8Array.from(Buffer.from(request.genesis, 'base64'))];
+  await installOrderer(unitHome, { card, settings, roots });
+  await asOwner(dirname(tls.keyFile), async () => {
+    if (!isCertified) return rm(nextTlsKeyFile, { force: true });
+    if (existsSync(nextTlsKeyFile)) await rename(nextTlsKeyFile, tls.keyFile);
+    await writeDurably(tls.certificateFile, certificate);
+  });
+  await asOwner(unitHome, () => writeFiles(request.files));
+  await asOwner(folder, () => writeDurably(introductionFile(folder), formatIntroduction({ urls })));
+  await start(folder);
+}
+
+async function writeFiles(files: SharedFiles): Promise<void> {
+  for (const name of sharedNames)
+    if (files[name] !== undefined)
+      await writeDurably(join(unitHome, name), files[name], { mode: 0o600 });
+}
+
+async function start(folder: string): Promise<void> {
+  await startOrderer(folder, true);
+  const config = readFolderConfig(folder);
+  const options = { live: true, hasTls: config.tls.certificateFile !== undefined };
+  for (
+    const endMs = performance.now() + startTimeoutMs;
+    performance.now() < endMs;
+    await sleep(250)
+  ) {
+    if (await probe(config.api.listen, options, '').catch(() => undefined)) return;
+    const reason = findExitReason(folder);
+    if (reason !== undefined) throw new Failure('failed', `Its orderer has exited. ${reason}`);
+  }
+}
+
+/** Settings override the chain, so those that name an orderer must follow it. Only they have the fallback. */
+function updateOverrides(folder: string, id: number, addresses: Addresses): Promise<void> {
+  const { api, transport } = readSettingsFile(settingsFile(folder));
+  return setAddresses([folder], id, {
+    api: api.endpoints?.[id] && addresses.api,
+    transport: transport.addresses?.[id] && addresses.transport,
+    fallback: transport.fallback && addresses.fallback,
+  });
+}
+
+async function retire(id: number, keptKey: string | undefined): Promise<void> {
+  const folder = unitFolder(id);
+  if (!existsSync(folder) || (keptKey && hasKey(ordererKeyFile(folder), keptKey))) return;
+  await stopOrderer(folder);
+  stopServiceCounter(id);
+  keepOldFolder(folder);
+  await syncEntry(unitHome);
+}

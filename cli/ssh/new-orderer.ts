@@ -1,0 +1,127 @@
+/** The two steps of a new orderer on another machine: it makes its keys and shows its card, and is then installed. */
+import { createPublicKey } from 'node:crypto';
+import { attempt } from '../../base/attempt.ts';
+import { type Addresses, addressesError } from '../../ledger/config/addresses.ts';
+import type { ConsenterEntry } from '../../ledger/config/membership.ts';
+import { type Card, parseCard } from '../../ledger/consortium/card.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { withoutBrackets } from '../machine/addresses.ts';
+import { unitName } from '../machine/unit.ts';
+import { openNetwork, readGenesisFile } from '../network/home.ts';
+import { type PerConsenter, readSettings } from '../network/orderer-settings.ts';
+import { fetchChannelState } from '../network/orderers.ts';
+import { waitForState } from '../supervisor/orderer-state.ts';
+import { Failure } from '../terminal/failure.ts';
+import { ask } from './connection.ts';
+import { chainOf, readSharedFiles } from './machines.ts';
+import type { Answer, CardRequest } from './requests.ts';
+import { certifyHost } from './tls.ts';
+
+export type NewOrderer = {
+  readonly id: number;
+  readonly destination: string;
+  readonly card: Card;
+  /** The public key for its certificate, in PEM. */
+  readonly tlsKey: string;
+};
+
+/** Orderers refuse the blocks of one whose clock differs by more. */
+const clockDifferenceMsMax = 2_000;
+
+export function cardIn({ card = '' }: Answer, destination: string): Card {
+  const parsed = parseCard(nodeCrypto, Uint8Array.from(Buffer.from(card, 'base64')));
+  if (typeof parsed !== 'string') return parsed;
+  throw new Failure('unverified', `${destination} sent an invalid card: ${parsed}.`);
+}
+
+export function publicKeyIn(
+  { publicKey = '' }: Answer,
+  destination: string,
+  type: 'ec' | 'ed25519',
+): string {
+  const key = attempt(() => createPublicKey(publicKey));
+  if (key?.asymmetricKeyType === type)
+    return key.export({ format: 'pem', type: 'spki' }).toString();
+  throw new Failure('unverified', `${destination} sent an invalid public key.`);
+}
+
+/** A machine chooses only its keys. The rest of its card must be as requested. */
+export async function fetchCard(
+  destination: string,
+  chain: string,
+  request: Omit<CardRequest, 'kind'>,
+): Promise<NewOrderer> {
+  const { id, addresses, hasCounter } = request;
+  const fault = addressesError(addresses);
+  if (fault !== undefined) throw new Failure('usage', `Orderer ${id} cannot be created: ${fault}.`);
+  const beginMs = Date.now();
+  const answer = await ask(destination, chain, { kind: 'card', ...request });
+  const card = cardIn(answer, destination);
+  const isAsRequested =
+    isSamePlace(card.addresses, addresses) &&
+    (card.counter !== undefined) === hasCounter &&
+    (card.memberKey ?? card.clientKey) === undefined;
+  if (!isAsRequested)
+    throw new Failure('unverified', `${destination} sent another card than was requested.`);
+  const timeMs = Date.parse(answer.time ?? '');
+  if (Math.max(beginMs - timeMs, timeMs - Date.now()) > clockDifferenceMsMax)
+    throw new Failure(
+      'configuration',
+      `The clock of ${destination} differs from this machine's by more than ${clockDifferenceMsMax / 1000} s: it shows ${new Date(timeMs).toISOString()}.`,
+    );
+  return { id, destination, card, tlsKey: publicKeyIn(answer, destination, 'ec') };
+}
+
+export const isSamePlace = (a: Addresses | undefined, b: Addresses): boolean =>
+  a?.api === b.api && a.transport === b.transport;
+
+/** Two names of one machine give the same key. */
+export function requireOwnMachines(orderers: readonly Omit<NewOrderer, 'tlsKey'>[]): void {
+  for (const orderer of orderers) {
+    const first = orderers.find(({ card }) => card.ordererKey === orderer.card.ordererKey)!;
+    if (first === orderer) continue;
+    throw new Failure(
+      'usage',
+      `${first.destination} and ${orderer.destination} are the same machine. Each orderer needs its own.`,
+    );
+  }
+}
+
+/** Installs the orderer with the settings of its model in `home`, and waits until it responds. */
+export async function installAt(
+  home: string,
+  { id, destination, card, tlsKey }: NewOrderer,
+  consenters: readonly Pick<ConsenterEntry, 'id' | 'addresses'>[],
+): Promise<void> {
+  const { api, transport, ...rest } = readSettings(openNetwork(home), id);
+  const others = consenters.filter((each) => each.id !== id);
+  // Settings override the chain, so they have only the addresses that the chain lacks.
+  const ids = [id, ...others.flatMap((each) => (each.addresses ? [] : each.id))];
+  const select = (all: PerConsenter = {}): PerConsenter =>
+    Object.fromEntries(Object.entries(all).filter(([each]) => ids.includes(Number(each))));
+  const url = card.addresses.api;
+  await ask(destination, chainOf(home), {
+    kind: 'install',
+    card: Buffer.from(card.bytes).toString('base64'),
+    genesis: Buffer.from(readGenesisFile(home)).toString('base64'),
+    settings: {
+      ...rest,
+      api: { ...api, endpoints: select(api.endpoints) },
+      transport: { ...transport, addresses: select(transport.addresses) },
+    },
+    files: readSharedFiles(home),
+    certificate: await certifyHost(home, withoutBrackets(new URL(url).hostname), tlsKey),
+    urls: Object.fromEntries(
+      others.flatMap((each) => (each.addresses ? [[each.id, each.addresses.api]] : [])),
+    ),
+  });
+  await waitForState(id, () => fetchChannelState(url, id), {
+    name: `responding at ${url}`,
+    isReached: ({ state, isOpening }) => state !== 'unreachable' && !isOpening,
+    advice: adviseAbout(id, destination),
+  });
+  console.error(`Orderer ${id} runs on ${destination}.`);
+}
+
+export const adviseAbout = (id: number, destination: string): string =>
+  `Check the firewall of ${destination}, and \`journalctl --unit ${unitName(id)}\` there. Then run the same command again.`;
