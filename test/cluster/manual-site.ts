@@ -1,10 +1,10 @@
 /** The machines of an administrator and of the orderers, on which the blocks of the manual are run. */
-import { appendFileSync, copyFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, copyFileSync, existsSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Test } from 'tap';
 import type { CommandResult } from '../support/command-line.ts';
-import { bootMachine, type Checkouts, type Machine } from '../support/machines.ts';
+import { bootMachine, type Checkouts, type Machine, skipReason } from '../support/machines.ts';
 import { linesThatFail, readShellBlocks, type ShellBlock } from '../support/manual-pages.ts';
 import { type Host, makeHosts } from '../support/network-namespaces.ts';
 import { root } from '../support/sources.ts';
@@ -173,24 +173,26 @@ export const installVerbatim = (machine: Machine) =>
   machine.run(`ln -s verbatim-0.5.0 /opt/verbatim
     ln -s /opt/verbatim/deploy/verbatim.mjs /usr/local/bin/verbatim`);
 
-/** Each stop would take 5 s. */
-export const withoutDrain = (machine: Machine) =>
-  machine.run('echo VERBATIM_DRAIN_SECONDS=0 >> /etc/default/verbatim');
-
-/** "Prepare a new machine as in Install" */
-export async function prepareMachine(site: Site, last: number, id: number): Promise<Machine> {
-  const machine = await site.boot(last);
-  for (const position of [1, 3]) await site.pasteOn(machine, id, 'Install', position);
-  await withoutDrain(machine);
+/** Installs the command by the manual, and lets the administrator log in. */
+export async function prepareMachine(site: Site, machine: Machine): Promise<Machine> {
+  await site.pasteOn(machine, 2, 'Install', 1);
+  // Each stop would take 5 s.
+  await machine.run('echo VERBATIM_DRAIN_SECONDS=0 > /etc/default/verbatim');
+  await site.serveSsh(machine);
   return machine;
 }
 
-/** "Install this archive on a new machine" */
-export async function installArchive(site: Site, id: number): Promise<Machine> {
-  const machine = await prepareMachine(site, id, id);
-  site.move(`orderer${id}.tgz`, site.administrator, machine);
-  await site.pasteOn(machine, id, 'Install', 4);
-  return machine;
+/** Why the machines cannot be reached by ssh; false if they can. */
+export const sshSkipReason = () => skipReason() || (!existsSync(sshd) && 'no sshd');
+
+export const atAdministrator = (site: Site, command: string) =>
+  site.administrator.run(`verbatim ${command}`);
+
+/** Throws if the command fails: the later steps would only fail, too. */
+export async function administer(site: Site, command: string): Promise<CommandResult> {
+  const result = await atAdministrator(site, command);
+  if (result.code === 0) return result;
+  throw new Error(`${command}:\n${result.stdout}${result.stderr}`);
 }
 
 /** The versions that the manual installs. */

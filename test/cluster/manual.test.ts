@@ -2,25 +2,22 @@
  * Takes the shell blocks from the manual, and runs each on the machine that the text names. Between
  * them, it gives the commands the wrong conditions that they must detect.
  */
-import { copyFileSync } from 'node:fs';
-import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { type Machine, skipReason } from '../support/machines.ts';
+import type { Machine } from '../support/machines.ts';
 import {
+  administer,
+  atAdministrator,
   checkouts,
-  installArchive,
+  installVerbatim,
   prepareMachine,
   requireOrdering,
   Site,
-  withoutDrain,
+  sshSkipReason,
 } from './manual-site.ts';
 
-const skip = skipReason();
+const skip = sshSkipReason();
 const folder2 = '/var/lib/verbatim/orderer2';
 const filesOfRoot = 'find /var/lib/verbatim -user root';
-
-const atAdministrator = (site: Site, command: string) =>
-  site.administrator.run(`verbatim ${command}`);
 
 async function newestBlock(site: Site): Promise<string> {
   return JSON.parse((await atAdministrator(site, 'get block latest')).stdout).number;
@@ -28,26 +25,28 @@ async function newestBlock(site: Site): Promise<string> {
 
 async function install(t: Test, site: Site): Promise<void> {
   const { administrator, orderers } = site;
-  for (const position of [1, 2, 3]) await site.paste('Install', position);
-  // Pasted once more, it must not overwrite the archives, which have the only keys.
-  await administrator.run(site.script('Install', 2));
-  for (const [id, machine] of orderers) {
-    site.move(`orderer${id}.tgz`, administrator, machine);
-    await withoutDrain(machine);
-  }
-  await site.paste('Install', 4);
-  t.match(await site.paste('Install', 5), { stdout: /block 1, index 0/ });
-
-  const added = await atAdministrator(site, 'network clients add shop --role reader > shop.token');
-  t.match(added.stderr, /no effect until .*install -o verbatim/);
-  for (const { home } of orderers.values())
-    copyFileSync(join(administrator.home, 'ledger/clients.json'), join(home, 'clients.json'));
-  await site.paste('Install', 6);
-  t.match(await administrator.run('VERBATIM_TOKEN=$(< shop.token) verbatim get block 0'), {
-    code: 0,
+  await site.pasteOn(administrator, 2, 'Install', 1);
+  for (const id of [1, 2]) await prepareMachine(site, site.orderer(id));
+  await site.serveSsh(site.orderer(3));
+  t.match(await atAdministrator(site, 'network init --ssh root@h1 root@h2 root@h3 root@h4'), {
+    code: 3,
+    stderr: /^root@h3 cannot run verbatim.*\nssh could not log in at root@h4: .*refused/,
   });
+  await installVerbatim(site.orderer(3));
+  await site.orderer(3).run('echo VERBATIM_DRAIN_SECONDS=0 > /etc/default/verbatim');
+  await prepareMachine(site, site.orderer(4));
+  t.match(await site.paste('Install', 2), { stdout: /block 1, index 0/ });
+
+  await site.paste('Clients');
+  const ask = (id: number) =>
+    `curl -so /dev/null -w '%{http_code} ' --cacert ledger/ca.pem -H "Authorization: Bearer $(< prometheus.token)" https://h${id}:8101/metrics`;
+  const askAll = async () =>
+    (await administrator.run([...orderers.keys()].map(ask).join(';'))).stdout;
+  t.equal(await askAll(), '200 200 200 200 ');
+  await administer(site, 'network clients remove prometheus');
+  t.equal(await askAll(), '401 401 401 401 ');
   const file = '--file /var/lib/verbatim/clients.json';
-  await site.orderer(2).run(`verbatim network clients add shop --role reader --replace ${file}`);
+  await site.orderer(2).run(`verbatim network clients add shop --role reader ${file}`);
   t.match(
     await site.orderer(2).run(filesOfRoot),
     { stdout: /^$/ },
@@ -101,9 +100,7 @@ async function rekey(t: Test, site: Site): Promise<void> {
   const machine = site.orderer(2);
   const before = await newestBlock(site);
   await site.orderer(4).run('systemctl stop verbatim-orderer@4');
-  const steps = await administrator.run(`${site.script('Replace', 1)} ls`);
-  t.match(steps.stderr, /2 of 4 orderers can vote/);
-  t.notMatch(steps.stdout, 'orderer2.tgz', 'a refused replacement leaves no archive to install');
+  t.match((await administrator.run(site.script('Replace', 1))).stderr, /2 of 4 orderers can vote/);
   await atAdministrator(site, 'keygen other.pem > other.pub');
   t.match(await atAdministrator(site, 'network rekey 3 --public-key other.pub'), {
     code: 1,
@@ -113,11 +110,7 @@ async function rekey(t: Test, site: Site): Promise<void> {
     code: 1,
     stderr: /Orderer 4 does not respond/,
   });
-  t.match(
-    (await atAdministrator(site, 'network rekey 2')).stdout,
-    `keygen ${folder2}/key.pem.next`,
-  );
-  await site.paste('Rekey', 1);
+  await machine.run(`verbatim keygen ${folder2}/key.pem.next > orderer2.pub`);
   site.move('orderer2.pub', machine, administrator);
   await machine.run(`chown root ${folder2}/key.pem.next`);
   t.match(await atAdministrator(site, 'network rekey 2 --public-key orderer2.pub'), {
@@ -132,70 +125,83 @@ async function rekey(t: Test, site: Site): Promise<void> {
   await machine.run(`mv ${folder2}/key.pem{.away,}; rm ${folder2}/key.pem.next`);
   t.equal(await newestBlock(site), before, 'the channel was not changed');
 
-  await site.paste('Rekey', 1);
-  site.move('orderer2.pub', machine, administrator);
-  for (const position of [2, 3]) await site.paste('Rekey', position);
+  await site.paste('Rekey');
   await site.orderer(4).run('systemctl start verbatim-orderer@4');
   await requireOrdering(t, site, 'with the new key');
 }
 
 async function replace(t: Test, site: Site): Promise<void> {
-  const { stdout } = await site.paste('Replace', 1);
-  const printed = stdout.replaceAll(/^ +/gm, '');
-  t.ok(printed.includes(site.script('Replace', 2)), 'the command prints the steps of the page');
-  t.notMatch(stdout, /scp|verbatim start|transport.addresses/);
-  site.move('orderer2.tgz', site.administrator, site.orderer(2));
-  for (const position of [2, 3]) await site.paste('Replace', position);
+  t.match(await atAdministrator(site, 'network replace 2 --ssh root@h3'), {
+    code: 1,
+    stderr: /root@h3: It is the machine of orderer 3/,
+  });
+  await site.paste('Replace');
   await requireOrdering(t, site, 'with the replaced orderer');
 }
 
-async function addAndRemove(t: Test, site: Site): Promise<void> {
-  await site.paste('Add', 1);
-  const machine = await installArchive(site, 5);
-  t.match(
-    await atAdministrator(site, 'network add --api 10.0.0.6:8001 --transport 10.0.0.6:7001'),
-    {
-      code: 1,
-      stderr: /--api 10.0.0.5:8001 .* is unfinished for orderer 5/,
-    },
-  );
-  await site.pasteOn(site.orderer(1), 1, 'Add', 2);
-  t.match(await atAdministrator(site, 'network add'), {
+async function addAndRemove(t: Test, site: Site): Promise<Machine> {
+  const machine = await prepareMachine(site, await site.boot(5));
+  // The first run is killed when the new orderer has started, and is no member yet.
+  await site.administrator.run(`${site.script('Add', 1).trim()} 2> add.log &
+    until grep -qs 'runs on' add.log; do kill -0 $! || break; sleep 0.05; done; kill -KILL $!`);
+  t.match(await atAdministrator(site, 'network add --ssh root@h6'), {
     code: 1,
-    stdout: /do not know the address of orderer 5.*\n1. On the machines of the orderers 2, 3, 4,/,
+    stderr: /h5.* is unfinished for orderer 5/,
   });
-  for (const position of [2, 3]) await site.paste('Add', position);
+  await site.paste('Add');
+  t.match(await site.paste('Add'), { stdout: /Orderer 5 is at .* already/ });
   site.orderers.set(5, machine);
   await requireOrdering(t, site, 'with five');
-  t.match(await atAdministrator(site, 'network status'), { code: 0, stdout: /^5 +ready/m });
-  t.match(await site.paste('Remove', 1), { stdout: /systemctl disable --now verbatim-orderer@5/ });
-  await site.paste('Remove', 2);
+  await site.paste('Remove');
   site.orderers.delete(5);
+  t.match(await machine.run('systemctl is-active verbatim-orderer@5'), { code: 1 });
+  return machine;
+}
+
+async function installGateway(t: Test, site: Site, machine: Machine): Promise<void> {
+  await site.paste('systemd', 1);
+  for (const name of ['gateway.pem', 'gateway.token', 'genesis.block', 'ca.pem'])
+    site.move(name, site.administrator, machine);
+  await site.pasteOn(machine, 2, 'systemd', 2);
+  const created = await machine.run(`
+    until verbatim coordination ls /; do systemctl is-active verbatim-gateway || exit 1; sleep 0.5; done
+    verbatim coordination create /greeting hello`);
+  t.match(created, { code: 0 }, 'a gateway serves');
+  await machine.lose();
 }
 
 async function move(t: Test, site: Site): Promise<void> {
-  const machine = await prepareMachine(site, 6, 2);
-  await site.paste('Move', 1);
-  site.move('orderer2.tgz', site.orderer(2), machine);
-  await site.orderer(2).lose();
-  site.orderers.set(2, machine);
-  for (const position of [2, 3]) await site.paste('Move', position);
+  const earlier = site.orderer(2);
+  site.orderers.set(2, await prepareMachine(site, await site.boot(6)));
+  await site.paste('Move');
+  t.match(await earlier.run('systemctl is-active verbatim-orderer@2'), { code: 1 });
   await requireOrdering(t, site, 'with the moved orderer');
 }
 
+async function loseMachine(site: Site, id: number): Promise<Machine> {
+  const lost = site.orderer(id);
+  await lost.lose();
+  site.orderers.set(id, await prepareMachine(site, await site.boot(id)));
+  return lost;
+}
+
 async function loseMachines(t: Test, site: Site): Promise<void> {
-  for (const id of [3, 4]) await site.orderer(id).lose();
+  for (const id of [3, 4]) await loseMachine(site, id);
   t.match(await site.paste('Lost machines'), { stderr: /there will be two chains/ });
-  for (const id of [3, 4]) site.orderers.set(id, await installArchive(site, id));
   await requireOrdering(t, site, 'with two new orderers');
-  t.match(await atAdministrator(site, 'network channels add trade'), { code: 0 });
-  t.match(
-    await atAdministrator(site, 'network add --api 10.0.0.7:8001 --transport 10.0.0.7:7001'),
-    {
-      code: 1,
-      stdout: /^Orderer 6 does not respond at https:\/\/10.0.0.7:8001/,
-    },
+}
+
+/** Compares the files with private keys on all machines. */
+async function checkKeys(t: Test, site: Site): Promise<void> {
+  const list = async (machine: Machine, folder: string) =>
+    (await machine.run(`grep -rl 'PRIVATE KEY' ${folder} | sort | xargs sha256sum`)).stdout;
+  const own = await list(site.administrator, 'ledger');
+  t.strictSame(own.match(/(?<=ledger\/).+/g), ['admin/ca.key', 'admin/key.pem', 'client/key.pem']);
+  const others = await Promise.all(
+    [...site.orderers.values()].map((machine) => list(machine, '/var/lib')),
   );
+  const hashes = [own, ...others].join('').match(/^\w+/gm)!;
+  t.strictSame([hashes.length, new Set(hashes).size], [11, 11], 'each key is on one machine');
 }
 
 async function backUpAndRestore(t: Test, site: Site): Promise<void> {
@@ -203,41 +209,32 @@ async function backUpAndRestore(t: Test, site: Site): Promise<void> {
   const onEach = (work: (id: number, machine: Machine) => Promise<unknown>) =>
     Promise.all([...site.orderers].map(([id, machine]) => work(id, machine)));
   await onEach((id, machine) => site.pasteOn(machine, id, heading, 1));
-  await site.paste(heading, 2);
+  for (const position of [2, 3]) await site.paste(heading, position);
   await requireOrdering(t, site, 'with one restored orderer');
 
   // All are restored, and one of them on a new machine.
   await onEach((id, machine) => machine.run(`systemctl stop verbatim-orderer@${id}`));
-  const lost = site.orderer(3);
-  await lost.lose();
-  site.orderers.set(3, await prepareMachine(site, 3, 3));
-  site.move('orderer3.backup', lost, site.orderer(3));
-  // The last line of the block waits until the orderer is ready, and so for the restart.
-  const restored = onEach((id, machine) => site.pasteOn(machine, id, heading, 2));
-  const restarted = onEach((id, machine) =>
-    machine.run(`until systemctl is-active verbatim-orderer@${id}; do sleep 0.2; done`),
-  ).then(() => site.paste('Restart'));
-  const [{ stderr }] = await Promise.all([restarted, restored]);
+  site.move('orderer3.backup', await loseMachine(site, 3), site.orderer(3));
+  await onEach((id, machine) => site.pasteOn(machine, id, heading, 2));
+  await site.paste('Without ssh or systemd');
+  const { stderr } = await site.paste('Restart');
   t.match(stderr, /Their transactions are lost/);
   await requireOrdering(t, site, 'after all were restored');
 }
 
-t.test('manual: the steps for systemd work as pasted', { skip }, async (t) => {
-  const site = await Site.create(t, { pages: ['docs/operations.md', 'docs/backup.md'], checkouts });
+t.test('manual: the steps for one owner work as pasted', { skip }, async (t) => {
+  const pages = ['docs/operations.md', 'docs/backup.md', 'docs/coordination-deployment.md'];
+  const site = await Site.create(t, { pages, checkouts });
   await install(t, site);
   await checkFolderCommands(t, site);
   await site.paste('Channels');
-  const switchOff = 'network settings fastPath=false strictBlocks=false';
-  t.match(await atAdministrator(site, switchOff), { code: 0 });
-  await site.paste('The fast path');
-  await site.paste('Strict blocks');
-  await site.paste('Hardened channels');
   await rekey(t, site);
   await replace(t, site);
-  await addAndRemove(t, site);
+  await installGateway(t, site, await addAndRemove(t, site));
+  await backUpAndRestore(t, site);
   await move(t, site);
   await loseMachines(t, site);
-  await backUpAndRestore(t, site);
+  await checkKeys(t, site);
   for (const [id, machine] of site.orderers) await site.pasteOn(machine, id, 'Upgrade');
   await requireOrdering(t, site, 'after the upgrade');
   t.match(await atAdministrator(site, 'verify chain'), { code: 0 });
@@ -245,6 +242,7 @@ t.test('manual: the steps for systemd work as pasted', { skip }, async (t) => {
   t.match(await atAdministrator(site, 'network settings pruning=allowed'), { code: 0 });
   await site.paste('Size a disk');
   await requireOrdering(t, site, 'with small windows');
-  const unused = site.unused.filter((name) => !name.includes('Without systemd'));
+  // `manual-by-hand.test.ts` has the settings of an upgraded network.
+  const unused = site.unused.filter((name) => !/coordination|fast path|Strict|Hardened/.test(name));
   t.strictSame(unused, [], 'every other block was run');
 });

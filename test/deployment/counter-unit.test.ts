@@ -2,7 +2,6 @@
 import { chmodSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { createCounter } from '../../counter/process/folder.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { makeVolume, runContainer, startContainer } from './containers.ts';
@@ -31,18 +30,14 @@ t.test(
   { skip: skipReason('containers') },
   async (t) => {
     const folder = await makeTempFolder(t);
-    const home = join(folder, 'network');
-    const members = await Promise.all(
-      [1, 2, 3].map((id) => createCounter(join(home, `counter${id}`), { isMovable: true })),
-    );
-    const [pack, install] = readProjectFile('docs/fault-models.md').match(/(?<=```sh\n)[^`]+/g)!;
+    const [install] = readProjectFile('docs/fault-models.md').match(/(?<=```sh\n)[^`]+/g)!;
     mkdirSync(join(folder, 'etc/systemd/system'), { recursive: true });
-    const steps = `${pack}${install}`
+    const steps = install
       .replace(/\/(etc|var\/lib)\//g, `${folder}$&`)
       .replaceAll('/opt/verbatim', root)
       .replace('verbatim-counter:verbatim', `${counterUser}:${ordererUser}`);
-    const stubs = `VERBATIM_HOME=${home}; cd ${folder}; useradd() { :; }; systemctl() { :; }`;
-    await outputOf(['sh', '-ec', `${stubs}\n${steps}`]);
+    const stubs = `verbatim() { ${process.execPath} ${root}/deploy/verbatim.mjs "$@"; }; useradd() { :; }; systemctl() { :; }`;
+    const entry = await outputOf(['sh', '-ec', `${stubs}\n${steps}`]);
     t.ok(readFileSync(join(folder, 'etc/systemd/system/verbatim-counter@.service')));
 
     const mounts = [
@@ -60,8 +55,7 @@ t.test(
     const runAs = (user: number, words: string) =>
       runContainer({ command: words.split(' '), mounts, user });
     const show = `verbatim counter show --socket ${socket}`;
-    const { key, instance } = members[1]!;
-    t.match(await runAs(ordererUser, show), { code: 0, stdout: `${key}:${instance}\n` });
+    t.match(await runAs(ordererUser, show), { code: 0, stdout: /^\w+:\w+$/m.exec(entry)![0] });
     t.match(await runAs(stranger, show), { code: 4, stderr: 'this user may not open' });
     for (const words of [`cat ${mounts[0]!.target}/key.pem`, `rm -f ${socket}`])
       t.match(await runAs(ordererUser, words), { code: 1, stderr: 'Permission denied' });
