@@ -460,9 +460,11 @@ const restartState = object(
     isConfigInForce: bool,
     isRecovering: bool,
     hasVotingQuorum: bool,
+    hasStopped: described(bool, 'A restart has ended its votes, and it has no blocks to copy.'),
+    namedTip: described(digest, 'The tip that it is told to copy, or to continue by a restart.'),
     counter,
   },
-  ['counter'],
+  ['hasStopped', 'namedTip', 'counter'],
 );
 
 /** The answer to one step of a restart. */

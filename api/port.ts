@@ -238,7 +238,10 @@ export interface Administration {
    */
   restart(block: Uint8Array, approval: Uint8Array | undefined): Promise<string | undefined>;
   /** Undefined if the request is malformed. */
-  takeRestartStep(request: Uint8Array): Promise<RestartAnswerJson | undefined>;
+  takeRestartStep(
+    request: Uint8Array,
+    isFromPeer?: boolean,
+  ): Promise<RestartAnswerJson | undefined>;
   reportVotedBlocks(): Promise<VotedBlocksJson>;
   /** With the approvals of the administrators, it also signs the blocks. */
   checkVotedBlocks(

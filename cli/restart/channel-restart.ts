@@ -29,6 +29,7 @@ import { Failure } from '../terminal/failure.ts';
 import { ChainWait, type CommonChain, type WaitOptions } from './common-chain.ts';
 import { pause } from './contact.ts';
 import { refusalFailure } from './losses.ts';
+import { findAwaited, readSignatures, takingOrders } from './own-orderer.ts';
 import type { Surveyor } from './survey.ts';
 
 /** After its start, and in a new epoch, an orderer refuses some steps until it has heard that the others do not vote. */
@@ -68,6 +69,8 @@ export class ChannelRestart {
   readonly #options: ChannelOptions;
   /** By consenter. Each gets the time for a repair once, so that a liar cannot delay every round. */
   readonly #repairDeadlinesMs = new Map<number, number>();
+  /** In a consortium, after `passed on`: the consenters whose members have to run the command next. */
+  awaited: readonly number[] = [];
 
   constructor(surveyor: Surveyor, options: ChannelOptions) {
     this.surveyor = surveyor;
@@ -82,11 +85,12 @@ export class ChannelRestart {
 
   /** Changes nothing. */
   async plan(chain: CommonChain, round = 0): Promise<RestartPlan> {
-    const { record, acceptedLosses, runtime } = this.surveyor.options;
+    const { record, acceptedLosses, runtime, own } = this.surveyor.options;
     const { passedOn, print } = this.#options;
     const earlier = passedOn?.read(chain.height).map((block) => withoutSignatures(block)!);
+    const isEarly = findAwaited(this.surveyor.options, chain).some((id) => id !== own);
     // If an interrupted command has signed the restart block, no voted block may be kept in its place.
-    const asked = record?.find(chain.tip) ? withoutJournals(chain) : chain;
+    const asked = isEarly || record?.find(chain.tip) ? withoutJournals(chain) : chain;
     const deadlines = this.#repairDeadlinesMs;
     for (; ; await pause(runtime, 2_000)) {
       const startMs = runtime.now();
@@ -127,6 +131,8 @@ export class ChannelRestart {
       const plan = await this.plan(hasMore ? chain : withoutJournals(chain), round++);
       const later = await this.findChain();
       if (later?.tip !== tip) continue;
+      this.awaited = findAwaited(this.surveyor.options, chain, later);
+      if (this.awaited.length > 0) return 'passed on';
       // An orderer that has fallen silent since its report may have got a block meanwhile.
       if (later.absent.some((id) => all.some((peer) => peer.id === id)))
         await checkPlan(later, await this.plan(withoutJournals(later)));
@@ -140,7 +146,7 @@ export class ChannelRestart {
 
   /** Returns those that refuse. A correct orderer never does so for long, but one that does not answer may still vote. */
   async #endVotes({ config, peers, laggards }: CommonChain): Promise<{ id: number }[]> {
-    const all = [...peers, ...laggards];
+    const all = takingOrders(this.surveyor.options, [...peers, ...laggards]);
     const { refusals } = await this.#repeat(
       all,
       { kind: 'abstain' },
@@ -179,6 +185,8 @@ export class ChannelRestart {
     await passedOn?.write(blocks.slice(lacking ? count : -1));
     if (lacking === undefined || passedOn !== undefined) return lacking === undefined;
     const others = peers.filter(({ id }) => !lacking.signers.includes(id));
+    this.awaited = others.map(({ id }) => id);
+    if (this.surveyor.options.own !== undefined) return false;
     const refusals = others.map(({ id }) => ({ id, why: 'it gives no valid signature' }));
     throw refusalFailure(config.channel, 'signed the voted blocks', refusals);
   }
@@ -190,6 +198,8 @@ export class ChannelRestart {
   async #collectSignatures(chain: CommonChain, blocks: readonly Uint8Array[]): Promise<Answer[]> {
     const result = 'signed the voted blocks';
     const sign = () => this.#order(chain, { kind: 'sign', blocks }, result);
+    if (this.surveyor.options.own !== undefined)
+      return [...(await readSignatures(chain, blocks)), ...(await sign())];
     const answers = await sign();
     if (answers.length === chain.peers.length) return answers;
     const { members } = await this.surveyor.survey();
@@ -216,7 +226,7 @@ export class ChannelRestart {
     const { record } = this.surveyor.options;
     const signed = record?.find(chain.tip);
     const block = signed ?? (await createBlock(chain));
-    if (signed === undefined) await this.#announce(chain, block);
+    if (signed === undefined) await this.announce(chain, block);
     // The signed block is valid by itself, so it leaves the administrator only when it is remembered.
     await record?.remember(block);
     await this.append(chain, [block]);
@@ -241,7 +251,7 @@ export class ChannelRestart {
   }
 
   /** All orderers are told before any gets the block: one that fetched it before its announcement would not vote. */
-  async #announce(chain: CommonChain, block: Uint8Array): Promise<void> {
+  async announce(chain: CommonChain, block: Uint8Array): Promise<void> {
     // Without the setting, there may be orderers of earlier versions. They accept only a signed announcement.
     const announcement = chain.config.settings.strictBlocks ? withoutSignatures(block)! : block;
     await this.#order(
@@ -256,7 +266,8 @@ export class ChannelRestart {
     await this.#order(chain, { kind: 'append', blocks }, 'stored the blocks');
   }
 
-  async #order({ config, peers }: CommonChain, step: Step, result: string): Promise<Answer[]> {
+  async #order(chain: CommonChain, step: Step, result: string): Promise<Answer[]> {
+    const [{ config }, peers] = [chain, takingOrders(this.surveyor.options, chain.peers)];
     const tolerated = refusalsMax(config, peers.length);
     const { answers, refusals } = await this.#repeat(peers, step, tolerated);
     if (refusals.length <= tolerated) return answers;

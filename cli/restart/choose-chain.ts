@@ -13,6 +13,7 @@ import { textOf } from '../../orderer/restart/restart-plan.ts';
 import { Failure } from '../terminal/failure.ts';
 import { readEarlierTips } from './earlier-tips.ts';
 import { refusalFailure } from './losses.ts';
+import { takingOrders } from './own-orderer.ts';
 import type { ChainEnd, ChannelSurvey, Member, Shown, SurveyOptions } from './survey-types.ts';
 
 export const idsOf = (all: readonly { id: number }[]) => [...new Set(all.map(({ id }) => id))];
@@ -79,7 +80,9 @@ export class ChainChoice {
       this.#compared.clear();
     }
     // An orderer without a challenge takes no orders.
-    const unrevoked = members.filter(({ id, state }) => state.challenge && !this.#revoked.has(id));
+    const unrevoked = takingOrders(this.#options, members).filter(
+      ({ id, state }) => state.challenge && !this.#revoked.has(id),
+    );
     if (unrevoked.length > 0) {
       await Promise.allSettled(followers.map((follower) => follower.ask({ kind: 'follow' })));
       await Promise.all(unrevoked.map((member) => this.#revoke(config.channel, member)));

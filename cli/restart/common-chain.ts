@@ -12,6 +12,7 @@ import { Failure } from '../terminal/failure.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
 import { idsOf } from './choose-chain.ts';
 import { pause } from './contact.ts';
+import { requireNoRivalTip, takingOrders } from './own-orderer.ts';
 import type { Surveyor } from './survey.ts';
 import type { ChainEnd, ChannelSurvey, Member } from './survey-types.ts';
 
@@ -122,7 +123,7 @@ export class ChainWait {
   /** Tells the laggards where the chain ends. True if there is nobody left to wait for. */
   async #bringTogether(chain: CommonChain, idleMs: number): Promise<boolean> {
     const { config, members, peers, laggards, followers, absent, problems } = chain;
-    const { runtime, acceptedLosses } = this.#surveyor.options;
+    const { runtime, acceptedLosses, own } = this.#surveyor.options;
     const needed = absent.filter((id) => !isLossAccepted(acceptedLosses, id));
     const mayAnswer = absent.length > 0 && problems.length + followers.length > 0;
     const isAwaited = mayAnswer && idleMs < (needed.length > 0 ? timeoutMs : laggardMs);
@@ -137,8 +138,12 @@ export class ChainWait {
     const since = this.#laggingSinceMs;
     for (const { id } of peers) since.delete(id);
     if (laggards.length === 0) return true;
-    if (laggards.length > refusalsMax(config, members.length)) return false;
-    if (peers.length < config.faultModel.quorum) return idleMs >= timeoutMs;
+    if (own === undefined) {
+      if (laggards.length > refusalsMax(config, members.length)) return false;
+      if (peers.length < config.faultModel.quorum) return idleMs >= timeoutMs;
+    } else if (laggards.some(({ id }) => id === own)) {
+      return false;
+    }
     for (const { id } of laggards) since.set(id, since.get(id) ?? runtime.now());
     return laggards.every(({ id }) => runtime.now() - since.get(id)! >= laggardMs);
   }
@@ -150,8 +155,10 @@ export class ChainWait {
       const { height, tip } = reached < givenEnd.height ? givenEnd : chain;
       return { kind: 'follow', number: height - 1, tip } as const;
     };
+    const { options } = this.#surveyor;
+    requireNoRivalTip(options, chain);
     await Promise.allSettled([
-      ...chain.laggards.map(({ ask, state }) => ask(stepFrom(state.height))),
+      ...takingOrders(options, chain.laggards).map(({ ask, state }) => ask(stepFrom(state.height))),
       ...chain.followers.map((each) => each.ask(stepFrom(0))),
     ]);
   }

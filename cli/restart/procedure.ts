@@ -1,6 +1,6 @@
 /**
  * The restart of channels in which too many orderers are lost or have lost their votes, for REST networks
- * (`rest-network.ts`) and for Fabric's (`cli/fabric/restart.ts`):
+ * (`rest-network.ts`), consortia (`cli/consortium/restart-survivor.ts`) and Fabric's (`cli/fabric/restart.ts`):
  *
  * 1. Print what the restart would give up. Stop at each loss that the operator has not accepted.
  * 2. Copy the certified blocks that only peers have.
@@ -63,6 +63,7 @@ export type Restart = RestartConsent & {
   readonly confirm?: () => Promise<boolean>;
   /** Sentences about the risks that only this kind of network has. */
   readonly risks: readonly string[];
+  readonly onPlan?: (channel: string, plan: RestartPlan) => void;
   /** Defined only for a single channel. */
   readonly peers?: PeerChains;
 };
@@ -110,7 +111,7 @@ export async function prepareChannels(
 
 /** Prints what the plan would give up, and returns a Failure for each loss that is not accepted. */
 async function showPlan(
-  { print, acceptedLosses, isDryRun, lostOption, peers }: Restart,
+  { print, acceptedLosses, isDryRun, lostOption, peers, onPlan }: Restart,
   channel: ChannelToRestart,
   plan: RestartPlan,
   hasChanged: boolean,
@@ -123,6 +124,7 @@ async function showPlan(
     );
   const peerHeight = hasChanged ? 0 : (peers?.height ?? 0);
   print(describePlan(config.channel, plan, isDryRun).join('\n'));
+  onPlan?.(config.channel, plan);
   print(
     await describeRisks(channel, {
       config,

@@ -28,6 +28,13 @@ export const restLine = (url: string, administrator: Signer): Line => ({
   askEarlierVersion: (step) => askEarlierVersion(url, administrator, step),
 });
 
+/** A consortium has no earlier versions. Another member's orderer answers only questions. */
+export const memberLine = (url: string, route: 'steps' | 'questions'): Line => ({
+  address: url,
+  send: (body, timeoutMs) => send(`${url}/v1/restart/${route}`, body, timeoutMs),
+  askEarlierVersion: () => Promise.reject(new Error('its answer is empty')),
+});
+
 async function send(url: string, body?: Uint8Array, timeoutMs: number = stepTimeoutMs.other) {
   const response = await request(url, {
     signal: AbortSignal.timeout(timeoutMs),

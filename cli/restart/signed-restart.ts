@@ -13,7 +13,7 @@ import { writeDurably } from '../machine/durable-files.ts';
 import { Failure } from '../terminal/failure.ts';
 
 /** The simulator keeps the record in memory. */
-export type SignedRecord = Pick<SignedRestart, keyof SignedRestart>;
+export type SignedRecord = Omit<SignedRestart, 'read'>;
 
 export class SignedRestart {
   readonly #home: string;
@@ -25,13 +25,18 @@ export class SignedRestart {
     this.file = join(home, `signed-restart${channel === undefined ? '' : `.${channel}`}.block`);
   }
 
-  /** The block, if it follows the one with this hash. Throws a Failure if the file is damaged. */
+  /** The block, if it follows the one with this hash. */
   find(tip: string): Uint8Array | undefined {
+    const bytes = this.read();
+    return bytes && toHex(parseBlock(bytes)!.header.previousHash) === tip ? bytes : undefined;
+  }
+
+  /** Throws a Failure if the file is damaged. */
+  read(): Uint8Array | undefined {
     if (!existsSync(this.file)) return undefined;
     const bytes = readFileSync(this.file);
     const block = parseBlock(bytes);
-    if (block !== undefined && isIntact(block))
-      return toHex(block.header.previousHash) === tip ? bytes : undefined;
+    if (block !== undefined && isIntact(block)) return bytes;
     throw new Failure(
       'failed',
       `${this.file} is damaged, and nothing was changed. It held a restart block that an interrupted command had signed. Without the file, this command signs another one, and a faulty orderer that got the first could serve a second chain. Remove the file only if you accept that.`,

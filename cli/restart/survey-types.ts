@@ -43,4 +43,6 @@ export type SurveyOptions = Machine & {
   readonly lost: readonly number[];
   readonly acceptedLosses: AcceptedLosses;
   readonly record?: SignedRecord;
+  /** In a consortium, the only consenter that takes orders from this command (`own-orderer.ts`). */
+  readonly own?: number;
 };

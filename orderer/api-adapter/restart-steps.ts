@@ -26,7 +26,10 @@ export type StepAccess = {
 
 const configsPerAnswerMax = 16;
 
-/** Returns the function that answers a request. Its result is undefined if the request is malformed. */
+/**
+ * Returns the function that answers a request. Its result is undefined if the request is malformed. `isFromPeer`: the
+ * caller has no role here, and has only shown the key of another orderer.
+ */
 export function createStepHandler(epochs: EpochManager, access: StepAccess) {
   let serial = 0;
 
@@ -46,8 +49,12 @@ export function createStepHandler(epochs: EpochManager, access: StepAccess) {
     if (!isCurrent || request.consenter !== (findSelf()?.id ?? 0))
       return 'the request is for another orderer, epoch or start';
     if (request.serial < serial) return 'a later request has overtaken this one';
-    if (!access.isOperatorProved) {
-      const { approved, approvals } = request;
+    const { approved, approvals } = request;
+    if (config.consortium) {
+      const ownKey = services.crypto.publicKey(findSelf()?.signer.publicKeyPem ?? '');
+      if (!approvals.some((each) => ownKey?.verify(approved, each)))
+        return 'in a consortium, an orderer takes only orders that are signed with its own key';
+    } else if (!access.isOperatorProved) {
       const { count, quorum } = countApprovers(services.crypto, config, approved, approvals);
       if (count < quorum) return `${count} administrators have approved it, and ${quorum} must`;
     }
@@ -55,7 +62,14 @@ export function createStepHandler(epochs: EpochManager, access: StepAccess) {
     return undefined;
   }
 
-  return async (bytes: Uint8Array): Promise<RestartAnswerJson | undefined> => {
+  function admitPeer(request: Request): string | undefined {
+    if (isOrder(request)) return 'another orderer may only ask questions';
+    // These are costly, so a liar could slow down a running channel with them.
+    const isEarly = ['report', 'check'].includes(request.kind) && !epochs.restart.hasStopped;
+    return isEarly ? 'its member has not stopped this orderer' : undefined;
+  }
+
+  return async (bytes: Uint8Array, isFromPeer = false): Promise<RestartAnswerJson | undefined> => {
     const { crypto, store, configs, genesis } = epochs.channel.services;
     const request = parseRequest(crypto, bytes);
     if (request === undefined) return undefined;
@@ -65,7 +79,9 @@ export function createStepHandler(epochs: EpochManager, access: StepAccess) {
       (parseRawDataBlock(block)?.header.number ?? store.height) < store.height;
     const { kind, blocks } = request;
     const isDone = kind === 'append' && blocks.length > 0 && blocks.every(isStored);
-    const refusal = isOrder(request) && !isDone ? admitOrder(request) : undefined;
+    const refusal =
+      (isFromPeer ? admitPeer(request) : undefined) ??
+      (isOrder(request) && !isDone ? admitOrder(request) : undefined);
     const result = refusal ?? (await take(epochs, request));
     const answer: Answer = {
       genesis: toHex(genesis),
@@ -144,6 +160,7 @@ const challengeOf = ({ restart, channel }: EpochManager): string =>
 function describe(epochs: EpochManager, consenter: number, serial: number): RestartStateJson {
   const { channel, configs, restart, fetchGuard } = epochs;
   const { config, consensus, services } = channel;
+  const { hasStopped, namedTip } = restart;
   return {
     ...{ consenter, serial, challenge: challengeOf(epochs) },
     height: services.store.height,
@@ -152,6 +169,7 @@ function describe(epochs: EpochManager, consenter: number, serial: number): Rest
     isRecovering: consensus.recovering,
     hasVotingQuorum: restart.hasVotingQuorum,
     seenHeight: fetchGuard.seenHeight,
+    ...(config.consortium && { hasStopped, ...(namedTip && { namedTip }) }),
     ...(config.faultModel.name === 'hybrid' && { counter: counterStatus(epochs) }),
   };
 }

@@ -121,7 +121,7 @@ export class FetchGuard {
     const b = liarsIn([configs.newest, ...later]);
     const asked = { number: last.number, hash: toHex(last.headerHash) };
     if (await this.#isWitnessed(asked, configs.newest, b)) {
-      if (this.#openAnchor === undefined) this.#endSearch();
+      if (this.openAnchor === undefined) this.#endSearch();
       return blocks.length;
     }
     if (this.#refusedHeight <= store.height) {
@@ -179,7 +179,7 @@ export class FetchGuard {
   }
 
   /** That block, while the ledger lacks it. */
-  get #openAnchor(): Anchor | undefined {
+  get openAnchor(): Anchor | undefined {
     const anchor = this.#anchor;
     return anchor && anchor.number >= this.#dependencies.store.height ? anchor : undefined;
   }
@@ -187,7 +187,7 @@ export class FetchGuard {
   #startSearch(): void {
     const { remoteChains, configs } = this.#dependencies;
     if (this.#isClosed) return;
-    const anchor = this.#openAnchor;
+    const anchor = this.openAnchor;
     this.#search ??= this.#createSearch();
     for (const address of remoteChains.addresses(configs.newest))
       this.#search.start(this.#chainAt(address), anchor);
@@ -269,6 +269,10 @@ export class FetchGuard {
   onRestart(): void {
     this.#epoch = 'ended';
     this.follow(undefined);
+  }
+
+  get hasRestartBegun(): boolean {
+    return this.#epoch === 'ended';
   }
 
   /** Call before the channel of the next epoch is created. That epoch may have other addresses and certificates. */

@@ -88,6 +88,19 @@ export class OperatorRestart {
     return !isAbandoned && number > this.#dependencies.channel().config.block;
   }
 
+  /** True if ledger and journal are final. In a consortium, the other members wait for that. */
+  get hasStopped(): boolean {
+    const { fetchGuard, channel } = this.#dependencies;
+    const isCopying = !this.isAnnounced && fetchGuard.openAnchor !== undefined;
+    return fetchGuard.hasRestartBegun && channel().consensus.recovering && !isCopying;
+  }
+
+  /** The tip that the announced block follows, or else the one that this orderer has yet to copy. */
+  get namedTip(): string | undefined {
+    if (this.isAnnounced) return toHex(this.announced!.header.previousHash);
+    return this.#dependencies.fetchGuard.openAnchor?.hash;
+  }
+
   /** The hash of the block with this number that this orderer has signed or expects in a restart. */
   promisedHash(number: number): Uint8Array | undefined {
     const { announced, keeper } = this;
@@ -102,6 +115,7 @@ export class OperatorRestart {
     const config = configs.newest;
     const block = parseBlock(bytes);
     if (block === undefined) return notARestart;
+    if (config.consortium) return "in a consortium, only this orderer's own member announces it";
     if (!isRestartApproved(crypto, config, block, this.challenge, approval))
       return 'no administrator has approved the block for this start of the orderer';
     // One approval proves a majority only of one.

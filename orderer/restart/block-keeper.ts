@@ -94,14 +94,16 @@ export class BlockKeeper {
     return { blocks, hasMore: true };
   }
 
-  /** Changes nothing. */
+  /** Changes nothing. In a consortium it repeats the signatures given so far, which the other members collect. */
   async check(blocks: readonly Uint8Array[]): Promise<BlockVerdictJson> {
     const channel = this.#dependencies.channel();
-    const verdict = await checkBlocks(channel, blocks);
-    return {
-      ...(this.#findRefusal(channel, blocks.slice(0, verdict.accepted), false) ?? verdict),
-      signatures: [],
-    };
+    const checked = await checkBlocks(channel, blocks);
+    const verdict = this.#findRefusal(channel, blocks.slice(0, checked.accepted), false) ?? checked;
+    const valid = channel.config.consortium ? blocks.slice(0, verdict.accepted) : [];
+    const signed = valid.filter((block) => this.#signed.has(numberOf(block)));
+    if (signed.length > 0)
+      await new Promise<void>((resolve) => channel.services.journal.whenDurable(resolve));
+    return { ...verdict, signatures: signed.map((block) => signatureOf(channel, block)) };
   }
 
   /** The caller has authenticated the operator. Signs all of the blocks or none, and abstains, also for an empty list. */

@@ -60,6 +60,8 @@ export type RestartPlan = {
   readonly disregarded: readonly Loss[];
   /** The consenters that may report more when they have repaired their ledgers. */
   readonly repairing: readonly number[];
+  /** The consenters that report valid blocks. */
+  readonly reporters?: readonly number[];
 };
 
 /** For how many rounds an orderer is believed that it has more blocks, after a small and after a large report. */
@@ -114,7 +116,8 @@ export async function planRestart(
     (isOneTrue ? losses : disregarded).push(...ofOneKind);
   }
   const mayGoOn = losses.every(({ id }) => isLossAccepted(acceptedLosses, id));
-  return { ...choice, losses, mayGoOn, disregarded, repairing };
+  const reporters = checked.flatMap(({ id, blocks }) => (id && blocks.length > 0 ? id : []));
+  return { ...choice, losses, mayGoOn, disregarded, repairing, reporters };
 }
 
 /** True if b+1 other orderers can read their newest blocks. They need those to check even an empty list. */

@@ -24,7 +24,8 @@ export const headersPerAnswer = 1_000;
  */
 const questions = ['state', 'block', 'configs', 'headers', 'report', 'check'] as const;
 /**
- * These need the administrators. `follow` lets the orderer copy the chain up to the block `number` with the hash
+ * These need the administrators, or in a consortium the orderer's own key.
+ * `follow` lets the orderer copy the chain up to the block `number` with the hash
  * `tip`. Without a tip, it revokes that order.
  */
 const orders = ['follow', 'abstain', 'sign', 'announce', 'append'] as const;

@@ -55,7 +55,7 @@ export class SimulatedAdministrator {
   signed: Uint8Array | undefined;
   readonly #cluster: SimulatedCluster;
   readonly #survivors: readonly SimulatedOrderer[];
-  readonly #machine: Machine;
+  readonly machine: Machine;
 
   /** The other orderers are named as lost. */
   constructor(cluster: SimulatedCluster, survivors = cluster.orderers) {
@@ -71,7 +71,7 @@ export class SimulatedAdministrator {
       };
     };
     const nonce = () => toHex(random.nonces.bytes(32));
-    this.#machine = { crypto: keys, runtime: { now, after, nonce }, clock: now };
+    this.machine = { crypto: keys, runtime: { now, after, nonce }, clock: now };
   }
 
   async restart(acceptedLosses: AcceptedLosses = []): Promise<RestartOutcome> {
@@ -106,7 +106,7 @@ export class SimulatedAdministrator {
 
   /** A command takes longer to start than orderers take to connect. */
   async #findChain(restart: ChannelRestart) {
-    await pause(this.#machine.runtime, 300);
+    await pause(this.machine.runtime, 300);
     return restart.findChain();
   }
 
@@ -119,7 +119,7 @@ export class SimulatedAdministrator {
   async #createBlock(restart: ChannelRestart, chain: CommonChain): Promise<Uint8Array> {
     const { client, checker, counters } = this.#cluster;
     while (this.#survivors.some(({ epochs }) => epochs?.isCounterPending))
-      await pause(this.#machine.runtime, 10);
+      await pause(this.machine.runtime, 10);
     const consenters = chain.config.consenters.map((consenter) => ({
       ...consenter,
       counter: consenter.counter && counters[consenter.id - 1]!.entry,
@@ -134,9 +134,7 @@ export class SimulatedAdministrator {
     const { keys, genesisBlock, client, orderers } = this.#cluster;
     const root = rootOf(keys, genesisBlock);
     const lost = orderers.filter((each) => !this.#survivors.includes(each)).map(({ id }) => id + 1);
-    const contacts = orderers.map(
-      ({ id }) => new Contact(this.#lineTo(id), this.#machine, [client]),
-    );
+    const contacts = orderers.map(({ id }) => new Contact(this.lineTo(id), this.machine, [client]));
     const record: SignedRecord = {
       file: 'signed-restart.block',
       find: (tip) =>
@@ -150,28 +148,32 @@ export class SimulatedAdministrator {
         this.signed = undefined;
       },
     };
-    const options = { ...this.#machine, root, genesis: toHex(root.hash), lost, acceptedLosses };
+    const options = { ...this.machine, root, genesis: toHex(root.hash), lost, acceptedLosses };
     const print = (text: string) => this.printed.push(text);
     return new ChannelRestart(new Surveyor({ ...options, record }, contacts), { print });
   }
 
-  #lineTo(id: number): Line {
+  lineTo(id: number, isFromPeer = false): Line {
     const send: Line['send'] = (request, limitMs) =>
       new Promise((resolve, reject) => {
-        this.#machine.runtime.after(limitMs, () => reject(new Error('no response')));
+        this.machine.runtime.after(limitMs, () => reject(new Error('no response')));
         const step = parseRequest(this.#cluster.keys, request)!;
-        (this.relays.get(id)?.(request, step) ?? this.send(id, request)).then(resolve, reject);
+        (this.relays.get(id)?.(request, step) ?? this.send(id, request, isFromPeer)).then(
+          resolve,
+          reject,
+        );
       });
     return { address: `${id}`, send, askEarlierVersion: () => Promise.reject(new Error('404')) };
   }
 
   /** The answer of this orderer to a request, with its lie if it has one. */
-  async send(id: number, request: Uint8Array) {
+  async send(id: number, request: Uint8Array, isFromPeer = false) {
     const { keys, signers } = this.#cluster;
-    await pause(this.#machine.runtime, 1);
+    await pause(this.machine.runtime, 1);
     const lie = this.lies.get(id);
-    if (lie === undefined) return this.#handle(id, request);
-    const truthful = () => this.#handle(id, request).then(({ claim: _, ...answer }) => answer);
+    if (lie === undefined) return this.#handle(id, request, isFromPeer);
+    const truthful = () =>
+      this.#handle(id, request, isFromPeer).then(({ claim: _, ...answer }) => answer);
     const answer = await lie(parseRequest(keys, request)!, truthful);
     const chain = {
       height: '1',
@@ -186,7 +188,7 @@ export class SimulatedAdministrator {
     return { ...answer, claim: { ...claim, signature: toBase64(signature) } };
   }
 
-  async #handle(id: number, request: Uint8Array) {
+  async #handle(id: number, request: Uint8Array, isFromPeer: boolean) {
     const { keys, orderers, checker } = this.#cluster;
     const orderer = orderers[id]!;
     const { epochs } = orderer;
@@ -199,7 +201,7 @@ export class SimulatedAdministrator {
     }
     if (!handlers.has(epochs))
       handlers.set(epochs, createStepHandler(epochs, { isOperatorProved: false }));
-    return (await handlers.get(epochs)!(Uint8Array.from(request)))!;
+    return (await handlers.get(epochs)!(Uint8Array.from(request), isFromPeer))!;
   }
 
   /** Lets virtual time run until the task has ended. */

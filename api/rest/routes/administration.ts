@@ -18,6 +18,8 @@ const notAdministered = problem(
   '`verbatim network` does not administer this orderer.',
 );
 
+const notAStep = problem('config-invalid', 'The body is not a step of a restart.');
+
 const challenge = parameter(
   '32 random bytes in hex, which the orderer signs with each of its keys',
   matching('^[0-9a-f]{64}$'),
@@ -111,8 +113,24 @@ export async function administrationRoutes(app: App): Promise<void> {
     async handler({ channel: { port }, body }) {
       if (port.administration === undefined) return notAdministered;
       const answer = await port.administration.takeRestartStep(Uint8Array.from(body));
-      if (answer !== undefined) return jsonResponse(answer, noStore);
-      return problem('config-invalid', 'The body is not a step of a restart.');
+      return answer ? jsonResponse(answer, noStore) : notAStep;
+    },
+  });
+
+  app.post('/restart/questions', {
+    schema: {
+      operationId: 'askRestartQuestion',
+      summary: 'For the keys of other orderers: a step of `verbatim restart` that changes nothing',
+      body: bodyOf({ [octetStreamType]: binary }),
+      response: returnsJson('RestartAnswer'),
+    },
+    config: { role: 'reader' },
+    async handler({ channel: { port }, client, body }) {
+      if (port.administration === undefined) return notAdministered;
+      if (!client.isOrderer)
+        return problem('not-an-operator', 'Only the key of an orderer may ask this.');
+      const answer = await port.administration.takeRestartStep(Uint8Array.from(body), true);
+      return answer ? jsonResponse(answer, noStore) : notAStep;
     },
   });
 
