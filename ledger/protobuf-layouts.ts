@@ -219,4 +219,13 @@ export const layouts = {
     channels: repeated(6, 'ListedChannel'),
   },
   Seat: { orderer: uint(1), name: text(2), key: text(3), card: bytes(4), isWriter: uint(5) },
+  RestartTerms: {
+    expiresMs: uint(1),
+    cards: repeated(2),
+    channels: repeated(3, 'RestartBase'),
+    nonce: bytes(4),
+  },
+  RestartBase: { history: text(1), challenges: text(2) },
+  RestartPart: { channel: text(1), orderer: uint(2), statement: bytes(3), signature: bytes(4) },
+  RestartStatement: { configs: repeated(1), newestHeader: bytes(2), losses: text(3) },
 } as const;

@@ -25,6 +25,7 @@ export const commandGroups: CommandGroups = {
   propose: proposals,
   approve: proposals,
   apply: proposals,
+  restart: proposals,
   start: orderer,
   scrub: orderer,
   backup,

@@ -9,11 +9,13 @@ import { approveChange } from '../consortium/approve.ts';
 import * as changes from '../consortium/changes.ts';
 import { dayMs, draftChange, fetchConfigs, validDaysDefault } from '../consortium/draft.ts';
 import { formatProposal, type Proposal, readProposal } from '../consortium/proposal-file.ts';
+import { applyRestart, approveRestart, proposeRestart, runRestart } from '../consortium/restart.ts';
 import { describeApprovals, reviewOn } from '../consortium/review.ts';
 import { readMemberKey, signingCommand } from '../consortium/signer.ts';
 import { readCard } from '../network/card-file.ts';
+import { acceptLossOption } from '../restart/losses.ts';
 import { Failure } from '../terminal/failure.ts';
-import { exampleHelp, integerParser } from '../terminal/output.ts';
+import { exampleHelp, integerParser, parseOrdererId } from '../terminal/output.ts';
 import { parseSettings, withFittingBatches } from './settings.ts';
 import { mspOption, readFingerprint, readPublicKey } from './writers.ts';
 
@@ -158,11 +160,50 @@ const anchorOption = () =>
     'the anchor of the first channel, and again for further ones (default: those of this machine)',
   ).argParser((file, others: readonly string[] | undefined) => [...(others ?? []), file]);
 
+const withoutOption = () =>
+  new Option(
+    '--without <orderers...>',
+    'in a restart, go on without these orderers, and give up what only they have',
+  ).argParser((text, others: readonly number[] | undefined) => [
+    ...(others ?? []),
+    parseOrdererId(text),
+  ]);
+
+propose.addCommand(
+  proposing(
+    'restart',
+    'continue after too many orderers were lost or restored',
+    'restart beta.card gamma.card',
+  )
+    .argument('[cards...]', 'a new card of each member whose machine is lost')
+    .addOption(anchorOption())
+    .addOption(withoutOption())
+    .action((files, flags) =>
+      proposeRestart(
+        files.map((file) => readCard(file)),
+        flags.days * dayMs,
+        flags,
+      ),
+    ),
+);
+
+const restart = new Command('restart')
+  .description("end this orderer's votes for a proposed restart, and add its statement")
+  .argument('<files...>', 'copies of the proposal; the first one gets all statements')
+  .addOption(anchorOption())
+  .addOption(withoutOption())
+  .addOption(acceptLossOption())
+  .option('--dry-run', 'only say what would be kept and lost, as far as the others have stopped')
+  .option('--yes', 'go on without asking')
+  .addHelpText('after', exampleHelp('verbatim restart p'))
+  .action((files, flags) => runRestart(readProposal(files), files[0]!, flags));
+
 const approve = signingCommand('approve')
   .description('say what a proposal changes, ask, and sign it; needs no network')
   .argument('<files...>', 'copies of the proposal; the first one gets all approvals')
   .addOption(anchorOption())
   .option('--card <file>', "your own card, if the proposal has one (default: this machine's)")
+  .addOption(withoutOption())
   .option('--yes', 'sign without asking')
   .addHelpText(
     'after',
@@ -170,7 +211,11 @@ const approve = signingCommand('approve')
   )
   .action(async (files, flags) => {
     const proposal = readProposal(files);
-    await approveChange(proposal, files[0]!, flags);
+    await (proposal.kind === 'restart' ? approveRestart : approveChange)(
+      proposal,
+      files[0]!,
+      flags,
+    );
   });
 
 const apply = new Command('apply')
@@ -180,8 +225,9 @@ const apply = new Command('apply')
   .addHelpText('after', exampleHelp('verbatim apply p', 'verbatim apply p.alpha p.beta p.gamma'))
   .action(async (files, flags) => {
     const proposal = readProposal(files);
+    if (proposal.kind === 'restart') return applyRestart(proposal, flags);
     const { lines } = await applyProposal(proposal, undefined, flags.anchor);
     console.log([...lines, 'The proposal is in force.'].join('\n'));
   });
 
-export const commands = [propose, approve, apply];
+export const commands = [propose, approve, apply, restart];

@@ -1,0 +1,123 @@
+/** How a member whose orderer is left reaches the orderers in a restart. It has no I/O of its own, so the simulator runs it, too. */
+import { toHex } from '../../base/text.ts';
+import type { VerifiedConfig } from '../../client/light/configs.ts';
+import type { Card } from '../../ledger/consortium/card.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
+import type { AcceptedLosses } from '../../orderer/restart/choose-blocks.ts';
+import { textOf } from '../../orderer/restart/restart-plan.ts';
+import type { Step } from '../../orderer/restart/steps.ts';
+import { ChannelRestart } from '../restart/channel-restart.ts';
+import type { Contact, Machine } from '../restart/contact.ts';
+import type { SignedRecord } from '../restart/signed-restart.ts';
+import { Surveyor } from '../restart/survey.ts';
+import type { ChannelSurvey } from '../restart/survey-types.ts';
+import { Failure } from '../terminal/failure.ts';
+import { genesisOf } from './chains.ts';
+import { isMadeFor, lostIn, nameOrderers, type StoppedChain } from './restart-terms.ts';
+
+export type Survivor = Machine & {
+  /** The number of the own orderer. */
+  readonly own: number;
+  /** Orderers that are left out, and keep their seats. */
+  readonly without: readonly number[];
+  readonly acceptedLosses: AcceptedLosses;
+  /** The own orderer comes first. */
+  contactsIn(config: VerifiedConfig, except: readonly number[]): Contact[];
+  signerIn(config: VerifiedConfig): Signer;
+  /** The restart block that this survivor has stated, and that the members may have signed since. */
+  recordOf(config: VerifiedConfig): SignedRecord;
+  print(text: string): void;
+  confirm(): Promise<boolean>;
+};
+
+/** `known` has the addresses. The orderers must show a chain that has `root`. */
+export async function openChannel(
+  survivor: Survivor,
+  { root, known }: Record<'root' | 'known', VerifiedConfig>,
+  cards: readonly Card[],
+  isDryRun: boolean,
+) {
+  const { own, print } = survivor;
+  const lost = [...lostIn(known, cards), ...survivor.without];
+  if (lost.includes(own))
+    throw new Failure('usage', `Orderer ${own} is on this machine, and is named as lost.`);
+  const [genesis, record] = [toHex(genesisOf(root).hash), survivor.recordOf(root)];
+  const options = { ...survivor, root, genesis, lost, record };
+  const surveyor = new Surveyor(options, survivor.contactsIn(known, lost));
+  const survey = await surveyor.survey();
+  const state = survey.members.find(({ id }) => id === own)?.state;
+  if (state === undefined)
+    throw new Failure(
+      'unreachable',
+      `Your orderer ${own} does not answer as a member of ${root.channel}. Start it, and use a token with the role operator.`,
+    );
+  if (survey.holders.length === 0)
+    throw new Failure(
+      'unverified',
+      `No orderer shows config block ${root.block} of ${root.channel}, which your anchor has. If that is lost for good, name an earlier anchor with --anchor.`,
+    );
+  return { restart: new ChannelRestart(surveyor, { print, isDryRun }), survey, state };
+}
+
+export const stillOrders = (channel: string) =>
+  new Failure(
+    'failed',
+    `A quorum of the orderers votes in ${channel}: there is nothing to restart.`,
+  );
+
+/** Changes nothing. `findRoot` gives the anchor of a further channel. */
+export async function surveyChannels(
+  survivor: Survivor,
+  first: VerifiedConfig,
+  findRoot: (channel: string) => VerifiedConfig,
+  cards: readonly Card[],
+) {
+  const stopped: ChannelSurvey[] = [];
+  const survey = async (root: VerifiedConfig, known = root): Promise<VerifiedConfig> => {
+    const { restart, survey: found } = await openChannel(survivor, { root, known }, cards, true);
+    // A later config may have further members, or other addresses.
+    if (found.config.block > known.block) return survey(root, found.config);
+    if (!found.config.consortium)
+      throw new Failure(
+        'usage',
+        `${root.channel} has an owner, who runs \`verbatim network restart\`.`,
+      );
+    const chain = await restart.findChain();
+    if (chain === undefined) return found.config;
+    if (chain.missing.length > 0)
+      throw new Failure(
+        'unreachable',
+        `No proposal was made: in ${root.channel} no answer comes from ${nameOrderers(chain.config, chain.missing)}. Have that orderer started, or name a new card of its member. If the member takes no part, add --without ${chain.missing.join(' ')}.`,
+      );
+    stopped.push(chain);
+    return chain.config;
+  };
+  const configs = [await survey(first)];
+  for (const listed of configs[0]!.consortium?.channels ?? [])
+    configs.push(await survey(findRoot(listed.name)));
+  if (stopped.length === 0) throw stillOrders('each channel');
+  return { configs, stopped };
+}
+
+/** Gives the signed block of `config` to the own orderer. One that was left out and lags is told to copy the chain. */
+export async function storeBlock(base: StoppedChain, config: VerifiedConfig, survivor: Survivor) {
+  const contact = survivor.contactsIn(config, [])[0]!;
+  const ask = async (step: Step) => {
+    const { why, state } = await contact.ask(step);
+    if (why === undefined) return state!;
+    throw new Failure(
+      'rejected',
+      `Your orderer has not stored the restart block of ${config.channel}: ${textOf(why)}.`,
+    );
+  };
+  const [state, blocks] = [await ask({ kind: 'state' }), [config.bytes]];
+  contact.bind(state);
+  if (state.height < config.block) {
+    await ask({ kind: 'follow', number: config.block, tip: toHex(config.hash) });
+  } else {
+    // This fails if another orderer has delivered the block meanwhile.
+    if (isMadeFor(base, state)) await contact.ask({ kind: 'announce', blocks });
+    await ask({ kind: 'append', blocks });
+  }
+  await survivor.recordOf(config).forget();
+}

@@ -1,0 +1,120 @@
+import { equalBytes } from '../../ledger/protobuf.ts';
+import type { RestartPlan } from '../../orderer/restart/restart-plan.ts';
+import type { ChannelRestart } from '../restart/channel-restart.ts';
+import type { CommonChain } from '../restart/common-chain.ts';
+import { describePlan } from '../restart/losses.ts';
+import { prepareChannels } from '../restart/procedure.ts';
+import type { ChainEnd } from '../restart/survey-types.ts';
+import { refusal } from './chains.ts';
+import { findSilent } from './restart-member.ts';
+import { findStatedBlocks, withStatement } from './restart-parts.ts';
+import { openChannel, type Survivor, stillOrders } from './restart-survivor.ts';
+import {
+  describeTerms,
+  draftBlock,
+  isMadeFor,
+  nameOrderers,
+  type RestartTerms,
+  requireConfirmed,
+  requireCurrent,
+  requireUnexpired,
+  type StoppedChain,
+} from './restart-terms.ts';
+
+/** Each survivor sees for itself that the channel has stopped, so no file can stop one that orders. */
+async function findStopped(
+  terms: RestartTerms,
+  base: StoppedChain,
+  survivor: Survivor,
+  isDryRun: boolean,
+) {
+  const configs = { root: base.root!, known: base.config };
+  const { restart, survey, state } = await openChannel(survivor, configs, terms.cards, isDryRun);
+  const { channel } = survey.config;
+  requireCurrent(terms, base, survey.config);
+  if (!hasStated(terms, survey, survivor)) {
+    if (!state.hasStopped) requireUnexpired(terms, survivor.clock());
+    if (!isMadeFor(base, state))
+      throw refusal('it was made without your orderer, or before its last start. Propose it again');
+  }
+  const chain = await restart.findChain();
+  if (chain === undefined) throw stillOrders(channel);
+  return { restart, chain, folders: [], lost: [] };
+}
+
+/** Throws a Failure if the survivor has stated another block in this place: the members' signatures would be split. */
+function hasStated(terms: RestartTerms, end: ChainEnd, survivor: Survivor): boolean {
+  const record = survivor.recordOf(end.config);
+  const stated = record.find(end.tip);
+  if (stated === undefined || equalBytes(stated, draftBlock(terms, end)))
+    return stated !== undefined;
+  throw refusal(
+    `your orderer has stopped for another restart of ${end.config.channel}. Finish that one. Only if no member has signed it, remove ${record.file}`,
+  );
+}
+
+/** Returns the terms with the new statements, and the orderers whose members have the next turn; or why nothing was done. */
+export async function takeTurn(terms: RestartTerms, survivor: Survivor, isDryRun = false) {
+  const { own, print } = survivor;
+  print(describeTerms(terms).join('\n'));
+  if (!isDryRun) requireConfirmed(terms);
+  const bases = terms.stopped.filter(({ config }) =>
+    config.consenters.some(({ id }) => id === own),
+  );
+  if (bases.length === 0) throw refusal(`its channels do not list your orderer ${own}`);
+  const channels = [];
+  for (const base of bases) channels.push(await findStopped(terms, base, survivor, isDryRun));
+  const plans: { channel: string; plan: RestartPlan }[] = [];
+  const onPlan = (channel: string, plan: RestartPlan) => void plans.push({ channel, plan });
+  const risks = ['Your orderer votes no more until the restart is finished.'];
+  const options = { ...survivor, isDryRun, lostOption: '--without', risks, onPlan } as const;
+  const prepared = await prepareChannels(options, channels);
+  if (typeof prepared === 'string') return prepared;
+  let result = terms;
+  const awaited: number[] = [];
+  for (const [index, { restart, chain }] of prepared.entries()) {
+    const base = bases[index]!;
+    const { channel } = base.config;
+    if (chain === undefined) throw stillOrders(channel);
+    const ownPlans = plans.flatMap((each) => (each.channel === channel ? each.plan : []));
+    // A liar can make up blocks without end, and this line shows who does.
+    const reporters = nameOrderers(base.config, ownPlans.at(-1)?.reporters ?? []);
+    if (reporters) print(`Channel "${channel}": blocks of journals are reported by ${reporters}.`);
+    if (chain === 'passed on') {
+      awaited.push(...restart.awaited);
+      continue;
+    }
+    const losses = hasStated(terms, chain, survivor) ? repeated : listLosses(channel, ownPlans);
+    const block = await commit(terms, base, survivor, restart, chain);
+    const find = () => findStatedBlocks(result, base).find((each) => equalBytes(each.block, block));
+    const signer = survivor.signerIn(chain.config);
+    if (!find()?.losses.has(own))
+      result = withStatement(result, chain, { id: own, signer }, losses);
+    awaited.push(...findSilent(result, find()!).filter((id) => !survivor.without.includes(id)));
+  }
+  return { terms: result, awaited: [...new Set(awaited)] };
+}
+
+/** Once a block is remembered, the procedure reads no journals. */
+const repeated = 'This statement replaces a missing one. Ask which losses that one has named.';
+
+function listLosses(channel: string, plans: readonly RestartPlan[]): string {
+  const texts = plans.map((plan) => describePlan(channel, { ...plan, kept: [] }, false).join('\n'));
+  return [...new Set(texts)].filter(Boolean).join('\n');
+}
+
+/** With the statement, the members can sign the block at any time. So it is announced and remembered first. */
+async function commit(
+  terms: RestartTerms,
+  base: StoppedChain,
+  survivor: Survivor,
+  restart: ChannelRestart,
+  chain: CommonChain,
+): Promise<Uint8Array> {
+  requireCurrent(terms, base, chain.config);
+  const block = draftBlock(terms, chain);
+  const { state } = chain.peers.find(({ id }) => id === survivor.own)!;
+  if (isMadeFor(base, state)) await restart.announce(chain, block);
+  await survivor.recordOf(chain.config).remember(block);
+  return block;
+}
