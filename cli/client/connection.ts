@@ -24,6 +24,8 @@ import {
   channelUrl,
   findNetwork,
   genesisFile,
+  isMemberHome,
+  memberAdvice,
   type Network,
   networkFile,
   networkHome,
@@ -209,6 +211,7 @@ function explainRequestError(error: unknown): unknown {
 /** How to start orderers that do not respond. */
 function startAdvice(): string {
   const home = networkHome();
+  if (isMemberHome(home)) return memberAdvice;
   const isInstalled = !existsSync(networkFile(home)) && !process.env['VERBATIM_API'];
   const installed = isInstalled ? describeInstalled(home) : undefined;
   if (installed !== undefined) return installed;

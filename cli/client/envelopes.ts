@@ -7,8 +7,10 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createEnvelope, type EnvelopeOptions } from '../../client/create-envelope.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { utf16Encoding } from '../../orderer/files/text-file.ts';
-import { clientMsp, findNetwork, keyFile, networkHome } from '../network/home.ts';
+import { defaultMsp } from '../network/card-file.ts';
+import { findNetwork, keyFile, networkHome } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
+import { findOwnAnchor } from './anchors.ts';
 import { channelInUrls } from './connection.ts';
 
 /**
@@ -38,11 +40,12 @@ export type SignData = (data: Uint8Array, nonce?: Uint8Array) => Uint8Array;
 export function createEnvelopeSigner({
   key,
   identity,
-  msp = clientMsp,
+  msp = defaultMsp(networkHome(), key),
   channel,
 }: SignOptions): SignData {
   const home = networkHome();
-  const name = channel ?? channelInUrls() ?? findNetwork(home)?.channel;
+  const name =
+    channel ?? channelInUrls() ?? (findNetwork(home) ?? findOwnAnchor(undefined, home))?.channel;
   if (name === undefined) {
     throw new Failure(
       'configuration',

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Argument, Command } from 'commander';
 import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
 import { withLock } from '../machine/processes.ts';
-import { type Access, clientsFile } from '../network/home.ts';
+import { type Access, clientsFile, isMemberHome, networkHome } from '../network/home.ts';
 import { exampleHelp, printTable } from '../terminal/output.ts';
 import { type AccessKind, type ClientsNetwork, clientsCommand } from './clients.ts';
 
@@ -15,8 +15,14 @@ const meanings: Readonly<Record<Access, string>> = {
 
 export const accessCommands = <N extends ClientsNetwork>(kind: AccessKind<N>) => [
   accessCommand(kind),
-  clientsCommand(kind),
+  clientsCommand({ ...kind, open: () => findMemberServer(kind) ?? kind.open() }),
 ];
+
+/** A member has a list of its own, and no `network.json`. */
+function findMemberServer({ command }: AccessKind): ClientsNetwork | undefined {
+  const home = networkHome();
+  return command === 'verbatim network' && isMemberHome(home) ? { home } : undefined;
+}
 
 const accessCommand = (kind: AccessKind) =>
   new Command('access')

@@ -8,6 +8,7 @@ export type CommandGroups = Readonly<Record<string, Group>>;
 
 const backup: Group = () => import('./backup.ts');
 const container: Group = () => import('./container.ts');
+const machine: Group = () => import('./machine.ts');
 const orderer: Group = () => import('./orderer.ts');
 const proposals: Group = () => import('./proposals.ts');
 const read: Group = () => import('./read.ts');
@@ -22,10 +23,15 @@ export const commandGroups: CommandGroups = {
   tail: read,
   status: read,
   verify: () => import('./verify.ts'),
+  card: machine,
   propose: proposals,
   approve: proposals,
   apply: proposals,
   restart: proposals,
+  join: machine,
+  rekey: machine,
+  move: machine,
+  stop: machine,
   start: orderer,
   scrub: orderer,
   backup,

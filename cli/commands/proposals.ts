@@ -154,7 +154,7 @@ const propose = new Command('propose').description('print a proposal, which the 
 for (const command of [network, add, remove, replace, key, members, channel, writers, settings])
   propose.addCommand(command);
 
-const anchorOption = () =>
+export const anchorOption = () =>
   new Option(
     '--anchor <file>',
     'the anchor of the first channel, and again for further ones (default: those of this machine)',

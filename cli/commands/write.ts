@@ -47,7 +47,10 @@ function signingCommand(name: string) {
       '--msp-folder <folder>',
       'MSP folder with the certificate and the key of an identity of Hyperledger Fabric',
     )
-    .option('--msp <name>', `MSP id, the organisation of the key (default: "${clientMsp}")`)
+    .option(
+      '--msp <name>',
+      `MSP id, the organisation of the key (default: "${clientMsp}", or the member's name)`,
+    )
     .addOption(channelOption())
     .option('--allow-empty', 'create transactions without data from empty files and lines');
 }

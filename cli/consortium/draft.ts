@@ -19,8 +19,11 @@ export const dayMs = 24 * 60 * 60 * 1000;
 const surveyOptions = { acceptsDoubt: true };
 
 /** The config of the first channel, and those of the further ones: of all, or of those in `wanted`. */
-export async function fetchConfigs(wanted?: readonly string[]): Promise<VerifiedConfig[]> {
-  const first = await fetchConfig(undefined);
+export async function fetchConfigs(
+  wanted?: readonly string[],
+  urls: readonly string[] = networkUrls(),
+): Promise<VerifiedConfig[]> {
+  const first = await fetchConfig(urls, undefined);
   const listed = first.consortium?.channels;
   const names =
     listed?.map(({ name }) => name) ??
@@ -30,7 +33,7 @@ export async function fetchConfigs(wanted?: readonly string[]): Promise<Verified
   const configs = [first];
   for (const [index, name] of names.entries()) {
     if (wanted?.includes(name) === false) continue;
-    const config = await fetchConfig(name);
+    const config = await fetchConfig(urls, name);
     if (listed && !equalBytes(listed[index]!.genesis, genesisOf(config).hash))
       throw new Failure('unverified', `The orderers show another channel ${name} than is listed.`);
     configs.push(config);
@@ -38,8 +41,11 @@ export async function fetchConfigs(wanted?: readonly string[]): Promise<Verified
   return configs;
 }
 
-async function fetchConfig(channel: string | undefined): Promise<VerifiedConfig> {
-  const urls = networkUrls().map((url) => channelUrl(url, channel));
+async function fetchConfig(
+  orderers: readonly string[],
+  channel: string | undefined,
+): Promise<VerifiedConfig> {
+  const urls = orderers.map((url) => channelUrl(url, channel));
   const { config, doubt } = await confirmChain(urls).catch(() => confirmChain(urls, surveyOptions));
   if (doubt !== undefined) warnUnconfirmed(doubt);
   return config;

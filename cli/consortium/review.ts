@@ -33,7 +33,7 @@ export const verifyChains = (proposal: Proposal, anchorFiles?: readonly string[]
 export const reviewProposal = (proposal: Proposal, anchorFiles?: readonly string[]): Review =>
   reviewOn(proposal, followChains(proposal, anchorFiles));
 
-function readTerms(proposal: Proposal): Terms {
+export function readTerms(proposal: Proposal): Terms {
   const terms = parseTerms(nodeCrypto, proposal.terms);
   if (typeof terms === 'string') throw refusal(terms);
   return terms;

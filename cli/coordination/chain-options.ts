@@ -14,6 +14,7 @@ import { loadIdentity } from '../../orderer/files/identity.ts';
 import { channelOption, networkUrls, readTrustedGenesis } from '../client/connection.ts';
 import { credentialsAt } from '../client/credentials.ts';
 import { findGatewayOrderers } from '../client/readers.ts';
+import { defaultMsp } from '../network/card-file.ts';
 import {
   channelUrl,
   clientMsp,
@@ -58,7 +59,10 @@ const chainFlags = () =>
       '--key <file>',
       'the private key of a writer of the channel (default: the local client)',
     )
-    .option('--msp <id>', 'the organisation of that key', clientMsp)
+    .option(
+      '--msp <id>',
+      `the organisation of that key (default: "${clientMsp}", or the member's name)`,
+    )
     .option(
       '--snapshots <folder>',
       'folder for snapshots (default: in that of the local network, or in ~/.cache)',
@@ -81,11 +85,12 @@ export async function followerOptions(flags: ChainFlags, log: Log = () => {}) {
       "The coordination service needs a channel under Verbatim's own rules, not Fabric's.",
     );
   const signer = loadIdentity(flags.key ?? keyFile(networkHome(), 'client'));
-  const creator = serializedIdentity(flags.msp, signer.publicKeyPem);
+  const msp = flags.msp ?? defaultMsp(networkHome(), flags.key);
+  const creator = serializedIdentity(msp, signer.publicKeyPem);
   if (isOrdererIdentity(config, creator))
     throw new Failure(
       'configuration',
-      `${flags.msp} runs orderers: a gateway needs the key of a client.`,
+      `${msp} runs orderers: a gateway needs the key of a client.`,
     );
   const path = channelUrl('', config.channel);
   const found = await findGatewayOrderers(

@@ -5,7 +5,7 @@ import { type Card, cardBytesMax, parseCard } from '../../ledger/consortium/card
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readBoundedFile } from '../../orderer/files/stored-file.ts';
 import { Failure } from '../terminal/failure.ts';
-import { ownCardFile } from './home.ts';
+import { clientMsp, ownCardFile } from './home.ts';
 
 const label = 'CARD';
 
@@ -29,3 +29,7 @@ export function parseCardText(text: string | Uint8Array): Card | string {
 /** The newest card that was made in this home. */
 export const findOwnCard = (home: string): Card | undefined =>
   existsSync(ownCardFile(home)) ? readCard(ownCardFile(home)) : undefined;
+
+/** The organisation of a key for which none is named. The client's key on a member's server has that member's name. */
+export const defaultMsp = (home: string, keyFile: string | undefined): string =>
+  (keyFile === undefined ? findOwnCard(home)?.name : undefined) ?? clientMsp;

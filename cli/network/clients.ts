@@ -23,8 +23,8 @@ import { Failure } from '../terminal/failure.ts';
 import { clientsFile, orderersTokenFile, tokenFile } from './home.ts';
 
 /** The entry with which orderers read each other's chain. */
-const orderersName = 'orderers';
 export const commandLineName = 'command-line';
+export const orderersName = 'orderers';
 
 /** 256 random bits. The prefix lets scanners find tokens that were published by mistake. */
 export const createToken = (isKeyToken = false): string =>

@@ -87,6 +87,9 @@ export const keyFile = (home: string, owner: 'client' | 'admin'): string =>
   join(home, owner, 'key.pem');
 /** The token of the command line. */
 export const tokenFile = (home: string): string => join(home, 'client', 'token');
+/** True after `verbatim join`. An owner keeps the token of the command line off its servers. */
+export const isMemberHome = (home: string): boolean =>
+  [ownCardFile(home), tokenFile(home)].every(existsSync);
 export const clientsFile = (home: string): string => join(home, 'clients.json');
 export const orderersTokenFile = (home: string): string => join(home, 'orderers.token');
 /** The CA of the orderers' TLS certificates. */
@@ -214,9 +217,17 @@ export function findNetwork(home: string): Network | undefined {
   }));
 }
 
+export const memberAdvice =
+  "On a member's server, `verbatim join` starts the orderer, `verbatim status` shows all of them, and `verbatim propose` changes the network.";
+
 export function openNetwork(home: string): Network {
   const network = findNetwork(home);
   if (network) return network;
+  if (isMemberHome(home))
+    throw new Failure(
+      'configuration',
+      `This command is for the owner of a network. ${memberAdvice}`,
+    );
   throw new Failure(
     'configuration',
     `There is no network in ${home}. ${describeInstalled(home) ?? 'Create one with `verbatim network init`.'}`,

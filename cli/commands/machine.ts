@@ -1,0 +1,142 @@
+/** `verbatim card`, `join`, `rekey`, `move` and `stop`: the orderer on the server of one party. */
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { describeKey } from '../../ledger/consortium/describe-change.ts';
+import { parseCounter } from '../../ledger/counters.ts';
+import { type JoinFlags, joinNetwork } from '../consortium/join.ts';
+import { addressesAt, provideCard, requireServerHome } from '../consortium/own-card.ts';
+import { type OwnChange, proposeOwnChange } from '../consortium/own-change.ts';
+import { formatProposal, readProposal } from '../consortium/proposal-file.ts';
+import { requireServicePossible, stopOrderer } from '../consortium/service.ts';
+import {
+  openSigner,
+  readMemberKey,
+  type SignerFlags,
+  signingCommand,
+} from '../consortium/signer.ts';
+import { withLock } from '../machine/processes.ts';
+import { listOrdererFolders } from '../machine/unit.ts';
+import { formatCard } from '../network/card-file.ts';
+import { serverHome } from '../network/home.ts';
+import { Failure } from '../terminal/failure.ts';
+import { exampleHelp, integerParser } from '../terminal/output.ts';
+import { anchorOption } from './proposals.ts';
+
+const hostOption = [
+  '--host <host>',
+  'name or IP address at which the other orderers reach this machine',
+] as const;
+const parsePort = integerParser(1, 65_000);
+const apiPortOption = ['--api-port <port>', 'port of the API', parsePort] as const;
+const transportPortOption = ['--transport-port <port>', 'port of the protocol', parsePort] as const;
+const serviceOption = [
+  '--service',
+  'run it under systemd, as the user verbatim (default: as a process that ends with the machine)',
+] as const;
+
+function parseCounterFlag(text: string) {
+  const counter = parseCounter(text);
+  if (counter !== undefined) return counter;
+  throw new InvalidArgumentError('It must be what `verbatim counter create` has printed.');
+}
+
+/** Runs one command at a time in the home of this server. */
+function onServer(work: (home: string) => Promise<string>): Promise<void> {
+  const home = serverHome();
+  requireServerHome(home);
+  return withLock(`change ${home}`, async () => console.log((await work(home)).trimEnd()));
+}
+
+const card = new Command('card')
+  .description("make the key of this machine's orderer, and print its public card")
+  .argument('<name>', 'name of the member: lowercase letters, digits and hyphens')
+  .requiredOption(...hostOption)
+  .option('--member <file>', "the member's public key; without it, the orderer is an owner's")
+  .option(...apiPortOption, 8001)
+  .option(...transportPortOption, 7001)
+  .option('--no-tls', 'serve clients without TLS')
+  .option(
+    '--counter <entry>',
+    "its trusted counter, in an owner's hybrid channel",
+    parseCounterFlag,
+  )
+  .option('--new-orderer', 'make a new key, for an orderer that replaces the one installed here')
+  .addHelpText(
+    'after',
+    exampleHelp('verbatim card alpha --member member.pub --host a.example > alpha.card'),
+  )
+  .action((name, { host, member, counter, newOrderer = false, ...ports }) =>
+    onServer(async (home) => {
+      const { ordererKey, bytes } = await provideCard(home, {
+        name,
+        addresses: addressesAt(host, ports),
+        counter,
+        isNewOrderer: newOrderer,
+        ...(member !== undefined && { memberKey: readMemberKey(member), hasClient: true }),
+      });
+      console.error(`The orderer's key ${describeKey(ordererKey)} stays in ${home}.`);
+      return formatCard(bytes);
+    }),
+  );
+
+const join = new Command('join')
+  .description("install and start this machine's orderer; a newcomer also applies the proposal")
+  .argument('[files...]', 'copies of the approved proposal (default: start the installed orderer)')
+  .option(...serviceOption)
+  .addOption(new Option('--no-start', 'only write its files').conflicts('service'))
+  .addOption(anchorOption())
+  .addHelpText('after', exampleHelp('verbatim join p --service'))
+  .action((files, flags) =>
+    onServer((home) =>
+      joinNetwork(home, files.length > 0 ? readProposal(files) : undefined, flags),
+    ),
+  );
+
+const changingCommand = (name: string) =>
+  signingCommand(name).option(
+    '--propose',
+    'for a key that is offline: only print the proposal, for `approve` and then `join`',
+  );
+
+function changeOwnPart(flags: OwnChange & SignerFlags & JoinFlags & { readonly propose?: true }) {
+  return onServer(async (home) => {
+    if (flags.propose) return formatProposal(await proposeOwnChange(home, flags, undefined));
+    if (flags.service) requireServicePossible(home);
+    return joinNetwork(home, await proposeOwnChange(home, flags, openSigner(flags)), flags);
+  });
+}
+
+const rekey = changingCommand('rekey')
+  .description("give this member's orderer a new key")
+  .addHelpText('after', exampleHelp('verbatim rekey', 'verbatim rekey --propose > p'))
+  .action((flags) => changeOwnPart({ ...flags, hasNewKey: true }));
+
+const move = changingCommand('move')
+  .description("give a member's orderer other addresses, or replace it by one on this machine")
+  .argument('[member]', 'name of the member, on a new machine')
+  .requiredOption(...hostOption)
+  .option(...apiPortOption)
+  .option(...transportPortOption)
+  .addOption(anchorOption())
+  .option(...serviceOption)
+  .addHelpText(
+    'after',
+    exampleHelp(
+      'verbatim move --host b2.example',
+      'verbatim move beta --host f.example --anchor main.anchor --service',
+    ),
+  )
+  .action((name, flags) => changeOwnPart({ ...flags, name }));
+
+const stop = new Command('stop')
+  .description("stop this machine's orderer until the next `verbatim join`; its chain is kept")
+  .addHelpText('after', exampleHelp('verbatim stop'))
+  .action(() =>
+    onServer(async (home) => {
+      const [folder] = listOrdererFolders(home);
+      if (folder === undefined) throw new Failure('failed', `There is no orderer in ${home}.`);
+      await stopOrderer(folder);
+      return `The orderer in ${folder} is stopped.`;
+    }),
+  );
+
+export const commands = [card, join, rekey, move, stop];

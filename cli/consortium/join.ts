@@ -1,0 +1,188 @@
+/**
+ * Makes this machine run the orderer that a proposal lists with one of its keys. Each step does nothing if it was done
+ * before, so an interrupted command is finished by running it again.
+ */
+import { rename } from 'node:fs/promises';
+import { syncEntry } from '../../base/io/durable-folder.ts';
+import { descendsFrom, rootOf, type VerifiedConfig } from '../../client/light/configs.ts';
+import type { NextConfig } from '../../ledger/config/config.ts';
+import { foundingBlock } from '../../ledger/consortium/founding.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { encodeAnchor } from '../../ledger/verify/anchor.ts';
+import { formatIntroduction, introductionFile } from '../../orderer/files/introduction.ts';
+import type { OrdererConfig } from '../../orderer/settings/config.ts';
+import { findOwnAnchor, saveOwnAnchor } from '../client/anchors.ts';
+import { confirmChain, isAccessDenied } from '../client/chain-survey.ts';
+import { useOrdererKey } from '../client/credentials.ts';
+import { writeDurably } from '../machine/durable-files.ts';
+import { ownApiUrl, readFolderConfig } from '../machine/orderer-folder.ts';
+import { listOrdererFolders } from '../machine/unit.ts';
+import { keepsUpMs } from '../members/procedure.ts';
+import { findOwnCard } from '../network/card-file.ts';
+import { ordererKeyFile } from '../network/create-network.ts';
+import { channelUrl } from '../network/home.ts';
+import { Failure } from '../terminal/failure.ts';
+import { applyProposal } from './apply.ts';
+import { holdsKeyOf, installOrderer, nextKeyFile, type OwnPart, ownSettings } from './install.ts';
+import { hasKey, newOrdererFolder } from './own-card.ts';
+import {
+  adoptAddresses,
+  forgetOwner,
+  otherUrls,
+  provideCredentials,
+  runOrderer,
+  waitForOwnState,
+} from './own-orderer.ts';
+import type { Proposal } from './proposal-file.ts';
+import { restartedConfigs } from './restart.ts';
+import { requireApproved, reviewProposal } from './review.ts';
+import { requireServicePossible } from './service.ts';
+
+export type JoinFlags = {
+  readonly service?: boolean | undefined;
+  /** False if only the files are written. */
+  readonly start?: boolean | undefined;
+  readonly anchor?: readonly string[] | undefined;
+};
+
+type Plan = {
+  /** The newest known config of each channel, beginning with the first one. */
+  readonly configs: readonly VerifiedConfig[];
+  /** The config of the first channel that lists the orderer, now or after the change. */
+  readonly target: NextConfig;
+  /** What this command must put in force. A founding or a restart needs no update. */
+  readonly change?: Proposal;
+};
+
+/** Without a proposal, it runs the orderer that the anchor of this machine lists. Returns the sentence for the operator. */
+export async function joinNetwork(
+  home: string,
+  proposal: Proposal | undefined,
+  { service = false, start = true, anchor }: JoinFlags,
+): Promise<string> {
+  if (service) requireServicePossible(home);
+  const { configs, target, change } = makePlan(home, proposal, anchor);
+  const { id, part, keyFolder } = findSeat(home, target);
+  const first = configs[0]!;
+  const introduction = { urls: otherUrls(first, id), ...(change && { proposal: change }) };
+  const others = Object.values(introduction.urls);
+  const isNewcomer = !isListedIn(first, keyFolder);
+  if (isNewcomer && start) {
+    useOrdererKey(ordererKeyFile(keyFolder), part.addresses.api, introduction);
+    await fetchHeightAt(others, first).catch(explainDenial('the proposal is outdated'));
+  }
+
+  const roots = configs.map((config) => (config.block === 0 ? config.bytes : encodeAnchor(config)));
+  const folder = await installOrderer(home, { card: part, settings: ownSettings(part, id), roots });
+  for (const config of configs) await saveOwnAnchor(newestOf(home, config), home);
+  await writeDurably(introductionFile(folder), formatIntroduction(introduction));
+  // A listed orderer keeps its addresses until the change is ordered, which may need its vote.
+  if (isNewcomer) await adoptAddresses(folder, part);
+  await provideCredentials(folder, part);
+  if (!start) return `Orderer ${id} is installed in ${folder}.`;
+
+  if (isNewcomer) await waitForCopies(await runOrderer(folder, service), configs, others);
+  if (change) await applyProposal(change, [...others, ownApiUrl(readFolderConfig(folder))]);
+  if (hasKey(nextKeyFile(folder), part.ordererKey)) {
+    await rename(nextKeyFile(folder), ordererKeyFile(folder));
+    await syncEntry(folder);
+  }
+  if (target.consortium) await forgetOwner(folder);
+  await adoptAddresses(folder, part);
+  await provideCredentials(folder, part);
+  const own = await runOrderer(folder, service);
+  const orderer = `Orderer ${id} of ${part.name}`;
+  if (change === undefined)
+    return `${orderer} runs at ${part.addresses.api}. The network orders while ${target.faultModel.quorum} of its ${target.faultModel.n} orderers run; see \`verbatim status\`.`;
+  const advice = `It is in the channel. Check that the others reach it at ${part.addresses.transport}.`;
+  for (const name of channelNames(configs)) await waitForOwnState(own, name, { advice });
+  return `${orderer} is ready at ${part.addresses.api}.`;
+}
+
+function makePlan(home: string, proposal?: Proposal, anchorFiles?: readonly string[]): Plan {
+  const planFor = (known: readonly VerifiedConfig[]): Plan => {
+    const configs = known.map((config) => newestOf(home, config));
+    return { configs, target: configs[0]! };
+  };
+  if (proposal === undefined) {
+    const own = listOrdererFolders(home).length > 0 && findOwnAnchor(undefined, home);
+    if (own) return planFor([own]);
+    throw new Failure('usage', `${home} has no orderer yet. Name the file of a proposal.`);
+  }
+  if (proposal.kind === 'restart') return planFor(restartedConfigs(proposal, anchorFiles));
+  const review = reviewProposal(proposal, anchorFiles);
+  requireApproved(review);
+  const { configs, effects, terms } = review;
+  console.error(review.lines.join('\n'));
+  if (configs.length === 0) return planFor([rootOf(nodeCrypto, foundingBlock(nodeCrypto, terms))]);
+  const open = effects.find(({ chain, isInForce }) => chain?.config === configs[0] && !isInForce);
+  return { configs, target: open?.after ?? configs[0]!, change: proposal };
+}
+
+/** A file that is used again must not undo what has happened since. */
+function newestOf(home: string, config: VerifiedConfig): VerifiedConfig {
+  const own = findOwnAnchor(config.channel, home);
+  return own && descendsFrom(own, config) ? own : config;
+}
+
+export const isListedIn = ({ consenters }: NextConfig, folder: string): boolean =>
+  consenters.some(({ identity }) => holdsKeyOf(folder, { ordererKey: identity }));
+
+/** The consenter whose key this machine has, and the folder with that key. */
+function findSeat(home: string, target: NextConfig) {
+  const card = findOwnCard(home);
+  if (card === undefined)
+    throw new Failure(
+      'configuration',
+      `There is no card in ${home}. Run this command where \`verbatim card\` has run, as the same user.`,
+    );
+  for (const keyFolder of [newOrdererFolder(home), ...listOrdererFolders(home)]) {
+    for (const { id, identity: ordererKey, addresses } of target.consenters) {
+      if (addresses === undefined || !holdsKeyOf(keyFolder, { ordererKey })) continue;
+      const part: OwnPart = { name: card.name, ordererKey, addresses };
+      return { id, part, keyFolder };
+    }
+  }
+  throw new Failure(
+    'rejected',
+    `Nothing was started: no orderer of the channel ${target.channel} would have a key of ${home}. The proposal must have the card that was made there.`,
+  );
+}
+
+/** Undefined stands for the first channel. */
+const channelNames = (configs: readonly NextConfig[]) =>
+  configs.map(({ channel }, position) => (position === 0 ? undefined : channel));
+
+const fetchHeightAt = async (urls: readonly string[], root: VerifiedConfig): Promise<number> =>
+  (await confirmChain(urls, { genesis: encodeAnchor(root) })).height;
+
+/** For the error of a request with a key that no config lists yet. */
+export const explainDenial =
+  (cause: string) =>
+  (error: unknown): never => {
+    if (!(error instanceof AggregateError && error.errors.some(isAccessDenied))) throw error;
+    throw new Failure(
+      'rejected',
+      `The orderers do not let this machine read: ${cause}, or the clocks differ.`,
+    );
+  };
+
+/** The orderer copies all chains first, so that it can vote as soon as a config lists it. */
+async function waitForCopies(
+  own: OrdererConfig,
+  configs: readonly VerifiedConfig[],
+  others: readonly string[],
+): Promise<void> {
+  for (const [position, name] of channelNames(configs).entries()) {
+    const urls = others.map((url) => channelUrl(url, name));
+    for (let begin = 0; begin === 0 || performance.now() - begin > keepsUpMs; ) {
+      const target = await fetchHeightAt(urls, configs[position]!);
+      begin = performance.now();
+      await waitForOwnState(own, name, {
+        name: `at block ${target - 1}`,
+        isReached: ({ height = -1, isOpening }) => height >= target && !isOpening,
+        advice: 'No channel was changed. Run the same command again to continue.',
+      });
+    }
+  }
+}

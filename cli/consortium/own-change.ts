@@ -1,0 +1,126 @@
+/** Changes the key, the addresses or the machine of a member's orderer. That member alone approves it. */
+import { existsSync } from 'node:fs';
+import type { VerifiedConfig } from '../../client/light/configs.ts';
+import { type Addresses, hostAndPort } from '../../ledger/config/addresses.ts';
+import type { NextConfig } from '../../ledger/config/config.ts';
+import { approvalBytes } from '../../ledger/consortium/approvals.ts';
+import type { Card } from '../../ledger/consortium/card.ts';
+import { ownChangeOf, passBase } from '../../ledger/consortium/terms.ts';
+import { findOwnAnchor, readAnchorFile } from '../client/anchors.ts';
+import { useOrdererKey } from '../client/credentials.ts';
+import { ownApiUrl, readFolderConfig } from '../machine/orderer-folder.ts';
+import { listOrdererFolders } from '../machine/unit.ts';
+import { findOwnCard } from '../network/card-file.ts';
+import { ordererKeyFile } from '../network/create-network.ts';
+import { Failure } from '../terminal/failure.ts';
+import { draftChange, fetchConfigs } from './draft.ts';
+import { nextKeyFile } from './install.ts';
+import { explainDenial, isListedIn } from './join.ts';
+import { addressesAt, newOrdererFolder, provideCard } from './own-card.ts';
+import { otherUrls } from './own-orderer.ts';
+import type { Proposal } from './proposal-file.ts';
+import { readTerms, reviewProposal } from './review.ts';
+import type { MemberSigner } from './signer.ts';
+
+export type OwnChange = {
+  /** Default: the name on the card of this machine. */
+  readonly name?: string | undefined;
+  readonly anchor?: readonly string[] | undefined;
+  readonly hasNewKey?: boolean;
+  /** Without it, the addresses stay. Ports that are not given stay, too. */
+  readonly host?: string;
+  readonly apiPort?: number | undefined;
+  readonly transportPort?: number | undefined;
+};
+
+const passValidMs = 10 * 60_000;
+
+/** Makes the keys and the card, and returns the proposal for `joinNetwork`. Without a signer, it is not approved yet. */
+export async function proposeOwnChange(
+  home: string,
+  change: OwnChange,
+  signer: MemberSigner | undefined,
+): Promise<Proposal> {
+  const anchors = (change.anchor ?? []).map((file) => readAnchorFile(file));
+  const root = anchors[0] ?? findOwnAnchor(undefined, home);
+  const name = change.name ?? findOwnCard(home)?.name;
+  if (root === undefined || name === undefined)
+    throw new Failure(
+      'usage',
+      `${home} has no orderer of a member. On a new machine, use \`verbatim move <member> --anchor <file>\`. An owner uses \`verbatim network\`.`,
+    );
+  const [folder = newOrdererFolder(home)] = listOrdererFolders(home);
+  // An interrupted change may have listed the next key in some channels. A lost key is replaced in its own file.
+  const usesNextKey =
+    existsSync(ordererKeyFile(folder)) && (change.hasNewKey || existsSync(nextKeyFile(folder)));
+  const keyFile = usesNextKey ? nextKeyFile(folder) : ordererKeyFile(folder);
+  const makeCard = (config: NextConfig): Promise<Card> => {
+    const { key, addresses } = findMember(config, name);
+    const content = { name, memberKey: signer?.publicKeyPem ?? key, hasClient: true };
+    return provideCard(home, { ...content, addresses: moved(addresses, change), keyFile });
+  };
+
+  let configs = anchors;
+  if (isListedIn(root, folder)) {
+    // The own orderer may be down, such as after the machine has got another address.
+    const own = readFolderConfig(folder);
+    const others = Object.values(otherUrls(root, own.id));
+    configs = await fetchConfigs(undefined, [ownApiUrl(own), ...others]);
+  } else if (signer !== undefined) {
+    configs = await fetchWithPass(root, await makeCard(root), keyFile, signer);
+  } else requireAllAnchors(root, anchors);
+
+  if (signer && signer.publicKeyPem !== findMember(configs[0]!, name).key)
+    throw new Failure('rejected', `Nothing was changed: the signing key is not that of ${name}.`);
+  const card = await makeCard(configs[0]!);
+  const parts = configs.map((config) => ownChangeOf(config, card));
+  const proposal = draftChange(configs, parts);
+  // This verifies the configs from the anchors, before anything is signed for them.
+  const { lines } = reviewProposal(proposal, change.anchor);
+  if (signer !== undefined) return approve(proposal, signer);
+  console.error(lines.join('\n'));
+  return proposal;
+}
+
+function findMember({ consortium, consenters, channel }: NextConfig, name: string) {
+  const member = consortium?.members.find((each) => each.name === name);
+  const addresses = consenters.find(({ id }) => id === member?.orderer)?.addresses;
+  if (member && addresses) return { ...member, addresses };
+  const why = consortium ? `no member ${JSON.stringify(name)}` : 'an owner, and no members';
+  throw new Failure('rejected', `Nothing was changed: the channel ${channel} has ${why}.`);
+}
+
+function moved(addresses: Addresses, { host, apiPort, transportPort }: OwnChange): Addresses {
+  if (host === undefined) return addresses;
+  return addressesAt(host, {
+    apiPort: apiPort ?? hostAndPort(addresses.api).port,
+    transportPort: transportPort ?? hostAndPort(addresses.transport).port,
+    tls: addresses.api.startsWith('https:'),
+  });
+}
+
+async function approve(proposal: Proposal, signer: MemberSigner): Promise<Proposal> {
+  const signature = await signer.sign(approvalBytes(readTerms(proposal)));
+  return { ...proposal, approvals: [{ key: signer.publicKeyPem, signature }] };
+}
+
+/** The orderers do not know the key of a new machine. The member's signature lets it read the configs. */
+async function fetchWithPass(root: NextConfig, card: Card, keyFile: string, signer: MemberSigner) {
+  const part = { channel: root.channel, base: passBase, kind: 'own', card } as const;
+  const proposal = await approve(draftChange([], [part], passValidMs), signer);
+  const urls = otherUrls(root, findMember(root, card.name).orderer);
+  useOrdererKey(keyFile, card.addresses.api, { urls, proposal });
+  return fetchConfigs(undefined, Object.values(urls)).catch(
+    explainDenial(`the signing key is not that of a member ${card.name}`),
+  );
+}
+
+function requireAllAnchors(root: NextConfig, anchors: readonly VerifiedConfig[]): void {
+  const names = [root.channel, ...(root.consortium?.channels ?? []).map(({ name }) => name)];
+  const missing = names.find((name) => !anchors.some(({ channel }) => channel === name));
+  if (missing === undefined) return;
+  throw new Failure(
+    'usage',
+    `Without the member's key, this machine cannot read the chain. Give --anchor with a new anchor of each channel, also of ${missing}.`,
+  );
+}

@@ -1,0 +1,115 @@
+/** Gives the installed orderer of a member its credentials and addresses, and runs it. */
+import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { roles } from '../../api/access/roles.ts';
+import type { NextConfig } from '../../ledger/config/config.ts';
+import type { OrdererConfig } from '../../orderer/settings/config.ts';
+import { useCredentialsOf } from '../client/credentials.ts';
+import { formatAddress } from '../machine/addresses.ts';
+import { ownApiUrl, readFolderConfig } from '../machine/orderer-folder.ts';
+import { withLock } from '../machine/processes.ts';
+import { createOwnClients, orderersName, readClients, writeClients } from '../network/clients.ts';
+import { fetchHeight } from '../network/health.ts';
+import { channelUrl, clientsFile, orderersTokenFile } from '../network/home.ts';
+import { prepareSettings, readSettingsFile, settingsFile } from '../network/orderer-settings.ts';
+import { fetchChannelState } from '../network/orderers.ts';
+import { type Goal, waitForState } from '../supervisor/orderer-state.ts';
+import { apiAddressOf, type OwnPart, ownSettings, tlsFiles } from './install.ts';
+import { provideCertificate } from './own-tls.ts';
+import { findExitReason, startOrderer, stopOrderer } from './service.ts';
+
+/** The API URLs of all orderers but one, by consenter id. A connection by an orderer's key ignores the scheme. */
+export function otherUrls({ consenters }: NextConfig, ownId: number): Record<string, string> {
+  const entries = consenters
+    .filter(({ id }) => id !== ownId)
+    .map(({ id, addresses, host, port }) => [
+      id,
+      addresses?.api ?? `http://${formatAddress(host, port)}`,
+    ]);
+  return Object.fromEntries(entries);
+}
+
+/** Creates the token and the certificate, unless they exist. Later requests of this process use them. */
+export async function provideCredentials(folder: string, part: OwnPart): Promise<void> {
+  const [home, config] = [dirname(folder), readFolderConfig(folder)];
+  await withLock(`clients ${clientsFile(home)}`, () =>
+    createOwnClients(home, { ownRoles: roles, hasOrderersToken: false, isKeyToken: true }),
+  );
+  if (config.tls.certificateFile === tlsFiles(home).certificateFile)
+    await provideCertificate(home, part);
+  useCredentialsOf(config);
+}
+
+/** If the settings have other addresses, it stops the orderer and changes them. All other settings stay. */
+export async function adoptAddresses(folder: string, part: OwnPart): Promise<void> {
+  const { id, transport, api } = readSettingsFile(settingsFile(folder));
+  const hasPort = String(api['listen']).endsWith(`:${apiAddressOf(part).port}`);
+  if (transport.addresses?.[id] === part.addresses.transport && hasPort) return;
+  const own = ownSettings(part, id);
+  const write = prepareSettings([folder], (settings) => ({
+    ...settings,
+    ...(own.operations && { operations: own.operations }),
+    api: {
+      ...api,
+      listen: own.api['listen'],
+      ...(api.endpoints?.[id] && { endpoints: { ...api.endpoints, [id]: part.addresses.api } }),
+    },
+    transport: {
+      ...transport,
+      listen: undefined,
+      ...own.transport,
+      provider: transport.provider,
+      addresses: { ...transport.addresses, ...own.transport.addresses },
+    },
+  }));
+  await stopOrderer(folder);
+  await write();
+}
+
+/** Removes what the orderers of an owner have shared: their token, and addresses that would override the chain's. */
+export async function forgetOwner(folder: string): Promise<void> {
+  const home = dirname(folder);
+  if (!existsSync(orderersTokenFile(home))) return;
+  await prepareSettings([folder], ({ id, api, transport, ...others }) => {
+    const keepOwn = (all: Readonly<Record<string, string>> = {}) =>
+      all[id] === undefined ? {} : { [id]: all[id] };
+    return {
+      id,
+      ...others,
+      api: { ...api, endpoints: keepOwn(api.endpoints) },
+      transport: { ...transport, addresses: keepOwn(transport.addresses) },
+    };
+  })();
+  await withLock(`clients ${clientsFile(home)}`, async () => {
+    const entries = readClients(clientsFile(home));
+    entries.delete(orderersName);
+    await writeClients(clientsFile(home), entries);
+  });
+  await rm(orderersTokenFile(home));
+  console.error(
+    'Other orderers may have seen the tokens of earlier clients. `verbatim network clients add --replace` renews one.',
+  );
+}
+
+/** Resolves when the orderer responds. One that another program runs, as in a container, is not started again. */
+export async function runOrderer(folder: string, isService: boolean): Promise<OrdererConfig> {
+  const config = readFolderConfig(folder);
+  if (isService || (await fetchHeight(ownApiUrl(config))) === undefined)
+    await startOrderer(folder, isService);
+  await waitForOwnState(config, undefined, {
+    name: 'listening',
+    isReached: ({ height }) => height !== undefined,
+  });
+  return config;
+}
+
+/** `channel`: undefined for the first one. */
+export function waitForOwnState(config: OrdererConfig, channel: string | undefined, goal: Goal) {
+  const fetchState = async () => {
+    const state = await fetchChannelState(channelUrl(ownApiUrl(config), channel), config.id);
+    const why = state.height === undefined ? findExitReason(config.home) : undefined;
+    return why === undefined ? state : { state: 'stopped' as const, why };
+  };
+  return waitForState(config.id, fetchState, goal);
+}

@@ -1,0 +1,61 @@
+/** Cards, and the installation of their orderers. No orderer is started. */
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { installOrderer, ownSettings } from '../../cli/consortium/install.ts';
+import { addressesAt, newOrdererFolder, provideCard } from '../../cli/consortium/own-card.ts';
+import { readFolderConfig } from '../../cli/machine/orderer-folder.ts';
+import { parseCardText } from '../../cli/network/card-file.ts';
+import { createGenesisBlock } from '../../cli/network/create-network.ts';
+import { type Card, consenterOf } from '../../ledger/consortium/card.ts';
+import { serializedIdentity } from '../../ledger/envelope.ts';
+import { verbatim } from '../support/command-line.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
+
+const content = { name: 'alpha', addresses: addressesAt('192.0.2.1') };
+
+const genesisFor = (card: Card) =>
+  createGenesisBlock({
+    channel: 'main',
+    writers: 'listed',
+    consenters: [consenterOf(card, 1, 'OrdererMSP')],
+    administrators: [serializedIdentity('ClientMSP', card.clientKey!)],
+    clientKey: undefined,
+    faultModel: 'byzantine',
+    fastPath: true,
+    strictBlocks: true,
+    hardened: true,
+    proofs: true,
+  });
+
+t.test('card: bad input creates nothing, and a repeat prints the same card', async (t) => {
+  const home = join(await makeTempFolder(t), 'home');
+  const card = (...args: string[]) => verbatim(['card', ...args], { VERBATIM_HOME: home });
+  t.match(await card('Al pha', '--host', 'a.example'), { code: 2, stderr: /name/ });
+  for (const host of ['a.example:8001', '10.0.0.1:8001', 'a;b', '-a', '', '0.0.0.0'])
+    t.throws(() => addressesAt(host), /host/, host);
+  t.notOk(existsSync(home));
+  const { stdout } = await card('alpha', '--host', 'fd00::1');
+  t.match(parseCardText(stdout), { addresses: { api: 'https://[fd00::1]:8001' } });
+  t.equal((await card('alpha', '--host', 'fd00::1')).stdout, stdout);
+  t.match(parseCardText(stdout + stdout), /2 cards/);
+});
+
+t.test('installation: a key gets one folder, for one number and one chain', async (t) => {
+  const home = await makeTempFolder(t);
+  const card = await provideCard(home, { ...content, hasClient: true });
+  const installation = { card, settings: ownSettings(card, 1), roots: [genesisFor(card)] };
+  // An interrupted command has left this.
+  mkdirSync(join(newOrdererFolder(home), 'ledger'));
+  const folder = await installOrderer(home, installation);
+  t.match(readFolderConfig(folder).api.listen.host, /^(0\.0\.0\.0|::)$/, 'as behind a router');
+  writeFileSync(join(folder, 'mark'), '');
+  await installOrderer(home, installation);
+  for (const other of [{ roots: [genesisFor(card)] }, { settings: ownSettings(card, 2) }])
+    await t.rejects(installOrderer(home, { ...installation, ...other }), /--new-orderer/);
+  t.equal((await provideCard(home, content)).ordererKey, card.ordererKey);
+
+  const next = await provideCard(home, { ...content, isNewOrderer: true });
+  await installOrderer(home, { ...installation, card: next });
+  t.ok(existsSync(join(`${folder}.old`, 'mark')), 'a replaced folder is kept');
+});
