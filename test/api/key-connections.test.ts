@@ -92,7 +92,7 @@ t.test(
     t.match(await ask(createKeyFetch({ identity, certified: {} }), url), /VERIFY|CERT/);
     t.equal(await ask(createFetch({ ca, ...authority.issue('key:00', []) }), url), 401);
     const gateway = new NodeConnection(url, 'main', credentials);
-    await t.rejects(gateway.submit(Uint8Array.of(1)), { problem: { status: 400 } });
+    t.equal(await gateway.submit(Uint8Array.of(1)).catch(({ problem }) => problem.status), 400);
     gateway.close();
     api.state.policy = policyOf(testClients);
     t.equal(await ask(createKeyFetch(credentials), url), 401);
