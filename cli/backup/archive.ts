@@ -48,9 +48,14 @@ export type Contents = {
   /** Of a Fabric orderer: `FileLedger.Location`, from the orderer's folder if it is inside. */
   readonly ledgerFolder: string;
   readonly files: readonly FileEntry[];
+  /** True if private keys and tokens were left out. */
+  readonly withoutKeys?: true;
   /** Of a REST orderer, its first channel comes first. Versions before format 10 read no further ones. */
   readonly channels: readonly ChannelEntry[];
 };
+
+/** The only folders in the base `parent`. A server that has made a card has them. */
+export const serverFolders = ['anchors', 'channels', 'client', 'tls'];
 
 export const magic = Buffer.from('VBK1');
 export const recordKinds = { contents: 1, file: 2, block: 3, end: 4, summary: 5 } as const;
@@ -195,7 +200,8 @@ function parseContents(text: string): Contents | undefined {
       typeof ledgerFolder === 'string' &&
       files.every(
         ({ base, path }) =>
-          (base === 'parent' ? isName(path) : isInnerPath(path)) &&
+          isInnerPath(path) &&
+          (base !== 'parent' || isName(path) || serverFolders.includes(path.split('/')[0]!)) &&
           ['orderer', 'parent', 'network'].includes(base),
       ) &&
       new Set(channels.map(({ name }) => name)).size === channels.length &&

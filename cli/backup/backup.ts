@@ -1,5 +1,5 @@
 /** `verbatim backup`: copies and verifies the chain of an orderer, running or not, with its keys. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { basename, isAbsolute, join, relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { descriptorsMax } from '../../base/limits/descriptors.ts';
@@ -17,7 +17,6 @@ import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import { ArchiveWriter, type ChannelEntry, type Output } from './archive.ts';
 import { type ContentCheck, checkChain } from './chain-check.ts';
-import { listKeptKeys } from './kept-keys.ts';
 import {
   findHome,
   findLocalNetwork,
@@ -32,7 +31,7 @@ import {
   readLedgerFolder,
 } from './location.ts';
 import { LogCheck, readLogStart } from './log-start.ts';
-import { basesOf, listSmallFiles } from './small-files.ts';
+import { chooseFiles, readMemberKeys } from './secrets.ts';
 import {
   openSummarizedLedger,
   type SummarizedLedger,
@@ -94,9 +93,9 @@ async function countBlocks(orderer: OrdererLocation): Promise<number> {
   return heights.reduce((sum: number, height = 0) => sum + height, 0);
 }
 
-export async function writeBackup(source: BackupSource, output: Output) {
+export async function writeBackup(source: BackupSource, output: Output, withoutKeys = false) {
   const archive = new ArchiveWriter(output);
-  const { kind, home, network } = source;
+  const { kind, home } = source;
   const time = new Date().toISOString();
   const folders = channelFolders(source);
   if (folders.length === 0)
@@ -112,19 +111,22 @@ export async function writeBackup(source: BackupSource, output: Output) {
       ledgers.push(await inLedger(folder, () => openSummarizedLedger(folder, heldFilesMax)));
       channels.push(await inLedger(folder, () => describeChannel(folder, ledgers.at(-1)!)));
     }
-    const files = [
-      ...listSmallFiles(kind, basesOf(source, network)),
-      ...listKeptKeys(source, network),
-    ];
-    const bases = {
-      ...basesOf(source, network),
-      ...(kind === 'fabric' && { parent: readLedgerFolder(home) }),
-    };
+    const memberKeys =
+      kind === 'rest' ? await inLedger(home, () => readMemberKeys(ledgers[0]!.ledger)) : [];
+    const { taken, withheld } = chooseFiles(source, memberKeys, withoutKeys);
+    const files = taken.map(({ base, path }) => ({ base, path }));
     const ledgerFolder = kind === 'rest' ? '' : innerOrAbsolute(home, readLedgerFolder(home)!);
-    const contents = { kind, orderer: basename(home), time, ledgerFolder, files, channels };
+    const contents = {
+      kind,
+      orderer: basename(home),
+      time,
+      ledgerFolder,
+      files,
+      channels,
+      ...(withoutKeys && { withoutKeys }),
+    };
     await archive.add('contents', Buffer.from(JSON.stringify(contents)));
-    for (const { base, path } of files)
-      await archive.add('file', readFileSync(join(bases[base]!, path)));
+    for (const { bytes } of taken) await archive.add('file', bytes);
     const gaps = describeMissingChannels(source, channels);
     for (const [index, channel] of channels.entries()) {
       const [folder, { ledger, summary }] = [folders[index]!, ledgers[index]!];
@@ -140,7 +142,7 @@ export async function writeBackup(source: BackupSource, output: Output) {
         gaps.push(gap.isCertain ? { ...gap, text: `${gap.text} ${remedy}` } : gap);
     }
     await archive.finish();
-    return { contents, bytes: archive.bytes, gaps };
+    return { contents, bytes: archive.bytes, gaps, withheld };
   } finally {
     for (const { ledger } of ledgers) await ledger.close();
   }

@@ -5,9 +5,10 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { readOrdererSettings } from '../../fabric/settings/orderer-settings.ts';
+import { introductionFile } from '../../orderer/files/introduction.ts';
 import { fabricHome, findFabricNetwork, ordererFolder } from '../fabric/home.ts';
 import { unitHome, unitName, unitOrdererOf } from '../machine/unit.ts';
-import { findNetwork, networkHome, ordererHome } from '../network/home.ts';
+import { findNetwork, networkHome, ordererHome, ownCardFile } from '../network/home.ts';
 import { Failure, readingSettings } from '../terminal/failure.ts';
 import type { Contents } from './archive.ts';
 
@@ -92,7 +93,7 @@ export function findHome(
   const { VERBATIM_ORDERER_HOME: own, FABRIC_CFG_PATH: fabricSettings } = process.env;
   if (own) return resolve(own);
   const networks = [...new Set(kinds.map(defaultNetworkHome))].filter(
-    (home) => findNetwork(home) ?? findFabricNetwork(home),
+    (home) => findNetwork(home) ?? findFabricNetwork(home) ?? existsSync(ownCardFile(home)),
   );
   if (networks.length > 1)
     throw new Failure(
@@ -118,6 +119,8 @@ export const isNumbered = (name: string): boolean => /^orderer\d+(\.example\.com
 export function startAdvice({ kind, home }: OrdererLocation, dataFolder: string): string {
   if (kind === 'fabric') return `Start \`orderer\`. Its FileLedger.Location must be ${dataFolder}.`;
   if (findNetwork(dirname(home)) !== undefined) return 'Start it with `verbatim network up`.';
+  if (existsSync(introductionFile(home)))
+    return 'Start it with `verbatim join`, or `verbatim join --service`.';
   const id = unitOrdererOf(home);
   if (id !== undefined) return `Start it with \`systemctl start ${unitName(id)}\`.`;
   return process.env['VERBATIM_ORDERER_HOME']

@@ -2,12 +2,13 @@
  * The settings and keys in a backup. Links are left out: in containers they lead to files that the
  * platform provides, and their targets do not belong to the orderer.
  */
-import { lstatSync } from 'node:fs';
+import { existsSync, lstatSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { makeDurable } from '../../base/io/durable-folder.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import type { Contents, FileEntry } from './archive.ts';
+import { ownCardFile } from '../network/home.ts';
+import { type Contents, type FileEntry, serverFolders } from './archive.ts';
 import { type LocalNetwork, listNames, type OrdererLocation } from './location.ts';
 
 /** The folder of each base; undefined if the files of that base are not wanted. */
@@ -20,7 +21,7 @@ const shared = 'genesis\\.block|clients\\.json|orderers\\.token|ca\\.pem';
 /** By kind and base: the names that are taken, with everything in them if they are folders. */
 const wanted: Readonly<Record<Contents['kind'], Partial<Record<FileEntry['base'], RegExp>>>> = {
   rest: {
-    orderer: /^(orderer\.json|format|key\.pem\.next)$|\.(pem|crt|key)$/,
+    orderer: /^((orderer|introduction)\.json|format|key\.pem\.next)$|\.(pem|crt|key)$/,
     parent: new RegExp(`^(${shared})$`),
     network: new RegExp(`^(${shared}|network\\.json|admin|client|channels|orderer\\d+)$`),
   },
@@ -50,7 +51,11 @@ export function listSmallFiles(kind: Contents['kind'], bases: Bases): FileEntry[
   return (['orderer', 'parent', 'network'] as const).flatMap((base) => {
     const folder = bases[base];
     if (folder === undefined) return [];
-    const names = listNames(folder).filter((name) => wanted[kind][base]?.test(name));
+    const isServer = base === 'parent' && existsSync(ownCardFile(folder));
+    const own = isServer ? ['card', ...serverFolders] : [];
+    const names = listNames(folder).filter(
+      (name) => wanted[kind][base]?.test(name) || own.includes(name),
+    );
     return names.flatMap((name) => listBelow(folder, name)).map((path) => ({ base, path }));
   });
 }

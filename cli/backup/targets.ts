@@ -6,7 +6,7 @@ import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readFolderConfig } from '../machine/orderer-folder.ts';
 import { unitHome } from '../machine/unit.ts';
-import { channelFile } from '../network/home.ts';
+import { channelFile, serverHome } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
 import type { ChannelEntry, Contents } from './archive.ts';
 import {
@@ -61,14 +61,16 @@ export function planRestore(
     : kind === 'rest' && existsSync(unitHome)
       ? unitHome
       : undefined;
-  const home = findHome(given, [kind], fallback);
+  const isOfServer = files.some(({ base, path }) => base === 'parent' && path === 'card');
+  const home = findHome(given, [kind], isOfServer ? serverHome() : fallback);
   const network = findLocalNetwork(home);
   if (network !== undefined) return planInNetwork(contents, network, ids);
   if (ids !== undefined)
     throw new Failure('usage', `--orderer is for a local network, and ${home} has none.`);
-  const isParent = (home === unitHome || listNames(home).some(isNumbered)) && isNumbered(orderer);
-  if (isParent) return planForOrderer(contents, join(home, orderer));
   const isOrderer = findOrderer(home) !== undefined || /^orderer\d*(\.|$)/.test(basename(home));
+  const isParent =
+    home === unitHome || listNames(home).some(isNumbered) || (isOfServer && !isOrderer);
+  if (isParent && isNumbered(orderer)) return planForOrderer(contents, join(home, orderer));
   return hasNetwork && !isOrderer
     ? planLostNetwork(contents, home)
     : planForOrderer(contents, home);

@@ -4,6 +4,7 @@ import { open, realpath, rename } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { Command, Option } from 'commander';
 import { syncEntry, syncFile } from '../../base/io/durable-folder.ts';
+import { introductionFile } from '../../orderer/files/introduction.ts';
 import { ArchiveReader, type Contents, magic, type Output } from '../backup/archive.ts';
 import { findSource, formatBytes, writeBackup } from '../backup/backup.ts';
 import { startAdvice } from '../backup/location.ts';
@@ -36,6 +37,7 @@ const backup = new Command('backup')
     'of a local network (default: the one with the most channels and blocks)',
     parseOrdererId,
   )
+  .option('--without-keys', 'leave out all private keys and tokens')
   .addHelpText(
     'after',
     exampleHelp(
@@ -45,11 +47,12 @@ const backup = new Command('backup')
   )
   .action(async (file, flags) => {
     const source = await findSource(flags.home, flags.orderer);
-    const write = (output: Output) => writeBackup(source, output);
-    const { contents, bytes, gaps } = await (file === '-'
+    const write = (output: Output) => writeBackup(source, output, flags.withoutKeys);
+    const { contents, bytes, gaps, withheld } = await (file === '-'
       ? write(openStdout())
       : toFile(file, write));
-    const hasKeys = contents.files.some(({ path }) => /(key\.pem|\.key|_sk)$/.test(path));
+    const hasKeys =
+      !flags.withoutKeys && contents.files.some(({ path }) => /(key\.pem|\.key|_sk)$/.test(path));
     const keys = source.network ? 'all keys of the network' : 'the keys of the orderer';
     const textsOf = (isCertain: boolean): string[] =>
       gaps.filter((gap) => gap.isCertain === isCertain).map(({ text }) => text);
@@ -58,8 +61,9 @@ const backup = new Command('backup')
       `${file === '-' ? 'The backup' : file} has ${describeChannels(contents)}${gaps.length === 0 ? ', verified' : ''}: ${formatBytes(bytes)}.\n` +
         (hasKeys
           ? `It contains ${keys}: keep it secret.`
-          : "It contains no key, because the orderer's folder has none."),
+          : `It contains no key, because ${flags.withoutKeys ? 'keys and tokens were left out' : "the orderer's folder has none"}.`),
     );
+    for (const path of withheld) print(`${path} was left out, because it may be a member's key.`);
     const [lacks, doubts] = [textsOf(true), textsOf(false)];
     if (lacks.length > 0) throw new Failure('unverified', [...lacks, ...doubts].join('\n'));
     if (doubts.length > 0) print(['Only the blocks are verified.', ...doubts].join(' '));
@@ -157,7 +161,9 @@ const restoreCommand = new Command('restore')
       ({ name }) =>
         `Channel "${name}" was removed and added again since the backup. It is not restored, and stays as it is.`,
     );
-    console.log([summary, ...renewed, ...describeFiles(result), '', ...nextSteps(plan)].join('\n'));
+    console.log(
+      [summary, ...renewed, ...describeFiles(result), '', ...nextSteps(plan, contents)].join('\n'),
+    );
     for (const { text } of result.gaps) console.error(`Warning: ${text}`);
   });
 
@@ -183,11 +189,19 @@ function describeFiles({ files, replaced }: RestoreResult): string[] {
   ];
 }
 
-function nextSteps({ targets, networkHome }: RestorePlan): string[] {
+function nextSteps({ targets, networkHome }: RestorePlan, { withoutKeys }: Contents): string[] {
   const { kind, home, dataFolder } = targets[0]!;
   const command = kind === 'fabric' ? 'verbatim fabric network' : 'verbatim network';
   const isOwnedByRoot = dirname(home) === unitHome && statSync(home).uid === 0;
+  const restart = existsSync(introductionFile(home))
+    ? 'the members agree on `verbatim propose restart`'
+    : `the administrator runs \`${command} restart\``;
   const steps = [
+    ...(withoutKeys
+      ? [
+          'The backup has no keys and no tokens. Put back those that are missing, or give the orderer a new key: docs/backup.md says how.',
+        ]
+      : []),
     ...(isOwnedByRoot
       ? [`Give the files to the service: \`chown -R verbatim: ${unitHome}\`.`]
       : []),
@@ -195,7 +209,7 @@ function nextSteps({ targets, networkHome }: RestorePlan): string[] {
       ? `Start the network with \`${command} up\`.`
       : startAdvice({ kind, home }, dataFolder),
     'A restored orderer fetches the later blocks from the others, and votes again after some seconds.',
-    `If too many were restored for that (more than the channel tolerates), nothing is ordered until the administrator runs \`${command} restart\`. It says first what that risks.`,
+    `If too many were restored for that (more than the channel tolerates), nothing is ordered until ${restart}. It says first what that risks.`,
     `Gateways, applications and peers that have seen later blocks must go back, too: docs/backup.md says how.`,
   ];
   return ['What comes next:', ...steps.map((step, index) => `${index + 1}. ${step}`)];

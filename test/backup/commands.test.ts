@@ -165,6 +165,20 @@ t.test('backup and restore: what is refused changes nothing', async (t) => {
   t.strictSame(readdirSync(files).sort(), ['backup', 'cut']);
 });
 
+t.test('backup --without-keys: has no secret, and restores chain and settings', async (t) => {
+  const [home, lost] = [await makeTempFolder(t), await makeTempFolder(t)];
+  const contents = await unpackReleased('format-6', home);
+  for (const name of ['orderers.token', 'client/token']) writeFileSync(join(home, name), 'vbt_a');
+  const file = join(home, 'backup');
+  const made = await verbatim(['backup', file, '--without-keys'], { VERBATIM_HOME: home });
+  t.match(made, { code: 0, stdout: 'contains no key' });
+  t.notMatch(readFileSync(file, 'latin1'), /PRIVATE KEY|vbt_/);
+  const restored = await verbatim(['restore', file], { VERBATIM_HOME: lost });
+  t.match(restored, { code: 0, stdout: 'has no keys and no tokens' });
+  t.strictSame((await findDifferences(join(lost, 'orderer1'), contents)).differences, []);
+  t.ok(existsSync(join(lost, 'orderer1/orderer.json')));
+});
+
 t.test('restore: keeps newer keys and earlier ledgers, and the owner of the folder', async (t) => {
   const home = await makeTempFolder(t);
   await unpackReleased('format-6', home);
