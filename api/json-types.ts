@@ -538,6 +538,7 @@ export const channel = object(
 
 export type ChannelsJson = ValueOf<typeof channels>;
 export const channels = object({ channels: arrayOf(channel) });
+export const deletionChallenge = object({ challenge: text });
 
 /** RFC 9457. Extension members hold the details: `limit`, `size`, `id`, `block`, `errors` … */
 export type ProblemJson = {

@@ -272,12 +272,14 @@ export class ParticipationError extends Error {
   }
 }
 
-/** Changes the set of channels. Both functions may reject with `ParticipationError`. */
+/** Changes the set of channels. The functions may reject with `ParticipationError`. */
 export interface Participation {
   /** Joins the channel that begins with this block 0. `isNew` is false if it was joined before. */
   join(block: Uint8Array): Promise<{ readonly channel: ChannelSummary; readonly isNew: boolean }>;
-  /** Stops the channel, and deletes its folder. */
-  remove(name: ChannelId): Promise<void>;
+  /** Stops the channel. Its folder is kept for a week, unless the administrator has signed `deletionMessage`. */
+  remove(name: ChannelId, approval?: Uint8Array): Promise<void>;
+  /** What that message must contain now. */
+  challenge(): Promise<string>;
 }
 
 export interface Port {

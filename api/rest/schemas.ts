@@ -45,6 +45,7 @@ export const schemas = {
   Channel: json.channel,
   Channels: json.channels,
   Installation: json.installation,
+  DeletionChallenge: json.deletionChallenge,
   Restart: object({ height: uint64 }),
   VotedBlocks: json.votedBlocks,
   BlockVerdict: json.blockVerdict,

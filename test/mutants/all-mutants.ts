@@ -8,6 +8,7 @@ import { fabricLiars } from './fabric-liars.ts';
 import { falseProofs } from './false-proofs.ts';
 import { fastPathBugs } from './fast-path.ts';
 import { gatewayTrust } from './gateway-trust.ts';
+import { keptDataBugs } from './kept-data.ts';
 import { knownBugs } from './known-bugs.ts';
 import { lightClientBugs } from './light-client.ts';
 import type { Mutant } from './mutant.ts';
@@ -45,6 +46,7 @@ export const allMutants: readonly Mutant[] = [
   ...fastPathBugs,
   ...counterBugs,
   ...damageBugs,
+  ...keptDataBugs,
   ...twoPhaseForks,
   ...twoPhaseStalls,
   ...twoPhaseRules,

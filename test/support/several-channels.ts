@@ -16,6 +16,7 @@ export class SeveralChannels implements Port {
   readonly joined = new Map<string, FakeChannel>();
   /** The block is the name of the channel. */
   participation: Participation | undefined = {
+    challenge: async () => '00'.repeat(32),
     join: async (block) => {
       const name = Buffer.from(block).toString();
       if (name === 'taken') throw new ParticipationError('exists', 'it has another block 0');

@@ -3,7 +3,7 @@
 import { problem } from '../../http/errors.ts';
 import { octetStreamType } from '../../http/media-types.ts';
 import { jsonResponse, noCache, noContent, noStore } from '../../http/responses.ts';
-import { binary } from '../../json-schema.ts';
+import { binary, matching } from '../../json-schema.ts';
 import type { ChannelJson, ChannelsJson } from '../../json-types.ts';
 import {
   type ChannelSummary,
@@ -14,11 +14,17 @@ import {
 import type { ChannelLocation } from '../channel-urls.ts';
 import type { App } from '../context.ts';
 import { bodyOf, responses, returnsJson } from '../schemas/operations.ts';
-import { channelParams } from '../schemas/parameters.ts';
+import { channelParams, parameter, query } from '../schemas/parameters.ts';
 
 const notAdministered = problem(
   'not-found',
   'The channels of a Fabric orderer are joined and removed with `osnadmin channel`.',
+);
+
+const approval = parameter(
+  "The administrator's signature over this orderer's deletion challenge, in hex. Without it, the ledger is kept for a week, and joining with the same block 0 brings it back",
+  matching('^([0-9a-f]{2}){1,256}$'),
+  undefined,
 );
 
 const problemCodes = {
@@ -88,17 +94,33 @@ export async function channelListRoutes(app: App): Promise<void> {
     },
   });
 
+  app.get('/v1/deletion-challenge', {
+    schema: {
+      operationId: 'getDeletionChallenge',
+      summary: 'For administrators: what the next approval to delete a channel must cover',
+      response: returnsJson('DeletionChallenge'),
+    },
+    config: { role: 'administrator' },
+    async handler() {
+      if (port.participation === undefined) return notAdministered;
+      return jsonResponse({ challenge: await port.participation.challenge() }, noStore);
+    },
+  });
+
   app.delete('/v1/channels/:channel', {
     schema: {
       operationId: 'removeChannel',
       summary: 'For administrators: stop a channel on this orderer, and delete its ledger there',
       params: channelParams,
+      querystring: query({ approval }),
       response: responses({}, { statuses: { 204: 'Removed' } }),
     },
     config: { role: 'administrator' },
-    async handler({ params }) {
+    async handler({ params, query }) {
       if (port.participation === undefined) return notAdministered;
-      await port.participation.remove(params.channel).catch(rejectAsNot('removed'));
+      const signature =
+        query.approval === undefined ? undefined : Buffer.from(query.approval, 'hex');
+      await port.participation.remove(params.channel, signature).catch(rejectAsNot('removed'));
       return noContent;
     },
   });

@@ -6,8 +6,11 @@ import { join } from 'node:path';
 import { type ChannelSummary, type Check, passesAll } from '../../../api/port.ts';
 import { version } from '../../../base/version.ts';
 import type { Fetch } from '../../../client/request.ts';
+import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
+import { readAnchor } from '../../../ledger/verify/anchor.ts';
 import type { ApiDependencies } from '../../api-adapter/dependencies.ts';
 import { checkOrdererKeys } from '../../files/identity.ts';
+import { readStoredFile } from '../../files/stored-file.ts';
 import type { Log } from '../../observability/log.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
 import { SharedPorts } from '../../transport/shared-port.ts';
@@ -19,6 +22,8 @@ import { HostedChannel } from '../channels/hosted-channel.ts';
 import type { Host } from '../host.ts';
 import type { HostPort } from '../workers/host-calls.ts';
 import { openRestChannel, type RestCalls, type RestSetup } from './channel-kind.ts';
+import { startUpkeep } from './channel-upkeep.ts';
+import { otherOrderers } from './other-orderers.ts';
 import { channelsFolderOf, createParticipation } from './participation.ts';
 import { watchStart } from './start-watch.ts';
 
@@ -120,11 +125,26 @@ export async function openRestChannels(options: RestChannelsOptions) {
   });
   await Promise.race([opened, isSlow]);
 
+  const readFirstConfig = () => firstRun?.epochs.channel.config;
+  const further = createParticipation({ ...options, readFirstConfig, registry, createChannel });
+  let others: ReturnType<typeof otherOrderers> | undefined;
+  const stopUpkeep = startUpkeep({
+    id: config.id,
+    log,
+    peerFetch(url, init) {
+      const settings = () => host.settings.get();
+      others ??= otherOrderers({ settings, config: () => readFirstConfig()!, peerFetch, log });
+      return others.fetchAt(url)(url, init);
+    },
+    further,
+    findFirst: () => (first.running?.port.isCatchingUp === false ? firstRun : undefined),
+    anchorBlock: readAnchor(fastestCrypto, readStoredFile(config.genesis)).config.block,
+  });
   const port: HostPort = {
     version,
     defaultChannel: firstChannel,
     ...registry.port,
-    participation: createParticipation({ config, firstChannel, registry, createChannel, log }),
+    participation: further.port,
     checks(name) {
       if (name !== undefined) return registry.find(name)?.hosted.summary.checks ?? [];
       const { checks } = first.summary;
@@ -135,7 +155,7 @@ export async function openRestChannels(options: RestChannelsOptions) {
   /** False if the only channel does not allow pruning. Further channels may allow it. */
   const isPruningAllowed = (): boolean =>
     registry.size > 1 || firstRun?.epochs.channel.config.settings.pruning !== 'forbidden';
-  return { port, first, registry, isPruningAllowed, opened };
+  return { port, first, registry, isPruningAllowed, stopUpkeep, opened };
 }
 
 /**

@@ -38,7 +38,7 @@ export async function openOrderer(
   // Before the channels open: an invalid file must not cost a restart of the consenter.
   const { host, getTls, peerFetch } = openOrdererFiles(config, reloadConfig, isPruningAllowed, log);
   channels = await openRestChannels({ config, host, firstChannel, peerFetch, log, onFatal });
-  const { port, first, registry } = channels;
+  const { port, first, registry, stopUpkeep } = channels;
   host.metrics.add(() =>
     channelMetrics(
       registry.channels.map(({ hosted }) => hosted),
@@ -70,6 +70,7 @@ export async function openOrderer(
     async close() {
       diskLimit?.stop();
       await servers.close();
+      await stopUpkeep();
       await registry.close();
     },
   };

@@ -35,7 +35,7 @@ export function otherOrderers({
   config,
   peerFetch,
   log,
-}: OtherOrderersOptions): RemoteChains {
+}: OtherOrderersOptions): RemoteChains & { fetchAt(address: string, expected?: Consenter): Fetch } {
   const atStart = settings();
   const { id: self, home, key, api, tls } = atStart;
   const logFailures = keyFailureLogger(log);
@@ -88,6 +88,7 @@ export function otherOrderers({
   }
 
   return {
+    fetchAt,
     addresses: ({ consenters }) =>
       [
         ...Object.entries(settings().api.endpoints),

@@ -80,6 +80,7 @@ export function createParticipationCalls({ participation }: Port) {
     );
   return {
     join: (block: Uint8Array) => settle(participation!.join(block)),
-    remove: (name: string) => settle(participation!.remove(name)),
+    remove: (name: string, approval?: Uint8Array) => settle(participation!.remove(name, approval)),
+    challenge: () => settle(participation!.challenge()),
   };
 }

@@ -45,15 +45,16 @@ export class HostProxy implements Port {
     this.#proxyOptions = { clientKeyFile: setup.clientKeyFile, log };
     const participate = async <Value>(
       name: keyof Participation,
-      argument: unknown,
+      ...values: unknown[]
     ): Promise<Value> => {
-      const result = (await caller.call(name, [argument])) as Participated<Value>;
+      const result = (await caller.call(name, values)) as Participated<Value>;
       if ('value' in result) return result.value;
       throw new ParticipationError(result.kind, result.message);
     };
     this.participation = {
       join: (block) => participate('join', block),
-      remove: (name) => participate('remove', name),
+      remove: (name, approval) => participate('remove', name, approval),
+      challenge: () => participate('challenge'),
     };
   }
 
