@@ -3,10 +3,12 @@
  * the orderers use it.
  */
 import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../../client/client.ts';
 import type { VerifiedConfig } from '../../client/light/configs.ts';
 import { ProblemError } from '../../client/request.ts';
+import { administratorKeys } from '../../ledger/config/administrators.ts';
 import { identityPem } from '../../ledger/config/approval.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -127,16 +129,18 @@ export async function checkChange(
   return { envelope, chain };
 }
 
-/** The administrator of the channel with the key in this file, and its position, from 1. */
-export function findAdministrator(
-  { administrators }: ChannelConfig,
-  file: string,
-): { readonly id: number; readonly identity: Uint8Array; readonly signer: Signer } {
-  const signer = loadIdentity(file);
-  const key = publicKeyId(signer.publicKeyPem);
-  const index = administrators.findIndex((identity) => publicKeyId(identityPem(identity)) === key);
-  const identity = administrators[index];
-  if (identity !== undefined) return { id: index + 1, identity, signer };
+/** The key in this file, and its successor while `network administrator replace` is unfinished. */
+export function loadAdministratorKeys(file: string): Signer[] {
+  const files = [file, `${file}.next`].filter(existsSync);
+  return (files.length > 0 ? files : [file]).map((each) => loadIdentity(each));
+}
+
+/** The administrator whose main or spare key is one of those. Its `id` is its position, from 1. */
+export function findAdministrator(config: ChannelConfig, file: string) {
+  for (const signer of loadAdministratorKeys(file)) {
+    const listed = findAdministratorKey(config, signer.publicKeyPem);
+    if (listed !== undefined) return { ...listed, signer };
+  }
   throw new Failure(
     'rejected',
     `The key in ${file} is not that of an administrator of the channel.`,
@@ -151,6 +155,11 @@ export function requireOwner({ consortium }: ChannelConfig, form = 'propose'): v
     `Nothing was changed: the network is a consortium, and has no administrator. Its members use \`verbatim ${form}\`.`,
   );
 }
+
+export const findAdministratorKey = (config: ChannelConfig, pem: string) =>
+  administratorKeys(config).find(
+    ({ identity }) => publicKeyId(identityPem(identity)) === publicKeyId(pem),
+  );
 
 /** Waits until the orderers that respond use the config of this block. */
 export async function waitUntilActive({ urls, config }: ChainSurvey, block: number): Promise<void> {

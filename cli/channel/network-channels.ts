@@ -1,10 +1,9 @@
-/** Finds, adds and removes the channels of a REST network beside its first one. */
+/** Finds and adds the channels of a REST network beside its first one. */
 
 import { existsSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { ChannelJson } from '../../api/json-types.ts';
-import { syncEntry } from '../../base/io/durable-folder.ts';
 import { ProblemError } from '../../client/request.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
@@ -15,12 +14,11 @@ import type { SurveyOptions } from '../client/chain-survey.ts';
 import { channelInUrls, readTrustedGenesis } from '../client/connection.ts';
 import type { Responder } from '../client/responders.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { joinChannel, leaveChannel, listChannels } from '../network/channels.ts';
+import { joinChannel, listChannels } from '../network/channels.ts';
 import { grantAdministratorRole } from '../network/clients.ts';
 import { createGenesisBlock, type Writers } from '../network/create-network.ts';
 import { isFastPathDefault } from '../network/fast-path.ts';
 import { channelFile, channelUrl, findAddedChannels } from '../network/home.ts';
-import { newestConfigFile } from '../network/newest-config.ts';
 import { fetchChannelState } from '../network/orderers.ts';
 import {
   impliesSupport,
@@ -31,7 +29,7 @@ import {
 import { waitForState } from '../supervisor/orderer-state.ts';
 import { exitCodes, Failure, throwFailures } from '../terminal/failure.ts';
 import { accessTo, type Survey } from './administration.ts';
-import { fetchConfig } from './config-change.ts';
+import { fetchConfig, requireOwner } from './config-change.ts';
 import { type NamedCounters, withNamedCounters, withRunningCounters } from './counters.ts';
 import { counterSourceOf, nameCounters } from './rest-counters.ts';
 import { findClientKey, requireOwnRules } from './writers.ts';
@@ -146,6 +144,7 @@ export async function addChannel(
 ) {
   const { home, config, responders } = survey;
   if (name === config.channel) throw new Failure('failed', `"${name}" is the first channel.`);
+  requireOwner(config, 'propose channel');
   const lists = await fetchChannelLists(survey);
   const isNew = !findFurtherChannels(survey, lists).includes(name);
   const genesis = isNew
@@ -200,7 +199,7 @@ async function createGenesis(
   // Clients will trust this block, so no orderer may choose its members.
   const config = await fetchConfig(survey.urls, { genesis: readTrustedGenesis() });
   requireOwnRules(config);
-  const { consenters, administrators } = config;
+  const { consenters, administrators, spares } = config;
   const faultModel = faultModelOf(chosenModel ?? config.faultModel.name, consenters.length);
   if (counter !== undefined && faultModel.name !== 'hybrid')
     throw new Failure('usage', '--counter needs --fault-model hybrid.');
@@ -243,6 +242,7 @@ async function createGenesis(
     writers,
     consenters: members,
     administrators,
+    spares,
     clientKey: findClientKey(survey.home),
     fastPath: fastPath ?? (isFastPathDefault && isSupported('fastPath')),
     strictBlocks: isSupported('strictBlocks'),
@@ -253,7 +253,7 @@ async function createGenesis(
 }
 
 /** A Failure for each member that does not respond. */
-function findSilent({ config, responders }: Survey, advice: string): Map<number, Failure> {
+export function findSilent({ config, responders }: Survey, advice: string): Map<number, Failure> {
   const silent = config.consenters.filter(({ id }) => !responders.some((found) => found.id === id));
   return new Map(
     silent.map(({ id }) => [
@@ -261,41 +261,4 @@ function findSilent({ config, responders }: Survey, advice: string): Map<number,
       new Failure('unreachable', `Orderer ${id} does not respond. ${advice}`),
     ]),
   );
-}
-
-/** Deletes the channel at all orderers, and then its block 0 here. Without `isConfirmed`, it only lists what it would delete. */
-export async function removeChannel(
-  survey: Survey,
-  name: string,
-  isConfirmed: boolean,
-): Promise<void> {
-  const { home, config, responders } = survey;
-  if (name === config.channel)
-    throw new Failure('usage', `"${name}" is the first channel, which cannot be removed.`);
-  const joined = findJoined(await fetchChannelLists(survey), name);
-  const file = channelFile(home, name);
-  // All orderers must respond: one that kept the channel could not join a later channel of the same name.
-  throwFailures(findSilent(survey, 'Start it, or replace it. Nothing was deleted.').values());
-  if (joined.length === 0 && !existsSync(file))
-    throw new Failure(
-      'failed',
-      `There is no channel "${name}". \`verbatim network channels\` lists them.`,
-    );
-  const deleted = [
-    ...joined.map(
-      ({ id, height }) =>
-        `  at orderer ${id}: its ledger with ${Number(height)} blocks, and its journal`,
-    ),
-    ...(existsSync(file) ? [`  ${file}, without which its receipts cannot be verified`] : []),
-  ];
-  console.log([`Removing channel "${name}" deletes for good:`, ...deleted].join('\n'));
-  if (!isConfirmed) throw new Failure('usage', 'Nothing was deleted. Add --yes to remove it.');
-  await grantAdministratorRole(home);
-  const results = await Promise.allSettled(
-    responders.map(({ url, id }) => leaveChannel(url, id, name)),
-  );
-  throwFailures(results.flatMap((result) => (result.status === 'rejected' ? result.reason : [])));
-  await rm(newestConfigFile(home, name), { force: true });
-  await rm(file, { force: true });
-  if (existsSync(dirname(file))) await syncEntry(dirname(file));
 }

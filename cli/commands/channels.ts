@@ -8,8 +8,8 @@ import {
   fetchChannelLists,
   findFurtherChannels,
   findJoined,
-  removeChannel,
 } from '../channel/network-channels.ts';
+import { removeChannel } from '../channel/remove-channel.ts';
 import { requireChannelName } from '../network/channels.ts';
 import { channelFile, genesisFile } from '../network/home.ts';
 import { describeMissingSettings, restRemedy } from '../network/recommended-settings.ts';
@@ -24,6 +24,7 @@ import {
   printTable,
   writersOption,
 } from '../terminal/output.ts';
+import { changeCommand } from './change-command.ts';
 
 const list = new Command('list')
   .description('list the channels, and the orderers that are ready in each')
@@ -59,7 +60,7 @@ const list = new Command('list')
     else printTable(channels.map((channel) => ({ ...channel, genesis: channel.genesis ?? '-' })));
   });
 
-const add = new Command('add')
+const add = changeCommand('add')
   .description('create a channel on all orderers; run it again for an orderer that was down')
   .argument('<name>', 'lowercase letters, digits, dots and hyphens')
   .addOption(writersOption())
@@ -75,7 +76,7 @@ const add = new Command('add')
   )
   .action((name, options) => {
     requireChannelName(name, 'Channel');
-    return administer(undefined, async (administration) => {
+    return administer(options.key, async (administration) => {
       const { ready, failures } = await addChannel(
         await surveyNetwork(administration),
         name,
@@ -95,15 +96,15 @@ const add = new Command('add')
     });
   });
 
-const remove = new Command('remove')
-  .description('delete a channel with all its blocks at all orderers')
+const remove = changeCommand('remove')
+  .description("delete a channel at all orderers; without the administrator's key, after a week")
   .argument('<name>', 'its name')
   .option('--yes', 'delete it; without this option, the command only says what it would delete')
   .addHelpText('after', exampleHelp('verbatim network channels remove trade --yes'))
-  .action(async (name, { yes }) => {
+  .action(async (name, flags) => {
     requireChannelName(name, 'Channel');
-    await administer(undefined, async (administration) =>
-      removeChannel(await surveyNetwork(administration), name, yes === true),
+    await administer(flags.key, async (administration) =>
+      removeChannel(await surveyNetwork(administration), name, flags),
     );
     console.log(`Channel "${name}" was removed.`);
   });

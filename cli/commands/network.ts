@@ -45,6 +45,7 @@ import {
 } from '../terminal/output.ts';
 import { accessCommands } from './access.ts';
 import { addressCommand } from './address.ts';
+import { administratorCommand } from './administrator.ts';
 import { channelsCommand } from './channels.ts';
 import { memberCommands } from './members.ts';
 import { refuseInConsortium } from './owner-commands.ts';
@@ -298,6 +299,7 @@ for (const command of [
   }),
   ...memberCommands,
   channelsCommand,
+  administratorCommand,
   settingsCommand,
   writersCommand,
   allowCommand,

@@ -2,14 +2,24 @@
 
 import type { ChannelJson } from '../../api/json-types.ts';
 import { channels as channelsSchema } from '../../api/json-types.ts';
-import { defaultFetch, type FetchInit, readProblem } from '../../client/request.ts';
+import { attempt } from '../../base/attempt.ts';
+import { toHex } from '../../base/text.ts';
+import {
+  defaultFetch,
+  type FetchInit,
+  parseJson,
+  readBody,
+  readProblem,
+} from '../../client/request.ts';
 import { channelNameError } from '../../ledger/fabric/config-map.ts';
+import { empty } from '../../ledger/protobuf.ts';
 import { Failure } from '../terminal/failure.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
 import { fetchJson } from './health.ts';
 
 /** Opening a channel creates its ledger, and leaving one deletes it. */
 const changeTimeoutMs = 60_000;
+const bodyBytesMax = 1024;
 
 /** Throws if the orderer does not respond with such a list. Earlier versions have none. */
 export async function listChannels(url: string): Promise<readonly ChannelJson[]> {
@@ -22,22 +32,35 @@ export async function listChannels(url: string): Promise<readonly ChannelJson[]>
 }
 
 /** Succeeds also if orderer `id` has joined with this block before. */
-export function joinChannel(url: string, id: number, genesis: Uint8Array): Promise<void> {
+export async function joinChannel(url: string, id: number, genesis: Uint8Array): Promise<void> {
   const headers = { 'content-type': 'application/octet-stream' };
-  return changeChannels(id, `${url}/v1/channels`, { method: 'POST', headers, body: genesis });
+  await askOrderer(id, `${url}/v1/channels`, { method: 'POST', headers, body: genesis });
 }
 
-/** Deletes the ledger of the channel at orderer `id`, if it has one. */
-export function leaveChannel(url: string, id: number, name: string): Promise<void> {
-  return changeChannels(id, `${url}/v1/channels/${name}`, { method: 'DELETE' });
+/** Removes the channel at orderer `id`, if it has it. `approval`: the signature of `deletionMessage`. */
+export async function leaveChannel(url: string, id: number, name: string, approval?: Uint8Array) {
+  const query = approval === undefined ? '' : `?approval=${toHex(approval)}`;
+  await askOrderer(id, `${url}/v1/channels/${name}${query}`, { method: 'DELETE' });
 }
 
-async function changeChannels(id: number, url: string, init: FetchInit): Promise<void> {
+/** Undefined for version 0.4, which deletes a channel without an approval. */
+export async function fetchDeletionChallenge(url: string, id: number): Promise<string | undefined> {
+  const body = await askOrderer(id, `${url}/v1/deletion-challenge`, { method: 'GET' });
+  if (body === undefined) return undefined;
+  const challenge = attempt(() => parseJson<{ challenge: unknown }>(body).challenge);
+  if (typeof challenge === 'string' && /^[0-9a-f]{64}$/.test(challenge)) return challenge;
+  throw new Failure('rejected', `Orderer ${id} has sent no valid challenge for the deletion.`);
+}
+
+/** Returns the body; undefined if what is to be read or deleted does not exist. */
+async function askOrderer(id: number, url: string, init: FetchInit) {
   const signal = AbortSignal.timeout(changeTimeoutMs);
   const response = await defaultFetch(url, { ...init, signal }).catch(() => {
     throw new Failure('unreachable', `Orderer ${id} does not respond at ${new URL(url).origin}.`);
   });
-  if (response.ok || (init.method === 'DELETE' && response.status === 404))
+  if (response.ok && init.method === 'GET')
+    return readBody(response, bodyBytesMax).catch(() => empty);
+  if (response.ok || (init.method !== 'POST' && response.status === 404))
     return void (await response.body?.cancel());
   const detail = (await readProblem(response))?.detail ?? `HTTP status ${response.status}.`;
   const advice =

@@ -8,6 +8,7 @@ import { diskFolder } from '../../base/io/disk.ts';
 import { version } from '../../base/version.ts';
 import { createCounter } from '../../counter/process/folder.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
+import type { Spare } from '../../ledger/config/administrators.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { type Card, consenterOf } from '../../ledger/consortium/card.ts';
@@ -164,6 +165,7 @@ export function createGenesisBlock(options: {
   readonly writers: Writers;
   readonly consenters: readonly ConsenterEntry[];
   readonly administrators: readonly Uint8Array[];
+  readonly spares?: readonly Spare[] | undefined;
   readonly clientKey: string | undefined;
   readonly writerKeys?: readonly string[];
   readonly fastPath: boolean;
@@ -181,6 +183,7 @@ export function createGenesisBlock(options: {
     writers:
       writers === 'anyone' ? 'anyone' : [...listedWriters(clientKey, consenters), ...further],
     administrators,
+    spares: options.spares,
     settings: {
       fastPath,
       faultModel,

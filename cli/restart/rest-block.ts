@@ -4,10 +4,9 @@ import { toHex } from '../../base/text.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import { loadIdentity } from '../../orderer/files/identity.ts';
 import { dissentersMax } from '../../orderer/restart/restart-plan.ts';
 import type { Administration } from '../channel/administration.ts';
-import { findAdministrator } from '../channel/config-change.ts';
+import { findAdministrator, loadAdministratorKeys } from '../channel/config-change.ts';
 import { isHybrid, type NamedCounters, requireRunningCounter } from '../channel/counters.ts';
 import { counterSourceOf, nameCounters } from '../channel/rest-counters.ts';
 import { findRoot } from '../client/chain-survey.ts';
@@ -34,8 +33,8 @@ export async function openChannelRestart(
   name: string | undefined,
   { lost, acceptedLosses, isDryRun }: Exclusions,
 ): Promise<ChannelRestart> {
-  const [root, signer] = [await findRoot(urls), loadIdentity(adminKey)];
-  const contacts = urls.map((url) => new Contact(restLine(url, signer), thisMachine, [signer]));
+  const [root, signers] = [await findRoot(urls), loadAdministratorKeys(adminKey)];
+  const contacts = urls.map((url) => new Contact(restLine(url, signers[0]!), thisMachine, signers));
   const options = { ...thisMachine, root, genesis: toHex(root.hash), lost, acceptedLosses };
   const record = new SignedRestart(home, name);
   const surveyor = new Surveyor({ ...options, record }, contacts);

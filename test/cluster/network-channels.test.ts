@@ -1,28 +1,42 @@
 /** `verbatim network channels`, and changes of the members in a hybrid network with two channels. */
-import { copyFileSync, existsSync, readFileSync, rmSync } from 'node:fs';
+import {
+  copyFileSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t, { type Test } from 'tap';
-import { fetchConfig } from '../../cli/channel/config-change.ts';
+import { openAdministration } from '../../cli/channel/administration.ts';
+import { changeConfig, fetchConfig } from '../../cli/channel/config-change.ts';
 import { useCredentials } from '../../cli/client/credentials.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { createOwnClients } from '../../cli/network/clients.ts';
+import { makeKey } from '../../cli/network/create-network.ts';
 import {
   apiUrl,
   channelFile,
   channelUrl,
+  clientMsp,
   clientsFile,
   counterHome,
+  keyFile,
   openNetwork,
   ordererHome,
 } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
+import { serializedIdentity } from '../../ledger/envelope.ts';
 import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 const home = join(await makeTempFolder(t), 'home');
 const environment = { VERBATIM_HOME: home, VERBATIM_BASE_PORT: String(await findFreeBasePort(5)) };
 const run = (words: string, input?: string) => verbatim(words.split(' '), environment, input);
+const [adminKey, spare] = [keyFile(home, 'admin'), join(home, 'spare.pem')];
 t.teardown(() => run('network down'));
 
 /** Runs a command, expects that it succeeds, and returns its output. */
@@ -92,6 +106,25 @@ t.test('--channel: commands use that channel, and trust its block 0', async (t) 
   t.match(states[0], { height: '3' });
 });
 
+t.test('administrator: a spare key replaces a lost one, also after an interruption', async (t) => {
+  writeFileSync(`${spare}.pub`, await succeed(t, `keygen ${spare}`));
+  await succeed(t, `network administrator add-spare ${spare}.pub`);
+  t.match(await run(`network administrator remove-spare --key ${spare}`), {
+    code: 2,
+    stderr: /cannot remove itself/,
+  });
+  // What an interrupted command leaves: only the first channel lists the next key.
+  const administrators = [serializedIdentity(clientMsp, await makeKey(`${adminKey}.next`))];
+  await changeConfig(await openAdministration(), () => ({ administrators }));
+  await succeed(t, 'network settings window=512');
+  const lost = join(home, 'lost.pem');
+  renameSync(adminKey, lost);
+  await succeed(t, `network administrator replace --key ${spare}`);
+  t.match(await run(`network settings --channel trade window=512 --key ${lost}`), {
+    stderr: /not that of an administrator/,
+  });
+});
+
 t.test('members: each change covers all channels', async (t) => {
   const [file, copy] = [channelFile(home, 'trade'), join(home, 'copy')];
   copyFileSync(file, copy);
@@ -106,10 +139,23 @@ t.test('members: each change covers all channels', async (t) => {
   await supervise(openNetwork(home)).stop([3, 4]);
   for (const id of [3, 4]) rmSync(ordererHome(home, id), { recursive: true });
   rmSync(counterHome(home, 4), { recursive: true });
-  t.match(await succeed(t, 'network restart --replace 3 4'), /block \d+ of channel "trade", block/);
+  t.match(
+    await succeed(t, `network restart --replace 3 4 --key ${spare}`),
+    /block \d+ of channel "trade", block/,
+  );
   await requireMembers(t, [2, 3, 4]);
   await succeed(t, 'submit --channel trade', 'after the restart');
   await succeed(t, 'verify chain --channel trade');
+});
+
+t.test('channels remove: without the key, the chain can be brought back', async (t) => {
+  const id = (await succeed(t, 'submit --channel trade', 'kept')).slice(0, 64);
+  renameSync(adminKey, `${adminKey}.away`);
+  const output = await succeed(t, 'network channels remove trade --yes');
+  renameSync(/rename (\S+)/.exec(output)![1]!, channelFile(home, 'trade'));
+  await succeed(t, 'network channels add trade');
+  await succeed(t, `get receipt ${id} --channel trade`);
+  renameSync(`${adminKey}.away`, adminKey);
 });
 
 t.test('channels remove: deletes only with --yes, and frees the name', async (t) => {
@@ -121,8 +167,11 @@ t.test('channels remove: deletes only with --yes, and frees the name', async (t)
   await succeed(t, 'network channels remove trade --yes');
   t.notOk(existsSync(channelFile(home, 'trade')));
   t.notOk(existsSync(join(ordererHome(home, 2), 'channels/trade')));
+  t.strictSame(readdirSync(join(ordererHome(home, 2), 'channels/.kept')), []);
   // Its block 0 has the members of today, whose config is verified across the restart block.
   // The counters have opened later epochs under this name, so it begins with a restart.
-  await succeed(t, 'network channels add trade --writers anyone');
+  await succeed(t, `network channels add trade --writers anyone --key ${spare}`);
+  await succeed(t, 'network administrator remove-spare');
+  t.notMatch(await succeed(t, 'network administrator'), 'spare');
   await requireMembers(t, [2, 3, 4]);
 });

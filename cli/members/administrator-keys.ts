@@ -1,0 +1,92 @@
+/**
+ * Replaces the administrator's key, and lists a spare one, in all channels. A key is on disk before a config
+ * lists it, and stays there until none does, so an interruption locks nobody out.
+ */
+import { existsSync, readFileSync } from 'node:fs';
+import { mkdir, rename } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import { syncEntry } from '../../base/io/durable-folder.ts';
+import { generateSigner } from '../../ledger/crypto/node.ts';
+import { serializedIdentity } from '../../ledger/envelope.ts';
+import { loadIdentity } from '../../orderer/files/identity.ts';
+import { accessTo, type Survey } from '../channel/administration.ts';
+import {
+  type CreateChange,
+  changeConfig,
+  checkChange,
+  findAdministrator,
+  findAdministratorKey,
+  requireOwner,
+} from '../channel/config-change.ts';
+import { fetchFurtherChannels } from '../channel/network-channels.ts';
+import { requireOwnRules } from '../channel/writers.ts';
+import { writeDurably } from '../machine/durable-files.ts';
+import { clientMsp, keyFile } from '../network/home.ts';
+import { Failure } from '../terminal/failure.ts';
+import { inEach } from './procedure.ts';
+
+/** Checks the change in every channel, and returns the function that makes it. */
+async function prepareChange(survey: Survey, createChange: CreateChange) {
+  requireOwnRules(survey.config);
+  requireOwner(survey.config);
+  const names = [undefined, ...(await fetchFurtherChannels(survey))];
+  const channels = names.map((name) => ({ name, access: accessTo(survey, name) }));
+  await inEach(channels, ({ access }) => checkChange(access, createChange));
+  return () => inEach(channels, ({ access }) => changeConfig(access, createChange));
+}
+
+/**
+ * `target`: the file of the new private key, which is created if it is missing. By default, the new key takes
+ * the place of the network's. Returns the files of the new key and, if it was moved, of the former one.
+ */
+export async function replaceAdministrator(survey: Survey, target: string | undefined) {
+  const own = keyFile(survey.home, 'admin');
+  const file = resolve(target ?? `${own}.next`);
+  const created = existsSync(file) ? undefined : generateSigner('ed25519');
+  const { publicKeyPem } = created?.signer ?? loadIdentity(file);
+  const change = await prepareChange(survey, (config) => {
+    const listed = findAdministratorKey(config, publicKeyPem);
+    if (listed?.isSpare) throw new Failure('usage', `${file} has the spare key. Name another one.`);
+    if (listed !== undefined) return undefined;
+    const { id } = findAdministrator(config, survey.adminKey);
+    const identity = serializedIdentity(clientMsp, publicKeyPem);
+    return { administrators: config.administrators.with(id - 1, identity) };
+  });
+  if (created !== undefined) {
+    if (target === undefined) await mkdir(dirname(own), { recursive: true, mode: 0o700 });
+    await writeDurably(file, created.privateKeyPem, { mode: 0o600 });
+    if (target === undefined) await syncEntry(survey.home);
+  }
+  await change();
+  if (target !== undefined) return { file };
+  // The configs in earlier backups list the former key, and a restart after their restore needs it.
+  const former = existsSync(own) ? `${own}.${Date.now()}.old` : undefined;
+  if (former !== undefined) await writeDurably(former, readFileSync(own), { mode: 0o600 });
+  await rename(file, own);
+  await syncEntry(dirname(own));
+  return { file: own, former };
+}
+
+/** Lists this public key as the spare one, in the place of an earlier one. Undefined lists none. */
+export async function setSpare(survey: Survey, pem: string | undefined): Promise<void> {
+  const change = await prepareChange(survey, (config) => {
+    const { id, isSpare } = findAdministrator(config, survey.adminKey);
+    const { spares = [] } = config;
+    const others = spares.filter(({ administrator }) => administrator !== id);
+    if (
+      pem === undefined
+        ? others.length === spares.length
+        : findAdministratorKey(config, pem)?.isSpare
+    )
+      return undefined;
+    if (isSpare)
+      throw new Failure(
+        'usage',
+        'The spare key cannot remove itself, because the main key may be lost. Sign with that one, or run `verbatim network administrator replace` first.',
+      );
+    if (pem === undefined) return { spares: others };
+    const spare = { administrator: id, identity: serializedIdentity(clientMsp, pem) };
+    return { spares: [...others, spare].sort((a, b) => a.administrator - b.administrator) };
+  });
+  await change();
+}
