@@ -4,6 +4,7 @@ import t, { type Test } from 'tap';
 import { installSnapshot } from '../../coordination/chain/install-snapshot.ts';
 import type { OrdererConnection } from '../../coordination/chain/orderer-selector.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
+import { anchorOf } from '../support/anchors.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { until } from '../support/test-api.ts';
 import { MemoryChain } from './memory-chain.ts';
@@ -38,6 +39,9 @@ async function checkRestored(t: Test, kept: ReturnType<typeof keepGateway>, bloc
     kept.gateways.flatMap(({ follower }) => follower.selector.invalidBlocks || []),
     [],
     'no correct orderer is blamed',
+  );
+  t.ok(
+    kept.logged.some(({ why }) => `${why}`.includes(`block ${block}, signed by the administrator`)),
   );
   return reader;
 }
@@ -190,4 +194,26 @@ t.test('gateway: applies no block that the once only orderer has forged', async 
   await until(() => gateways.some(({ follower }) => follower.appliedChain.head.height > 1));
   const { appliedChain } = gateways[0]!.follower;
   if (t.ok(appliedChain.head.height > 3)) await whenServing();
+});
+
+t.test('gateway: with an anchor, it applies no abandoned block', async (t) => {
+  const chain = new MemoryChain();
+  chain.extend(5);
+  const orderers = [chain.connectAbandoned(), ...[2, 3, 4].map(() => chain.connect())];
+  chain.restore(1, {}, 2);
+  const credentials = { ...chain.credentials, genesis: anchorOf(chain.blocks) };
+  const { gateways, whenServing } = keepGateway(t, chain, { orderers, credentials });
+  await whenServing();
+  t.equal(gateways.length, 1);
+});
+
+t.test('gateway: sets the snapshots aside that a new anchor has abandoned', async (t) => {
+  const { chain, options, kept, client, backupHeight } = await startAhead(t);
+  await client.close();
+  await kept.stop();
+  chain.restore(backupHeight);
+  const credentials = { ...chain.credentials, genesis: anchorOf(chain.blocks) };
+  const added = keepGateway(t, chain, { ...options, credentials });
+  const reader = await connectClient(t, [await added.whenServing(1)]);
+  t.equal(textOf(await reader.get('/counter')), '40');
 });

@@ -7,6 +7,7 @@ import { encodeList } from '../../ledger/envelope.ts';
 import { verifyProof } from '../../proofs/proof.ts';
 import { fabricChain, fabricGenesis, flipped } from '../ledger/vectors.ts';
 import { serveLog } from '../proofs/served-log.ts';
+import { anchorOf } from '../support/anchors.ts';
 import { raftChain } from '../support/raft-chain.ts';
 import { SignedChain } from '../support/signed-chain.ts';
 import { startTestApi } from '../support/test-api.ts';
@@ -296,5 +297,27 @@ t.test(
       verdict: /^Signed, but not confirmed/,
       states: { configs: 'unproven', certificate: 'passed' },
     });
+    await see(page, 'restart in block 1, signed by the administrator');
+  },
+);
+
+t.test(
+  'verification: an anchor shuts out former keys, and links prove old blocks',
+  { skip: skipReason() },
+  async (t) => {
+    const real = new SignedChain(4);
+    const forged = real.fork();
+    forged.extend('forged');
+    real.extend('real');
+    real.reconfigure(4);
+    const { page } = await openTab(t);
+    for (const [block, verdict] of [
+      [forged.blocks[1]!, /^Failed/],
+      [real.blocks[1]!, /^Signatures verified/],
+    ] as const) {
+      const served = await startTestApi(t, serveChain(real.blocks.with(1, block)).port);
+      await page.goto(`${served.url}/#/blocks/1`);
+      t.match(await verify(page, Buffer.from(anchorOf(real.blocks)).toString()), { verdict });
+    }
   },
 );

@@ -4,7 +4,10 @@ import { toHex } from '../../base/text.ts';
 import { operatorRestartBlock } from '../../ledger/config/operator-restart.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { encodeEnvelope } from '../../ledger/envelope.ts';
+import { readAnchor } from '../../ledger/verify/anchor.ts';
+import { ConfigHistory } from '../../orderer/epoch/config-history.ts';
 import { systemTimers } from '../../orderer/runtime/system-timers.ts';
+import { anchorOf } from '../support/anchors.ts';
 import { startLoneOrderer } from '../support/lone-orderer.ts';
 import { administrator, ModelChain, members } from '../support/model-chain.ts';
 import { toNewBlock } from '../support/unsigned-chain.ts';
@@ -30,6 +33,7 @@ async function follow(
   served: Record<string, readonly Uint8Array[]>,
   oldest: Record<string, number> = {},
   delaysMs: Record<string, number> = {},
+  anchor = chain.blocks[0]!,
 ) {
   let nowMs = 0;
   const due = new Map<() => void, number>();
@@ -39,6 +43,7 @@ async function follow(
   }
   const addresses = () => Object.keys(served);
   const { epochs, store, tick } = await startLoneOrderer(t, chain.blocks, {
+    anchored: readAnchor(nodeCrypto, anchor).configs,
     isSelf: ({ id }) => id === self,
     signer: () => members[self - 1]!.signer,
     timers: { ...systemTimers, nowMs: () => nowMs, after },
@@ -163,4 +168,26 @@ t.test('fetch guard: a silent liar is not waited for when the others deny its bl
   const { guard } = await follow(t, 5, { 1: abandoned, 2: kept, 3: kept }, {}, { 1: Infinity });
   const answer = guard.confirm([toNewBlock(abandoned[2]!)], [chain.config]);
   t.equal(await Promise.race([answer, new Promise(setImmediate)]), 0);
+});
+
+t.test(
+  'fetch guard: below a given anchor, no number of former consenters confirms a block',
+  async (t) => {
+    const liars = { '1': abandoned, '2': abandoned, '3': abandoned };
+    for (const [served, expected] of [
+      [liars, kept.slice(0, 1)],
+      [{ ...liars, '4': restarted }, restarted],
+    ] as const) {
+      const { findTip } = await follow(t, 6, served, {}, {}, anchorOf(restarted));
+      t.equal(await findTip(), tipOf(expected));
+    }
+  },
+);
+
+t.test('config history: a ledger may end before the anchor, and must not pass it by', async (t) => {
+  const { genesis, configs } = readAnchor(nodeCrypto, anchorOf(restarted));
+  const history = new ConfigHistory(genesis);
+  history.add(configs[1]!);
+  t.doesNotThrow(() => history.requireAnchored(configs, 3));
+  t.throws(() => history.requireAnchored(configs, 4), /anchor of block 3/);
 });
