@@ -1,6 +1,7 @@
 /** All mutants, and the sample of them that CI runs. */
 
 import type { SeededRandom } from '../simulation/seeded-random.ts';
+import { anchorBugs } from './anchors.ts';
 import { brokenPromises } from './broken-promises.ts';
 import { counterBugs } from './counter.ts';
 import { damageBugs } from './damage.ts';
@@ -43,6 +44,7 @@ export const allMutants: readonly Mutant[] = [
   ...fabricLiars,
   ...apiRights,
   ...lightClientBugs,
+  ...anchorBugs,
   ...fastPathBugs,
   ...counterBugs,
   ...damageBugs,
