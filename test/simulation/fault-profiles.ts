@@ -6,7 +6,7 @@ import { consentersMax } from '../../ledger/config/membership.ts';
 import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 import { faultModelsOf, isPlacement, type Placement, profileFor } from './byzantine/placement.ts';
 import { drawAttacks, type ProfileOverrides } from './run-profile.ts';
-import { drawSearchProfile } from './search-profile.ts';
+import { drawConsortiumProfile, drawSearchProfile } from './search-profile.ts';
 import type { SeededRandom } from './seeded-random.ts';
 
 type FaultProfile = {
@@ -211,6 +211,12 @@ export const faultProfiles = {
     description: 'liars without a script, faults that last for good, pruning, and a second chain',
     drawOverrides: drawSearchProfile,
     expectedEvents: [...viewChangeEvents, ...fetchEvents, 'blocks pruned', 'certificates differ'],
+  },
+  consortium: {
+    description: 'the runs of the search in which the liars are members, and one is removed',
+    drawOverrides: drawConsortiumProfile,
+    faultModels: ['byzantine'],
+    expectedEvents: ['members: removal'],
   },
   proofs: {
     description: 'the transparency log with liars, damaged trees, changes of members, and pruning',

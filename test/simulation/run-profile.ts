@@ -63,6 +63,10 @@ export type RunProfile = {
   /** What the orderers do that `byzantine` lists as `unscripted`: during the run, and after its recovery. */
   readonly mutations?: readonly Mutation[];
   readonly floods?: readonly Flood[];
+  /** True if members govern the channel (`consortium/`). Those of the Byzantine orderers are faulty. */
+  readonly isConsortium?: boolean;
+  /** For each attempt of the correct members to change the config, the moves that the faulty ones make first. */
+  readonly memberMoves?: readonly (readonly { readonly name: string; readonly choice: number }[])[];
   /** If present, the same orderers run a second chain with the same keys. */
   readonly otherChain?: 'of another channel' | 'of the same name' | undefined;
   /** If present, the bytes of blocks that each orderer keeps. The setting `pruning` must allow that. */

@@ -2,7 +2,7 @@
  * The runs of the search: f orderers are Byzantine without a script (`adversary/`), or fail for good. A run
  * has one of three shapes, because each shape allows checks that the others do not.
  *
- * - Disturbed: links break and processes crash, too. Some runs prune, and some have a second chain.
+ * - Disturbed: links break and processes crash, too. Some runs prune, some have a second chain, and some a consortium.
  * - Undisturbed: the liars are the only fault, so a correct primary must keep its place.
  * - Timed: the same with default settings, so the latency of each envelope has a bound.
  */
@@ -11,6 +11,8 @@ import { unscripted } from './adversary/adversary.ts';
 import { counterCalls } from './adversary/counter-calls.ts';
 import { drawFloods, drawMutations, type MutationScope } from './adversary/mutation.ts';
 import { wireKindsOf } from './adversary/wire-codec.ts';
+import { moveNames } from './consortium/faulty-member.ts';
+import { consortiumProfile } from './consortium/simulated-consortium.ts';
 import { protocolOf } from './fault-models.ts';
 import { drawIncidents, type FaultRates, type Incident } from './faults.ts';
 import { servedKinds } from './public-chain.ts';
@@ -27,6 +29,33 @@ export function drawSearchProfile(
   random: SeededRandom,
   faultModel: FaultModelName,
 ): ProfileOverrides {
+  const run = drawRun(random, faultModel);
+  return faultModel === 'byzantine' && suitsConsortium(run) && random.chance(0.3)
+    ? asConsortium(random, run)
+    : run;
+}
+
+/** Only those runs of the search that have a consortium. */
+export function drawConsortiumProfile(random: SeededRandom): ProfileOverrides {
+  const run = drawRun(random, 'byzantine');
+  return suitsConsortium(run) ? asConsortium(random, run) : drawConsortiumProfile(random);
+}
+
+const suitsConsortium = ({ isUndisturbed, isTimed, otherChain, byzantine }: ProfileOverrides) =>
+  !isUndisturbed && !isTimed && otherChain === undefined && byzantine!.size > 0;
+
+function asConsortium(random: SeededRandom, run: ProfileOverrides): ProfileOverrides {
+  const drawMove = () => ({ name: random.pick(moveNames), choice: random.below(60) });
+  const memberMoves = Array.from({ length: 30 }, () =>
+    Array.from({ length: random.below(4) }, drawMove),
+  );
+  const incidents = run.incidents!.filter(
+    ({ fault }) => fault !== 'reconfigure' && fault !== 'switchHardened',
+  );
+  return { ...run, ...consortiumProfile(run.settings), memberMoves, incidents };
+}
+
+function drawRun(random: SeededRandom, faultModel: FaultModelName): ProfileOverrides {
   const n = random.pick(
     faultModel === 'byzantine' ? [4, 4, 4, 4, 4, 4, 5, 6, 7] : [3, 3, 3, 3, 3, 3, 4, 5, 5, 7],
   );

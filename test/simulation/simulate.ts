@@ -9,6 +9,7 @@ import type { ConsensusStatus } from '../../orderer/consensus/status.ts';
 import type { UnscriptedLiar } from './adversary/adversary.ts';
 import type { Attack } from './byzantine/interceptor.ts';
 import { SimulatedClients } from './clients.ts';
+import { playConsortium } from './consortium/faulty-member.ts';
 import { scheduleFaults } from './faults.ts';
 import type { InjectedBug } from './injected-bugs.ts';
 import { LogChecker } from './log-checker.ts';
@@ -107,6 +108,7 @@ async function runPhases(cluster: SimulatedCluster): Promise<Measured> {
   logChecker?.startReading();
   const latencies = profile.isTimed ? await runTimed(cluster, clients) : undefined;
   if (!profile.isTimed) await runWithFaults(cluster, clientsOf);
+  await cluster.consortium?.finish();
   let recoveryMs = 0;
   for (const [chain, chainClients] of clientsOf) {
     if (profile.ending !== undefined) await recoverWithoutClients(chain, chainClients);
@@ -139,6 +141,8 @@ async function runWithFaults(
     scheduleFaults(chain);
     startWorkload(chain, clients);
   }
+  const { consortium } = cluster;
+  if (consortium) cluster.eventQueue.schedule(300, () => playConsortium(consortium));
   const { safetyMs, ending, mode } = cluster.profile;
   await cluster.run(safetyMs, () => cluster.checker.height > blocksMax);
   if (ending === 'power cut' && mode === 'sync') await cutPowerAfterDecision(cluster);

@@ -23,6 +23,7 @@ import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import { type Epoch, epochFromBlock } from '../../orderer/epoch/epoch.ts';
 import { MessageMemory } from './adversary/message-memory.ts';
 import { type Attack, Coalition } from './byzantine/interceptor.ts';
+import { SimulatedConsortium } from './consortium/simulated-consortium.ts';
 import { EpochChecker } from './epoch-checker.ts';
 import { EpochNetworks } from './epoch-networks.ts';
 import { EventQueue } from './event-queue.ts';
@@ -68,6 +69,7 @@ export class SimulatedCluster {
   readonly keys: Keyring;
   readonly signers: readonly Signer[];
   readonly client: Signer;
+  readonly consortium: SimulatedConsortium | undefined;
   readonly genesisBlock: Uint8Array;
   readonly genesisHash: Uint8Array;
   readonly config: ChannelConfig;
@@ -149,18 +151,23 @@ export class SimulatedCluster {
     this.counters = this.signers.map((_, id) => new SimulatedCounter(this, id));
     this.client = this.keys.signer('client');
     const creator = serializedIdentity('ClientMSP', this.client.publicKeyPem);
-    this.genesisBlock = makeGenesis({
-      channel: 'main',
-      ...(main?.profile.otherChain === 'of another channel' && { channel: 'other' }),
-      consenters: this.signers
-        .slice(0, n)
-        .map((signer, id) => ({ ...consenterOf(signer, id), counter: this.counters[id]!.entry })),
-      writers: writers === 'anyone' ? writers : [creator],
-      administrators: [creator],
-      settings: { ...settings, faultModel },
-      timestampMs: 0,
-      nonce: new Uint8Array(24).fill(main === undefined ? 0 : 1),
-    });
+    this.consortium = this.profile.isConsortium
+      ? new SimulatedConsortium(this, creator)
+      : undefined;
+    this.genesisBlock =
+      this.consortium?.genesisBlock ??
+      makeGenesis({
+        channel: 'main',
+        ...(main?.profile.otherChain === 'of another channel' && { channel: 'other' }),
+        consenters: this.signers
+          .slice(0, n)
+          .map((signer, id) => ({ ...consenterOf(signer, id), counter: this.counters[id]!.entry })),
+        writers: writers === 'anyone' ? writers : [creator],
+        administrators: [creator],
+        settings: { ...settings, faultModel },
+        timestampMs: 0,
+        nonce: new Uint8Array(24).fill(main === undefined ? 0 : 1),
+      });
     const { config, hash } = readGenesis(this.keys, this.genesisBlock);
     this.config = config;
     this.genesisHash = hash;

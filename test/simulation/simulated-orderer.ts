@@ -360,6 +360,7 @@ export class SimulatedOrderer {
     const cluster = this.#cluster;
     const { injectedBug } = cluster;
     if (this.isCorrect) cluster.epochChecker.onEpoch(epoch.config, cluster.trueTimeMs);
+    if (this.isCorrect) cluster.consortium?.checker.onEpoch(epoch.config);
     this.#prepareAttack(epoch);
     this.#transport = new InterceptedTransport(
       cluster.epochNetworks.networkOf(epoch).network.createTransport(position),

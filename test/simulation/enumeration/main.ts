@@ -16,7 +16,7 @@ type Options = Pick<Slice, 'seed' | 'orderers' | 'family' | 'pairs' | 'trace'> &
 
 /** The runs of a part in one round. A faulty orderer in `crash` has few ways to do harm. */
 function runsPerRound(part: string): number {
-  const ofOrderers = part.endsWith('/large-lists') ? 5 : 25;
+  const ofOrderers = /large-lists|faulty-member/.test(part) ? 5 : 25;
   const runs = part.startsWith('cores/') ? 1500 : ofOrderers;
   return part.includes('/crash/') ? runs / 5 : runs;
 }

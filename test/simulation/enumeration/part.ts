@@ -34,7 +34,9 @@ const situationsByWorld = {
 
 export const partNames = Object.entries(situationsByWorld).flatMap(([world, situations]) =>
   faultModelNames.flatMap((model) =>
-    Object.keys(situations).map((name) => `${world}/${model}/${name}`),
+    Object.entries(situations)
+      .filter(([, { faultModel = model }]) => faultModel === model)
+      .map(([name]) => `${world}/${model}/${name}`),
   ),
 );
 

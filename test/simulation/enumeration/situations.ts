@@ -4,6 +4,8 @@
  */
 import type { FaultModelName } from '../../../ledger/fault-model.ts';
 import type { Message } from '../adversary/wire-codec.ts';
+import { makeMove, moveNames } from '../consortium/faulty-member.ts';
+import { consortiumProfile } from '../consortium/simulated-consortium.ts';
 import { dayMs } from '../epoch-checker.ts';
 import { switchFastPath } from '../reconfigure.ts';
 import type { ProfileOverrides } from '../run-profile.ts';
@@ -42,6 +44,8 @@ export interface World extends LiarPort {
 export type Situation<W extends World = World> = {
   /** False if there is neither an event nor a victim. */
   readonly hasEvent: boolean;
+  /** By default it occurs in all fault models. */
+  readonly faultModel?: FaultModelName;
   /** Of whole orderers. */
   profile?(scene: Scene): ProfileOverrides;
   play(world: W, scene: Scene): Promise<void>;
@@ -210,6 +214,25 @@ export const ordererSituations: Readonly<Record<string, Situation<OrdererWorld>>
       world.restart([...Array(scene.n).keys()]);
       for (const id of othersOf(intact, scene)) world.loseJournal(id);
       await world.restartByOperator();
+    },
+  },
+  /** The liar is a member, whom the others remove. Its moves take turns, and the scene determines the first. */
+  'faulty-member': {
+    hasEvent: true,
+    faultModel: 'byzantine',
+    profile: () => consortiumProfile(),
+    async play(world, scene) {
+      const consortium = world.cluster.consortium!;
+      let turn = scene.eventStep;
+      await order(world, scene, 1);
+      consortium.start(() => {
+        for (const end = turn + 3; turn < end; turn++)
+          makeMove(consortium, moveNames[turn % moveNames.length]!, scene.victim + turn);
+      });
+      await reachEvent(world, scene);
+      world.restart([scene.victim]);
+      await world.advance(timeoutMs);
+      await consortium.finish();
     },
   },
   load: steadyLoad(2),
