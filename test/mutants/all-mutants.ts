@@ -8,6 +8,7 @@ import { damageBugs } from './damage.ts';
 import { fabricLiars } from './fabric-liars.ts';
 import { falseProofs } from './false-proofs.ts';
 import { fastPathBugs } from './fast-path.ts';
+import { faultyMembers } from './faulty-members.ts';
 import { gatewayTrust } from './gateway-trust.ts';
 import { keptDataBugs } from './kept-data.ts';
 import { knownBugs } from './known-bugs.ts';
@@ -35,6 +36,7 @@ export const allMutants: readonly Mutant[] = [
   ...knownBugs,
   ...omittedRules,
   ...viewSyncBugs,
+  ...faultyMembers,
   ...stalledOrderBugs,
   ...slowLinkBugs,
   ...omittedGuards,

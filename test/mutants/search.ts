@@ -48,6 +48,7 @@ const searchByFault: Readonly<Record<string, Search>> = {
   V9: enumeration('orderers/byzantine/lost-disk'),
   V10: enumeration('orderers/hybrid/pruned-gap'),
   V11: enumeration('orderers/byzantine/pruned-gap'),
+  C1: enumeration('orderers/byzantine/faulty-member'),
   R1: httpLiar('intact-down'),
   R2: httpLiar('restored', 'restarts'),
   R3: httpLiar('restarted', 'writers$'),
