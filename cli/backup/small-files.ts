@@ -6,6 +6,7 @@ import { existsSync, lstatSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { makeDurable } from '../../base/io/durable-folder.ts';
+import { introductionFile } from '../../orderer/files/introduction.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { ownCardFile } from '../network/home.ts';
 import { type Contents, type FileEntry, serverFolders } from './archive.ts';
@@ -51,7 +52,9 @@ export function listSmallFiles(kind: Contents['kind'], bases: Bases): FileEntry[
   return (['orderer', 'parent', 'network'] as const).flatMap((base) => {
     const folder = bases[base];
     if (folder === undefined) return [];
-    const isServer = base === 'parent' && existsSync(ownCardFile(folder));
+    // A server that was installed by ssh keeps no card.
+    const isServer =
+      base === 'parent' && [ownCardFile(folder), introductionFile(bases.orderer!)].some(existsSync);
     const own = isServer ? ['card', ...serverFolders] : [];
     const names = listNames(folder).filter(
       (name) => wanted[kind][base]?.test(name) || own.includes(name),
