@@ -4,7 +4,7 @@ import { runProgram } from './first-use.mjs';
 
 const [command = '', subcommand = '', action = 'up'] = process.argv.slice(2);
 const startsOrderers =
-  ['start', 'bench', 'join', 'move', 'rekey'].includes(command) ||
+  ['start', 'bench', 'host', 'join', 'move', 'rekey'].includes(command) ||
   (command === 'network' && ['start', 'up'].includes(subcommand)) ||
   (command === 'fabric' && subcommand === 'network' && /^(up$|-)/.test(action));
 

@@ -1,8 +1,10 @@
 /** Changes the orderers by the procedures of `members/`, and does their steps on other machines by ssh. */
+import { generateSigner } from '../../ledger/crypto/node.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
 import { findConsenter, type Survey } from '../channel/administration.ts';
 import { isHybrid } from '../channel/counters.ts';
 import { fetchConfigs, fetchFurtherChannels } from '../channel/network-channels.ts';
+import { memberChannels } from '../members/consenter-change.ts';
 import { findUnfinished, type TypedOptions } from '../members/joining-folder.ts';
 import { findFreeId, joinOrderer, removeOrderer } from '../members/members.ts';
 import { keepOldFolder } from '../members/procedure.ts';
@@ -28,7 +30,7 @@ export async function joinBySsh(
   flags: TypedOptions,
 ): Promise<string> {
   const { home, config } = survey;
-  if (replacedId !== undefined) findConsenter(config, replacedId);
+  const replaced = replacedId === undefined ? undefined : findConsenter(config, replacedId);
   const { typed, addresses } = await choosePlace(openNetwork(home), destination, replacedId, flags);
   const unfinished = findUnfinished(survey, typed, replacedId);
   const present = config.consenters.find((each) => isSamePlace(each.addresses, addresses));
@@ -41,6 +43,11 @@ export async function joinBySsh(
   }
   const configs = await fetchConfigs(survey, await fetchFurtherChannels(survey));
   requireAnnounceable(home, configs, [id]);
+  if (replaced && !unfinished) {
+    // A refused change must not leave a second key on the machine of a running orderer.
+    const identity = generateSigner('ed25519').signer.publicKeyPem;
+    await memberChannels(survey, [], id, true)[0]!.check({ ...replaced, identity });
+  }
   const earlierKey = unfinished?.member.identity;
   const request = { id, addresses, hasCounter: configs.some(isHybrid), earlierKey };
   const orderer = await fetchCard(destination, chainOf(home), request);

@@ -1,4 +1,5 @@
 /** Carries out the administrator's requests on the machine of an orderer, with the installer of `card` and `join`. */
+
 import { existsSync } from 'node:fs';
 import { mkdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
@@ -26,6 +27,7 @@ import { listOrdererFolders, unitFolder, unitHome, unitOrdererOf } from '../mach
 import { setAddresses } from '../members/addresses.ts';
 import { keepOldFolder } from '../members/procedure.ts';
 import type { Addresses } from '../members/remote-steps.ts';
+import { findOwnCard } from '../network/card-file.ts';
 import { ordererKeyFile } from '../network/create-network.ts';
 import { ownCardFile } from '../network/home.ts';
 import { readSettingsFile, settingsFile } from '../network/orderer-settings.ts';
@@ -98,6 +100,15 @@ function requireFittingMachine(message: Message, folder: string | undefined): vo
     throw new Failure(
       'configuration',
       `It has verbatim ${version}, and the administrator has ${message.version}. Install the same version on both.`,
+    );
+  // A founder may still have the login, but the keys and clients here are now the member's.
+  if (
+    ['card', 'install', 'files', 'start'].includes(message.kind) &&
+    findOwnCard(unitHome)?.memberKey
+  )
+    throw new Failure(
+      'configuration',
+      `It is the server of a consortium's member, as ${ownCardFile(unitHome)} shows. Its orderer and clients are changed there.`,
     );
   if (folder === undefined) return;
   if (chainOf(unitHome) !== message.chain)

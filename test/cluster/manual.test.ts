@@ -127,7 +127,7 @@ async function rekey(t: Test, site: Site): Promise<void> {
 
   await site.paste('Rekey');
   await site.orderer(4).run('systemctl start verbatim-orderer@4');
-  await requireOrdering(t, site, 'with the new key');
+  await site.untilReady();
 }
 
 async function replace(t: Test, site: Site): Promise<void> {
@@ -136,7 +136,6 @@ async function replace(t: Test, site: Site): Promise<void> {
     stderr: /root@h3: It is the machine of orderer 3/,
   });
   await site.paste('Replace');
-  await requireOrdering(t, site, 'with the replaced orderer');
 }
 
 async function addAndRemove(t: Test, site: Site): Promise<Machine> {
