@@ -1,15 +1,18 @@
-/** `verbatim network address`: sets the addresses of an orderer in the files of this machine. */
+/** `verbatim network address` and `publish`: the addresses of orderers in the files of this machine, and in the chain. */
 
 import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
 import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
+import { administer, surveyNetwork } from '../channel/administration.ts';
 import { findInstalledFolders, listOrdererFolders } from '../machine/unit.ts';
 import { recordAddresses, setAddresses } from '../members/addresses.ts';
+import { publishAddresses } from '../members/publish-addresses.ts';
 import { findNetwork, networkHome, openNetwork } from '../network/home.ts';
 import { readSettingsFile, settingsFile } from '../network/orderer-settings.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, parseOrdererId } from '../terminal/output.ts';
+import { changeCommand } from './change-command.ts';
 
 export const addressCommand = new Command('address')
   .description('set the addresses of a new or moved orderer in the settings on this machine')
@@ -43,6 +46,14 @@ export const addressCommand = new Command('address')
           : 'No restart is needed';
       console.log(`${file} has these addresses of orderer ${id}. ${effect}.`);
     }
+  });
+
+export const publishCommand = changeCommand('publish')
+  .description('list the addresses of all orderers in the chain, so that other parties can join')
+  .addHelpText('after', exampleHelp('verbatim network publish'))
+  .action(async ({ key }) => {
+    await administer(key, async (orderers) => publishAddresses(await surveyNetwork(orderers)));
+    console.log('All channels list the addresses of their orderers.');
   });
 
 function findFolders(): string[] {

@@ -44,7 +44,7 @@ import {
   writersOption,
 } from '../terminal/output.ts';
 import { accessCommands } from './access.ts';
-import { addressCommand } from './address.ts';
+import { addressCommand, publishCommand } from './address.ts';
 import { administratorCommand } from './administrator.ts';
 import { channelsCommand } from './channels.ts';
 import { memberCommands } from './members.ts';
@@ -304,6 +304,7 @@ for (const command of [
   writersCommand,
   allowCommand,
   addressCommand,
+  publishCommand,
   ...access,
   tlsCommand,
 ]) {

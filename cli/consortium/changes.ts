@@ -81,6 +81,10 @@ export const replaceSeat = (configs: Configs, who: string, card: Card): ChannelT
   placeCard(configs, findOrderer(configs, who), card);
 
 function placeCard(configs: Configs, orderer: number, card: Card): ChannelTerms[] {
+  if (configs.some(({ consenters }) => consenters.some(({ addresses }) => addresses === undefined)))
+    throw new Error(
+      'the new orderer would not find the others, because the chain lacks their addresses. The owner lists them with `verbatim network publish`',
+    );
   return changeEach(configs, (agreed, { consortium }) =>
     withCard(agreed, orderer, card, consortium !== undefined),
   );
