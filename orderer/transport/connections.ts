@@ -192,6 +192,8 @@ export class Connections {
     peer.routes = routes;
     peer.pendingDial = this.#dialer.connect(peer.id, routes[0] ?? 'direct');
     if (peer.pendingDial !== 0) this.#pending.sendHello(peer.pendingDial, peer.id);
+    // An outdated address in the settings may fail at once, and that in the config is its alternative.
+    else if (typeof routes[1] === 'object') this.#dial(peer, routes.slice(1));
     else if (peer.connectionId === 0) {
       const problem = this.#dialer.explainFailure(peer.id, peer.failedDials);
       peer.info = { ...peer.info, problem };

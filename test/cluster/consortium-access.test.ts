@@ -1,4 +1,4 @@
-/** Real orderers that share no token and no CA, and have only their own addresses in their settings. */
+/** Real orderers that share no token and no CA, and find each other at the addresses in the chain. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -78,7 +78,9 @@ async function start({ id, key, card, home, folder, url }: Party, proposal?: Sho
   }
   await createOwnClients(home, { hasOrderersToken: false, isKeyToken: true });
   const api = { access: 'clients', listen: new URL(url).host };
-  const transport = { provider: 'tcp', addresses: { [id]: card.addresses.transport } };
+  // Nothing listens at this address, so only that in the chain leads to orderer 4.
+  const outdated = { 4: loopbackAddress() };
+  const transport = { provider: 'tcp', addresses: { ...outdated, [id]: card.addresses.transport } };
   const urls = Object.fromEntries(parties.map((each) => [each.id, each.url]));
   writeFileSync(join(home, 'genesis.block'), genesis);
   writeFileSync(join(folder, 'key.pem'), key, { mode: 0o600 });
