@@ -30,7 +30,7 @@ export function drawSearchProfile(
   faultModel: FaultModelName,
 ): ProfileOverrides {
   const run = drawRun(random, faultModel);
-  return faultModel === 'byzantine' && suitsConsortium(run) && random.chance(0.3)
+  return faultModel === 'byzantine' && suitsConsortium(run) && random.below(3) === 1
     ? asConsortium(random, run)
     : run;
 }
