@@ -64,6 +64,21 @@ export function tallyApprovals(
   return { parties, quorum, valid, lack: describeLack(parties, quorum) };
 }
 
+/** The part of a tally that needs only the hash of the terms. It verifies one approval for each key. */
+export function hasQuorum(
+  crypto: Crypto,
+  config: NextConfig,
+  hash: Uint8Array,
+  approvals: readonly Approval[],
+): boolean {
+  const { voters, quorum } = votersOf(config);
+  const hasSigned = (key: string) => {
+    const approval = approvals.find((each) => each.key === key);
+    return approval && crypto.publicKey(key)?.verify(approvalBytes({ hash }), approval.signature);
+  };
+  return voters.filter(({ keys }) => keys.some(hasSigned)).length >= quorum;
+}
+
 function findParties(config: NextConfig | undefined, part: ChannelTerms) {
   if (part.kind === 'own') {
     const { name } = part.card;

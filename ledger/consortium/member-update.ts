@@ -24,7 +24,7 @@ import { nonceBytes } from '../epoch-nonce.ts';
 import { empty, equalBytes } from '../protobuf.ts';
 import { canonicalPem } from '../public-key.ts';
 import { isCardOf, memberWith } from './agreed-part.ts';
-import { type Approval, tallyApprovals } from './approvals.ts';
+import { type Approval, hasQuorum, tallyApprovals } from './approvals.ts';
 import { cardsOf } from './channel-terms.ts';
 import { configAfter, findPart } from './next-config.ts';
 import {
@@ -96,10 +96,13 @@ export function validateMemberUpdate(
 ): ConfigVerdict {
   const { headers, payload, signature } = update;
   const excerpt = excerptIn(update) ?? empty;
-  const terms = parseExcerpt(crypto, excerpt);
+  const approvals = approvalsIn(update);
+  const terms = parseExcerpt(crypto, excerpt, (hash) =>
+    hasQuorum(crypto, current, hash, approvals),
+  );
   if (typeof terms === 'string')
     return rejection('config-invalid', `the proposal is not valid: ${terms}`);
-  const approved = checkApproved(crypto, current, terms, approvalsIn(update), termsTimeMs);
+  const approved = checkApproved(crypto, current, terms, approvals, termsTimeMs);
   if (approved.kind === 'rejected') return approved;
   const next = configAfter(crypto, current, terms);
   if (next.kind === 'rejected') return next;
@@ -143,11 +146,7 @@ function checkApproved(
 ): Approved | ConfigRejection {
   const part = findPart(config, terms);
   if (part.kind === 'rejected') return part;
-  if (timeMs > terms.expiresMs)
-    return rejection(
-      'config-unauthorised',
-      `the proposal expired at ${new Date(terms.expiresMs).toISOString()}`,
-    );
+  if (timeMs > terms.expiresMs) return rejection('config-unauthorised', 'the proposal has expired');
   // One signature for each key bounds the work.
   const byKey = new Map(approvals.map((approval) => [canonicalPem(approval.key), approval]));
   const { lack, valid } = tallyApprovals(crypto, config, terms, [...byKey.values()]);

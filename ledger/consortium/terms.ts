@@ -38,8 +38,10 @@ export const termsBytesMax = 8 * 1024 * 1024;
 const nonceBytes = 24;
 /** An excerpt has the part of its channel, and that of at most one channel which is founded. */
 const excerptPartsMax = 2;
-/** Later times are not dates of four digits. */
-const timeMsMax = Date.UTC(9999, 0);
+/** Every own change is smaller. */
+const smallPartBytesMax = 4096;
+/** The beginning of the year 9999, so that commands can print each time as a date. */
+const timeMsMax = 253_370_764_800_000;
 
 /** What people compare by telephone. It has 160 bits, because one of them may have chosen both files. */
 export const proposalId = (hash: Uint8Array): string => toHex(hash.subarray(0, 20));
@@ -104,8 +106,8 @@ export function encodeExcerpt(
  */
 export function parseTerms(crypto: Crypto, bytes: Uint8Array): Terms | string {
   try {
-    const terms = decodeTerms(crypto, bytes, 'whole');
-    const { channels } = terms;
+    const { contents, ...head } = splitTerms(crypto, bytes, 'whole');
+    const channels = contents.map(decodeChannelTerms);
     if (hasRepeats(channels.map(({ channel }) => channel))) return 'it names a channel twice';
     if (new Set(channels.map(({ kind }) => kind)).size !== 1)
       return 'it must change either the agreed part or an own part';
@@ -116,22 +118,33 @@ export function parseTerms(crypto: Crypto, bytes: Uint8Array): Terms | string {
     const cards = new Map(channels.flatMap(cardsOf).map((card) => [toHex(card.bytes), card]));
     if (cards.size > consentersMax) return `it has more than ${consentersMax} cards`;
     for (const card of cards.values()) verifyCard(crypto, card);
-    return terms;
+    return { ...head, channels };
   } catch (error) {
     return (error as Error).message;
   }
 }
 
-/** The result has only the parts that are shown, and its cards are not verified. */
-export function parseExcerpt(crypto: Crypto, bytes: Uint8Array): Terms | string {
+/**
+ * The result has only the parts that are shown, and its cards are not verified. Decoding thousands of writers takes
+ * 0.1 s, so large parts are read only if `hasQuorum` is true for the hash.
+ */
+export function parseExcerpt(
+  crypto: Crypto,
+  bytes: Uint8Array,
+  hasQuorum = (_hash: Uint8Array) => true,
+): Terms | string {
   try {
-    return decodeTerms(crypto, bytes, 'excerpt');
+    const { contents, ...head } = splitTerms(crypto, bytes, 'excerpt');
+    if (contents.some(({ length }) => length > smallPartBytesMax) && !hasQuorum(head.hash))
+      return 'no quorum has approved it';
+    return { ...head, channels: contents.map(decodeChannelTerms) };
   } catch (error) {
     return (error as Error).message;
   }
 }
 
-function decodeTerms({ sha256 }: Crypto, bytes: Uint8Array, form: 'whole' | 'excerpt'): Terms {
+/** Leaves the parts encoded. */
+function splitTerms({ sha256 }: Crypto, bytes: Uint8Array, form: 'whole' | 'excerpt') {
   if (bytes.length > termsBytesMax) throw new Error(`it has more than ${termsBytesMax} bytes`);
   const { parts, ...head } = readCanonical('Terms', bytes, { parts: 1 + listedChannelsMax });
   if (head.nonce.length !== nonceBytes || Math.max(head.createdMs, head.expiresMs) > timeMsMax)
@@ -148,6 +161,5 @@ function decodeTerms({ sha256 }: Crypto, bytes: Uint8Array, form: 'whole' | 'exc
   const hash = Uint8Array.from(
     sha256(toUtf8('verbatim/terms/1 '), encodeMessage('Terms', { ...head, parts: hashes })),
   );
-  const channels = shown.map(({ content }) => decodeChannelTerms(content));
-  return { ...head, channels, hash, id: proposalId(hash) };
+  return { ...head, contents: shown.map(({ content }) => content), hash, id: proposalId(hash) };
 }

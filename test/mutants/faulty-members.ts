@@ -40,7 +40,7 @@ export const faultyMembers: readonly Mutant[] = [
     file: 'ledger/consortium/next-config',
     was: 'verifyCard(crypto, card);',
     becomes: ';',
-    tests: ['simulation/consortium/consortium'],
+    tests: ['ledger/consortium/rules'],
   },
   {
     id: 'M1015',

@@ -3,6 +3,7 @@ import t from 'tap';
 import { encodeConfig } from '../../../ledger/config/encode-config.ts';
 import { operatorRestartBlock, restartSignerSet } from '../../../ledger/config/operator-restart.ts';
 import { withCard, withOwnParts, withoutSeat } from '../../../ledger/consortium/agreed-part.ts';
+import { decodeCard } from '../../../ledger/consortium/card.ts';
 import { foundedBlocks } from '../../../ledger/consortium/history.ts';
 import { admitsOrderer, encodeMemberUpdate } from '../../../ledger/consortium/member-update.ts';
 import {
@@ -10,6 +11,8 @@ import {
   encodeExcerpt,
   encodeTerms,
   foundingOf,
+  ownChangeOf,
+  parseExcerpt,
   passBase,
   type Terms,
 } from '../../../ledger/consortium/terms.ts';
@@ -101,6 +104,26 @@ t.test('consortium: an own part changes only with the key of its member', async 
     serializedIdentity('beta', clientKey),
   ];
   t.strictSame(Buffer.concat(chain.config.writers.slice(1, 3)), Buffer.concat(expected));
+});
+
+t.test('consortium: a member cannot list a key that it does not hold', async (t) => {
+  const chain = ConfigChain.found();
+  const own = chain.proposeOwn(delta);
+  const stolen = Buffer.from(card(delta).bytes);
+  stolen.write(epsilon.orderer.publicKeyPem, stolen.indexOf(delta.orderer.publicKeyPem));
+  const channels = [ownChangeOf(chain.config, decodeCard(stolen))];
+  const terms = parseExcerpt(crypto, encodeTerms({ ...own, channels })) as Terms;
+  t.match(chain.apply(terms, [delta]), /not signed with the key of its orderer/);
+});
+
+t.test('consortium: large terms are read only after a quorum has approved them', async (t) => {
+  const chain = ConfigChain.found();
+  const writers = Array.from({ length: 50 }, () =>
+    serializedIdentity('shop', newKey().publicKeyPem),
+  );
+  const terms = chain.propose({ writers });
+  t.match(chain.apply(terms, [alpha, beta]), /no quorum has approved/);
+  t.equal(chain.apply(terms, three), 'applied');
 });
 
 t.test('consortium: a new key of a member needs a quorum, and must sign', async (t) => {
