@@ -8,10 +8,9 @@ import { descendsFrom, rootOf, type VerifiedConfig } from '../../client/light/co
 import type { NextConfig } from '../../ledger/config/config.ts';
 import { foundingBlock } from '../../ledger/consortium/founding.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { encodeAnchor } from '../../ledger/verify/anchor.ts';
 import { formatIntroduction, introductionFile } from '../../orderer/files/introduction.ts';
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
-import { findOwnAnchor, saveOwnAnchor } from '../client/anchors.ts';
+import { findOwnAnchor, saveOwnAnchor, trustedBytes } from '../client/anchors.ts';
 import { confirmChain, isAccessDenied } from '../client/chain-survey.ts';
 import { useOrdererKey } from '../client/credentials.ts';
 import { writeDurably } from '../machine/durable-files.ts';
@@ -72,7 +71,7 @@ export async function joinNetwork(
     await fetchHeightAt(others, first).catch(explainDenial('the proposal is outdated'));
   }
 
-  const roots = configs.map((config) => (config.block === 0 ? config.bytes : encodeAnchor(config)));
+  const roots = configs.map(trustedBytes);
   const folder = await installOrderer(home, { card: part, settings: ownSettings(part, id), roots });
   for (const config of configs) await saveOwnAnchor(newestOf(home, config), home);
   await writeDurably(introductionFile(folder), formatIntroduction(introduction));
@@ -154,7 +153,7 @@ const channelNames = (configs: readonly NextConfig[]) =>
   configs.map(({ channel }, position) => (position === 0 ? undefined : channel));
 
 const fetchHeightAt = async (urls: readonly string[], root: VerifiedConfig): Promise<number> =>
-  (await confirmChain(urls, { genesis: encodeAnchor(root) })).height;
+  (await confirmChain(urls, { genesis: trustedBytes(root) })).height;
 
 /** For the error of a request with a key that no config lists yet. */
 export const explainDenial =
