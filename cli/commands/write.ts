@@ -1,7 +1,9 @@
 /** `verbatim keygen | sign | submit`: create keys, sign transactions, and submit them. */
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { attempt } from '../../base/attempt.ts';
 import { toBase64 } from '../../base/text.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
+import { loadIdentity } from '../../orderer/files/identity.ts';
 import { channelOption } from '../client/connection.ts';
 import {
   createEnvelopeSigner,
@@ -34,6 +36,8 @@ const keygen = new Command('keygen')
       await writeDurably(file, privateKeyPem, { mode: 0o600, isNew: true });
     } catch (error) {
       if (errorCode(error) !== 'EEXIST') throw error;
+      // The shell has emptied the file of the public key, if the command is repeated.
+      process.stdout.write(attempt(() => loadIdentity(file).publicKeyPem) ?? '');
       throw new Failure('configuration', `${file} already exists and was not overwritten.`);
     }
     process.stdout.write(signer.publicKeyPem);

@@ -196,7 +196,11 @@ t.test('keygen: the key is readable by its owner only; files are not overwritten
   t.equal(nodeCrypto.publicKey(made.stdout)?.algorithm, 'ed25519');
   t.equal(statSync(file).mode & 0o777, 0o600);
   const key = readFileSync(file, 'utf8');
-  t.match(await verbatim(['keygen', file], {}), { code: 3, stderr: /was not overwritten/ });
+  t.match(await verbatim(['keygen', file], {}), {
+    code: 3,
+    stdout: made.stdout,
+    stderr: /was not overwritten/,
+  });
   t.equal(readFileSync(file, 'utf8'), key);
 });
 
