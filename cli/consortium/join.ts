@@ -115,7 +115,10 @@ function makePlan(home: string, proposal?: Proposal, anchorFiles?: readonly stri
   console.error(review.lines.join('\n'));
   if (configs.length === 0) return planFor([rootOf(nodeCrypto, foundingBlock(nodeCrypto, terms))]);
   const open = effects.find(({ chain, isInForce }) => chain?.config === configs[0] && !isInForce);
-  return { configs, target: open?.after ?? configs[0]!, change: proposal };
+  // Invalid approvals could make the proposal too large to be shown to the orderers.
+  const valid = review.tallies.flatMap((tally) => tally.valid);
+  const approvals = [...new Map(valid.map((approval) => [approval.key, approval])).values()];
+  return { configs, target: open?.after ?? configs[0]!, change: { ...proposal, approvals } };
 }
 
 /** A file that is used again must not undo what has happened since. */

@@ -37,7 +37,7 @@ export async function provideCredentials(folder: string, part: OwnPart): Promise
     createOwnClients(home, { ownRoles: roles, hasOrderersToken: false, isKeyToken: true }),
   );
   if (config.tls.certificateFile === tlsFiles(home).certificateFile)
-    await provideCertificate(home, part);
+    await provideCertificate(home, part, ownApiUrl(config));
   useCredentialsOf(config);
 }
 
@@ -109,7 +109,9 @@ export function waitForOwnState(config: OrdererConfig, channel: string | undefin
   const fetchState = async () => {
     const state = await fetchChannelState(channelUrl(ownApiUrl(config), channel), config.id);
     const why = state.height === undefined ? findExitReason(config.home) : undefined;
-    return why === undefined ? state : { state: 'stopped' as const, why };
+    if (why !== undefined) return { state: 'stopped' as const, why };
+    // An orderer that cannot vote still gets blocks, so these are no progress towards being ready.
+    return goal.isReached ? state : { ...state, height: undefined };
   };
   return waitForState(config.id, fetchState, goal);
 }

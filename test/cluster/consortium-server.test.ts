@@ -17,6 +17,8 @@ t.test("a member's server: the ordinary commands work, under the member's name",
   const [id] = (await alpha.require(['submit'], 'hello')).split(' ');
   t.match(await beta.require(['get', 'tx', id!, '--raw']), /alpha/);
   t.match(await alpha.require(['network', 'clients']), /command-line/);
+  t.match(await gamma.require(['tail']), /1/);
+  await gamma.require(['backup', join(folder, 'backup')]);
   writeFileSync(anchor, await alpha.require(['get', 'anchor']));
 });
 
@@ -52,6 +54,7 @@ t.test('move: a new machine replaces a lost one in all channels, from an old anc
   const move = ['move', 'beta', ...addressOf(next), '--anchor', anchor, '--key'];
   t.match(await next.run([...move, delta.key]), { code: 7, stderr: /not that of a member beta/ });
   await next.require([...move, beta.key]);
+  t.match(await next.require([...move, beta.key]), /is ready/, 'it can be repeated');
   await untilReady(alpha, 4);
   await delta.require(['stop']);
   t.match(await submitToTrade(next), /block/, 'its vote counts');
