@@ -3,7 +3,10 @@ import { toHex } from '../../base/text.ts';
 import type { NextConfig } from '../../ledger/config/config.ts';
 import { agreedPartOf } from '../../ledger/consortium/agreed-part.ts';
 import { cardsOf } from '../../ledger/consortium/channel-terms.ts';
-import { describeChange } from '../../ledger/consortium/describe-change.ts';
+import {
+  describeChange,
+  describeWritersAndSettings,
+} from '../../ledger/consortium/describe-change.ts';
 import type { ChannelTerms, Terms } from '../../ledger/consortium/terms.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { parseSerializedIdentity } from '../../ledger/envelope.ts';
@@ -58,6 +61,12 @@ const membersOf = (config: NextConfig | undefined): string | undefined =>
 function describeEffect({ part, chain, before, after }: Effect): string[] {
   const lines = describeChange(before, after);
   if (before === undefined) lines.unshift(`Founds the channel ${part.channel}.`);
+  // The owner may have listed a key of its own under the name of a future member.
+  if (before && !before.consortium && after.consortium)
+    lines.unshift(
+      'The members also agree to what the owner has set up. Compared with an empty channel, that:',
+      ...describeWritersAndSettings(undefined, after).map((line) => `  ${line}`),
+    );
   // Such a card shows no difference, but would undo what its member changes in the meantime.
   const repeated = cardsOf(part).filter(({ ordererKey }) =>
     before?.consenters.some(({ identity }) => identity === ordererKey),

@@ -16,13 +16,17 @@ type Before = NextConfig | undefined;
 /** Without `before`, it describes all of `after`. Empty if only a new epoch begins. */
 export function describeChange(before: Before, after: NextConfig): string[] {
   return [
-    ...describeWriters(before, after),
-    ...describeSettings(before?.settings ?? defaultSettings, after.settings),
+    ...describeWritersAndSettings(before, after),
     ...describeLists(channelsOf(before), channelsOf(after)),
     ...describeLists(administratorsOf(before), administratorsOf(after)),
     ...describeSeats(before, after),
   ];
 }
+
+export const describeWritersAndSettings = (before: Before, after: NextConfig): string[] => [
+  ...describeWriters(before, after),
+  ...describeSettings(before?.settings ?? defaultSettings, after.settings),
+];
 
 /** 160 bits, as in the id of a proposal. */
 const digitsShown = 40;
