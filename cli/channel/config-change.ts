@@ -137,6 +137,7 @@ export function loadAdministratorKeys(file: string): Signer[] {
 
 /** The administrator whose main or spare key is one of those. Its `id` is its position, from 1. */
 export function findAdministrator(config: ChannelConfig, file: string) {
+  requireOwner(config);
   for (const signer of loadAdministratorKeys(file)) {
     const listed = findAdministratorKey(config, signer.publicKeyPem);
     if (listed !== undefined) return { ...listed, signer };
@@ -147,12 +148,19 @@ export function findAdministrator(config: ChannelConfig, file: string) {
   );
 }
 
-/** Throws a Failure in a consortium. `form`: the command that its members use. */
-export function requireOwner({ consortium }: ChannelConfig, form = 'propose'): void {
+let memberForm = 'propose';
+
+/** Names the command that the members of a consortium use in place of the running one. */
+export function setMemberForm(form: string): void {
+  memberForm = form;
+}
+
+/** Throws a Failure in a consortium. */
+export function requireOwner({ consortium }: ChannelConfig): void {
   if (consortium === undefined) return;
   throw new Failure(
     'rejected',
-    `Nothing was changed: the network is a consortium, and has no administrator. Its members use \`verbatim ${form}\`.`,
+    `Nothing was changed: the network is a consortium, and has no administrator. Its members use \`verbatim ${memberForm}\`.`,
   );
 }
 

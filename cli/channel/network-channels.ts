@@ -144,7 +144,7 @@ export async function addChannel(
 ) {
   const { home, config, responders } = survey;
   if (name === config.channel) throw new Failure('failed', `"${name}" is the first channel.`);
-  requireOwner(config, 'propose channel');
+  requireOwner(config);
   const lists = await fetchChannelLists(survey);
   const isNew = !findFurtherChannels(survey, lists).includes(name);
   const genesis = isNew

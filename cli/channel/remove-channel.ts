@@ -27,7 +27,7 @@ export async function removeChannel(
   const { home, config, responders } = survey;
   if (name === config.channel)
     throw new Failure('usage', `"${name}" is the first channel, which cannot be removed.`);
-  requireOwner(config, 'propose channel');
+  requireOwner(config);
   const joined = findJoined(await fetchChannelLists(survey), name);
   const file = channelFile(home, name);
   // All orderers must respond: one that kept the channel could not join a later channel of the same name.

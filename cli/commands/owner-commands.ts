@@ -1,7 +1,7 @@
 /** Tells a member of a consortium what takes the place of an owner's command. */
 import type { CommandUnknownOpts } from 'commander';
 import { attempt } from '../../base/attempt.ts';
-import { requireOwner } from '../channel/config-change.ts';
+import { requireOwner, setMemberForm } from '../channel/config-change.ts';
 import { findOwnAnchor } from '../client/anchors.ts';
 
 /** By the last two words of the owner's command. */
@@ -21,11 +21,13 @@ const memberForms: Readonly<Record<string, string>> = {
   'administrator replace': 'propose key <member> <file>',
 };
 
-/** It asks no orderer. If `VERBATIM_API` may name another network, the command fails when it looks for its administrator. */
+/** It asks no orderer. If the anchor is too old, or may be of another network, the command fails once it has the config. */
 export function refuseInConsortium(command: CommandUnknownOpts): void {
   const form = memberForms[`${command.parent?.name()} ${command.name()}`];
   const isReading = command.name() === 'settings' && command.args.length === 0;
-  if (form === undefined || isReading || process.env['VERBATIM_API']) return;
+  if (form === undefined || isReading) return;
+  setMemberForm(form);
+  if (process.env['VERBATIM_API']) return;
   const anchor = attempt(() => findOwnAnchor(undefined));
-  if (anchor !== undefined) requireOwner(anchor, form);
+  if (anchor !== undefined) requireOwner(anchor);
 }
