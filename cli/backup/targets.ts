@@ -1,9 +1,11 @@
 /** Decides which orderers `verbatim restore` gives the chain to, and where the other files go. */
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
+import { attempt } from '../../base/attempt.ts';
 import { toHex } from '../../base/text.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { readAnchor } from '../../ledger/verify/anchor.ts';
 import { readFolderConfig } from '../machine/orderer-folder.ts';
 import { unitHome } from '../machine/unit.ts';
 import { channelFile, serverHome } from '../network/home.ts';
@@ -219,13 +221,13 @@ export function selectChannels(
 
 /** Compares block 0 in this file with that of the backup. Undefined if there is none. */
 function compareChain(channel: ChannelEntry, file: string) {
-  const header = existsSync(file) ? parseBlock(readFileSync(file))?.header : undefined;
-  if (header === undefined) return undefined;
-  return {
-    channel,
-    file,
-    isSame: toHex(headerHash(nodeCrypto.sha256, header)) === channel.genesis,
-  };
+  if (!existsSync(file)) return undefined;
+  const bytes = readFileSync(file);
+  const header = parseBlock(bytes)?.header;
+  const hash = header
+    ? headerHash(nodeCrypto.sha256, header)
+    : attempt(() => readAnchor(nodeCrypto, bytes).genesis.hash);
+  return hash && { channel, file, isSame: toHex(hash) === channel.genesis };
 }
 
 function genesisFileOf({ home, dataFolder }: RestoreTarget, channelFolder: string): string {
