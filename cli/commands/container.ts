@@ -3,9 +3,11 @@ import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { readFolderConfig } from '../machine/orderer-folder.ts';
 import { probe } from '../machine/probe.ts';
+import { formatCard } from '../network/card-file.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
 import { type SeedResult, seedOrderer } from '../volume/seed.ts';
+import { seedCard } from '../volume/seed-card.ts';
 import { recordsAt } from '../volume/seed-records.ts';
 
 const homeOption = () =>
@@ -24,24 +26,32 @@ const seed = new Command('seed')
   .description('create the folder of an orderer in an empty volume; an existing one is kept')
   .addOption(homeOption())
   .requiredOption('--settings <file>', 'its orderer.json; the folder gets a link to it')
-  .requiredOption(
+  .option(
     '--records <place>',
     'where it is recorded that the orderer has had a folder: a folder on another volume, or "kubernetes"',
   )
   .option('--key <file>', 'its private key; copied, with <file>.next, to the setting `key`')
+  .addOption(
+    new Option(
+      '--card',
+      'only make its key in the volume unless it has one, and print its card',
+    ).conflicts(['key', 'records']),
+  )
+  .option('--counter-entry <file>', 'for the card: the file of `verbatim counter seed --entry`')
   .addHelpText(
     'after',
     exampleHelp(
       'VERBATIM_ID=2 verbatim seed --home /data/orderer --settings /etc/verbatim/orderer.json --records /admin/records --key /admin/orderer2/key.pem',
     ),
   )
-  .action(async ({ home, settings, records, key }) => {
+  .action(async ({ home, settings, records, key, card, counterEntry }) => {
+    const volume = { home: resolve(home), settings: resolve(settings), environment: process.env };
+    if (card)
+      return console.log(formatCard((await seedCard(volume, counterEntry)).bytes).trimEnd());
     const { id, kind } = await seedOrderer({
-      home: resolve(home),
-      settings: resolve(settings),
+      ...volume,
       key,
       addRecord: recordsAt(records),
-      environment: process.env,
       onWarning: (message) => console.error(message),
     });
     console.log(`Orderer ${id} ${outcomes[kind]}`);

@@ -13,7 +13,7 @@ import {
 import { counterProgram, runInForeground } from '../machine/launch.ts';
 import { Failure, fileFailure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
-import { seedCounter } from '../volume/seed-counter.ts';
+import { seedCounter, seedOwnCounter } from '../volume/seed-counter.ts';
 import { recordsAt } from '../volume/seed-records.ts';
 
 const homeOption = () =>
@@ -115,13 +115,16 @@ const seedOutcomes = {
 } as const;
 
 const seed = new Command('seed')
-  .description('create a counter with a given key in an empty volume; an existing one is kept')
+  .description('create a counter in an empty volume; an existing one is kept')
   .addOption(homeOption().makeOptionMandatory())
-  .requiredOption('--key <file>', 'the key.pem of a counter that has never run')
-  .requiredOption('--entry <file>', 'what `verbatim counter show` prints for that counter')
+  .option('--key <file>', 'the key.pem of a counter that has never run (default: a new key)')
   .requiredOption(
+    '--entry <file>',
+    'what `verbatim counter show` prints for it; written without --key',
+  )
+  .option(
     '--records <place>',
-    'where it is recorded that the counter has had a folder: a folder on another volume, or "kubernetes"',
+    'with --key, where it is recorded that the counter has had a folder: a folder on another volume, or "kubernetes"',
   )
   .addHelpText(
     'after',
@@ -130,8 +133,17 @@ const seed = new Command('seed')
     ),
   )
   .action(async ({ home, key, entry, records }) => {
-    const options = { home, key, entry, addRecord: recordsAt(records), onWarning: console.error };
-    const kind = await explaining('configuration', () => seedCounter(options));
+    const kind = await explaining('configuration', () =>
+      key === undefined
+        ? seedOwnCounter(home, entry)
+        : seedCounter({
+            home,
+            key,
+            entry,
+            addRecord: recordsAt(records),
+            onWarning: console.error,
+          }),
+    );
     console.log(`The counter ${seedOutcomes[kind]}`);
   });
 

@@ -4,6 +4,7 @@ import { type Administration, administer, surveyNetwork } from '../channel/admin
 import { requireMember } from '../machine/orderer-ids.ts';
 import { joinOrderer, removeOrderer } from '../members/members.ts';
 import { rekeyOrderer } from '../members/rekey.ts';
+import { readReplacements, replaceByCard } from '../members/seeded-orderers.ts';
 import { findNetwork, type Network } from '../network/home.ts';
 import { acceptLossOption, toAcceptedLosses } from '../restart/losses.ts';
 import { restartNetwork } from '../restart/rest-network.ts';
@@ -93,6 +94,12 @@ const remove = changeCommand('remove')
 
 const replace = joiningCommand('replace')
   .description('replace a broken or lost orderer by a new one with a new key')
+  .addOption(
+    new Option(
+      '--card <file>',
+      'for a container in a new volume: the card of `verbatim seed --card`',
+    ).conflicts(['ssh', 'api', 'transport', 'fallback', 'counter', 'settings']),
+  )
   .argument('<orderer>', 'number of the orderer', parseOrdererId)
   .addHelpText(
     'after',
@@ -101,6 +108,7 @@ const replace = joiningCommand('replace')
   .action((id, flags) =>
     runChange(flags, [id], async (orderers) => {
       const survey = await surveyNetwork(orderers);
+      if (flags.card !== undefined) return replaceByCard(survey, orderers.urls, id, flags.card);
       const isByHand = (flags.api ?? flags.transport ?? flags.counter) !== undefined;
       const machine = flags.ssh ?? (isByHand ? undefined : machineOf(orderers, id));
       return machine === undefined
@@ -156,6 +164,12 @@ const restart = changeCommand('restart')
     [],
   )
   .option('--ssh <machines...>', 'install the new orderers there, in the order of --replace')
+  .addOption(
+    new Option(
+      '--cards <files...>',
+      'for containers in new volumes: the cards of those orderers',
+    ).conflicts('ssh'),
+  )
   .addOption(countersOption())
   .addOption(acceptLossOption())
   .option('--dry-run', 'only say after which block it would continue, and what that risks')
@@ -164,11 +178,13 @@ const restart = changeCommand('restart')
     exampleHelp('verbatim network restart', 'verbatim network restart --replace 3 4'),
   )
   .action(({ replace, dryRun, acceptLoss, ...flags }) => {
+    const lost = [...new Set(replace)];
     const options = {
-      lost: [...new Set(replace)],
+      lost,
       isDryRun: dryRun === true,
       acceptedLosses: toAcceptedLosses(acceptLoss),
       counters: flags.counter,
+      ...(flags.cards && readReplacements(flags.cards, lost, flags.counter)),
     };
     // `--replace` is checked against the config later: after a restore, network.json may list other members.
     return runChange(flags, [], (orderers) =>

@@ -9,9 +9,10 @@ import { urlsOf } from '../client/responders.ts';
 import { faultModelNotes } from '../client/status-report.ts';
 import { requireHosts, withoutBrackets } from '../machine/addresses.ts';
 import { faultModelIn } from '../machine/network-file.ts';
-import { orderersMax, requireOrdererCount } from '../machine/orderer-ids.ts';
+import { idsUpTo, orderersMax, requireOrdererCount } from '../machine/orderer-ids.ts';
 import { requireFreePorts } from '../machine/ports.ts';
 import { unitHome, unitName } from '../machine/unit.ts';
+import { readSeedCards } from '../members/seeded-orderers.ts';
 import { readAccess, setAccess } from '../network/access-and-tls.ts';
 import { initNetwork, type NetworkOptions } from '../network/create-network.ts';
 import { prepareNetwork, runNetwork } from '../network/foreground.ts';
@@ -107,6 +108,12 @@ const init = creatingCommand('init')
   )
   .addOption(
     new Option(
+      '--cards <files...>',
+      'for containers: the card of each orderer, from `verbatim seed --card`',
+    ).conflicts(['ssh', 'hosts', 'orderers', 'provider', 'durability', 'access']),
+  )
+  .addOption(
+    new Option(
       '--access <rule>',
       'clients of the API: this user (owner, default), those with a token (clients, default with --hosts), or all that reach it (anyone)',
     ).choices(['owner', 'clients', 'anyone']),
@@ -121,7 +128,8 @@ const init = creatingCommand('init')
       'verbatim network init --ssh root@h1 root@h2 root@h3 root@h4',
     ),
   )
-  .action(async (flags) => {
+  .action(async ({ cards, ...flags }) => {
+    if (cards) return initContainers(cards, flags);
     if (flags.ssh) return initMachines(flags.ssh, flags);
     const { hosts } = flags;
     if (hosts) requireValidHosts(hosts, flags);
@@ -161,6 +169,18 @@ async function initMachines(
   console.log(describeFaultModel(faultModelIn(network)));
   console.log(
     `The network orders, such as at ${apiUrl(network, 1)}. Keep a copy of ${network.home}: it has the administrator's keys.`,
+  );
+}
+
+async function initContainers(files: readonly string[], flags: Partial<NetworkOptions>) {
+  const cards = readSeedCards(files, idsUpTo(files.length));
+  const lacking = flags.faultModel === 'hybrid' && cards.find(({ counter }) => !counter);
+  if (lacking)
+    throw new Failure('usage', `The card of ${lacking.name} has no counter, which hybrid needs.`);
+  const options = networkOptions({ ...flags, cards, orderers: cards.length });
+  const { home } = await initNetwork(networkHome(), options);
+  console.log(
+    `Created a network in ${home}. Its orderers need genesis.block, clients.json and orderers.token.`,
   );
 }
 

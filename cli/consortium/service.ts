@@ -64,6 +64,9 @@ function findUnit(folder: string): string | undefined {
 
 /** Does nothing if the orderer runs in this way already. One that was a service stays one. */
 export async function startOrderer(folder: string, isService: boolean): Promise<void> {
+  // In a container, its first process waits for this file, and then becomes the orderer.
+  const startFile = process.env['VERBATIM_START_FILE'];
+  if (startFile) return writeDurably(startFile, folder);
   if (isService || findUnit(folder) !== undefined) return startService(folder);
   if (findRunningPid(pidFileIn(folder)) ?? findLedgerProcess(folder)) return;
   launchProgram({

@@ -7,6 +7,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { haveSameConfig } from '../../ledger/config/operator-restart.ts';
+import type { Card } from '../../ledger/consortium/card.ts';
 import { dissentersMax, refusalsMax } from '../../orderer/restart/restart-plan.ts';
 import type { Administration, Survey } from '../channel/administration.ts';
 import { isHybrid, type NamedCounters } from '../channel/counters.ts';
@@ -28,6 +29,7 @@ import {
 import { changeEntry, inEach } from '../members/procedure.ts';
 import { stepsForOthers, stepsToInstall } from '../members/remote-join.ts';
 import { layoutOf, listSteps, step } from '../members/remote-steps.ts';
+import { entryOf } from '../members/seeded-orderers.ts';
 import { channelUrl, type Network, ordererHome } from '../network/home.ts';
 import { readNewestConfig } from '../network/newest-config.ts';
 import { fetchChannelState, supervise } from '../network/orderers.ts';
@@ -57,6 +59,8 @@ export type RestartOptions = RestartConsent & {
   readonly counters?: NamedCounters | undefined;
   /** The keys and addresses of new orderers that the caller installs, by id. */
   readonly ownKeys?: ReadonlyMap<number, TypedOptions>;
+  /** For each of `lost`, the card of a container that already runs in its place. */
+  readonly cards?: readonly Card[];
 };
 
 /** `name`: undefined for the first channel. */
@@ -105,7 +109,7 @@ export async function restartNetwork(
         channels.push({ name, restart, chain, ...findCopies(left, name, chain.config, lost) });
     },
   );
-  if (counters !== undefined && named === undefined)
+  if (counters !== undefined && named === undefined && options.cards === undefined)
     throw new Failure('usage', '--counter is for the fault model hybrid, which no channel has.');
   if (channels.length === 0) throw nothingToRestart();
   requireKeys(earlier, options);
@@ -183,15 +187,17 @@ function describeLostOrderers(
 /** Returns the result, with the steps that are left for other machines. */
 async function appendRestartBlocks(
   { survey, further, stopped, named }: StoppedNetwork,
-  { lost, counters, ownKeys }: RestartOptions,
+  { lost, counters, ownKeys, cards }: RestartOptions,
 ): Promise<string> {
   const { home, local } = survey;
   // A restore may have undone changes of the members, or of the fault model.
   await recordMembers(survey);
   const joining: JoiningOrderer[] = [];
-  for (const id of lost)
+  for (const id of cards ? [] : lost)
     joining.push(await prepareReplacement(survey, id, stopped, ownKeys?.get(id)));
-  const members = joining.map(({ member }) => ({ ...member, counter: named?.get(member.id) }));
+  const members =
+    cards?.map((card, index) => entryOf(survey, lost[index]!, card)) ??
+    joining.map(({ member }) => ({ ...member, counter: named?.get(member.id) }));
   for (const member of members) {
     const channels = memberChannels(survey, further, member.id, true);
     const ordering = channels.filter(

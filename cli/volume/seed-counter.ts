@@ -1,19 +1,22 @@
 /**
- * Creates a counter in an empty volume, with a key that was made elsewhere. As for an orderer (`seed.ts`),
+ * Creates a counter in an empty volume. If its key was made elsewhere, then as for an orderer (`seed.ts`),
  * only a record outside of the volume shows whether the counter has had another one. The first volume gets
  * the instance that block 0 lists. Each later one gets a new instance, because the votes of the first are lost.
  */
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, rmSync } from 'node:fs';
+import { attempt } from '../../base/attempt.ts';
 import { toHex } from '../../base/text.ts';
 import {
   createCounter,
   hasCounter,
+  readCounter,
   readCounterKey,
   readKeyFile,
 } from '../../counter/process/folder.ts';
 import { platformOf } from '../../counter/process/platform.ts';
 import { parseCounter } from '../../ledger/counters.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
+import { writeDurably } from '../machine/durable-files.ts';
 import { Failure } from '../terminal/failure.ts';
 import type { SeedOptions, SeedResult } from './seed.ts';
 
@@ -50,4 +53,18 @@ export async function seedCounter(options: CounterSeedOptions): Promise<SeedResu
   }
   await addRecord(record).catch(({ message }: Error) => onWarning(message));
   return 'kept';
+}
+
+/** Makes the key in the volume, so no record is needed. `entry` gets the line for the orderer's card. */
+export async function seedOwnCounter(home: string, entry: string): Promise<SeedResult['kind']> {
+  const isNew = !hasCounter(home);
+  if (isNew) {
+    mkdirSync(home, { recursive: true, mode: 0o700 });
+    await createCounter(home);
+  }
+  // A counter whose state is lost must start, and has no instance until then.
+  const member = attempt(() => readCounter(home));
+  if (member === undefined) rmSync(entry, { force: true });
+  else await writeDurably(entry, `${member.key}:${member.instance}\n`);
+  return isNew ? 'first' : 'kept';
 }

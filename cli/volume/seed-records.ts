@@ -11,8 +11,11 @@ import { errorCode, Failure } from '../terminal/failure.ts';
 export type AddRecord = (name: string) => Promise<boolean>;
 
 /** `place`: a folder, or `kubernetes`. */
-export const recordsAt = (place: string): AddRecord =>
-  place === 'kubernetes' ? kubernetesRecords(process.env) : folderRecords(place);
+export function recordsAt(place: string | undefined): AddRecord {
+  if (place === undefined)
+    throw new Failure('usage', 'Name the place of the records with --records.');
+  return place === 'kubernetes' ? kubernetesRecords(process.env) : folderRecords(place);
+}
 
 /** Files in a folder. It must exist: a missing one may be a volume that is not mounted. */
 export function folderRecords(folder: string): AddRecord {

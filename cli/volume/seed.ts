@@ -10,7 +10,11 @@ import { dirname, join } from 'node:path';
 import { makeDurable, syncEntry } from '../../base/io/durable-folder.ts';
 import { toHex } from '../../base/text.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
+import { publicKeyId } from '../../ledger/public-key.ts';
+import { readAnchor } from '../../ledger/verify/anchor.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
+import { loadIdentity } from '../../orderer/files/identity.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { readTrustedGenesis } from '../client/connection.ts';
@@ -34,17 +38,25 @@ export type SeedOptions = {
 /** `first`: the orderer has never voted. `again`: it may have. `kept`: the folder existed. */
 export type SeedResult = { readonly id: number; readonly kind: 'first' | 'again' | 'kept' };
 
+/** Has the key that `seedCard` has made, until the orderer has its folder. */
+export const newKeyFile = (home: string): string => `${home}.key.pem`;
+
+export const readSeedConfig = ({
+  home,
+  settings,
+  environment,
+}: Pick<SeedOptions, 'home' | 'settings' | 'environment'>): OrdererConfig =>
+  readFolderConfig(home, readTextFile(settings), { environment, isEarlierFolder: false });
+
 export async function seedOrderer(options: SeedOptions): Promise<SeedResult> {
-  const { home, settings, key, addRecord, environment, onWarning } = options;
+  const { home, settings, key, addRecord, onWarning } = options;
   // All inputs first: a start that fails for one of them must not use up the first folder.
-  const config = readFolderConfig(home, readTextFile(settings), {
-    environment,
-    isEarlierFolder: false,
-  });
-  const genesis = readTrustedGenesis(config.genesis);
+  const config = readSeedConfig(options);
+  const genesis = readAnchor(nodeCrypto, readTrustedGenesis(config.genesis)).genesis.bytes;
   const keys = key === undefined ? undefined : readKeys(key);
   const { id } = config;
-  const record = `verbatim-${toHex(readGenesis(nodeCrypto, genesis).hash).slice(0, 24)}-orderer${id}`;
+  const hasNewKey = keys === undefined && existsSync(newKeyFile(home));
+  const record = nameRecord(genesis, id, hasNewKey ? loadIdentity(newKeyFile(home)) : undefined);
 
   let kind: SeedResult['kind'] = 'kept';
   if (existsSync(home) && readdirSync(home).length > 0) {
@@ -55,7 +67,18 @@ export async function seedOrderer(options: SeedOptions): Promise<SeedResult> {
   }
   await linkSettings(home, settings);
   if (keys !== undefined) await writeKeys(config.key, keys);
+  if (hasNewKey && !existsSync(config.key)) await writeKeys(config.key, readKeys(newKeyFile(home)));
+  if (hasNewKey) await rm(newKeyFile(home));
   return { id, kind };
+}
+
+/** A new key that block 0 does not list is a new orderer, which has not cast the votes of the earlier one. */
+function nameRecord(genesis: Uint8Array, id: number, newKey: Signer | undefined): string {
+  const { hash, consenters } = readGenesis(nodeCrypto, genesis).config;
+  const name = `verbatim-${toHex(hash).slice(0, 24)}-orderer${id}`;
+  const keyId = newKey && publicKeyId(newKey.publicKeyPem);
+  const isListed = consenters.some(({ identity }) => publicKeyId(identity) === keyId);
+  return keyId === undefined || isListed ? name : `${name}-${keyId.slice(-24)}`;
 }
 
 /** The record is durable before the folder has its name. A crash in between counts as a loss. */
