@@ -23,11 +23,22 @@ x-job: &job
   network_mode: none
   healthcheck: {disable: true}
 
-x-init: &init
+x-settings: &settings ./orderer.json:/compose/orderer.json:ro,z
+
+x-size: &size
+  VERBATIM_ORDERERS: ${VERBATIM_ORDERERS:-4}
+  VERBATIM_FAULT_MODEL: ${VERBATIM_FAULT_MODEL:-}
+
+# Makes the key of an orderer in its volume. A network of version 0.4 or earlier has its keys in `admin` instead.
+x-card: &card
   <<: *job
-  environment:
-    VERBATIM_ORDERERS: ${VERBATIM_ORDERERS:-4}
-    VERBATIM_FAULT_MODEL: ${VERBATIM_FAULT_MODEL:-}
+  command:
+    - sh
+    - -c
+    - >-
+      [ -e "$$VERBATIM_HOME/orderer$$VERBATIM_ID/key.pem" ] ||
+      exec verbatim seed --card --settings /compose/orderer.json --counter-entry /run/verbatim-counter/entry
+      >"$$HOME/orderer$$VERBATIM_ID.card"
 
 x-seed: &seed
   <<: *job
@@ -35,8 +46,8 @@ x-seed: &seed
     - sh
     - -c
     - >-
-      exec verbatim seed --settings /etc/verbatim/orderer.json --records "$$HOME/records"
-      --key "$$VERBATIM_HOME/orderer$$VERBATIM_ID/key.pem"
+      key=$$VERBATIM_HOME/orderer$$VERBATIM_ID/key.pem; [ -e "$$key" ] && set -- --key "$$key";
+      exec verbatim seed --settings /etc/verbatim/orderer.json --records "$$HOME/records" "$$@"
   depends_on:
     init: {condition: service_completed_successfully}
 
@@ -57,14 +68,15 @@ x-orderer: &orderer
 
 # A counter has a user of its own, and the orderer's group.
 x-seed-counter: &seed-counter
-  <<: *seed
+  <<: *job
   user: "10002:10001"
   command:
     - sh
     - -c
     - >-
-      exec verbatim counter seed --home /var/lib/verbatim-counter/counter --records "$$HOME/records"
-      --key "$$VERBATIM_HOME/counter$$VERBATIM_ID/key.pem" --entry "$$VERBATIM_HOME/counter$$VERBATIM_ID/entry"
+      earlier=$$VERBATIM_HOME/counter$$VERBATIM_ID; set -- --entry /run/verbatim-counter/entry;
+      [ -e "$$earlier/key.pem" ] && set -- --key "$$earlier/key.pem" --entry "$$earlier/entry" --records "$$HOME/records";
+      exec verbatim counter seed --home /var/lib/verbatim-counter/counter "$$@"
 
 x-counter: &counter
   <<: *job
@@ -84,9 +96,10 @@ x-counter: &counter
     timeout: 15s
 
 services:
-  # Creates the keys and block 0 once. Each run copies orderer.json and clients.json to the orderers.
+  # Creates the administrator's keys, and block 0 from the cards, once. Each run copies orderer.json and clients.json to the orderers.
   init:
-    <<: *init
+    <<: *job
+    environment: *size
     build: ../..
     command: [sh, /compose/init.sh]
     volumes:
@@ -94,8 +107,20 @@ services:
       - shared:/etc/verbatim
       - metrics-token:/run/verbatim
       - ./init.sh:/compose/init.sh:ro,z
-      - ./orderer.json:/compose/orderer.json:ro,z
+      - *settings
+    depends_on:
+      card1: {condition: service_completed_successfully}
+      card2: {condition: service_completed_successfully}
+      card3: {condition: service_completed_successfully}
+      card4: {condition: service_completed_successfully}
+      card5: {condition: service_completed_successfully}
 
+  card1:
+    <<: *card
+    environment: {VERBATIM_ID: "1"}
+    volumes: ["orderer1:/var/lib/verbatim", "socket1:/run/verbatim-counter:ro", "admin:/home/verbatim", *settings]
+    depends_on:
+      seed-counter1: {condition: service_completed_successfully}
   seed1:
     <<: *seed
     environment: {VERBATIM_ID: "1"}
@@ -112,7 +137,7 @@ services:
     <<: *seed-counter
     extends: {file: sizes.yaml, service: "counter-in-${VERBATIM_FAULT_MODEL:-byzantine}"}
     environment: {VERBATIM_ID: "1"}
-    volumes: ["counter1:/var/lib/verbatim-counter", "admin:/home/verbatim"]
+    volumes: ["counter1:/var/lib/verbatim-counter", "socket1:/run/verbatim-counter", "admin:/home/verbatim"]
   counter1:
     <<: *counter
     extends: {file: sizes.yaml, service: "counter-in-${VERBATIM_FAULT_MODEL:-byzantine}"}
@@ -120,6 +145,13 @@ services:
     depends_on:
       seed-counter1: {condition: service_completed_successfully}
 
+  card2:
+    <<: *card
+    extends: {file: sizes.yaml, service: "orderers2and3-of-${VERBATIM_ORDERERS:-4}"}
+    environment: {VERBATIM_ID: "2"}
+    volumes: ["orderer2:/var/lib/verbatim", "socket2:/run/verbatim-counter:ro", "admin:/home/verbatim", *settings]
+    depends_on:
+      seed-counter2: {condition: service_completed_successfully}
   seed2:
     <<: *seed
     extends: {file: sizes.yaml, service: "orderers2and3-of-${VERBATIM_ORDERERS:-4}"}
@@ -138,7 +170,7 @@ services:
     <<: *seed-counter
     extends: {file: sizes.yaml, service: "counters2and3-of-${VERBATIM_ORDERERS:-4}"}
     environment: {VERBATIM_ID: "2"}
-    volumes: ["counter2:/var/lib/verbatim-counter", "admin:/home/verbatim"]
+    volumes: ["counter2:/var/lib/verbatim-counter", "socket2:/run/verbatim-counter", "admin:/home/verbatim"]
   counter2:
     <<: *counter
     extends: {file: sizes.yaml, service: "counters2and3-of-${VERBATIM_ORDERERS:-4}"}
@@ -146,6 +178,13 @@ services:
     depends_on:
       seed-counter2: {condition: service_completed_successfully}
 
+  card3:
+    <<: *card
+    extends: {file: sizes.yaml, service: "orderers2and3-of-${VERBATIM_ORDERERS:-4}"}
+    environment: {VERBATIM_ID: "3"}
+    volumes: ["orderer3:/var/lib/verbatim", "socket3:/run/verbatim-counter:ro", "admin:/home/verbatim", *settings]
+    depends_on:
+      seed-counter3: {condition: service_completed_successfully}
   seed3:
     <<: *seed
     extends: {file: sizes.yaml, service: "orderers2and3-of-${VERBATIM_ORDERERS:-4}"}
@@ -164,7 +203,7 @@ services:
     <<: *seed-counter
     extends: {file: sizes.yaml, service: "counters2and3-of-${VERBATIM_ORDERERS:-4}"}
     environment: {VERBATIM_ID: "3"}
-    volumes: ["counter3:/var/lib/verbatim-counter", "admin:/home/verbatim"]
+    volumes: ["counter3:/var/lib/verbatim-counter", "socket3:/run/verbatim-counter", "admin:/home/verbatim"]
   counter3:
     <<: *counter
     extends: {file: sizes.yaml, service: "counters2and3-of-${VERBATIM_ORDERERS:-4}"}
@@ -172,6 +211,13 @@ services:
     depends_on:
       seed-counter3: {condition: service_completed_successfully}
 
+  card4:
+    <<: *card
+    extends: {file: sizes.yaml, service: "orderer4-of-${VERBATIM_ORDERERS:-4}"}
+    environment: {VERBATIM_ID: "4"}
+    volumes: ["orderer4:/var/lib/verbatim", "socket4:/run/verbatim-counter:ro", "admin:/home/verbatim", *settings]
+    depends_on:
+      seed-counter4: {condition: service_completed_successfully}
   seed4:
     <<: *seed
     extends: {file: sizes.yaml, service: "orderer4-of-${VERBATIM_ORDERERS:-4}"}
@@ -190,7 +236,7 @@ services:
     <<: *seed-counter
     extends: {file: sizes.yaml, service: "counter4-of-${VERBATIM_ORDERERS:-4}"}
     environment: {VERBATIM_ID: "4"}
-    volumes: ["counter4:/var/lib/verbatim-counter", "admin:/home/verbatim"]
+    volumes: ["counter4:/var/lib/verbatim-counter", "socket4:/run/verbatim-counter", "admin:/home/verbatim"]
   counter4:
     <<: *counter
     extends: {file: sizes.yaml, service: "counter4-of-${VERBATIM_ORDERERS:-4}"}
@@ -198,6 +244,13 @@ services:
     depends_on:
       seed-counter4: {condition: service_completed_successfully}
 
+  card5:
+    <<: *card
+    extends: {file: sizes.yaml, service: "orderer5-of-${VERBATIM_ORDERERS:-4}"}
+    environment: {VERBATIM_ID: "5"}
+    volumes: ["orderer5:/var/lib/verbatim", "socket5:/run/verbatim-counter:ro", "admin:/home/verbatim", *settings]
+    depends_on:
+      seed-counter5: {condition: service_completed_successfully}
   seed5:
     <<: *seed
     extends: {file: sizes.yaml, service: "orderer5-of-${VERBATIM_ORDERERS:-4}"}
@@ -216,7 +269,7 @@ services:
     <<: *seed-counter
     extends: {file: sizes.yaml, service: "counter5-of-${VERBATIM_ORDERERS:-4}"}
     environment: {VERBATIM_ID: "5"}
-    volumes: ["counter5:/var/lib/verbatim-counter", "admin:/home/verbatim"]
+    volumes: ["counter5:/var/lib/verbatim-counter", "socket5:/run/verbatim-counter", "admin:/home/verbatim"]
   counter5:
     <<: *counter
     extends: {file: sizes.yaml, service: "counter5-of-${VERBATIM_ORDERERS:-4}"}
@@ -224,9 +277,13 @@ services:
     depends_on:
       seed-counter5: {condition: service_completed_successfully}
 
-  # Gives the gateway the key of the client, block 0 and a token, and makes it a target of Prometheus.
+  # Gives the gateway a key, which it lists as a writer, block 0 and a token, and makes it a target of Prometheus.
   init-gateway:
-    <<: *init
+    <<: *hardened
+    image: ${VERBATIM_IMAGE:-verbatim:0.5.0}
+    pull_policy: never
+    healthcheck: {disable: true}
+    environment: *size
     profiles: [coordination]
     command: [sh, /compose/init.sh, gateway]
     volumes:
@@ -235,9 +292,9 @@ services:
       - metrics-token:/run/verbatim
       - gateway:/var/lib/verbatim
       - ./init.sh:/compose/init.sh:ro,z
-      - ./orderer.json:/compose/orderer.json:ro,z
+      - *settings
     depends_on:
-      init: {condition: service_completed_successfully}
+      orderer1: {condition: service_healthy}
   gateway:
     <<: *hardened
     extends: {file: sizes.yaml, service: "gateway-of-${VERBATIM_ORDERERS:-4}"}
@@ -265,7 +322,7 @@ services:
     depends_on:
       init-gateway: {condition: service_completed_successfully}
 
-  # The command line, with all keys: docker compose run --rm verbatim status
+  # The command line, with the administrator's key: docker compose run --rm verbatim status
   verbatim:
     <<: *hardened
     image: ${VERBATIM_IMAGE:-verbatim:0.5.0}
@@ -313,7 +370,7 @@ services:
     depends_on: [prometheus]
 
 volumes:
-  # All private keys, and the records of `verbatim seed`. No orderer, counter or gateway mounts it.
+  # The keys of administrator and client, the cards, and the records of `verbatim seed`. No orderer, counter or gateway mounts it.
   admin:
   # genesis.block, clients.json, orderers.token, orderer.json
   shared:
@@ -334,7 +391,7 @@ volumes:
   socket3:
   socket4:
   socket5:
-  # The key of the client, a token, and snapshots.
+  # The gateway's key, a token, and snapshots.
   gateway:
   prometheus:
   grafana:

@@ -21,31 +21,13 @@ if [ ! -e "$VERBATIM_HOME/network.json" ]; then
   mkdir -p "$HOME/records"
   # shellcheck disable=SC2046,SC2086
   verbatim network init ${VERBATIM_FAULT_MODEL:+--fault-model "$VERBATIM_FAULT_MODEL"} \
-    --hosts $(printf 'orderer%s ' $ids) >/dev/null
+    --cards $(for id in $ids; do echo "$HOME/orderer$id.card"; done) >/dev/null
   echo 'Created a network.'
 fi
-created=$(find "$VERBATIM_HOME" -maxdepth 1 -name 'orderer[0-9]' | wc -l)
+created=$(node -p 'require(process.argv[1]).hosts.length + ""' "$VERBATIM_HOME/network.json")
 if [ "$created" -ne "$VERBATIM_ORDERERS" ]; then
   echo "The network has $created orderers. Set VERBATIM_ORDERERS=$created in the file .env." >&2
   exit 3
-fi
-# Only their keys are used: `verbatim seed` creates the folders.
-rm -rf "$VERBATIM_HOME"/orderer*/journal "$VERBATIM_HOME"/orderer*/ledger
-
-# `verbatim counter seed` runs as another user of this group. No running orderer mounts this volume.
-if [ "$VERBATIM_FAULT_MODEL" = hybrid ]; then
-  for id in $ids; do
-    counter=$VERBATIM_HOME/counter$id
-    [ -e "$counter/key.pem" ] || verbatim counter create --home "$counter" >/dev/null
-    if [ ! -s "$counter/entry" ]; then
-      verbatim counter show --home "$counter" >"$counter/entry.new"
-      sync "$counter/entry.new"
-      mv "$counter/entry.new" "$counter/entry"
-    fi
-    chmod g+rX "$counter" "$counter/key.pem" "$counter/entry"
-  done
-  chmod g+x "$HOME" "$VERBATIM_HOME"
-  chmod g+rwx "$HOME/records"
 fi
 
 add_client() {
@@ -59,7 +41,14 @@ if [ "${1:-}" = gateway ]; then
   gateway=/var/lib/verbatim
   [ -d "$gateway/client" ] || mkdir -m 700 "$gateway/client"
   add_client gateway reader "$gateway/client/token"
-  publish "$VERBATIM_HOME/client/key.pem" "$gateway/client/key.pem"
+  key=$gateway/client/key.pem
+  # Version 0.4 gave it the key of the command line. A key is listed only once, so that a removal lasts.
+  if [ ! -e "$key" ] || cmp -s "$key" "$VERBATIM_HOME/client/key.pem"; then
+    [ -s "$key.pub" ] || { rm -f "$key.next" && verbatim keygen "$key.next" >"$key.pub"; }
+    verbatim network writers --json | grep -q '"policy": *"anyone"' || verbatim network writers add "$key.pub" >/dev/null
+    rm "$key.pub"
+    mv "$key.next" "$key"
+  fi
   publish "$VERBATIM_HOME/genesis.block" "$gateway/genesis.block"
   echo '[{"targets": ["gateway:9181"]}]' >/run/verbatim/gateways.json
 fi

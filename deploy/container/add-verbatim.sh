@@ -11,7 +11,7 @@ packages=$(node -p '
     .map(([path]) => path)
     .join(" ")')
 # shellcheck disable=SC2086
-cp --parents -R $packages LICENSE package.json deploy/container/verbatim.sh deploy/container/orderer.sh \
+cp --parents -R $packages LICENSE package.json deploy/container/verbatim.sh deploy/container/orderer.sh deploy/container/member.sh \
   out/api out/base out/bench out/bundles out/cli out/client out/coordination out/counter out/deploy out/fabric \
   out/ledger out/native out/orderer out/package out/proofs out/rdma-binding \
   rdma-binding/build/rdma.node native/build/native.node "$target"

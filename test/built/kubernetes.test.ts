@@ -16,10 +16,10 @@ import { WorkerNode } from './worker-node.ts';
 
 /** No orderer runs in the pods, so these functions leave out the commands that need one. */
 const withoutOrderers = `
-kubectl() { case $1 in exec | port-forward) ;; *) command kubectl "$@" ;; esac; }
+kubectl() { case $1 in exec | port-forward) ;; logs) grep "" "$2.$4.output" ;; *) command kubectl "$@" ;; esac; }
 verbatim() {
   case "$*" in
-    status | 'network settings '*) ;;
+    status | 'network settings '* | 'network replace '*) ;;
     'network writers add --new '*) verbatim keygen "$5" ;;
     *) "${process.execPath}" "${commandLine}" "$@" ;;
   esac
@@ -74,7 +74,7 @@ const tagsOf = async ({ pods }: Cluster): Promise<string[]> =>
 
 /** Removes the release with all its data, and the network of the administrator. */
 async function beginAgain({ shell, paste }: Cluster): Promise<void> {
-  await shell('kubectl delete namespace ledger --ignore-not-found; rm -rf $VERBATIM_HOME');
+  await shell('kubectl delete namespace ledger --ignore-not-found; rm -rf $VERBATIM_HOME *.output');
   await paste('Install', 1);
   await shell('kubectl label namespace ledger pod-security.kubernetes.io/enforce=restricted');
 }
@@ -142,8 +142,11 @@ async function enlargeVolumes(t: Test, { shell, paste, pods }: Cluster): Promise
 async function loseVolumes(t: Test, { node, shell, paste }: Cluster): Promise<void> {
   const heading = 'Back up, restore, replace';
   await paste(heading, 1);
+  const card = await shell('cat orderer2.card; rm verbatim-2.card.output');
+  node.outputs.delete('verbatim-2');
   await paste(heading, 2);
-  await until(() => node.outputs.get('verbatim-2')!.includes('had a folder before'));
+  await until(() => node.outputs.has('verbatim-2'));
+  t.not(await shell('cat orderer2.card'), card, 'a new volume has a new key');
   const records = '--selector app.kubernetes.io/component=verbatim-seed-record';
   const restored = await shell(`kubectl delete configmaps ${records} > /dev/null
     kubectl create --filename records.yaml`);
@@ -224,6 +227,11 @@ t.test(
 
     await beginAgain(cluster);
     await paste('Orderers for Fabric');
+    await shell(untilRolledOut);
+
+    await beginAgain(cluster);
+    await shell('touch member.pub p');
+    await paste('One member');
     await shell(untilRolledOut);
     t.strictSame([...cluster.unused], [], 'every block was run');
   },

@@ -3,7 +3,7 @@
  * each new pod, runs its init containers if a claim is new, and reports the pod as ready. It starts no other
  * container: `deployment/helm.test.ts` runs those.
  */
-import { chmodSync, chownSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Test } from 'tap';
@@ -18,6 +18,8 @@ export class WorkerNode {
   readonly #base: string;
   /** The pods that were started, by their uid. */
   readonly #started = new Set<string>();
+  /** The output of each init container that has ended, by the uid of its pod. */
+  readonly #logs = new Map<string, string[]>();
   /** The folders of the claims that a pod has used. */
   readonly #usedClaims = new Set<string>();
   /** The last output of the init containers of each pod, by its name. */
@@ -103,19 +105,24 @@ export class WorkerNode {
       folders.set(volume.name, folder);
       if (volume.persistentVolumeClaim) claims.push(folder);
     }
-    if (claims.some((claim) => !this.#usedClaims.has(claim))) await this.#initialise(pod, folders);
+    const hasNewClaim = claims.some((claim) => !this.#usedClaims.has(claim));
+    if (hasNewClaim && !(await this.#initialise(pod, folders))) return false;
     for (const claim of claims) this.#usedClaims.add(claim);
     this.#started.add(pod.metadata.uid);
     return true;
   }
 
-  /** Runs the init containers, and throws if one fails. `folders`: those of the volumes, by their names. */
-  async #initialise(pod: Manifest, folders: ReadonlyMap<string, string>): Promise<void> {
-    const { name, labels } = pod.metadata;
+  /** Runs the init containers, and throws if one fails. False while one would wait. `folders`: by volume. */
+  async #initialise(pod: Manifest, folders: ReadonlyMap<string, string>): Promise<boolean> {
+    const { name, labels, uid } = pod.metadata;
     const { initContainers = [], securityContext: context } = pod.spec;
     const id = labels?.['apps.kubernetes.io/pod-index'];
-    let output = '';
-    for (const { command, env, volumeMounts, securityContext } of initContainers) {
+    const logs = this.#logs.get(uid) ?? [];
+    this.#logs.set(uid, logs);
+    for (const container of initContainers.slice(logs.length)) {
+      const { command, env, volumeMounts, securityContext } = container;
+      if (container.name === 'wait' && !existsSync(join(folders.get('network')!, 'genesis.block')))
+        return false;
       const { code, stdout, stderr } = await runContainer({
         host: this.#api.host,
         user: securityContext.runAsUser ?? context.runAsUser ?? assignedId,
@@ -133,9 +140,11 @@ export class WorkerNode {
         })),
       });
       if (code !== 0) throw new Error(`an init container of ${name} has failed: ${stderr}`);
-      output += stdout;
+      logs.push(stdout);
+      writeFileSync(join(this.#folder, `${name}.${container.name}.output`), stdout);
     }
-    this.outputs.set(name, output);
+    this.outputs.set(name, logs.join(''));
+    return true;
   }
 
   /** The folder of a volume, which belongs to root and fsGroup; undefined if its source is missing. */
@@ -175,7 +184,7 @@ export class WorkerNode {
     if (!secret && !configMap) return [];
     const path = secret ? `secrets/${secret.secretName}` : `configmaps/${configMap.name}`;
     const { data } = (await this.#api.send('GET', `${this.#base}/${path}`)) ?? {};
-    if (data === undefined) return undefined;
+    if (data === undefined) return secret?.optional ? [] : undefined;
     const keys: string[] =
       (secret ?? configMap).items?.map(({ key }: Manifest) => key) ?? Object.keys(data);
     if (keys.some((key) => data[key] === undefined)) return undefined;

@@ -1,5 +1,5 @@
 /** Runs the commands, variables and volumes of `deploy/compose/compose.yaml`, from empty volumes. */
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { idsUpTo } from '../../cli/machine/orderer-ids.ts';
@@ -24,6 +24,7 @@ type Service = {
   readonly volumes: readonly { type: string; source: string; target: string; read_only?: true }[];
   readonly ports?: readonly { readonly host_ip: string }[];
   readonly user?: string;
+  readonly network_mode?: string;
   readonly deploy?: { readonly replicas?: number };
   readonly healthcheck?: { readonly test?: readonly string[] };
 };
@@ -89,6 +90,7 @@ t.test(
         const services = await readServices(...choose(count, model));
         const kinds = [
           'orderer',
+          'card',
           'seed',
           ...(model === 'hybrid' ? ['counter', 'seed-counter'] : []),
         ];
@@ -104,13 +106,25 @@ t.test(
 );
 
 t.test(
-  'compose: the default is four orderers, and their number cannot be changed',
+  'compose: a network with all keys in the volume admin keeps them, and its size',
   { skip: skipReason('docker-compose', 'containers') },
   async (t) => {
     const folder = await makeTempFolder(t);
     const init = async (...variables: string[]) =>
       runContainer(toContainer((await readServices(...variables))['init']!, folder));
-    t.match(await init(), { code: 0, stdout: 'Created a network.' });
+    const services = await readServices(...choose(4, 'hybrid'));
+    const asVersion04 = `cd; verbatim network init --fault-model hybrid --hosts orderer1 orderer2 orderer3 orderer4
+      verbatim counter show --home network/counter1 > network/counter1/entry
+      mkdir -m 770 records; chmod g+x network; chmod -R g+rX network/counter1`;
+    const tools = toContainer(services['verbatim']!, folder);
+    t.match(await runContainer({ ...tools, command: ['sh', '-ec', asVersion04] }), { code: 0 });
+    for (const name of ['seed-counter1', 'card1', 'init', 'seed1'])
+      t.match(await runContainer(toContainer(services[name]!, folder)), { code: 0 }, name);
+    for (const kind of ['orderer', 'counter'])
+      t.strictSame(
+        readFileSync(join(folder, `${kind}1/${kind}/key.pem`)),
+        readFileSync(join(folder, `admin/network/${kind}1/key.pem`)),
+      );
     const { api, transport } = JSON.parse(
       readFileSync(join(folder, 'shared/orderer.json'), 'utf8'),
     );
@@ -141,7 +155,7 @@ t.test(
       const host = hosts[Number(/\d|$/.exec(name)![0] || 4) - 1];
       return {
         ...container,
-        host: /^(init|seed|counter)/.test(name) ? undefined : host,
+        host: services[name]!.network_mode === 'none' ? undefined : host,
         application,
         mounts: [
           ...container.mounts,
@@ -158,14 +172,15 @@ t.test(
       until(async () => (await curl(`orderer${id}:8001/readyz`)).code === 0);
     const readinessCheck = services['orderer1']!.healthcheck!.test!.slice(1);
 
+    for (const result of await Promise.all(ids.map((id) => job(`seed-counter${id}`))))
+      t.match(result, { code: 0, stdout: 'has its first instance' });
+    for (const id of ids) t.match(await job(`card${id}`), { code: 0 });
     t.match(await job('init'), { code: 0, stdout: 'Created a network.' });
     const prometheus = containerOf('prometheus');
     const command = ['prometheus', ...prometheus.command];
     startContainer(t, { ...prometheus, command, user: prometheusUser });
     for (const result of await Promise.all(ids.map((id) => job(`seed${id}`))))
       t.match(result, { code: 0, stdout: 'has its first folder' });
-    for (const result of await Promise.all(ids.map((id) => job(`seed-counter${id}`))))
-      t.match(result, { code: 0, stdout: 'has its first instance' });
     const startCounter = (id: number) => startContainer(t, containerOf(`counter${id}`));
     const [, secondCounter] = ids.map(startCounter);
     const start = (id: number) => startContainer(t, containerOf(`orderer${id}`));
@@ -173,24 +188,30 @@ t.test(
     await until(() => first.log().includes('ready for clients'));
     t.match(await exec(1, image.healthCheck), { code: 0 }, 'healthy without a quorum');
     t.match(await exec(1, readinessCheck), { code: 1, stderr: 'is not ready' });
-    const [, last] = [2, 3].map(start);
+    const [second, last] = [2, 3].map(start);
     for (const id of ids) await untilReady(id);
     t.match(await exec(1, readinessCheck), { code: 0 });
     t.match(await job('verbatim', 'submit'), { code: 0, stdout: 'block 1, index 0' });
     t.match(await curl('orderer1:8001/v1/chain'), { code: 22 }, 'a token is needed');
     t.match(await curl('-H', 'accept: text/html', 'orderer1:8001'), { stdout: /<script/ });
-    const shared = readdirSync(join(folder, 'shared'));
-    t.notMatch(shared.map((name) => readFileSync(join(folder, 'shared', name))).join(), 'PRIVATE');
+    const search = ['grep', '-rl', 'PRIVATE KEY', join(folder, 'admin'), join(folder, 'shared')];
+    const keys = (await outputOf(search)).replaceAll(`${folder}/admin/network/`, '');
+    t.strictSame(keys.trim().split('\n').sort(), ['admin/key.pem', 'client/key.pem']);
 
     t.equal(await last!.stop(), 0);
     rmSync(join(folder, 'orderer3'), { recursive: true });
+    for (const name of ['card1', 'card3']) t.match(await job(name), { code: 0 });
     t.strictSame(await job('init'), { code: 0, stdout: '', stderr: '' }, 'the second `up`');
     t.match(await job('seed1'), { code: 0, stdout: 'keeps its folder' });
-    t.match(await job('seed3'), { code: 0, stdout: 'had a folder before' });
+    t.match(await job('seed3'), { code: 0, stdout: 'has its first folder' });
     const emptied = start(3);
-    await untilReady(3);
+    await until(() => emptied.log().includes('ready for clients'));
+    const administer = (words: string) => job('verbatim', 'network', ...words.split(' '));
+    const card = (id: number) => `/home/verbatim/orderer${id}.card`;
+    t.match(await administer(`replace 3 --card ${card(1)}`), { code: 2, stderr: 'orderer1' });
+    t.match(await administer(`replace 3 --card ${card(3)}`), { code: 0 });
     const next = await job('verbatim', 'submit');
-    t.match(next, { stdout: 'block 3, index 0' }, 'block 2 begins the new epoch');
+    t.match(next, { stdout: 'block 3, index 0' }, 'block 2 lists its new key');
 
     const backupFile = join(folder, 'orderer3.backup');
     const transfer = (action: string, redirection: '<' | '>') =>
@@ -204,7 +225,7 @@ t.test(
     t.equal(await emptied.stop(), 0);
     t.match(await transfer('restore', '<'), { code: 0 });
     t.match(await job('seed3'), { code: 0, stdout: 'keeps its folder' });
-    start(3);
+    const restored = start(3);
     await untilReady(3);
     t.match(await job('verbatim', 'submit'), { stdout: 'block 5, index 0' }, 'in a third epoch');
 
@@ -213,15 +234,16 @@ t.test(
     t.match(await checkCounter(), { code: 0 });
     t.equal(await secondCounter!.stop(), 0);
     t.match(await checkCounter(), { code: 4 });
-    rmSync(join(folder, 'counter2'), { recursive: true });
-    t.match(await job('seed-counter2'), { code: 0, stdout: 'has a new instance' });
+    await Promise.all([second!.stop(), restored.stop()]);
+    for (const name of ['counter2', 'orderer2', 'orderer3'])
+      rmSync(join(folder, name), { recursive: true });
+    for (const name of ['seed-counter2', 'card2', 'card3', 'seed2', 'seed3'])
+      t.match(await job(name), { code: 0 }, name);
     startCounter(2);
-    await untilReady(2);
-    t.match(
-      await job('verbatim', 'submit'),
-      { stdout: 'block 7, index 0' },
-      'after a lost counter',
-    );
+    for (const { log } of [2, 3].map(start)) await until(() => log().includes('ready for clients'));
+    t.match(await administer(`restart --replace 2 3 --cards ${card(2)} ${card(3)}`), { code: 0 });
+    for (const id of ids) await untilReady(id);
+    t.match(await job('verbatim', 'submit'), { code: 0 }, 'after the loss of three volumes');
 
     const query = async (expression: string): Promise<unknown[]> => {
       const url = '127.0.0.1:9090/api/v1/query';
@@ -240,7 +262,13 @@ t.test(
     t.match((await curl('127.0.0.1:9090/api/v1/rules')).stdout, 'VerbatimNoQuorum');
 
     t.strictSame(await query('up{job="verbatim-gateways"}'), [], 'no gateway without its profile');
+    t.match(await job('init-gateway'), { code: 0 });
+    const gatewayKey = join(folder, 'gateway/client/key.pem');
+    const ownersKey = readFileSync(join(folder, 'admin/network/client/key.pem'), 'utf8');
+    t.not(readFileSync(gatewayKey, 'utf8'), ownersKey);
+    writeFileSync(gatewayKey, ownersKey);
     for (const _ of [1, 2]) t.match(await job('init-gateway'), { code: 0 });
+    t.not(readFileSync(gatewayKey, 'utf8'), ownersKey, 'also in a volume of version 0.4');
     const gateway = startContainer(t, containerOf('gateway'));
     const probe = services['gateway']!.healthcheck!.test!.slice(1);
     const probeGateway = () => runContainer({ ...containerOf('gateway'), command: probe });

@@ -74,6 +74,19 @@ t.test('chart: a counter has its own user and volume', { skip: skipReason('helm'
   t.ok(await render('counter=null,faultModel=null'), 'older values have neither');
 });
 
+t.test('chart: keys in volumes need no Secret of keys', { skip: skipReason('helm') }, async (t) => {
+  const find = await render('keys=volumes,faultModel=hybrid');
+  const { volumes, initContainers } = find('StatefulSet', 'verbatim').spec.template.spec;
+  const secrets = volumes.flatMap(({ secret }: Manifest) => secret ?? []);
+  t.strictSame(secrets, [{ secretName: 'verbatim-network', optional: true, defaultMode: 288 }]);
+  t.strictSame(
+    initContainers.map(({ name }: Manifest) => name),
+    ['seed-counter', 'card', 'wait', 'seed'],
+  );
+  const older = (await render('keys=null,member=null'))('StatefulSet', 'verbatim');
+  t.match(JSON.stringify(older), 'verbatim-keys', 'older values keep their Secret');
+});
+
 t.test('chart: the users and the digest can be set', { skip: skipReason('helm') }, async (t) => {
   const podsOf = async (...values: string[]): Promise<Manifest[]> => {
     const find = await render('counter.enabled=true,gateways.enabled=true', ...values);
@@ -138,6 +151,9 @@ t.test('chart: invalid values are rejected', { skip: skipReason('helm') }, async
     'replicas=65': /replicas.*64/,
     'faultModel=raft': /faultModel/,
     'faultModel=hybrid,counter=null': /--reset-then-reuse-values/,
+    'member=true': /set replicas to 1/,
+    'member=true,replicas=1,tls.secret=tls': /member excludes/,
+    'keys=volumes,fabric.enabled=true': /needs keys: secrets/,
     'replica=4': /replica/,
     'access=owner': /access/,
     'image.repository=': /image.repository is missing/,

@@ -120,7 +120,7 @@ t.test(
         })),
       ],
     });
-    const [[seed, seedCounter], [orderer, counter]] = [pod.initContainers, pod.containers];
+    const [[seedCounter, seed], [orderer, counter]] = [pod.initContainers, pod.containers];
     const [gateway] = gatewayPod.containers;
     const startPod = async (id: number, stdout: string) => {
       rmSync(join(folder, `key-${id}`), { recursive: true, force: true });

@@ -24,7 +24,8 @@ t.test('unit and image: they start Node with the options of launch.ts', async (t
   t.strictSame(commandOf(fabricUnit).slice(1, -2), image.command.slice(1, -1));
   t.match(readProjectFile('deploy/container/verbatim.sh'), shell[2]);
   for (const part of [shell[2], options.join(' ')])
-    t.match(readProjectFile('deploy/container/orderer.sh'), part);
+    for (const name of ['orderer', 'member'])
+      t.match(readProjectFile(`deploy/container/${name}.sh`), part);
 });
 
 t.test('deployments: orderers, counters and gateways start with --no-memory-reducer', async (t) => {
@@ -55,7 +56,9 @@ t.test('unit and image: Node gets --disable-sigusr1 if it knows that option', as
 
 t.test('chart and compose file: they name this version', async (t) => {
   t.match(readProjectFile('deploy/helm/verbatim/Chart.yaml'), `\nappVersion: ${version}\n`);
-  const tags = readProjectFile('deploy/compose/compose.yaml').match(/(?<=:-verbatim:)[^}]+/g);
+  const tags = ['compose', 'member'].flatMap((name) =>
+    readProjectFile(`deploy/compose/${name}.yaml`).match(/(?<=:-verbatim:)[^}]+/g),
+  );
   t.strictSame(new Set(tags), new Set([version]));
 });
 

@@ -38,6 +38,14 @@ podSecurityContext:
   runAsGroup: 10001
   fsGroup: 10001
 
+# volumes: each orderer and counter makes its key in its volume, and the pods wait for block 0.
+# secrets: all keys are in the Secrets below, as Fabric needs. Choose it at the installation.
+keys: secrets
+
+# True: the release is the orderer of one member of a consortium, and needs `replicas: 1` and no Secret.
+# Its settings, clients and certificate are in its volume, and the Service has the port 7001, too.
+member: false
+
 secrets:
   # With genesis.block, clients.json and orderers.token. Default: <release>-network.
   network: ""

@@ -42,14 +42,22 @@ securityContext:
     - counter
     - seed
     - --home=/var/lib/verbatim-counter/counter
+    {{- if include "verbatim.hasOwnKeys" . }}
+    - --entry={{ include "verbatim.counter.socket" . | dir }}/entry
+    {{- else }}
     - --records=kubernetes
     - --key=/etc/verbatim/counters/counter$(VERBATIM_ID).pem
     - --entry=/etc/verbatim/counters/counter$(VERBATIM_ID).entry
+    {{- end }}
   env: {{- include "verbatim.environment" . | nindent 4 }}
   volumeMounts:
     - {name: counter, mountPath: /var/lib/verbatim-counter}
+    {{- if include "verbatim.hasOwnKeys" . }}
+    - {name: counter-socket, mountPath: {{ include "verbatim.counter.socket" . | dir }}}
+    {{- else }}
     - {name: counter-keys, mountPath: /etc/verbatim/counters, readOnly: true}
     - {name: service-account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
+    {{- end }}
 {{- end }}
 
 {{- define "verbatim.counter.process" -}}

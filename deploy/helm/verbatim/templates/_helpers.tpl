@@ -110,7 +110,7 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- $any := $values.ipv6 | ternary "[::]" "0.0.0.0" }}
 {{- $settings := dict
   "genesis" "/etc/verbatim/network/genesis.block"
-  "key" "/run/verbatim/key.pem"
+  "key" (include "verbatim.hasOwnKeys" . | empty | ternary "/run/verbatim/key.pem" "key.pem")
   "drainSeconds" $values.drainSeconds
   "api" (dict
     "listen" (printf "%s:8001" $any)

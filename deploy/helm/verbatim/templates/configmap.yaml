@@ -1,3 +1,4 @@
+{{- if not .Values.member }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -6,3 +7,4 @@ metadata:
   labels: {{- include "verbatim.labels" . | nindent 4 }}
 data:
   orderer.{{ include "verbatim.isFabric" . | empty | ternary "json" "yaml" }}: | {{- include "verbatim.settings" . | nindent 4 }}
+{{- end }}

@@ -30,7 +30,7 @@ spec:
         - podSelector:
             matchLabels: {{- include "verbatim.gateway.selector" . | nindent 14 }}
     {{- end }}
-    - ports: [{port: 8001}]
+    - ports: [{port: 8001}{{ if .Values.member }}, {port: 7001}{{ end }}]
       {{- with .Values.networkPolicy.apiFrom }}
       from: {{- toYaml . | nindent 8 }}
       {{- end }}

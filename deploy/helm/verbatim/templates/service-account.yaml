@@ -6,7 +6,7 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels: {{- include "verbatim.labels" . | nindent 4 }}
 automountServiceAccountToken: false
-{{- if or (not (include "verbatim.isFabric" .)) (include "verbatim.hasCounter" .) }}
+{{- if or (not (or .Values.member (include "verbatim.isFabric" .))) (include "verbatim.hasCounter" .) }}
 ---
 # `verbatim seed` records that an orderer or a counter has had a folder. It cannot change or delete a record.
 apiVersion: rbac.authorization.k8s.io/v1

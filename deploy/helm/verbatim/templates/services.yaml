@@ -17,7 +17,13 @@ spec:
     - name: api
       port: {{ .Values.service.port }}
       targetPort: api
+    {{- if .Values.member }}
+    - {name: orderers, port: 7001, targetPort: orderers}
+  # The other members must reach the orderer before it has a quorum.
+  publishNotReadyAddresses: true
+    {{- else }}
       appProtocol: {{ empty .Values.tls.secret | ternary "http" "https" }}
+    {{- end }}
 ---
 # The host names of the orderers. They must resolve before a pod is ready, which needs a quorum.
 apiVersion: v1

@@ -1,6 +1,7 @@
 {{- $name := include "verbatim.name" . }}
 {{- $isFabric := include "verbatim.isFabric" . }}
 {{- $hasCounter := include "verbatim.hasCounter" . }}
+{{- $hasOwnKeys := include "verbatim.hasOwnKeys" . }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -83,11 +84,19 @@ spec:
           labelSelector:
             matchLabels: {{- include "verbatim.selector" . | nindent 14 }}
       {{- end }}
+      {{- if .Values.member }}
+      {{- include "verbatim.memberPod" . | nindent 6 }}
+      {{- else }}
       initContainers:
+        {{- if $hasCounter }}
+        {{- include "verbatim.counter.seed" . | nindent 8 }}
+        {{- end }}
+        {{- if $hasOwnKeys }}
+        {{- include "verbatim.cardContainers" . | nindent 8 }}
+        {{- end }}
         # Creates the folder in an empty volume, and gives the orderer its own key and no other one.
         - name: seed
-          image: {{ include "verbatim.image" . }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "verbatim.initContainer" . | nindent 10 }}
           command:
             {{- if $isFabric }}
             # Only the key: a channel gets its folder when it is joined.
@@ -103,27 +112,21 @@ spec:
             - seed
             - --settings=/etc/verbatim/settings/orderer.json
             - --records=kubernetes
+            {{- if not $hasOwnKeys }}
             - --key=/etc/verbatim/keys/orderer$(VERBATIM_ID).pem
             {{- end }}
-          env: {{- include "verbatim.environment" . | nindent 12 }}
-          terminationMessagePolicy: FallbackToLogsOnError
-          resources: {{- toYaml .Values.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
+            {{- end }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/verbatim}
             - {name: key, mountPath: /run/verbatim}
             - {name: settings, mountPath: /etc/verbatim/settings, readOnly: true}
             - {name: network, mountPath: /etc/verbatim/network, readOnly: true}
+            {{- if not $hasOwnKeys }}
             - {name: keys, mountPath: /etc/verbatim/keys, readOnly: true}
+            {{- end }}
             {{- if not $isFabric }}
             - {name: service-account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
             {{- end }}
-        {{- if $hasCounter }}
-        {{- include "verbatim.counter.seed" . | nindent 8 }}
-        {{- end }}
       containers:
         - name: orderer
           image: {{ include "verbatim.image" . }}
@@ -216,9 +219,11 @@ spec:
           configMap: {name: {{ $name }}-settings}
         # The mode is 0440.
         - name: network
-          secret: {secretName: {{ include "verbatim.networkSecret" . }}, defaultMode: 288}
+          secret: {secretName: {{ include "verbatim.networkSecret" . }}, {{ if $hasOwnKeys }}optional: true, {{ end }}defaultMode: 288}
+        {{- if not $hasOwnKeys }}
         - name: keys
           secret: {secretName: {{ .Values.secrets.keys | default (printf "%s-keys" $name) | quote }}, defaultMode: 288}
+        {{- end }}
         {{- with .Values.tls.secret }}
         - name: tls
           secret: {secretName: {{ . | quote }}, defaultMode: 288}
@@ -233,8 +238,10 @@ spec:
         {{- if $hasCounter }}
         - name: counter-socket
           emptyDir: {medium: Memory, sizeLimit: 1Mi}
+        {{- if not $hasOwnKeys }}
         - name: counter-keys
           secret: {secretName: {{ .Values.secrets.counters | default (printf "%s-counters" $name) | quote }}, defaultMode: 288}
+        {{- end }}
         {{- end }}
         - name: service-account
           projected:
@@ -245,6 +252,7 @@ spec:
                   items: [{key: ca.crt, path: ca.crt}]
               - downwardAPI:
                   items: [{path: namespace, fieldRef: {fieldPath: metadata.namespace}}]
+      {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data
