@@ -1,6 +1,6 @@
 /** The wait before each step of a restart: until the remaining orderers of a channel have the same newest block. */
 import { toUtf8 } from '../../ledger/protobuf.ts';
-import { type AcceptedLosses, isLossAccepted } from '../../orderer/restart/choose-blocks.ts';
+import { isLossAccepted } from '../../orderer/restart/choose-blocks.ts';
 import {
   dissentersMax,
   refusalsMax,
@@ -14,7 +14,7 @@ import { idsOf } from './choose-chain.ts';
 import { pause } from './contact.ts';
 import { requireNoRivalTip, takingOrders } from './own-orderer.ts';
 import type { Surveyor } from './survey.ts';
-import type { ChainEnd, ChannelSurvey, Member } from './survey-types.ts';
+import type { ChainEnd, ChannelSurvey, Member, SurveyOptions } from './survey-types.ts';
 
 /** Maximum time without progress. */
 const timeoutMs = 60_000;
@@ -57,7 +57,7 @@ export class ChainWait {
 
   /** Resolves to the chain once the orderers have it, or to undefined if the channel is ordering. */
   async wait(): Promise<CommonChain | undefined> {
-    const { runtime, acceptedLosses } = this.#surveyor.options;
+    const { runtime } = this.#surveyor.options;
     const { print, isDryRun, mayOthersVote = false } = this.#options;
     let [progressMs, reportMs] = [runtime.now(), runtime.now()];
     // Each stage counts anew, because a liar can make it slow, and a revocation discards the headers that were read.
@@ -73,7 +73,7 @@ export class ChainWait {
         progressMs = runtime.now();
       }
       const idleMs = runtime.now() - progressMs;
-      const voting = judgeVoting(chain, mayOthersVote, acceptedLosses);
+      const voting = judgeVoting(chain, mayOthersVote, this.#surveyor.options);
       const isStopped = voting === 'stopped' || (voting === 'claimed' && this.#isQuorumPretended);
       if (voting === 'claimed') firstHeight ??= chain.height;
       if (voting === 'ordering' || (voting === 'claimed' && chain.height > firstHeight!))
@@ -196,9 +196,9 @@ const countBlocks = ({ state, end }: Member, height: number): number =>
  * - `stopped`: too few have their votes.
  */
 function judgeVoting(
-  { config, members, problems }: ChannelSurvey,
+  { config, members, missing, problems }: ChannelSurvey,
   mayOthersVote: boolean,
-  accepted: AcceptedLosses,
+  { acceptedLosses: accepted, own }: SurveyOptions,
 ) {
   const { n, b, quorum } = config.faultModel;
   const states = members.map(({ state }) => state);
@@ -216,7 +216,10 @@ function judgeVoting(
       ({ id }) => accepted.includes(id) && !members.some((each) => each.id === id),
     );
   if (needsLiar && (isAwaitingEpoch || isDoubted)) return 'claimed';
-  if (isWitnessed && voters + n - members.length >= quorum) return 'ordering';
+  // A member cannot stop the orderer of another one, which may pretend to vote although it is left out.
+  const needsLeftOut = own !== undefined && voters + missing.length < quorum;
+  if (isWitnessed && voters + n - members.length >= quorum)
+    return needsLeftOut ? 'claimed' : 'ordering';
   return voters >= quorum || (mayOthersVote && voters === members.length)
     ? 'disconnected'
     : 'stopped';
