@@ -63,13 +63,18 @@ export function findOwnAnchor(
 /** The root with which this machine has begun. */
 function findFirstRoot(channel: string | undefined, home: string): VerifiedConfig | undefined {
   if (channel === undefined) return readIfPresent(genesisFile(home));
-  const orderer = attempt(() => findInstalledConfig(home))?.home;
-  const joined = orderer === undefined ? [] : [genesisFile(join(orderer, 'channels', channel))];
-  for (const file of [...joined, channelFile(home, channel), genesisFile(home)]) {
+  for (const file of rootFiles(channel, home)) {
     const root = readIfPresent(file);
     if (root?.channel === channel) return root;
   }
   return undefined;
+}
+
+/** The files in which that root may be. */
+export function rootFiles(channel: string, home: string): string[] {
+  const orderer = attempt(() => findInstalledConfig(home))?.home;
+  const joined = orderer === undefined ? [] : [genesisFile(join(orderer, 'channels', channel))];
+  return [...joined, channelFile(home, channel), genesisFile(home)].filter(existsSync);
 }
 
 export async function saveOwnAnchor(config: VerifiedConfig, home = networkHome()): Promise<void> {

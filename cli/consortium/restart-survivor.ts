@@ -3,6 +3,7 @@ import { toHex } from '../../base/text.ts';
 import type { VerifiedConfig } from '../../client/light/configs.ts';
 import type { Card } from '../../ledger/consortium/card.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
+import { toUtf8 } from '../../ledger/protobuf.ts';
 import type { AcceptedLosses } from '../../orderer/restart/choose-blocks.ts';
 import { textOf } from '../../orderer/restart/restart-plan.ts';
 import type { Step } from '../../orderer/restart/steps.ts';
@@ -12,6 +13,7 @@ import type { SignedRecord } from '../restart/signed-restart.ts';
 import { Surveyor } from '../restart/survey.ts';
 import type { ChannelSurvey } from '../restart/survey-types.ts';
 import { Failure } from '../terminal/failure.ts';
+import { escapeForTerminal } from '../terminal/terminal-text.ts';
 import { genesisOf } from './chains.ts';
 import { isMadeFor, lostIn, nameOrderers, type StoppedChain } from './restart-terms.ts';
 
@@ -29,6 +31,9 @@ export type Survivor = Machine & {
   print(text: string): void;
   confirm(): Promise<boolean>;
 };
+
+const listProblems = ({ problems }: ChannelSurvey): string =>
+  problems.map((line) => `\n  ${escapeForTerminal(toUtf8(line))}`).join('');
 
 /** `known` has the addresses. The orderers must show a chain that has `root`. */
 export async function openChannel(
@@ -49,7 +54,7 @@ export async function openChannel(
   if (state === undefined)
     throw new Failure(
       'unreachable',
-      `Your orderer ${own} does not answer as a member of ${root.channel}. Start it, and use a token with the role operator.`,
+      `Your orderer ${own} does not answer as a member of ${root.channel}. Start it, and use a token with the role operator.${listProblems(survey)}`,
     );
   if (survey.holders.length === 0)
     throw new Failure(
@@ -87,7 +92,7 @@ export async function surveyChannels(
     if (chain.missing.length > 0)
       throw new Failure(
         'unreachable',
-        `No proposal was made: in ${root.channel} no answer comes from ${nameOrderers(chain.config, chain.missing)}. Have that orderer started, or name a new card of its member. If the member takes no part, add --without ${chain.missing.join(' ')}.`,
+        `No proposal was made: in ${root.channel} no answer comes from ${nameOrderers(chain.config, chain.missing)}. Have that orderer started, or name a new card of its member. If the member takes no part, add --without ${chain.missing.join(' ')}.${listProblems(chain)}`,
       );
     stopped.push(chain);
     return chain.config;

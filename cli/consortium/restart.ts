@@ -6,7 +6,14 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { findSigner, loadOrdererKeys } from '../../orderer/files/identity.ts';
-import { findOwnAnchor, readAnchorFile, saveOwnAnchor } from '../client/anchors.ts';
+import {
+  findOwnAnchor,
+  readAnchorFile,
+  rootFiles,
+  saveOwnAnchor,
+  trustedBytes,
+} from '../client/anchors.ts';
+import { writeDurably } from '../machine/durable-files.ts';
 import { findInstalledConfig, ownApiUrl } from '../machine/orderer-folder.ts';
 import { findOwnCard } from '../network/card-file.ts';
 import { channelUrl, networkHome } from '../network/home.ts';
@@ -158,11 +165,22 @@ function restartedIn(terms: RestartTerms, chain: Chain) {
   throw refusal(`its restart block is not in the chain of your anchor of ${config.channel}`);
 }
 
+/** An orderer does not start if its ledger contradicts the anchor with which it was installed. */
+async function replaceAbandonedRoots(config: VerifiedConfig): Promise<void> {
+  for (const file of rootFiles(config.channel, networkHome())) {
+    const root = readAnchorFile(file);
+    const hasParted = !descendsFrom(config, root) && !descendsFrom(root, config);
+    if (hasParted && descendsFrom(config, genesisOf(root)))
+      await writeDurably(file, trustedBytes(config));
+  }
+}
+
 export async function applyRestart(proposal: Proposal, flags: RestartFlags): Promise<void> {
   const terms = readTrusted(proposal, flags);
   const survivor = openSurvivor(terms.chains[0]!.config.channel, flags);
   const restarted = terms.stopped.map((base) => ({ base, ...restartedIn(terms, base) }));
   for (const { base, config, newest } of restarted) {
+    await replaceAbandonedRoots(config);
     await storeBlock(base, config, survivor);
     await saveOwnAnchor(newest);
     console.log(`The channel ${config.channel} continues with block ${config.block}.`);
