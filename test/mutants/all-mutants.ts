@@ -3,6 +3,7 @@
 import type { SeededRandom } from '../simulation/seeded-random.ts';
 import { anchorBugs } from './anchors.ts';
 import { brokenPromises } from './broken-promises.ts';
+import { consortiumRestartBugs } from './consortium-restart.ts';
 import { counterBugs } from './counter.ts';
 import { damageBugs } from './damage.ts';
 import { fabricLiars } from './fabric-liars.ts';
@@ -60,6 +61,7 @@ export const allMutants: readonly Mutant[] = [
   ...primaryBlameBugs,
   ...rareCases,
   ...restartBugs,
+  ...consortiumRestartBugs,
   ...unequalReplicas,
   ...falseProofs,
 ];

@@ -194,7 +194,7 @@ export class SimulatedAdministrator {
     const { epochs } = orderer;
     if (!epochs?.isRunning) throw new Error('the orderer is down');
     const { kind, blocks } = parseRequest(keys, request)!;
-    orderer.isAbstaining ||= kind === 'abstain';
+    orderer.isAbstaining ||= kind === 'abstain' || kind === 'announce';
     if (kind === 'sign') {
       checker.onVotedBlockKept(blocks.at(-1)!);
       this.#cluster.countEvent('voted blocks kept');
