@@ -9,7 +9,8 @@ import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { type FaultModelName, faultModelOf, liarsMax } from '../../ledger/fault-model.ts';
-import { readStoredFile } from '../../orderer/files/stored-file.ts';
+import { configsUpTo } from '../../ledger/verify/anchor.ts';
+import { readAnchorFile } from '../client/anchors.ts';
 import type { SurveyOptions } from '../client/chain-survey.ts';
 import { channelInUrls, readTrustedGenesis } from '../client/connection.ts';
 import type { Responder } from '../client/responders.ts';
@@ -124,7 +125,7 @@ export async function fetchConfigs(
 /** Block 0 of a further channel. It is never fetched from an orderer, which could forge it. */
 export function readChannelFile(home: string, name: string): Uint8Array {
   const file = channelFile(home, name);
-  if (existsSync(file)) return readStoredFile(file);
+  if (existsSync(file)) return configsUpTo(readAnchorFile(file))[0]!.bytes;
   throw new Failure(
     'configuration',
     `The orderers have a channel "${name}", and its block 0 is not in ${file}. Copy that file from the machine on which the channel was added.`,

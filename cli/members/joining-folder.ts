@@ -3,6 +3,8 @@ import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync 
 import { attempt } from '../../base/attempt.ts';
 import { makeDurable, syncEntry } from '../../base/io/durable-folder.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { readAnchor } from '../../ledger/verify/anchor.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { findEndpoints, type Survey } from '../channel/administration.ts';
 import { withoutBrackets } from '../machine/addresses.ts';
@@ -81,7 +83,7 @@ export async function createJoiningFolder(
       });
   const folder = ordererHome(home, id);
   const newFolder = `${folder}.new`;
-  const genesis = readGenesisFile(home);
+  const genesis = readAnchor(nodeCrypto, readGenesisFile(home)).genesis.bytes;
   const usual = mostFrequent(installations.map(({ addresses }) => addresses))[id];
   const address = settings.transport.addresses?.[id];
   const hasNewAddress = usual === undefined ? typed.transport !== undefined : usual !== address;

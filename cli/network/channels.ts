@@ -11,8 +11,10 @@ import {
   readBody,
   readProblem,
 } from '../../client/request.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { channelNameError } from '../../ledger/fabric/config-map.ts';
 import { empty } from '../../ledger/protobuf.ts';
+import { readAnchor } from '../../ledger/verify/anchor.ts';
 import { Failure } from '../terminal/failure.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
 import { fetchJson } from './health.ts';
@@ -34,7 +36,8 @@ export async function listChannels(url: string): Promise<readonly ChannelJson[]>
 /** Succeeds also if orderer `id` has joined with this block before. */
 export async function joinChannel(url: string, id: number, genesis: Uint8Array): Promise<void> {
   const headers = { 'content-type': 'application/octet-stream' };
-  await askOrderer(id, `${url}/v1/channels`, { method: 'POST', headers, body: genesis });
+  const body = readAnchor(nodeCrypto, genesis).genesis.bytes;
+  await askOrderer(id, `${url}/v1/channels`, { method: 'POST', headers, body });
 }
 
 /** Removes the channel at orderer `id`, if it has it. `approval`: the signature of `deletionMessage`. */

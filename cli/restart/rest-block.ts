@@ -4,6 +4,7 @@ import { toHex } from '../../base/text.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import { configsUpTo } from '../../ledger/verify/anchor.ts';
 import { dissentersMax } from '../../orderer/restart/restart-plan.ts';
 import type { Administration } from '../channel/administration.ts';
 import { findAdministrator, loadAdministratorKeys } from '../channel/config-change.ts';
@@ -35,7 +36,8 @@ export async function openChannelRestart(
 ): Promise<ChannelRestart> {
   const [root, signers] = [await findRoot(urls), loadAdministratorKeys(adminKey)];
   const contacts = urls.map((url) => new Contact(restLine(url, signers[0]!), thisMachine, signers));
-  const options = { ...thisMachine, root, genesis: toHex(root.hash), lost, acceptedLosses };
+  const genesis = toHex(configsUpTo(root)[0]!.hash);
+  const options = { ...thisMachine, root, genesis, lost, acceptedLosses };
   const record = new SignedRestart(home, name);
   const surveyor = new Surveyor({ ...options, record }, contacts);
   return new ChannelRestart(surveyor, { print: console.error, isDryRun });

@@ -14,6 +14,7 @@ import { LightClient } from '../../client/light/light-client.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
 import { anchorId, readAnchor } from '../../ledger/verify/anchor.ts';
 import { makeReceipt, verifyReceipt } from '../../ledger/verify/receipt.ts';
+import { describeRestart } from '../../ledger/verify/restarts.ts';
 import { parsePolicy } from '../../proofs/policy.ts';
 import { verifyProof } from '../../proofs/proof.ts';
 import { serveLog } from '../proofs/served-log.ts';
@@ -149,7 +150,9 @@ t.test('proofs: an old transaction gets a new one, and former keys get none', as
   const [served, liar] = [await serveLog(t, chain), await serveLog(t, forged)];
   const client = clientOf(served.urls, anchorOf(chain.blocks));
   const policy = await client.policy();
-  t.equal(verifyProof(crypto, await client.proof(served.ids[1]![0]!), policy).ok, true);
+  const proof = await client.proof(served.ids[1]![0]!);
+  t.equal(verifyProof(crypto, proof, policy).ok, true);
+  t.has(verifyProof(crypto, proof, `# ${describeRestart(restarts[0]!)}\n${policy}`), { restarts });
   const forgery = await clientOf(liar.urls, chain.blocks[0]!).proof(liar.ids[1]![0]!);
   t.equal(verifyProof(crypto, forgery, policy).ok, false);
 });

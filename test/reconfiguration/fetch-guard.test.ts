@@ -184,6 +184,21 @@ t.test(
   },
 );
 
+t.test(
+  'fetch guard: the headers of one source link the blocks of another to the given anchor',
+  async (t) => {
+    const { findTip } = await follow(
+      t,
+      6,
+      { '1': kept, '4': restarted },
+      { '4': 2 },
+      {},
+      anchorOf(restarted),
+    );
+    t.equal(await findTip(), tipOf(restarted));
+  },
+);
+
 t.test('config history: a ledger may end before the anchor, and must not pass it by', async (t) => {
   const { genesis, configs } = readAnchor(nodeCrypto, anchorOf(restarted));
   const history = new ConfigHistory(genesis);
