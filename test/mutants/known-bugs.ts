@@ -330,8 +330,8 @@ export const knownBugs: readonly Mutant[] = [
     id: 'M49',
     bug: 'accepts signatures of consenters that were removed',
     file: 'ledger/verify/audit',
-    was: 'config: inForce }',
-    becomes: 'config: { ...inForce, consenters: config.consenters } }',
+    was: 'config: audited }',
+    becomes: 'config: { ...audited, consenters: config.consenters } }',
     tests: ['ledger/config/update'],
   },
   {

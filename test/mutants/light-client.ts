@@ -78,7 +78,7 @@ export const lightClientBugs: readonly Mutant[] = [
     id: 'M368',
     bug: 'reads a block that a restart has replaced by a kept one',
     file: 'client/light/configs',
-    was: 'later.block - block <= reach',
+    was: 'block >= findAbandonable(configs, row)',
     becomes: 'false',
     tests: ['client/light-client'],
   },
