@@ -41,6 +41,7 @@ import {
 import { excerptIn, validateMemberUpdate } from '../consortium/member-update.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { serializedIdentity } from '../envelope.ts';
+import { nonceBytes } from '../epoch-nonce.ts';
 import {
   fabricRestartRequest,
   type RestartOptions,
@@ -206,6 +207,13 @@ function checkRestart(
       `a restart may only give its consenter a new nonce of ${restartNonceBytes} bytes`,
     );
   }
+  // Every anchor and proposal has all config blocks, so padded ones would soon make those too large.
+  const isPadded = update.approved.approvals.length > 1 || update.headers.nonce.length > nonceBytes;
+  if (isPadded && currentConfig.settings.hardened)
+    return rejection(
+      'config-invalid',
+      `the envelope of a restart has one approval, and a nonce of at most ${nonceBytes} bytes`,
+    );
   return checkRestartInterval(lastRestart, blockTimeMs);
 }
 

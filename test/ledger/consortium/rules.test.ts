@@ -2,6 +2,7 @@
 import t from 'tap';
 import { encodeConfig } from '../../../ledger/config/encode-config.ts';
 import { operatorRestartBlock, restartSignerSet } from '../../../ledger/config/operator-restart.ts';
+import { encodeUpdate, parseUpdate } from '../../../ledger/config/update-envelope.ts';
 import { withCard, withOwnParts, withoutSeat } from '../../../ledger/consortium/agreed-part.ts';
 import { decodeCard } from '../../../ledger/consortium/card.ts';
 import { foundedBlocks } from '../../../ledger/consortium/history.ts';
@@ -237,4 +238,19 @@ t.test('consortium: approved terms or a pass admit only the orderer of their car
   t.notOk(admits(pass, [delta]));
   t.notOk(admits(passOf(epsilon), [epsilon]));
   t.match(chain.apply(pass, [beta]), /outdated/);
+});
+
+t.test('consortium: a member cannot pad its request for an epoch', async (t) => {
+  const { block } = ConfigChain.found();
+  const restart = { id: 4, nonce: headers.nonce, signer: delta.orderer };
+  const update = parseUpdate(restartRequest(crypto, block, restart, headers))!;
+  const { config, approved } = update;
+  const sender = { identity: update.headers.creator, signer: delta.orderer };
+  const padding = new Uint8Array(500_000);
+  const approvals = [...approved.approvals, { identity: padding, signature: padding }];
+  for (const envelope of [
+    encodeUpdate({ ...update.headers, nonce: padding }, config, approved, sender),
+    encodeUpdate(update.headers, config, { ...approved, approvals }, sender),
+  ])
+    t.match(new ConfigChain(block).submit(envelope), /one approval/);
 });
