@@ -71,9 +71,10 @@ function findOwnParties({ tallies, chains }: Review, flags: SignerFlags) {
 }
 
 function checkCards({ terms }: Review, key: string, cardFile: string | undefined): string[] {
-  if (terms.channels[0]?.kind === 'own' && cardFile === undefined)
-    return ['Whoever has made this proposal will run your orderer. Sign only if you have made it.'];
-  return checkOwnCards(terms.channels.flatMap(cardsOf), key, cardFile);
+  const warnings = checkOwnCards(terms.channels.flatMap(cardsOf), key, cardFile);
+  return terms.channels[0]?.kind === 'own' && warnings.length > 0
+    ? ['Whoever has made this proposal will run your orderer. Sign only if you have made it.']
+    : warnings;
 }
 
 /**
@@ -96,8 +97,10 @@ export function checkOwnCards(cards: readonly Card[], memberKey: string, cardFil
 
 const hasJoined = (): boolean => existsSync(genesisFile(networkHome()));
 
-function describeTrust({ chains, terms }: Review): string[] {
-  if (chains[0]?.root?.consortium !== undefined) return [];
+function describeTrust({ chains, terms, tallies }: Review): string[] {
+  // The proposer may have made a new key itself, under any name.
+  const hasNewKey = tallies.some(({ parties }) => parties.some(({ isVoter }) => !isVoter));
+  if (chains[0]?.root?.consortium !== undefined && !hasNewKey) return [];
   const own = chains.length === 0 && findOwnAnchor(terms.channels[0]!.channel);
   const isReplaced =
     own && !hasJoined() && !equalBytes(genesisOf(own).bytes, foundingBlock(nodeCrypto, terms));

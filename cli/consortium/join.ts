@@ -22,6 +22,7 @@ import { ordererKeyFile } from '../network/create-network.ts';
 import { channelUrl } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
 import { applyProposal } from './apply.ts';
+import { refusal } from './chains.ts';
 import { holdsKeyOf, installOrderer, nextKeyFile, type OwnPart, ownSettings } from './install.ts';
 import { hasKey, newOrdererFolder } from './own-card.ts';
 import {
@@ -118,7 +119,20 @@ function makePlan(home: string, proposal?: Proposal, anchorFiles?: readonly stri
   // Invalid approvals could make the proposal too large to be shown to the orderers.
   const valid = review.tallies.flatMap((tally) => tally.valid);
   const approvals = [...new Map(valid.map((approval) => [approval.key, approval])).values()];
-  return { configs, target: open?.after ?? configs[0]!, change: { ...proposal, approvals } };
+  const target = open?.after ?? configs[0]!;
+  if (review.chains[0]!.root === undefined) requireOwnApproval(home, target, approvals);
+  return { configs, target, change: { ...proposal, approvals } };
+}
+
+/** Anyone can make up a chain that lists this orderer. Without an anchor, only the member's approval vouches for it. */
+function requireOwnApproval(home: string, target: NextConfig, valid: Proposal['approvals']): void {
+  const card = findOwnCard(home);
+  if (card === undefined || valid.some(({ key }) => key === card.memberKey)) return;
+  if (target.consortium !== undefined)
+    throw refusal(`${card.name} has not approved it, and no anchor proves its chain`);
+  console.error(
+    'This network has an owner, and is no consortium. Compare the id of the proposal with that owner.',
+  );
 }
 
 /** A file that is used again must not undo what has happened since. */

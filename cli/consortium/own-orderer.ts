@@ -27,7 +27,8 @@ export function otherUrls({ consenters }: NextConfig, ownId: number): Record<str
       id,
       addresses?.api ?? `http://${formatAddress(host, port)}`,
     ]);
-  return Object.fromEntries(entries);
+  // A faulty member can list a host that no URL may have.
+  return Object.fromEntries(entries.filter(([, url]) => URL.canParse(String(url))));
 }
 
 /** Creates the token and the certificate, unless they exist. Later requests of this process use them. */

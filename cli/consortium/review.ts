@@ -42,7 +42,8 @@ export function readTerms(proposal: Proposal): Terms {
 export function reviewOn(proposal: Proposal, chains: readonly Chain[]): Review {
   const terms = readTerms(proposal);
   const isNamedById = equalBytes(terms.nonce, nonceFor(chains.map(({ shown }) => shown)));
-  if (!isNamedById && chains.some(({ root }) => root === undefined))
+  // Members check this, too. Otherwise the id that they confirm could name a chain that was made up for a newcomer.
+  if (!isNamedById && chains.length > 0)
     throw refusal('its configs are not those on which it was made');
   const changes = terms.channels.flatMap((part) =>
     isFounding(part) ? [] : findEffect(terms, part, chains),

@@ -40,6 +40,7 @@ export function describeProposal(
   for (const effect of effects) {
     requirePlainWriters(effect);
     requireKnownChannels(effect, effects, first);
+    requireKnownMembers(effect, effects, first);
     const text = describeEffect(effect).join('\n');
     channelsByText.set(text, [...(channelsByText.get(text) ?? []), effect.part.channel]);
   }
@@ -135,4 +136,18 @@ function requireKnownChannels(
     if (chain !== first || !isShown)
       throw refusal(`it lists a channel ${name} whose rules cannot be put into words`);
   }
+}
+
+/** From block 0 of a further channel, a former owner can make up configs in which its own keys seem to be no change. */
+function requireKnownMembers(
+  { part, chain, after, isInForce }: Effect,
+  effects: readonly Effect[],
+  first: Chain | undefined,
+): void {
+  if (isInForce || !chain || chain.root?.consortium || !first?.root?.consortium) return;
+  const known = effects.find((effect) => effect.chain === first)?.after ?? first.config;
+  if (membersOf(after) !== membersOf(known))
+    throw refusal(
+      `the channel ${part.channel} would have other members than ${known.channel}, and no anchor proves who they are now. Name a new anchor of each with --anchor`,
+    );
 }

@@ -1,0 +1,97 @@
+/** A faulty member makes the files that go round, and gives each party another one. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import { approveChange } from '../../../cli/consortium/approve.ts';
+import { addSeat } from '../../../cli/consortium/changes.ts';
+import { draftChange } from '../../../cli/consortium/draft.ts';
+import { joinNetwork } from '../../../cli/consortium/join.ts';
+import { provideCard } from '../../../cli/consortium/own-card.ts';
+import { otherUrls } from '../../../cli/consortium/own-orderer.ts';
+import { reviewOn, reviewProposal } from '../../../cli/consortium/review.ts';
+import { rootOf, type VerifiedConfig } from '../../../client/light/configs.ts';
+import { type ConfigContent, encodeConfig } from '../../../ledger/config/encode-config.ts';
+import { encodeFirstBlock } from '../../../ledger/config/genesis.ts';
+import { agreedPartOf, withOwnParts } from '../../../ledger/consortium/agreed-part.ts';
+import { changeOf, ownChangeOf } from '../../../ledger/consortium/terms.ts';
+import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import {
+  formatIntroduction,
+  introductionFile,
+  readIntroduction,
+} from '../../../orderer/files/introduction.ts';
+import { cardOf } from '../../support/consortium-parties.ts';
+import { makeTempFolder } from '../../support/temp-folder.ts';
+import { approved, ProposedChain, parties } from './proposed-chain.ts';
+
+const [alpha, delta, epsilon] = [parties[0]!, parties[3]!, parties[4]!];
+
+function makeUp(content: ConfigContent, channel = 'main'): VerifiedConfig {
+  const head = { channel, timestampMs: 0, nonce: new Uint8Array(24) };
+  return rootOf(nodeCrypto, encodeFirstBlock(head, encodeConfig(content)));
+}
+
+const changeNothing = (config: VerifiedConfig) => changeOf(config, agreedPartOf(config));
+
+/** The server of alpha, which has a card and no anchor. */
+async function setUp(t: Test) {
+  const folder = await makeTempFolder(t);
+  const home = join(folder, 'home');
+  process.env['VERBATIM_HOME'] = home;
+  t.capture(console, 'log');
+  t.capture(console, 'error');
+  const { name, memberKey, addresses } = alpha.card;
+  const card = await provideCard(home, { name, memberKey, addresses });
+  return { folder, home, card, chain: new ProposedChain() };
+}
+
+t.test('approve: members refuse an id that names other configs than they see', async (t) => {
+  const { chain, folder } = await setUp(t);
+  const forNewcomer = draftChange([makeUp(chain.config)], addSeat([chain.config], epsilon.card));
+  const forMembers = { ...forNewcomer, chains: [chain.blocks] };
+  t.throws(() => reviewProposal(forMembers, [chain.writeAnchor(folder)]), /not those on which/);
+});
+
+t.test('approve: a former owner cannot make up the members of a further channel', async (t) => {
+  const { config } = new ProposedChain();
+  const consortium = config.consortium!;
+  const root = makeUp({ ...config, consortium: undefined }, 'trade');
+  const reviewWith = (key: string) => {
+    const members = consortium.members.with(1, { ...consortium.members[1]!, key });
+    const trade = makeUp({ ...config, consortium: { ...consortium, members } }, 'trade');
+    return reviewOn(draftChange([config, trade], [changeNothing(trade)]), [
+      { config, shown: config, root: config },
+      { config: trade, shown: trade, root },
+    ]);
+  };
+  t.doesNotThrow(() => reviewWith(consortium.members[1]!.key));
+  t.throws(() => reviewWith(epsilon.member.publicKeyPem), /other members/);
+});
+
+t.test("approve: refuses an own change with another party's card", async (t) => {
+  const { chain, folder } = await setUp(t);
+  const forged = cardOf(nodeCrypto, { ...alpha, orderer: epsilon.orderer });
+  const proposal = draftChange([chain.config], [ownChangeOf(chain.config, forged)]);
+  const flags = { key: join(folder, 'member.pem'), yes: true, anchor: [chain.writeAnchor(folder)] };
+  writeFileSync(flags.key, alpha.privateKeyPem, { mode: 0o600 });
+  await t.rejects(approveChange(proposal, join(folder, 'p'), flags), /card of alpha is not/);
+});
+
+t.test('join: a server without an anchor takes only what its member has approved', async (t) => {
+  const { chain, home, card } = await setUp(t);
+  const config = makeUp({ ...chain.config, ...withOwnParts(chain.config, [card]) });
+  const proposal = draftChange([config], [changeNothing(config)]);
+  const joinWith = (by: typeof parties) =>
+    joinNetwork(home, approved(proposal, by), { start: false });
+  await t.rejects(joinWith(parties.slice(1)), /alpha has not approved/);
+  t.match(await joinWith(parties), /is installed/);
+});
+
+t.test('join: no address of a member keeps another orderer from starting', async (t) => {
+  const [chain, folder] = [new ProposedChain(), await makeTempFolder(t)];
+  const addresses = { api: 'https://[:::]:1', transport: '[:::]:2' };
+  const part = ownChangeOf(chain.config, cardOf(nodeCrypto, delta, { addresses }));
+  chain.apply(approved(draftChange([chain.config], [part]), [delta]));
+  writeFileSync(introductionFile(folder), formatIntroduction({ urls: otherUrls(chain.config, 1) }));
+  t.doesNotThrow(() => readIntroduction(folder));
+});
