@@ -9,7 +9,7 @@ import {
   prepareMachine,
   requireOrdering,
   Site,
-  sshSkipReason,
+  skipReason,
 } from './manual-site.ts';
 
 const prepareService = `
@@ -35,7 +35,7 @@ const stepsIn = (output: string): string[] => output.match(/(^ {5}.*\n)+/gm) ?? 
 
 t.test(
   'manual: a network is installed and changed by hand, and then by ssh',
-  { skip: sshSkipReason() },
+  { skip: skipReason() },
   async (t) => {
     const site = await Site.create(t, { pages: ['docs/operations.md'], checkouts });
     const { administrator } = site;

@@ -8,12 +8,12 @@ import {
   prepareMachine,
   requireOrdering,
   Site,
-  sshSkipReason,
+  skipReason,
 } from './manual-site.ts';
 
 t.test(
   'manual: ssh installs counters, and finishes a founding that failed',
-  { skip: sshSkipReason() },
+  { skip: skipReason() },
   async (t) => {
     const site = await Site.create(t, { pages: ['docs/operations.md'], checkouts });
     await installVerbatim(site.administrator);

@@ -4,7 +4,12 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Test } from 'tap';
 import type { CommandResult } from '../support/command-line.ts';
-import { bootMachine, type Checkouts, type Machine, skipReason } from '../support/machines.ts';
+import {
+  bootMachine,
+  type Checkouts,
+  type Machine,
+  skipReason as machinesSkipReason,
+} from '../support/machines.ts';
 import { linesThatFail, readShellBlocks, type ShellBlock } from '../support/manual-pages.ts';
 import { type Host, makeHosts } from '../support/network-namespaces.ts';
 import { root } from '../support/sources.ts';
@@ -183,7 +188,7 @@ export async function prepareMachine(site: Site, machine: Machine): Promise<Mach
 }
 
 /** Why the machines cannot be reached by ssh; false if they can. */
-export const sshSkipReason = () => skipReason() || (!existsSync(sshd) && 'no sshd');
+export const skipReason = () => machinesSkipReason() || (!existsSync(sshd) && 'no sshd');
 
 export const atAdministrator = (site: Site, command: string) =>
   site.administrator.run(`verbatim ${command}`);

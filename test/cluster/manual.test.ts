@@ -12,10 +12,10 @@ import {
   prepareMachine,
   requireOrdering,
   Site,
-  sshSkipReason,
+  skipReason,
 } from './manual-site.ts';
 
-const skip = sshSkipReason();
+const skip = skipReason();
 const folder2 = '/var/lib/verbatim/orderer2';
 const filesOfRoot = 'find /var/lib/verbatim -user root';
 
