@@ -92,6 +92,7 @@ const longTests = [
   'dashboard/reference',
   'dashboard/verification',
   'deployment/compose',
+  'deployment/member',
   'deployment/fabric',
   'deployment/gateway-unit',
   'deployment/helm',
