@@ -35,7 +35,7 @@ const list = new Command('list')
       administratorKeys(config).map(({ identity, isSpare }) => ({
         channel: config.channel,
         key: isSpare ? 'spare' : 'main',
-        fingerprint: fingerprintOf(identityPem(identity)),
+        fingerprint: fingerprintOf(Buffer.from(identityPem(identity)).toString()),
       })),
     );
     if (json) printJson(rows);

@@ -46,7 +46,8 @@ t.test(
     });
     async function exec(member: number, script: string): Promise<string> {
       const result = await runContainer(containerOf(member, ['sh', '-ec', `cd /tmp; ${script}`]));
-      if (result.code !== 0) throw new Error(`${script}: ${result.stderr}\n${running[member]!.log()}`);
+      if (result.code !== 0)
+        throw new Error(`${script}: ${result.stderr}\n${running[member]!.log()}`);
       return result.stdout;
     }
     const passes = async (member: number, probe = kinds[member % 2].probe) =>

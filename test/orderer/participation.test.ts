@@ -80,14 +80,14 @@ t.test('participation: an approval deletes one channel at one orderer, once', as
   const { port, parent, has, approve } = await openOrderer(t, owned);
   await port.join(trade);
   for (const changes of [{ orderer: 2 }, { channel: 'shop' }, { network: '00' }])
-    await t.rejects(port.remove('trade', await approve(changes)), { kind: 'invalid' });
-  await t.rejects(port.remove('trade', await approve({}, newKey())), { kind: 'invalid' });
+    await t.rejects(port.remove('trade', await approve(changes)), /approval is outdated/);
+  await t.rejects(port.remove('trade', await approve({}, newKey())), /approval is outdated/);
   const approval = await approve();
   await port.remove('trade', approval);
   t.notOk(has('.') || existsSync(keptFolderIn(parent)));
   await port.join(trade);
   t.notOk(has('journal'), 'it knows that it may have voted');
-  await t.rejects(port.remove('trade', approval), { kind: 'invalid' });
+  await t.rejects(port.remove('trade', approval), /approval is outdated/);
 });
 
 t.test('participation: a kept journal does not come back after later votes', async (t) => {
