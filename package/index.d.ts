@@ -319,7 +319,7 @@ type ChainVerdict<Verified> = ({
     readonly why: string;
 };
 
-/** `genesis`: block 0 in stored form, from a source that the application trusts. */
+/** `genesis`: block 0 in stored form, or the file of an anchor, from a source that the application trusts. */
 type Trust = {
     readonly crypto: Crypto;
     readonly genesis: Uint8Array;
@@ -404,15 +404,28 @@ type VerifiedBlock = VerifiedHeader & {
     readonly transactions: readonly VerifiedTransaction[];
 };
 
-type VerifiedHeader = {
+type VerifiedHeader = Restarted & {
     readonly number: number;
     readonly hash: string;
     /** The agreed time, as that of a transaction. */
     readonly time: string | null;
 };
 
+/** The restarts after the root of trust, oldest first. The list is absent if there is none. */
+type Restarted = {
+    readonly restarts?: readonly OperatorRestart[];
+};
+
+type OperatorRestart = {
+    readonly block: number;
+    /** The names of members or administrators. */
+    readonly signers: readonly string[];
+    /** The ids of the orderers that it has added, or given another key. */
+    readonly newOrderers: readonly number[];
+};
+
 /** A transaction of a verified block. */
-type VerifiedTransaction = {
+type VerifiedTransaction = Restarted & {
     readonly id: string;
     /** A name of common.HeaderType, such as `MESSAGE` or `CONFIG`. */
     readonly type: string;
@@ -428,7 +441,7 @@ type VerifiedTransaction = {
 };
 
 /**
- * Takes blocks or headers in ascending order. Blocks may be left out, except config blocks, because these
+ * Takes blocks or headers in ascending order. Blocks may be left out, except config blocks after the anchor, which
  * name the signers of the following ones. The link of a block is verified if it directly follows the last
  * valid one. Invalid input returns a reason, never throws, and changes nothing.
  */
@@ -475,6 +488,10 @@ type NextConfig = ChannelRules & {
      * change.
      */
     readonly administrators: readonly Uint8Array[];
+    /** Second keys of administrators. Only with `hardened`. */
+    readonly spares?: readonly Spare[] | undefined;
+    /** If members govern the channel. It then has no administrators. */
+    readonly consortium?: Consortium | undefined;
 };
 
 type ChannelRules = VerbatimRules | FabricRules;
@@ -520,6 +537,10 @@ type Consenter = {
     readonly lastRestart?: Restart | undefined;
     /** Its trusted counter, with the instance in force. Only in the fault model `hybrid`. */
     readonly counter?: CounterEntry | undefined;
+    /** Where the others reach it, unless their own settings say otherwise. Only with `hardened`. */
+    readonly addresses?: Addresses | undefined;
+    /** PEM of the key with which the gateway and the commands of its member write. Only in a consortium. */
+    readonly clientKey?: string | undefined;
 };
 
 /**
@@ -537,6 +558,17 @@ type CounterEntry = {
     readonly key: Uint8Array;
     /** Drawn by the counter, and again whenever it may have lost its state. */
     readonly instance: Uint8Array;
+};
+
+/**
+ * The addresses of an orderer in a config. Two orderers may list the same ones: otherwise a member could
+ * keep a newcomer out by taking its address.
+ */
+type Addresses = {
+    /** `http://host:port` or `https://host:port` */
+    readonly api: string;
+    /** `host:port` */
+    readonly transport: string;
 };
 
 type FaultModel = {
@@ -626,6 +658,37 @@ type ChannelSettings = {
     readonly hardened: boolean;
 };
 
+/** A second key that acts for the administrator at this position, from 1. Both count as one. */
+type Spare = {
+    readonly administrator: number;
+    readonly identity: Uint8Array;
+};
+
+type Consortium = {
+    /** In the order of the consenters. */
+    readonly members: readonly Member[];
+    /** The further channels of the network. Only its first channel lists them. */
+    readonly channels: readonly ListedChannel[];
+    /** The hash of the terms that made the agreed part. An operator restart alters it, too. */
+    readonly revision: Uint8Array;
+};
+
+type Member = {
+    readonly name: string;
+    /** PEM of the key with which it approves. */
+    readonly key: string;
+    /** The id of its consenter. */
+    readonly orderer: number;
+    /** How often it has changed its own part since the last agreed change. This prevents replays. */
+    readonly ownChanges: number;
+};
+
+/** `genesis`: the header hash of its block 0. */
+type ListedChannel = {
+    readonly name: string;
+    readonly genesis: Uint8Array;
+};
+
 /**
  * Position of a block in the chain; block 0 is the genesis block. A safe integer; u64 on the wire.
  */
@@ -687,6 +750,10 @@ declare class Client {
      * derived from block 0 and the config blocks. With `block`, it is the policy that was in force after that block.
      */
     policy(block?: number): Promise<string>;
+    /** The anchor of the config in force, for the next `trust`, and the restarts on which all verified answers rest. */
+    anchor(): Promise<Restarted & {
+        readonly anchor: Uint8Array;
+    }>;
     /** Checks that today's chain extends an earlier result of `checkpoint`. It needs `trust`. */
     verifySince(checkpoint: string): Promise<HistoryVerdict>;
     /**
@@ -743,6 +810,8 @@ type ClientOptions = {
     readonly token?: string | undefined;
     /** Replaces `fetch`. In Node, `createFetch` returns one with a private CA or a client certificate. */
     readonly fetch?: Fetch | undefined;
+    /** Credentials that only one orderer gets, by its URL in `orderers`. There they replace `token` and `fetch`. */
+    readonly credentials?: Readonly<Record<string, Pick<ClientOptions, 'token' | 'fetch'>>> | undefined;
     /** The trusted block 0. With it, blocks, transactions, receipts and proofs are verified before they are returned. */
     readonly trust?: Trust;
     /**
@@ -822,12 +891,12 @@ type Digest = string;
  * `checkpoint` is today's, which can take the place of the earlier one. The sizes are numbers of transactions.
  * `isReplaced` is false if the given checkpoint is invalid, or belongs to a log that was switched off.
  */
-type HistoryVerdict = {
+type HistoryVerdict = (Restarted & {
     readonly ok: true;
     readonly checkpoint: string;
     readonly size: number;
     readonly earlierSize: number;
-} | {
+}) | {
     readonly ok: false;
     readonly isReplaced: boolean;
     readonly why: string;
@@ -1186,7 +1255,7 @@ declare const nodeCrypto: Crypto;
  */
 declare function signerFromPem(pem: string): Signer;
 
-type ReceiptVerdict = {
+type ReceiptVerdict = (Restarted & {
     readonly ok: true;
     readonly signatures: number;
     readonly quorum: number;
@@ -1204,16 +1273,16 @@ type ReceiptVerdict = {
     readonly timeMs: number;
     /** The keys of the orderers, in PEM. If one is the creator, it has signed for a client. */
     readonly ordererKeys: readonly string[];
-} | {
+}) | {
     readonly ok: false;
     readonly why: string;
 };
 
 /**
- * Verifies a receipt against a trusted block 0. `receipt` may be any JSON value: invalid input
+ * Verifies a receipt against a trusted block 0 or anchor. `receipt` may be any JSON value: invalid input
  * returns a reason and never throws.
  */
-declare function verifyReceipt(crypto: Crypto, receipt: unknown, genesisBlockBytes: Uint8Array): ReceiptVerdict;
+declare function verifyReceipt(crypto: Crypto, receipt: unknown, trusted: Uint8Array): ReceiptVerdict;
 
 type Checkpoint = {
     /** The name of the log. */
@@ -1227,7 +1296,7 @@ type CheckpointVerdict = (CosignedCheckpoint & {
     readonly ok: true;
 }) | Rejected;
 
-type CosignedCheckpoint = Checkpoint & {
+type CosignedCheckpoint = Checkpoint & Restarted & {
     /** The witnesses with a valid cosignature, by their names in the policy. */
     readonly cosigners: readonly string[];
 };
@@ -1240,7 +1309,7 @@ type Rejected = {
 /** Verifies a checkpoint against the text of a trusted policy. Invalid input returns a reason, and never throws. */
 declare function verifyCheckpoint(crypto: Crypto, checkpoint: string, policy: string): CheckpointVerdict;
 
-type ProofVerdict = (Place & {
+type ProofVerdict = (Place & Restarted & {
     readonly ok: true;
     readonly id: Digest;
     readonly envelope: Uint8Array;
@@ -1285,6 +1354,7 @@ export type { Crypto, PublicKey, Signer };
 export type { FaultModel };
 export type { Receipt, ReceiptVerdict };
 export { verifyReceipt };
+export type { OperatorRestart };
 export type { Checkpoint, CheckpointVerdict, CosignedCheckpoint };
 export { verifyCheckpoint };
 export type { ProofVerdict };

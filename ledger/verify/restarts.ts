@@ -6,7 +6,7 @@ import type { Certificate } from '../certificate.ts';
 import { votersOf } from '../config/administrators.ts';
 import type { ChannelConfig } from '../config/config.ts';
 
-export type Restart = {
+export type OperatorRestart = {
   readonly block: number;
   /** The names of members or administrators. */
   readonly signers: readonly string[];
@@ -15,7 +15,7 @@ export type Restart = {
 };
 
 /** The restarts after the root of trust, oldest first. The list is absent if there is none. */
-export type Restarted = { readonly restarts?: readonly Restart[] };
+export type Restarted = { readonly restarts?: readonly OperatorRestart[] };
 
 export const restartsOf = ({ restarts }: Restarted): Restarted => (restarts ? { restarts } : {});
 
@@ -24,7 +24,7 @@ export function readRestart(
   before: ChannelConfig,
   after: ChannelConfig,
   { signatures }: Certificate,
-): Restart {
+): OperatorRestart {
   const signers = votersOf(before)
     .voters.filter(({ id }) => signatures.some(({ consenter }) => consenter === id))
     .map(({ name }) => name);
@@ -34,7 +34,7 @@ export function readRestart(
   return { block: after.block, signers, newOrderers };
 }
 
-export function describeRestart({ block, signers, newOrderers }: Restart): string {
+export function describeRestart({ block, signers, newOrderers }: OperatorRestart): string {
   const keys = newOrderers.length > 0 ? ` Orderers with new keys: ${newOrderers.join(', ')}.` : '';
   return `This rests on the restart in block ${block}, signed by ${signers.join(', ')} and by no orderer.${keys}`;
 }
@@ -43,7 +43,7 @@ export const describeRestarts = ({ restarts = [] }: Restarted): string[] =>
   restarts.map(describeRestart);
 
 /** The restart that a result of `describeRestart` names; undefined for any other text. */
-export function parseRestart(text: string): Restart | undefined {
+export function parseRestart(text: string): OperatorRestart | undefined {
   const [, block, signers, ids] =
     /^This rests on the restart in block (\d{1,15}), signed by ([\w ,-]+) and by no orderer\.(?: Orderers with new keys: ([\d, ]+)\.)?$/.exec(
       text,
