@@ -134,7 +134,7 @@ t.test('policy: a single liar must show its restart, and cannot pass an anchor',
   const { urls } = await mockOrderers(t, [byAdministrator, real, real, start]);
   const policy = await clientOf(urls.slice(0, 1), real.genesis).policy();
   t.strictSame(parsePolicy(crypto.sha256, policy).restarts, restarts);
-  for (const url of [urls[0]!, urls[3]!]) await t.rejects(clientOf([url], anchor).policy());
+  for (const url of [urls[0]!, urls[3]!]) await t.rejects(clientOf([url], anchor).anchor());
   t.match(await clientOf(urls, anchor).policy(), /under the config of block 5/);
   await t.rejects(clientOf(urls, anchor).policy(3), /shuts out the keys/);
   const fetched = await clientOf(urls, real.genesis).anchor();
