@@ -37,15 +37,17 @@ const approvalBytesMax = 512;
 const partsMax = 4_096;
 
 const fields = { kind: 1, terms: 2, chains: 3, approvals: 4, parts: 5 } as const;
+const blocksField = 1;
+const approvalFields = { key: 1, signature: 2 } as const;
 
 const repeated = (number: number, items: readonly Uint8Array[]): Uint8Array =>
   concat(items.map((item) => messageField(number, item)));
 
 const encodeApproval = ({ key, signature }: Approval): Uint8Array =>
-  concat([textField(1, key), bytesField(2, signature)]);
+  concat([textField(approvalFields.key, key), bytesField(approvalFields.signature, signature)]);
 
 export function encodeProposal({ kind, terms, chains, approvals, parts }: Proposal): Uint8Array {
-  const encodedChains = chains.map((blocks) => repeated(1, blocks));
+  const encodedChains = chains.map((blocks) => repeated(blocksField, blocks));
   return concat([
     textField(fields.kind, kind),
     bytesField(fields.terms, terms),
@@ -63,13 +65,16 @@ export function decodeProposal(bytes: Uint8Array): Proposal | undefined {
   const terms = reader.bytes(fields.terms);
   let configsLeft = configsMax;
   const chains = reader.items(fields.chains, 1 + listedChannelsMax).map((chain) => {
-    const blocks = new FieldReader(chain).items(1, configsLeft);
+    const blocks = new FieldReader(chain).items(blocksField, configsLeft);
     configsLeft -= blocks.length;
     return blocks;
   });
   const approvals = reader.items(fields.approvals, approvalsMax).map((item) => {
     const approval = new FieldReader(item.subarray(0, approvalBytesMax));
-    return { key: fromUtf8(approval.bytes(1)), signature: approval.bytes(2) };
+    return {
+      key: fromUtf8(approval.bytes(approvalFields.key)),
+      signature: approval.bytes(approvalFields.signature),
+    };
   });
   const parts = reader.items(fields.parts, kind === 'restart' ? partsMax : 0);
   const proposal = { kind, terms, chains, approvals, parts } as const;
