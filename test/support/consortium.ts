@@ -52,7 +52,10 @@ export async function createServers(t: Test) {
   }
 
   /** The first of these proposes, and all approve. Returns the file. */
-  async function agree(args: readonly string[], approvers: readonly Server[]): Promise<string> {
+  async function agree(
+    args: readonly string[],
+    approvers: readonly Pick<Server, 'require' | 'key'>[],
+  ): Promise<string> {
     const file = join(folder, `proposal${++proposalCount}`);
     writeFileSync(file, await approvers[0]!.require(['propose', ...args]));
     for (const each of approvers) await each.require(['approve', file, '--yes', '--key', each.key]);

@@ -1,0 +1,156 @@
+/** An owner's network with two channels becomes a consortium under load, and its members then change it. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t from 'tap';
+import { toHex } from '../../base/text.ts';
+import { sleep } from '../../base/waits.ts';
+import { createEnvelopeSigner } from '../../cli/client/envelopes.ts';
+import { provideKey } from '../../cli/consortium/own-card.ts';
+import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import {
+  apiUrl,
+  caFile,
+  clientMsp,
+  keyFile,
+  openNetwork,
+  ordererHome,
+  readGenesisFile,
+  tokenFile,
+} from '../../cli/network/home.ts';
+import { Client } from '../../client/client.ts';
+import { createFetch } from '../../client/credentials.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { computeEnvelopeId } from '../../ledger/envelope.ts';
+import { toUtf8 } from '../../ledger/protobuf.ts';
+import { configUpdate } from '../../ledger/updates/update.ts';
+import { readAnchor } from '../../ledger/verify/anchor.ts';
+import { loadIdentity } from '../../orderer/files/identity.ts';
+import { readTextFile } from '../../orderer/files/text-file.ts';
+import { commandsIn, createServers, type Server } from '../support/consortium.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
+import { isCertified } from './client-load.ts';
+import { kill } from './loaded-network.ts';
+
+const home = join(await makeTempFolder(t), 'founder');
+const founder = { ...commandsIn(home), key: keyFile(home, 'admin') };
+process.env['VERBATIM_BASE_PORT'] = String(await findFreeBasePort(4));
+t.teardown(founder.kill);
+await founder.require(['network', 'init', '--provider', 'tcp']);
+await founder.require(['network', 'up']);
+await founder.require(['network', 'channels', 'add', 'old']);
+
+const { folder, addServer, agree } = await createServers(t);
+const servers = await Promise.all(
+  ['alpha', 'beta', 'gamma', 'delta'].map((name) => addServer(name)),
+);
+const [alpha, beta, gamma, delta] = servers as [Server, Server, Server, Server];
+const three = [alpha, beta, gamma];
+
+const clientOf = ({ home, url }: Server) =>
+  new Client({
+    orderers: [url],
+    token: readTextFile(tokenFile(home)).trim(),
+    fetch: createFetch({ ca: readTextFile(caFile(home)) }),
+  });
+
+async function makeKeyFiles(name: string) {
+  const [secret, published] = [join(folder, `${name}.pem`), join(folder, `${name}.pub`)];
+  writeFileSync(published, (await provideKey(secret)).publicKeyPem);
+  return { secret, published };
+}
+
+t.test(
+  'propose members: a network under load becomes a consortium, and loses nothing',
+  async (t) => {
+    const sign = createEnvelopeSigner({
+      key: keyFile(home, 'client'),
+      msp: clientMsp,
+      channel: 'main',
+    });
+    let client = new Client({ orderers: [apiUrl(openNetwork(home), 1)] });
+    const sent: string[] = [];
+    let isLoaded = true;
+    const load = async () => {
+      for (; isLoaded; await sleep(500)) {
+        const envelope = sign(toUtf8('load'));
+        while (!(await isCertified(client, [envelope]))) await sleep(200);
+        sent.push(toHex(computeEnvelopeId(nodeCrypto.sha256, envelope)));
+      }
+    };
+    const convert = async () => {
+      await t.rejects(founder.require(['propose', 'replace', '2', beta.card]), /network publish/);
+      await founder.require(['network', 'publish']);
+      for (const server of [beta, gamma, delta, alpha]) {
+        const id = String(servers.indexOf(server) + 1);
+        await server.require(['join', await agree(['replace', id, server.card], [founder])]);
+        client = clientOf(beta);
+        if (server !== alpha) await kill(ordererHome(home, Number(id)));
+      }
+      await founder.kill();
+      const file = await agree(['members', ...servers.map(({ card }) => card)], servers);
+      t.match(await gamma.run(['apply', file]), { code: 7, stderr: /administrator must still/ });
+      await founder.require(['approve', file, '--yes']);
+      t.match(await gamma.require(['apply', file]), /ClientMSP.*3 of 4 members decide.*in force/s);
+    };
+    await Promise.all([
+      load(),
+      convert().finally(() => {
+        isLoaded = false;
+      }),
+    ]);
+    const ordered: string[] = [];
+    for await (const { id } of client.transactions()) if (sent.includes(id)) ordered.push(id);
+    t.strictSame(ordered, sent);
+    await delta.require(['verify', 'chain']);
+    t.match(await delta.require(['submit', '--channel', 'old'], 'data'), /block/);
+  },
+);
+
+t.test("propose members: the founder's key changes nothing afterwards", async (t) => {
+  const { config } = readAnchor(nodeCrypto, toUtf8(await beta.require(['get', 'anchor'])));
+  const [identity] = readAnchor(nodeCrypto, readGenesisFile(home)).config.administrators;
+  const owner = { identity: identity!, signer: loadIdentity(founder.key) };
+  const options = { timestampMs: Date.now(), nonce: new Uint8Array(24) };
+  const update = configUpdate(
+    nodeCrypto,
+    config.bytes,
+    { settings: { depth: 4 } },
+    [owner],
+    options,
+  );
+  await t.rejects(clientOf(beta).submit(update), { code: 'config-unauthorised' });
+  t.match(await alpha.run(['network', 'settings', 'depth=4', '--key', founder.key]), {
+    code: 7,
+    stderr: /verbatim propose settings/,
+  });
+  t.match(await alpha.run(['network', 'channels', 'remove', 'old', '--yes']), {
+    code: 7,
+    stderr: /propose channel <name> --remove/,
+  });
+});
+
+t.test(
+  'propose: members change channels, writers, keys and settings, while one is down',
+  async (t) => {
+    await delta.kill();
+    const [shop, next] = [await makeKeyFiles('shop'), await makeKeyFiles('next')];
+    const change = async (args: string, approvers = three) =>
+      alpha.require(['apply', await agree(args.split(' '), approvers)]);
+    const submit = () =>
+      alpha.run(['submit', '--channel', 'trade', '--key', shop.secret, '--msp', 'shop'], 'data');
+    await change('channel trade');
+    await change(`writers add ${shop.published} --msp shop --channel trade`);
+    t.match(await submit(), { code: 0 });
+    await change(`writers remove ${shop.published} --channel trade`);
+    t.match(await submit(), { code: 7 });
+    await change('channel old --remove');
+    const renewed = { ...beta, key: next.secret };
+    t.match(
+      await change(`key beta ${next.published}`, [...three, renewed]),
+      /channels main and trade,/,
+    );
+    await t.rejects(agree(['settings', 'depth=8'], [beta]), /has no say/);
+    await change('settings depth=8', [alpha, renewed, gamma]);
+    t.match(await gamma.require(['network', 'settings']), /depth +8/);
+  },
+);
