@@ -52,6 +52,16 @@ async function requireOrdering(t: Test, server: Server, count: number, when: str
   t.match(await run(server, 'echo data | verbatim submit'), /block \d+/, `it orders ${when}`);
 }
 
+/** The gateway reads the others by the orderer's key, and the orderer signs for clients with it. */
+async function rekeyUnderApplications(t: Test, server: Server): Promise<void> {
+  const script = `verbatim coordination start &> gateway.log &
+    until (: < /dev/tcp/127.0.0.1/2181) 2> /dev/null; do kill -0 $! || { cat gateway.log; exit 1; }; sleep 0.2; done
+    verbatim rekey
+    verbatim coordination create /greeting hello || cat gateway.log; kill $!
+    curl -sSfk -H "authorization: Bearer $(< /var/lib/verbatim/client/token)" -H 'content-type: text/plain' -d data 'https://localhost:8001/v1/transactions?wait=certified'`;
+  t.match(await run(server, script), /^\/greeting$/m, 'applications go on after a rekey');
+}
+
 t.test(
   'manual: a consortium is founded, changed and restarted',
   { skip: skipReason() },
@@ -95,7 +105,7 @@ t.test(
     await paste('Remove a member', 1, alpha);
     t.match(await approve(alpha, beta, gamma, epsilon), /Removes the member delta/);
     // The new config that delta causes must not void the approvals.
-    await run(delta, 'verbatim rekey');
+    await rekeyUnderApplications(t, delta);
     await paste('Remove a member', 2, gamma);
     await run(delta, 'verbatim stop');
     await requireOrdering(t, alpha, 4, 'without delta');
