@@ -79,9 +79,8 @@ export function createStepHandler(epochs: EpochManager, access: StepAccess) {
       (parseRawDataBlock(block)?.header.number ?? store.height) < store.height;
     const { kind, blocks } = request;
     const isDone = kind === 'append' && blocks.length > 0 && blocks.every(isStored);
-    const refusal =
-      (isFromPeer ? admitPeer(request) : undefined) ??
-      (isOrder(request) && !isDone ? admitOrder(request) : undefined);
+    const peerRefusal = isFromPeer ? admitPeer(request) : undefined;
+    const refusal = peerRefusal ?? (isOrder(request) && !isDone ? admitOrder(request) : undefined);
     const result = refusal ?? (await take(epochs, request));
     const answer: Answer = {
       genesis: toHex(genesis),
@@ -91,7 +90,9 @@ export function createStepHandler(epochs: EpochManager, access: StepAccess) {
     const { height, tip, oldest } = store;
     const chain = { height, tip, oldest, configs: configs.upTo(height - 1), address: '' };
     const nonce = nonceOfAnswer(crypto, bytes, answer);
-    return { ...answer, claim: createClaim(crypto, nonce, chain, findSelf()) };
+    // A liar could relay an operator's request as its own, and pass a signed refusal off as the answer to the operator.
+    const signer = peerRefusal === undefined ? findSelf() : undefined;
+    return { ...answer, claim: createClaim(crypto, nonce, chain, signer) };
   };
 }
 

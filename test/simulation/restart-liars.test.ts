@@ -84,6 +84,16 @@ t.test('restart: a liar cannot answer for an intact orderer that is down', async
   t.match(await administrator.during(administrator.open().surveyor.survey()), { missing: [2] });
 });
 
+t.test('restart: a liar that relays steps as its own questions gets no refusal', async (t) => {
+  const { administrator, answer, crashAllAndKeep, expectKept } = await startChannel('byzantine');
+  await answer(1, 'certified');
+  crashAllAndKeep(1);
+  administrator.relays.set(1, (request) => administrator.send(1, request, true));
+  await t.rejects(administrator.restart(), /2 has not stopped/);
+  administrator.relays.clear();
+  await expectKept(t);
+});
+
 for (const kind of ['block', 'report', 'abstain'] as const) {
   t.test(
     `restart: a liar that relays for the intact orderer cannot forge its ${kind}`,
