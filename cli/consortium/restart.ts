@@ -133,8 +133,21 @@ export async function runRestart(proposal: Proposal, file: string, flags: Restar
   );
 }
 
+/** A new server installs all chains of the file on its member's word, also those that have not stopped. */
+function requireAnchorsOfMembers({ chains }: RestartTerms): void {
+  for (const { root, config } of chains) {
+    if (root === undefined) throw noAnchor(config.channel);
+    if (root.consortium === undefined)
+      throw new Failure(
+        'configuration',
+        `Nothing was signed: the former owner could have made up the configs of ${config.channel}. Name an anchor of each channel from after the conversion with --anchor.`,
+      );
+  }
+}
+
 export async function approveRestart(proposal: Proposal, file: string, flags: RestartFlags) {
   const [terms, signer] = [readTrusted(proposal, flags), openSigner(flags)];
+  requireAnchorsOfMembers(terms);
   const notes = checkOwnCards(terms.cards, signer.publicKeyPem, flags.card);
   const signed = await signRestart(terms, {
     signer,
