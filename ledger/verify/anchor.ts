@@ -90,16 +90,19 @@ function linkConfigs(crypto: Crypto, [first, ...later]: readonly Uint8Array[]): 
     read.push(next);
   }
   const configs: VerifiedConfig[] = [];
+  const lastRestartRow = read.findLastIndex(({ isRestart }) => isRestart);
   // The anchor vouches for its restarts, so no verdict rests on their signers.
   for (const [row, { restarts: _, ...each }] of read.entries()) {
-    const limit = row < later.length && { shutOutFrom: findShutOut(read, row) };
+    const limit = row < later.length && { shutOutFrom: findShutOut(read, row, lastRestartRow) };
     configs.push({ ...each, ...limit, previous: configs.at(-1) });
   }
   return { genesis: configs[0]!, config: configs.at(-1)!, configs };
 }
 
-function findShutOut(configs: readonly VerifiedConfig[], row: number): number {
+function findShutOut(configs: readonly VerifiedConfig[], row: number, lastRestartRow: number) {
   const [config, last] = [configs[row]!, configs.at(-1)!];
+  // A liar can have a restart keep any number of its own blocks, so nothing shows where an abandoned chain has parted.
+  if (row < lastRestartRow) return config.block + 1;
   if (hasFormerKey(config, last) || isForgeable(config, last) || config.acceptsRaftBlocks)
     return config.block + 1;
   return Math.min(configs[row + 1]!.block, findAbandonable(configs, row));
@@ -116,7 +119,7 @@ export const isForgeable = (old: ChannelConfig, today: ChannelConfig): boolean =
 
 /**
  * From this block on, an abandoned chain may have other blocks under the config in this row. A restart keeps up to two
- * windows of blocks from the journals, and the last of them may be a config. In Fabric's channels, any config may be a restart.
+ * windows of blocks from true journals, and the last of them may be a config. In Fabric's channels, any config may be a restart.
  */
 export function findAbandonable(configs: readonly VerifiedConfig[], row: number): number {
   const restart = configs

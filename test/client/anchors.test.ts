@@ -95,6 +95,12 @@ t.test('anchor: revokes abandoned blocks, and keeps receipts while the keys stay
   t.equal(verifyReceipt(crypto, receiptOf(grown, 3), anchorOf(grown.blocks)).ok, true);
 });
 
+t.test('anchor: revokes an abandoned block, however many a liar had kept after it', async (t) => {
+  const padded = start.fork().extend().reconfigure().reconfigure().restart();
+  const receipt = receiptOf(start.fork().extend());
+  t.match(verifyReceipt(crypto, receipt, anchorOf(padded.blocks)), { why: tooOld });
+});
+
 t.test('verifiers: name each restart after the root of trust, and its signers', async (t) => {
   const later = byAdministrator.fork().reconfigure().extend();
   for (const verdict of await judge(t, later, real.genesis)) t.has(verdict, { restarts });

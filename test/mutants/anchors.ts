@@ -30,8 +30,8 @@ export const anchorBugs: readonly Mutant[] = [
     id: 'M1033',
     bug: "accepts a block that the anchor's restart has replaced",
     file: 'ledger/verify/anchor',
-    was: '.block, findAbandonable(configs, row))',
-    becomes: '.block)',
+    was: 'row < lastRestartRow',
+    becomes: 'false',
     tests: ['client/anchors'],
   },
   {
