@@ -57,6 +57,7 @@ t.test('OpenAPI: responses match their schemas', async (t) => {
   port.main.extend(envelope);
   const statement = { signed: Uint8Array.of(1), signature: Uint8Array.of(2) };
   port.main.evidence = async () => [makeEvidence(3, 'block', [statement, statement], 0)];
+  Object.assign(port, { participation: { challenge: async () => '00' } });
   t.strictSame(await findSchemaViolations(url, transactionIdOf(envelope)), []);
   const problem = (await app.inject('/v1/blocks/9')).json();
   t.notOk(isValid(schemas, schemas.Block, problem), 'the validator rejects another type');
