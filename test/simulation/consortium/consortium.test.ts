@@ -20,7 +20,7 @@ for (const n of [4, 5]) {
       const { scenario, consortium } = await start(n);
       let choice = 1;
       consortium.start(() => {
-        for (const name of moveNames.toReversed()) makeMove(consortium, name, choice);
+        for (const name of moveNames) makeMove(consortium, name, choice);
         choice++;
       });
       await consortium.finish();

@@ -50,27 +50,6 @@ function changeAgreedPart(
 }
 
 const moves: Readonly<Record<string, (turn: Turn) => void>> = {
-  requestEpoch({ consortium, keys, channel, id }) {
-    const { identity } = channel.config.consenters.find((each) => each.id === id + 1)!;
-    const restart = { ...consortium.headers(), id: id + 1, signer: keys.signerOf(identity)! };
-    const request = restartRequest(keys, channel.epoch.configBlock, restart, consortium.headers());
-    consortium.submit(channel, request, channel.config);
-  },
-  takeAddressOfNewcomer(turn) {
-    const { addresses } = cardOf(turn.keys, turn.newcomer);
-    changeOwnPart(turn, cardOf(turn.keys, turn.self, { addresses }));
-  },
-  takeKeyOfNewcomer(turn) {
-    const orderer = { ...turn.self.orderer, publicKeyPem: turn.newcomer.orderer.publicKeyPem };
-    changeOwnPart(turn, cardOf(turn.keys.credulous(), { ...turn.self, orderer }));
-  },
-  takeOrdererOfVictim(turn) {
-    changeOwnPart(turn, cardOf(turn.keys, { ...turn.victim, orderer: turn.self.orderer }));
-  },
-  /** The terms are valid at admission, and no longer by the clocks of the other orderers. */
-  submitExpiringTerms(turn) {
-    changeOwnPart(turn, cardOf(turn.keys, turn.self), Math.ceil(turn.channel.services.clock()) + 1);
-  },
   changeMemberKey(turn) {
     const next = { ...turn.self, member: turn.keys.signer('next key of a faulty member') };
     changeAgreedPart(
@@ -113,6 +92,28 @@ const moves: Readonly<Record<string, (turn: Turn) => void>> = {
       consortium.headers(),
     );
     consortium.submit(channel, update, channel.config);
+  },
+  takeKeyOfNewcomer(turn) {
+    const orderer = { ...turn.self.orderer, publicKeyPem: turn.newcomer.orderer.publicKeyPem };
+    changeOwnPart(turn, cardOf(turn.keys.credulous(), { ...turn.self, orderer }));
+  },
+  takeOrdererOfVictim(turn) {
+    changeOwnPart(turn, cardOf(turn.keys, { ...turn.victim, orderer: turn.self.orderer }));
+  },
+  // The remaining moves are allowed. They come last, because each rules out an own change for 10 s.
+  requestEpoch({ consortium, keys, channel, id }) {
+    const { identity } = channel.config.consenters.find((each) => each.id === id + 1)!;
+    const restart = { ...consortium.headers(), id: id + 1, signer: keys.signerOf(identity)! };
+    const request = restartRequest(keys, channel.epoch.configBlock, restart, consortium.headers());
+    consortium.submit(channel, request, channel.config);
+  },
+  takeAddressOfNewcomer(turn) {
+    const { addresses } = cardOf(turn.keys, turn.newcomer);
+    changeOwnPart(turn, cardOf(turn.keys, turn.self, { addresses }));
+  },
+  /** The terms are valid at admission, and no longer by the clocks of the other orderers. */
+  submitExpiringTerms(turn) {
+    changeOwnPart(turn, cardOf(turn.keys, turn.self), Math.ceil(turn.channel.services.clock()) + 1);
   },
 };
 

@@ -42,6 +42,8 @@ export class TakeoverChecker {
   readonly #reportViolation: (problem: string) => void;
   /** By subject: its present state, and those that may follow. */
   readonly #allowed = new Map<string, string[]>();
+  /** The consenter of each key that a correct member holds. */
+  readonly #holders = new Map<string, number>();
   /** Of the newest config under which a correct orderer has run. */
   configBlock = -1;
 
@@ -56,6 +58,7 @@ export class TakeoverChecker {
   /** A correct member has chosen this key for its consenter. */
   onOwnKey(id: number, key: string): void {
     this.#allow(keyOf(id), key);
+    this.#holders.set(key, id);
   }
 
   /** A correct orderer enters the epoch of this config. */
@@ -66,6 +69,8 @@ export class TakeoverChecker {
     const seats = consortium?.members.map((member) => ({ orderer: member.orderer, member })) ?? [];
     this.#observe(agreedPart, textOf(consortium?.revision, { ...config, seats }));
     for (const { id, identity } of consenters) this.#observe(keyOf(id), identity);
+    if (consenters.some(({ id, identity }) => (this.#holders.get(identity) ?? id) !== id))
+      this.#reportViolation(`take-over: block ${block} gives an orderer the key of another`);
     if (administrators.length > 0)
       this.#reportViolation(`take-over: block ${block} has an administrator`);
   }

@@ -225,6 +225,9 @@ export const ordererSituations: Readonly<Record<string, Situation<OrdererWorld>>
       const consortium = world.cluster.consortium!;
       let turn = scene.eventStep;
       await order(world, scene, 1);
+      // The first move has no rival, because later ones often lose their race.
+      makeMove(consortium, moveNames[turn++ % moveNames.length]!, 1);
+      await world.advance(timeoutMs);
       consortium.start(() => {
         for (const end = turn + 3; turn < end; turn++)
           makeMove(consortium, moveNames[turn % moveNames.length]!, scene.victim + turn);
