@@ -32,7 +32,7 @@ import {
   encodeExcerpt,
   ownChangeOf,
   parseExcerpt,
-  parseTerms,
+  parseShownTerms,
   passBase,
   type Terms,
 } from './terms.ts';
@@ -167,8 +167,11 @@ export function admitsOrderer(
   ordererKey: string,
   nowMs: number,
 ): boolean {
-  const terms = parseTerms(crypto, termsBytes);
-  if (typeof terms === 'string') return false;
+  const given = approvals.map((each) => ({ ...each, key: canonicalPem(each.key) }));
+  const terms = parseShownTerms(crypto, termsBytes, config.channel, (hash) =>
+    hasQuorum(crypto, config, hash, given),
+  );
+  if (terms === undefined) return false;
   const approved = checkApproved(crypto, config, redeemPass(config, terms), approvals, nowMs);
   const key = canonicalPem(ordererKey);
   return (

@@ -4,14 +4,15 @@
  * the configs of the others.
  */
 
+import { attempt } from '../../base/attempt.ts';
 import { toHex } from '../../base/text.ts';
 import type { ChannelConfig } from '../config/config.ts';
 import { hashBytes, hasRepeats, listedChannelsMax } from '../config/consortium.ts';
 import { consentersMax } from '../config/membership.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { portableSha256 } from '../portable-hashes.ts';
-import { empty, toUtf8 } from '../protobuf.ts';
-import { encodeMessage, readCanonical } from '../protobuf-messages.ts';
+import { empty, equalBytes, toUtf8 } from '../protobuf.ts';
+import { encodeMessage, readCanonical, readMessage } from '../protobuf-messages.ts';
 import { type Agreed, memberWith } from './agreed-part.ts';
 import { type Card, verifyCard } from './card.ts';
 import {
@@ -38,6 +39,8 @@ export const termsBytesMax = 8 * 1024 * 1024;
 const nonceBytes = 24;
 /** An excerpt has the part of its channel, and that of at most one channel which is founded. */
 const excerptPartsMax = 2;
+/** Anyone can make an orderer hash this many, which takes a few milliseconds. */
+const shownPartsMax = 128;
 /** Every own change is smaller. */
 const smallPartBytesMax = 4096;
 /** The beginning of the year 9999, so that commands can print each time as a date. */
@@ -143,10 +146,37 @@ export function parseExcerpt(
   }
 }
 
+/**
+ * For whole terms that anyone can show to an orderer. The result has only the part of this channel, or else the first
+ * one, which may be a pass. Its cards are not verified, and an agreed part is read only if `hasQuorum` is true for the hash.
+ */
+export function parseShownTerms(
+  crypto: Crypto,
+  bytes: Uint8Array,
+  channel: string,
+  hasQuorum: (hash: Uint8Array) => boolean,
+): Terms | undefined {
+  return attempt(() => {
+    const { contents, ...head } = splitTerms(crypto, bytes, 'whole', shownPartsMax);
+    const start = encodeMessage('ChannelTerms', { channel });
+    const isWanted = (each: Uint8Array) => equalBytes(each.subarray(0, start.length), start);
+    const content = contents.find(isWanted) ?? contents[0] ?? empty;
+    const isOwn =
+      content.length <= smallPartBytesMax && readMessage('ChannelTerms', content).card.length > 0;
+    if (!isOwn && !hasQuorum(head.hash)) return undefined;
+    return { ...head, channels: [decodeChannelTerms(content)] };
+  });
+}
+
 /** Leaves the parts encoded. */
-function splitTerms({ sha256 }: Crypto, bytes: Uint8Array, form: 'whole' | 'excerpt') {
+function splitTerms(
+  { sha256 }: Crypto,
+  bytes: Uint8Array,
+  form: 'whole' | 'excerpt',
+  partsMax = 1 + listedChannelsMax,
+) {
   if (bytes.length > termsBytesMax) throw new Error(`it has more than ${termsBytesMax} bytes`);
-  const { parts, ...head } = readCanonical('Terms', bytes, { parts: 1 + listedChannelsMax });
+  const { parts, ...head } = readCanonical('Terms', bytes, { parts: partsMax });
   if (head.nonce.length !== nonceBytes || Math.max(head.createdMs, head.expiresMs) > timeMsMax)
     throw new Error('its nonce or one of its times is malformed');
   if (parts.some(({ hash, content }) => hash.length !== (content.length > 0 ? 0 : hashBytes)))

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { attempt } from '../../base/attempt.ts';
 import { fromBase64, toBase64 } from '../../base/text.ts';
+import { consentersMax } from '../../ledger/config/membership.ts';
 import type { Approval } from '../../ledger/consortium/approvals.ts';
 import { DerReader, encodeElement, tags } from '../../ledger/der.ts';
 import { FileError } from './stored-file.ts';
@@ -22,6 +23,9 @@ export type Introduction = {
 
 /** Anyone can make an orderer read this much. It is enough for about a hundred channels. */
 const shownBytesMax = 256 * 1024;
+/** Enough for an old and a new key of each member. */
+const approvalsMax = 2 * consentersMax;
+const keyBytesMax = 256;
 
 export const introductionFile = (folder: string): string => join(folder, 'introduction.json');
 
@@ -56,9 +60,11 @@ export function unpackProposal(packed: Uint8Array): ShownProposal | undefined {
   const bytes = attempt(() => inflateRawSync(packed, { maxOutputLength: shownBytesMax }));
   const reader = bytes && new DerReader(bytes);
   const terms = reader?.read(tags.octetString);
+  let count = 0;
   const approvals = reader?.readAll(() => {
     const [key, signature] = [reader.read(tags.octetString), reader.read(tags.octetString)];
-    return key && signature && { key: Buffer.from(key).toString(), signature };
+    if (++count > approvalsMax || key === undefined || key.length > keyBytesMax) return undefined;
+    return signature && { key: Buffer.from(key).toString(), signature };
   });
   return terms && approvals && { terms, approvals };
 }

@@ -58,3 +58,8 @@ t.test('introduction: a damaged file is named', async (t) => {
     t.throws(() => readIntroduction(folder), /introduction.json is damaged/);
   }
 });
+
+t.test('introduction: a shown proposal has a bounded number of approvals', async (t) => {
+  const approvals = Array(10_000).fill({ key: 'a', signature: Uint8Array.of(1) });
+  t.ok(unpackProposal(packProposal({ terms: Uint8Array.of(1), approvals })) === undefined);
+});

@@ -240,6 +240,20 @@ t.test('consortium: approved terms or a pass admit only the orderer of their car
   t.match(chain.apply(pass, [beta]), /outdated/);
 });
 
+t.test('consortium: terms that no quorum has approved cost no check of their keys', async (t) => {
+  const chain = ConfigChain.found();
+  const terms = replaceDelta(chain);
+  const key = epsilon.orderer.publicKeyPem;
+  let keys = 0;
+  const publicKey: typeof crypto.publicKey = (pem) => {
+    keys++;
+    return crypto.publicKey(pem);
+  };
+  const [bytes, approvals] = [encodeTerms(terms), approvalsOf(terms, [epsilon])];
+  t.notOk(admitsOrderer({ ...crypto, publicKey }, chain.config, bytes, approvals, key, 0));
+  t.equal(keys, 0);
+});
+
 t.test('consortium: a member cannot pad its request for an epoch', async (t) => {
   const { block } = ConfigChain.found();
   const restart = { id: 4, nonce: headers.nonce, signer: delta.orderer };
