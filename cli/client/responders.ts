@@ -119,5 +119,6 @@ export function urlsOf(
   // The config of a Fabric channel has the addresses for gRPC.
   if (named.length === 0 && kind !== 'fabric')
     named.push(`${new URL(url).protocol}//${formatAddress(host, port)}`);
-  return named.map((endpoint) => inChannelOf(url, endpoint));
+  // A faulty member can list a host that no URL may have.
+  return named.map((endpoint) => inChannelOf(url, endpoint)).filter((each) => URL.canParse(each));
 }

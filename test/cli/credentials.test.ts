@@ -7,9 +7,11 @@ import {
   useCredentials,
   useOrdererKey,
 } from '../../cli/client/credentials.ts';
+import { urlsOf } from '../../cli/client/responders.ts';
 import { makeKey } from '../../cli/network/create-network.ts';
 import type { NextConfig } from '../../ledger/config/config.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
+import { ConfigChain, delta } from '../ledger/consortium/config-chain.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 const home = await makeTempFolder(t);
@@ -36,3 +38,11 @@ t.test(
     t.match(credentialsAt('https://c.invalid')[0], { identity: { id }, guard: Object });
   },
 );
+
+t.test('commands and gateways get no address of a member that is not a URL', async (t) => {
+  const chain = ConfigChain.found();
+  const addresses = { api: 'http://delta.1:8001', transport: 'delta.invalid:7001' };
+  t.equal(chain.apply(chain.proposeOwn(delta, { addresses }), [delta]), 'applied');
+  const counts = chain.config.consenters.map((each) => urlsOf(each, [], chain.config, own).length);
+  t.strictSame(counts, [1, 1, 1, 0]);
+});
