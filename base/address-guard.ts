@@ -29,6 +29,12 @@ export type ResolveName = (name: string) => Promise<readonly LookupAddress[]>;
 
 export const refusedAddressCode = 'ADDRESS_REFUSED';
 
+/**
+ * A process makes two lookups at a time, and cannot cancel them. So all guards share those that are under way: otherwise
+ * two connections to a name whose server is silent would hold up all other names.
+ */
+const openLookups = new Map<string, ReturnType<ResolveName>>();
+
 export class AddressGuard {
   readonly #ownScope: string | undefined;
   readonly #resolveName: ResolveName;
@@ -51,7 +57,10 @@ export class AddressGuard {
 
   /** The allowed IP addresses of a name. Rejects if it has none. */
   async resolve(name: string): Promise<LookupAddress[]> {
-    const found = await this.#resolveName(name);
+    const open =
+      openLookups.get(name) ?? this.#resolveName(name).finally(() => openLookups.delete(name));
+    openLookups.set(name, open);
+    const found = await open;
     const allowed = found.filter(({ address }) => this.check(address) === undefined);
     if (allowed.length > 0) return allowed;
     throw this.check(found[0]?.address ?? '', name) ?? new Error(`${name} has no address`);

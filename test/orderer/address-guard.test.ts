@@ -43,3 +43,16 @@ t.test('transport: gets only the allowed IP addresses of what the config lists',
   t.match(reasons, [/::1 is loopback/, /local.invalid is loopback/, /2130706433 is loopback/]);
   t.strictSame(listed.resolve(0, '0.0.0.0:7001'), [], 'after a move');
 });
+
+t.test('address guard: a silent name server holds one lookup for each name', async (t) => {
+  let lookups = 0;
+  const fail = async (): Promise<never> => {
+    lookups++;
+    throw new Error('no answer');
+  };
+  const resolve = () => new AddressGuard('own.invalid', fail).resolve('slow.invalid');
+  for (const round of [1, 2]) {
+    await Promise.allSettled([resolve(), resolve(), resolve()]);
+    t.equal(lookups, round);
+  }
+});
