@@ -76,10 +76,11 @@ function awaitAccess(
   done: HookHandlerDoneFunction,
 ): void {
   const { channels } = request.server.api;
-  const channel = channels.find(request.location.name)?.port;
+  const find = () => channels.find(request.location.name)?.port;
   // The orderers of the first channel may learn that another one is missing.
-  const listing = channel ?? channels.find()?.port;
-  const check = () => checkAccess(request, reply, channel, listing) as Error | undefined;
+  const listing = find() ?? channels.find()?.port;
+  // The channel may start during the wait, and then its own config decides.
+  const check = () => checkAccess(request, reply, find(), find() ?? listing) as Error | undefined;
   const checking = checkProposal(request.raw.socket, listing);
   if (checking === undefined) done(check());
   else void checking.then(check, check).then(done, done);
