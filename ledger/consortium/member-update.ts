@@ -33,6 +33,7 @@ import {
   ownChangeOf,
   parseExcerpt,
   parseShownTerms,
+  partFor,
   passBase,
   type Terms,
 } from './terms.ts';
@@ -92,7 +93,8 @@ export function validateMemberUpdate(
   crypto: Crypto,
   current: ChannelConfig,
   update: UpdateEnvelope,
-  { blockTimeMs, termsTimeMs }: { readonly blockTimeMs: number; readonly termsTimeMs: number },
+  blockTimeMs: number,
+  termsTimesMs: Readonly<Record<ChannelTerms['kind'], number>>,
 ): ConfigVerdict {
   const { headers, payload, signature } = update;
   const excerpt = excerptIn(update) ?? empty;
@@ -102,6 +104,7 @@ export function validateMemberUpdate(
   );
   if (typeof terms === 'string')
     return rejection('config-invalid', `the proposal is not valid: ${terms}`);
+  const termsTimeMs = termsTimesMs[partFor(terms, current.channel)?.kind ?? 'agreed'];
   const approved = checkApproved(crypto, current, terms, approvals, termsTimeMs);
   if (approved.kind === 'rejected') return approved;
   const next = configAfter(crypto, current, terms);

@@ -40,7 +40,7 @@ export function checkProposedUpdate(
   envelope: Uint8Array,
   blockTimeMs: number,
   findObstacle?: (next: NextConfig) => string | undefined,
-  termsTimeMs = blockTimeMs,
+  termsTimeMs?: number,
 ): ProposalRejection | undefined {
   const verdict = validateUpdate(crypto, configBlock, envelope, blockTimeMs, termsTimeMs);
   if (verdict.kind === 'rejected') return verdict;

@@ -52,14 +52,14 @@ import { empty, equalBytes } from '../protobuf.ts';
 /**
  * Validates a config envelope against the config in force, which `configBlock` contains.
  * `blockTimeMs` is the agreed time of the block that would contain the envelope. Terms must not have
- * expired at `termsTimeMs`.
+ * expired at `termsTimeMs`, which is only given before the envelope is ordered.
  */
 export function validateUpdate(
   crypto: Crypto,
   configBlock: Uint8Array,
   envelope: Uint8Array,
   blockTimeMs: number,
-  termsTimeMs = blockTimeMs,
+  termsTimeMs?: number,
 ): ConfigVerdict {
   const currentConfig = configOf(crypto, configBlock);
   if (currentConfig.kind === 'fabric') {
@@ -72,8 +72,13 @@ export function validateUpdate(
   }
   const outdated = checkSequence(currentConfig, update.config);
   if (outdated !== undefined) return outdated;
-  if (excerptIn(update) !== undefined)
-    return validateMemberUpdate(crypto, currentConfig, update, { blockTimeMs, termsTimeMs });
+  if (excerptIn(update) !== undefined) {
+    // Voters check the expiry by the time of the epoch. An own change that failed only afterwards would pause the
+    // order without counting for the limit of its member, who can sign any number of them.
+    const own = termsTimeMs ?? timeOfBlock(parseBlock(configBlock)!);
+    const termsTimesMs = { own, agreed: termsTimeMs ?? blockTimeMs };
+    return validateMemberUpdate(crypto, currentConfig, update, blockTimeMs, termsTimesMs);
+  }
   const { statement } = update.approved;
   const isStatementFor = (purpose: Purpose) =>
     equalBytes(statement, statementFor(purpose, crypto, configBlock, currentConfig, update.config));

@@ -64,7 +64,7 @@ export class ProposedConfigs {
 
   /**
    * A batch must not become invalid with time, or it would hold up its origin until the next epoch. So if the terms
-   * in a peer's batch have expired in this epoch, the time of the block decides.
+   * in a peer's batch have expired in this epoch, they get a vote, and `validateUpdate` decides.
    */
   #check(
     envelope: Uint8Array,

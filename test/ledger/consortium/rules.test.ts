@@ -6,7 +6,11 @@ import { encodeUpdate, parseUpdate } from '../../../ledger/config/update-envelop
 import { withCard, withOwnParts, withoutSeat } from '../../../ledger/consortium/agreed-part.ts';
 import { decodeCard } from '../../../ledger/consortium/card.ts';
 import { foundedBlocks } from '../../../ledger/consortium/history.ts';
-import { admitsOrderer, encodeMemberUpdate } from '../../../ledger/consortium/member-update.ts';
+import {
+  admitsOrderer,
+  encodeMemberUpdate,
+  memberUpdate,
+} from '../../../ledger/consortium/member-update.ts';
 import {
   changeOf,
   encodeExcerpt,
@@ -20,7 +24,7 @@ import {
 import { nodeCrypto as crypto } from '../../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../../ledger/envelope.ts';
 import { empty } from '../../../ledger/protobuf.ts';
-import { configUpdate, restartRequest } from '../../../ledger/updates/update.ts';
+import { configUpdate, restartRequest, validateUpdate } from '../../../ledger/updates/update.ts';
 import { approvalsOf, type Party, termsOf } from '../../support/consortium-parties.ts';
 import {
   alpha,
@@ -267,4 +271,16 @@ t.test('consortium: a member cannot pad its request for an epoch', async (t) => 
     encodeUpdate(update.headers, config, { ...approved, approvals }, sender),
   ])
     t.match(new ConfigChain(block).submit(envelope), /one approval/);
+});
+
+t.test('consortium: an own change for which orderers vote takes effect', async (t) => {
+  const chain = ConfigChain.found();
+  const [early, late] = [delta, gamma].map((party) =>
+    termsOf(crypto, [ownChangeOf(chain.config, card(party))], { expiresMs: chain.timeMs - 1 }),
+  ) as [Terms, Terms];
+  const update = memberUpdate(crypto, chain.config, early, approvalsOf(early, [delta]), headers);
+  const atOrigin = validateUpdate(crypto, chain.block, update, chain.timeMs, chain.timeMs);
+  t.match(atOrigin, { why: /expired/ });
+  t.equal(chain.submit(update), 'applied');
+  t.match(chain.apply(late, [gamma]), /expired/, 'the next config ends it');
 });

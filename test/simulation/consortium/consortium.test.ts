@@ -52,4 +52,12 @@ t.test('consortium: terms that expire on their way do not hold up their orderer'
   t.ok(hasConfig());
   await scenario.recover();
   t.notOk(hasConfig());
+  t.equal(scenario.channelOf(1).config.sequence, 1, 'the pause counts for the daily limit');
+});
+
+t.test('consortium: a padded request begins no epoch', async (t) => {
+  const { scenario, consortium } = await start();
+  for (const choice of [0, 1]) makeMove(consortium, 'padEpochRequest', choice);
+  await scenario.advance(500);
+  t.equal(scenario.channelOf(1).config.sequence, 0);
 });

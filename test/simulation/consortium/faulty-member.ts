@@ -49,6 +49,13 @@ function changeAgreedPart(
     consortium.apply(channel, { terms, approvals: [...own, ...others] });
 }
 
+function askForEpoch({ consortium, keys, channel, id }: Turn, headers = consortium.headers()) {
+  const { identity } = channel.config.consenters.find((each) => each.id === id + 1)!;
+  const restart = { ...consortium.headers(), id: id + 1, signer: keys.signerOf(identity)! };
+  const request = restartRequest(keys, channel.epoch.configBlock, restart, headers);
+  consortium.submit(channel, request, channel.config);
+}
+
 const moves: Readonly<Record<string, (turn: Turn) => void>> = {
   changeMemberKey(turn) {
     const next = { ...turn.self, member: turn.keys.signer('next key of a faulty member') };
@@ -100,13 +107,12 @@ const moves: Readonly<Record<string, (turn: Turn) => void>> = {
   takeOrdererOfVictim(turn) {
     changeOwnPart(turn, cardOf(turn.keys, { ...turn.victim, orderer: turn.self.orderer }));
   },
-  // The remaining moves are allowed. They come last, because each rules out an own change for 10 s.
-  requestEpoch({ consortium, keys, channel, id }) {
-    const { identity } = channel.config.consenters.find((each) => each.id === id + 1)!;
-    const restart = { ...consortium.headers(), id: id + 1, signer: keys.signerOf(identity)! };
-    const request = restartRequest(keys, channel.epoch.configBlock, restart, consortium.headers());
-    consortium.submit(channel, request, channel.config);
+  padEpochRequest(turn) {
+    const nonce = turn.consortium.cluster.random.nonces.bytes(1000);
+    askForEpoch(turn, { timestampMs: 0, nonce });
   },
+  // The remaining moves are allowed. They come last, because each rules out an own change for 10 s.
+  requestEpoch: (turn) => askForEpoch(turn),
   takeAddressOfNewcomer(turn) {
     const { addresses } = cardOf(turn.keys, turn.newcomer);
     changeOwnPart(turn, cardOf(turn.keys, turn.self, { addresses }));
