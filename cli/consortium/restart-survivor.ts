@@ -122,6 +122,10 @@ export async function storeBlock(base: StoppedChain, config: VerifiedConfig, sur
   } else {
     // This fails if another orderer has delivered the block meanwhile.
     if (isMadeFor(base, state)) await contact.ask({ kind: 'announce', blocks });
+    else if (state.height === config.block)
+      survivor.print(
+        `Your orderer has started again since the proposal, so it votes in ${config.channel} only after a quorum of others has begun a new epoch. If too few of them vote, finish this restart, and then propose another one.`,
+      );
     await ask({ kind: 'append', blocks });
   }
   await survivor.recordOf(config).forget();

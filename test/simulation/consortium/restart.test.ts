@@ -121,7 +121,7 @@ t.test('restart by file: a member signs one block for each restart', async (t) =
 });
 
 t.test('restart by file: a restored orderer does not vote again in the same epoch', async (t) => {
-  const { scenario, join, file, stated, turn, goRound, approve, apply } = await loseTwo();
+  const { scenario, join, file, stated, printed, turn, goRound, approve, apply } = await loseTwo();
   const signed = await approve(await goRound(file, [0, 3]), correct);
   const orderer = scenario.orderers[0]!;
   const restore = orderer.storage.snapshot();
@@ -136,6 +136,7 @@ t.test('restart by file: a restored orderer does not vote again in the same epoc
     [0, 3].map((id) => scenario.replicaOf(id).recovering),
     [true, false],
   );
+  t.equal(printed.filter((line) => line.includes('has started again')).length, 1);
   await join();
 });
 
