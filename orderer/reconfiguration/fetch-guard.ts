@@ -214,27 +214,34 @@ export class FetchGuard {
     const { remoteChains, crypto, timers, isSelf } = this.#dependencies;
     const witnesses = new Set<Consenter>();
     const others = config.consenters.filter((consenter) => !this.#isClosed && !isSelf(consenter));
-    // An address counts once, also if an earlier consenter had it. But a liar can list the address of a correct
-    // orderer as its own, so there the key decides.
+    // An address counts once, because an owner's orderer may answer without proving its key. But it is asked for each
+    // consenter that has it: a liar can list the address of a correct orderer as its own.
+    const counted = new Set<string>();
     const owners = new Map(
       others.flatMap((consenter) =>
         remoteChains
           .addressesOf(consenter)
-          .map((url) => [this.#chainAt(url, consenter.addresses && consenter), consenter] as const),
+          .map(
+            (url) =>
+              [this.#chainAt(url, consenter.addresses && consenter), { url, consenter }] as const,
+          ),
       ),
     );
     const startMs = timers.nowMs();
     const verdict = new Promise<boolean>((resolve) => {
       const decide = (): void => {
         if (witnesses.size > b) resolve(true);
-        else if (new Set(owners.values()).size <= b) resolve(false);
+        else if (new Set([...owners.values()].map(({ consenter }) => consenter)).size <= b)
+          resolve(false);
       };
-      for (const [chain, consenter] of owners)
+      for (const [chain, { url, consenter }] of owners)
         void readHeaders(crypto, chain, block.number, 1)
           .catch(() => [])
           .then(([found]) => {
-            if (found !== undefined && toHex(found.hash) === block.hash) witnesses.add(consenter);
-            else owners.delete(chain);
+            if (found && toHex(found.hash) === block.hash && !counted.has(url)) {
+              witnesses.add(consenter);
+              counted.add(url);
+            } else owners.delete(chain);
             decide();
           });
       decide();

@@ -26,7 +26,7 @@ const restarted = [
 ];
 const tipOf = (blocks: readonly Uint8Array[]) => toHex(toNewBlock(blocks.at(-1)!).headerHash);
 
-/** Starts orderer `self`. `served`: by address, which begins with the number of the consenter. */
+/** Starts orderer `self`. `served`: by address, which has the numbers of its consenters. */
 async function follow(
   t: Test,
   self: number,
@@ -49,7 +49,7 @@ async function follow(
     timers: { ...systemTimers, nowMs: () => nowMs, after },
     remoteChains: {
       addresses,
-      addressesOf: ({ id }) => addresses().filter((address) => address.startsWith(`${id}`)),
+      addressesOf: ({ id }) => addresses().filter((address) => address.includes(`${id}`)),
       open: (name) => ({
         ...{ name, oldest: oldest[name] ?? 0, close() {} },
         height: async () => served[name]!.length,
@@ -122,6 +122,18 @@ t.test('fetch guard: takes no block that hashes do not link to the named tip', a
     guard.follow({ number: named.length - 1, hash: tipOf(named) });
     t.equal(await findTip(), tipOf(chain.blocks.slice(0, 1)));
   }
+});
+
+t.test('fetch guard: an address is one witness, however many consenters have it', async (t) => {
+  const listed = new ModelChain('byzantine', entries.slice(0, 4));
+  listed.appendConfig(listed.update({ settings: { strictBlocks: true, hardened: true } }));
+  const published = entries.slice(0, 4).map((entry) => ({
+    ...entry,
+    addresses: { api: `http://h${entry.id}.example:8001`, transport: `h${entry.id}.example:7001` },
+  }));
+  listed.appendConfig(listed.update({ consenters: published }));
+  const { findTip } = await follow(t, 6, { '1 and 2': listed.blocks });
+  t.equal(await findTip(), tipOf(chain.blocks.slice(0, 1)));
 });
 
 /** Its blocks can be confirmed only by an anchor, because one of the four first consenters is left. */
