@@ -15,6 +15,7 @@ import type { ChannelSurvey } from '../restart/survey-types.ts';
 import { Failure } from '../terminal/failure.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
 import { genesisOf } from './chains.ts';
+import type { LossNotes } from './restart-losses.ts';
 import { isMadeFor, lostIn, nameOrderers, type StoppedChain } from './restart-terms.ts';
 
 export type Survivor = Machine & {
@@ -28,6 +29,7 @@ export type Survivor = Machine & {
   signerIn(config: VerifiedConfig): Signer;
   /** The restart block that this survivor has stated, and that the members may have signed since. */
   recordOf(config: VerifiedConfig): SignedRecord;
+  lossNotesOf(config: VerifiedConfig): LossNotes;
   print(text: string): void;
   confirm(): Promise<boolean>;
 };
@@ -129,4 +131,5 @@ export async function storeBlock(base: StoppedChain, config: VerifiedConfig, sur
     await ask({ kind: 'append', blocks });
   }
   await survivor.recordOf(config).forget();
+  await survivor.lossNotesOf(base.shown).forget();
 }

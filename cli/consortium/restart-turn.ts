@@ -6,6 +6,7 @@ import { describePlan } from '../restart/losses.ts';
 import { prepareChannels } from '../restart/procedure.ts';
 import type { ChainEnd } from '../restart/survey-types.ts';
 import { refusal } from './chains.ts';
+import { noteLoss } from './restart-losses.ts';
 import { findSilent } from './restart-member.ts';
 import { findStatedBlocks, withStatement } from './restart-parts.ts';
 import { openChannel, type Survivor, stillOrders } from './restart-survivor.ts';
@@ -65,7 +66,10 @@ export async function takeTurn(terms: RestartTerms, survivor: Survivor, isDryRun
   const channels = [];
   for (const base of bases) channels.push(await findStopped(terms, base, survivor, isDryRun));
   const plans: { channel: string; plan: RestartPlan }[] = [];
-  const onPlan = (channel: string, plan: RestartPlan) => void plans.push({ channel, plan });
+  const onPlan = (chain: CommonChain, plan: RestartPlan) => {
+    plans.push({ channel: chain.config.channel, plan });
+    return noteLosses(survivor, chain, plan);
+  };
   const risks = ['Your orderer votes no more until the restart is finished.'];
   const options = { ...survivor, isDryRun, lostOption: '--without', risks, onPlan } as const;
   const prepared = await prepareChannels(options, channels);
@@ -84,7 +88,8 @@ export async function takeTurn(terms: RestartTerms, survivor: Survivor, isDryRun
       awaited.push(...restart.awaited);
       continue;
     }
-    const losses = hasStated(terms, chain, survivor) ? repeated : listLosses(channel, ownPlans);
+    const claims = hasStated(terms, chain, survivor) ? repeated : listClaims(channel, ownPlans);
+    const losses = [survivor.lossNotesOf(chain.config).read(), claims].filter(Boolean).join('\n');
     const block = await commit(terms, base, survivor, restart, chain);
     const find = () => findStatedBlocks(result, base).find((each) => equalBytes(each.block, block));
     const signer = survivor.signerIn(chain.config);
@@ -98,8 +103,24 @@ export async function takeTurn(terms: RestartTerms, survivor: Survivor, isDryRun
 /** Once a block is remembered, the procedure reads no journals. */
 const repeated = 'This statement replaces a missing one. Ask which losses that one has named.';
 
-function listLosses(channel: string, plans: readonly RestartPlan[]): string {
-  const texts = plans.map((plan) => describePlan(channel, { ...plan, kept: [] }, false).join('\n'));
+async function noteLosses(survivor: Survivor, { config }: CommonChain, plan: RestartPlan) {
+  const notes = survivor.lossNotesOf(config);
+  const lines = describePlan(config.channel, { ...plan, kept: [], disregarded: [] }, false);
+  await noteLoss(notes, lines.join('\n'));
+  // Those may take part again in a later turn, and then the signers need no --without.
+  const omitted = nameOrderers(config, survivor.without);
+  if (omitted && plan.kept.length > 0)
+    await noteLoss(
+      notes,
+      `Blocks were kept without the journal of ${omitted}, which may have had others.`,
+    );
+}
+
+/** The losses that orderers have claimed without evidence. */
+function listClaims(channel: string, plans: readonly RestartPlan[]): string {
+  const texts = plans.map((plan) =>
+    describePlan(channel, { ...plan, kept: [], losses: [] }, false).join('\n'),
+  );
   return [...new Set(texts)].filter(Boolean).join('\n');
 }
 

@@ -26,6 +26,7 @@ import { askYesOrNo } from '../terminal/question.ts';
 import { type ApproveFlags, checkOwnCards, confirmSigning } from './approve.ts';
 import { type Chain, followChains, genesisOf, refusal } from './chains.ts';
 import { formatProposal, type Proposal, writeProposal } from './proposal-file.ts';
+import { openLossNotes } from './restart-losses.ts';
 import { signRestart } from './restart-member.ts';
 import { completeBlock } from './restart-parts.ts';
 import { type Survivor, storeBlock, surveyChannels } from './restart-survivor.ts';
@@ -87,6 +88,7 @@ function openSurvivor(firstChannel: string, flags: RestartFlags): Survivor {
     },
     signerIn: ({ consenters }) => findSigner(key, consenters.find(({ id }) => id === own)!)!,
     recordOf: recordOf('orderer'),
+    lossNotesOf: (config) => openLossNotes(networkHome(), config),
     print: console.error,
     async confirm() {
       const answer = flags.yes || (await askYesOrNo('Go on?'));

@@ -63,7 +63,8 @@ export type Restart = RestartConsent & {
   readonly confirm?: () => Promise<boolean>;
   /** Sentences about the risks that only this kind of network has. */
   readonly risks: readonly string[];
-  readonly onPlan?: (channel: string, plan: RestartPlan) => void;
+  /** Called with each accepted plan, before it is carried out. */
+  readonly onPlan?: (chain: CommonChain, plan: RestartPlan) => Promise<void>;
   /** Defined only for a single channel. */
   readonly peers?: PeerChains;
 };
@@ -102,8 +103,10 @@ export async function prepareChannels(
   const prepared: PreparedChannel[] = [];
   for (const channel of channels) {
     const { restart } = channel;
-    const checkPlan: CheckPlan = async (chain, plan) =>
+    const checkPlan: CheckPlan = async (chain, plan) => {
       throwFailures(await showPlan({ ...options, print }, { ...channel, chain }, plan, true));
+      await options.onPlan?.(chain, plan);
+    };
     prepared.push({ restart, checkPlan, chain: await restart.keepVotedBlocks(checkPlan) });
   }
   return prepared;
@@ -111,7 +114,7 @@ export async function prepareChannels(
 
 /** Prints what the plan would give up, and returns a Failure for each loss that is not accepted. */
 async function showPlan(
-  { print, acceptedLosses, isDryRun, lostOption, peers, onPlan }: Restart,
+  { print, acceptedLosses, isDryRun, lostOption, peers }: Restart,
   channel: ChannelToRestart,
   plan: RestartPlan,
   hasChanged: boolean,
@@ -124,7 +127,6 @@ async function showPlan(
     );
   const peerHeight = hasChanged ? 0 : (peers?.height ?? 0);
   print(describePlan(config.channel, plan, isDryRun).join('\n'));
-  onPlan?.(config.channel, plan);
   print(
     await describeRisks(channel, {
       config,

@@ -156,6 +156,23 @@ t.test('restart by file: the signers read what too few are left to keep', async 
   t.ok(members.printed.length < 99 && !members.printed.join().includes('\x1b'));
 });
 
+t.test('restart by file: the signers read what was given up in an earlier turn', async (t) => {
+  const { scenario, administrator, turn, printed, ...members } = await startMembers();
+  members.killAllAndKeep(1);
+  const file = await members.propose(0);
+  for (const id of [1, 2, 3]) await turn(file, id);
+  const forge = () => forgeBlock(scenario.orderers[3]!, [scenario.clients.createEnvelope()]);
+  for (const id of [2, 3]) administrator.lies.set(id, reportInstead(forge));
+  await turn(file, 0, { acceptedLosses: [4] });
+  administrator.lies.clear();
+  await turn(file, 1, withoutLiar);
+  const ready = await members.goRound(await members.propose(0), all);
+  printed.length = 0;
+  await members.approve(ready, [2]);
+  t.match(printed.join('\n'), /blocks of consenter 4 may have been answered/);
+  t.match(printed.join('\n'), /kept without the journal of party-3/);
+});
+
 for (const name of ['reports a valid block of its own', 'refuses sign']) {
   t.test(`restart by file: keeps each answer although a member ${name}`, async (t) => {
     const { scenario, administrator, answer, goRound, ...members } = await startMembers();

@@ -34,6 +34,14 @@ function createRecord() {
   return { file: 'the record', read: () => block, find, remember, forget: () => remember() };
 }
 
+function createNotes() {
+  let text = '';
+  const write = async (next: string) => {
+    text = next;
+  };
+  return { read: () => text, write, forget: () => write('') };
+}
+
 export async function startMembers(n = 4) {
   const channel = await startChannel('byzantine', { ...consortiumProfile(), n, spares: 0 });
   const { scenario, administrator: lines } = channel;
@@ -42,6 +50,7 @@ export async function startMembers(n = 4) {
   const { parties, checker: takeovers } = cluster.consortium!;
   const root = rootOf(keys, cluster.genesisBlock);
   const [stated, signed] = [parties.map(createRecord), parties.map(createRecord)];
+  const notes = parties.map(createNotes);
   const printed: string[] = [];
   let proposals = 0;
 
@@ -56,6 +65,7 @@ export async function startMembers(n = 4) {
     ],
     signerIn: () => parties[index]!.orderer,
     recordOf: () => stated[index]!,
+    lossNotesOf: () => notes[index]!,
     print: (text) => void printed.push(text),
     confirm: async () => true,
     ...flags,
