@@ -52,6 +52,7 @@ t.test('access: every read of a channel needs the role reader', async (t) => {
   t.ok(reads.length > 30);
   for (const path of reads) {
     const isForOperators = /\/(installation|restart\/blocks)$/.test(path);
+    const other = path === '/v1/deletion-challenge' ? 'not-an-administrator' : 'not-a-reader';
     const target = url + path.replace('{channel}', 'main').replaceAll(/\{\w+\}/g, '0');
     const results = [undefined, 'wrong', 'suspended'].map((token) =>
       outcome(target, { headers: bearer(token) }),
@@ -61,7 +62,7 @@ t.test('access: every read of a channel needs the role reader', async (t) => {
       [
         '401 no-credentials',
         '401 no-credentials',
-        isForOperators ? '403 not-an-operator' : '403 not-a-reader',
+        isForOperators ? '403 not-an-operator' : `403 ${other}`,
       ],
       path,
     );
