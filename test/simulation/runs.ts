@@ -71,7 +71,16 @@ export function runsForMutants(models: readonly FaultModelName[]): Generator<Run
   return models.every((model) => model === 'byzantine')
     ? endlessRuns(models, 0n, {
         attacksPerRound: 0,
-        omitted: ['large', 'largest', 'wide-area', 'power-cuts', 'models', 'search', 'consortium', 'proofs'],
+        omitted: [
+          'large',
+          'largest',
+          'wide-area',
+          'power-cuts',
+          'models',
+          'search',
+          'consortium',
+          'proofs',
+        ],
       })
     : endlessRuns(models, 1n, {
         attacksPerRound: 8,

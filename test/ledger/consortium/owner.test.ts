@@ -16,12 +16,10 @@ const [owner, second, spare] = [newAdministrator(), newAdministrator(), newAdmin
 const spares = [{ administrator: 1, identity: spare.identity }];
 
 function ownedChain(administrators = [owner], hardened = true): ConfigChain {
-  const consenters = four
-    .with(1, epsilon)
-    .map((each, index) => ({
-      ...consenterOf(card(each), index + 1, 'OrdererMSP'),
-      addresses: undefined,
-    }));
+  const consenters = four.with(1, epsilon).map((each, index) => ({
+    ...consenterOf(card(each), index + 1, 'OrdererMSP'),
+    addresses: undefined,
+  }));
   return new ConfigChain(
     makeGenesis({
       ...headers,
