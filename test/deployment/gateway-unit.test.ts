@@ -2,6 +2,7 @@
  * Installs a gateway by the steps of docs/coordination-deployment.md, and runs the command of its unit.
  * The paths of the system are in a temporary folder, and the gateway runs as the user of this test.
  */
+import { strict as assert } from 'node:assert';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync, mkdirSync, readFileSync } from 'node:fs';
@@ -25,7 +26,7 @@ t.test(
       content
         .replace(/\/(etc|var\/lib)\//g, `${folder}$&`)
         .replaceAll('/opt/verbatim', root)
-        .replace(/10\.0\.0\.(\d):8001/g, (_, id) => `${hostOf(Number(id))}:${apiPort}`)
+        .replace(/\bh(\d):8001/g, (_, id) => `${hostOf(Number(id))}:${apiPort}`)
         .replace('127.0.0.1:9181', operations);
     for (const path of ['etc/default', 'etc/systemd/system', 'var/lib/verbatim-gateway'])
       mkdirSync(join(folder, path), { recursive: true });
@@ -53,6 +54,8 @@ t.test(
       `VERBATIM_GATEWAY_LISTEN=${clients}`,
       `PATH=${dirname(process.execPath)}`,
     ];
+    // Otherwise the gateway would look for the hosts of the manual.
+    assert(variables.includes(`VERBATIM_API=${urls.join().replaceAll('https://', '')}`));
     const gateway = spawn('env', ['-i', ...variables, ...commandOf(unit)], {
       stdio: ['ignore', 'ignore', 'pipe'],
     });
