@@ -122,8 +122,9 @@ export async function fetchNetworkState(
   home: string,
   id: number,
   url: string,
+  isJoining = existsSync(joiningFile(ordererHome(home, id))),
 ): Promise<OrdererState> {
-  const first = await fetchChannelState(url, id, existsSync(joiningFile(ordererHome(home, id))));
+  const first = await fetchChannelState(url, id, isJoining);
   const added = findAddedChannels(home);
   if (added.length === 0 || first.state === 'unreachable' || first.isOpening) return first;
   const joined = await listChannels(url).catch(() => undefined);

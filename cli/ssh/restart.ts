@@ -76,7 +76,8 @@ export async function restartBySsh(
   });
   for (const { id, destination, card } of orderers) {
     await retirePredecessor(home, id, { destination, key: card.ordererKey });
-    await waitForState(id, () => fetchNetworkState(home, id, card.addresses.api), {
+    // The restart block lists it, although it says otherwise until it has copied the chain.
+    await waitForState(id, () => fetchNetworkState(home, id, card.addresses.api, false), {
       advice: adviseAbout(id, destination),
     });
   }
