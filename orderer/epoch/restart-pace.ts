@@ -4,6 +4,10 @@
  * with each further one within a day. No correct orderer admits or attests a config that breaks this rule. A member's
  * change of its own part is recorded as a restart of its consenter, so both share the limit.
  *
+ * A consortium has a second limit. Each restart adds a config block for ever, and anchors and proposals contain all of
+ * them. At the daily limit, one faulty member could make these files too large within months, and then no change could
+ * be proposed any more. So a member that has restarted often within a year gets only one restart a week.
+ *
  * The times of earlier restarts are those of their blocks, which the primary chooses. A faulty one could date each
  * restart back, so that none counts as one of today. Therefore such epochs begin with each consenter as primary in turn.
  */
@@ -18,6 +22,11 @@ const firstIntervalMs = 10_000;
 
 /** A disk that fails, or an operator who tries several backups, causes a few restarts in a row. */
 const promptRestartsMax = 4;
+
+const yearMs = 365 * dayMs;
+const weekMs = 7 * dayMs;
+/** A monthly change of keys leaves twenty restarts for failures. */
+const yearlyRestartsMax = 32;
 
 /** The view in which the replicas begin to order. It is 0 unless the restart of a consenter has begun the epoch. */
 export function firstViewOf({ config, timeMs }: Pick<Epoch, 'config' | 'timeMs'>): View {
@@ -54,12 +63,19 @@ export function findRestartObstacle(
       ({ id, mspId }) =>
         id === restarted.id && (next.consortium === undefined || mspId === restarted.mspId),
     );
-    const restartMs = same?.lastRestart?.timeMs;
-    if (restartMs !== undefined && restartMs > timeMs - dayMs) times.add(restartMs);
+    if (same?.lastRestart !== undefined) times.add(same.lastRestart.timeMs);
   }
-  if (times.size < promptRestartsMax) return undefined;
-  const intervalMs = firstIntervalMs * 2 ** (1 + times.size - promptRestartsMax);
-  const waitMs = Math.max(...times) + intervalMs - timeMs;
-  if (waitMs <= 0) return undefined;
-  return `consenter ${restarted.id} was restarted ${times.size} times within a day, and may restart again in ${Math.ceil(waitMs / 1000)} s`;
+  const lastMs = [...times].reduce((latest, each) => Math.max(latest, each), 0);
+  const countWithin = (periodMs: number) =>
+    [...times].filter((at) => at > timeMs - periodMs).length;
+  const findWait = (count: number, period: string, intervalMs: number) =>
+    timeMs < lastMs + intervalMs
+      ? `consenter ${restarted.id} was restarted ${count} times within a ${period}, and may restart again in ${Math.ceil((lastMs + intervalMs - timeMs) / 1000)} s`
+      : undefined;
+
+  const [inYear, inDay] = [countWithin(yearMs), countWithin(dayMs)];
+  if (next.consortium !== undefined && inYear >= yearlyRestartsMax)
+    return findWait(inYear, 'year', weekMs);
+  if (inDay < promptRestartsMax) return undefined;
+  return findWait(inDay, 'day', firstIntervalMs * 2 ** (1 + inDay - promptRestartsMax));
 }

@@ -15,11 +15,12 @@ function restarted(current: ChannelConfig, id: number, timeMs: number): ChannelC
   return { ...current, consenters };
 }
 
-/** Consenter 1 asks for a restart every ten seconds. */
-function restartForMs(durationMs: number) {
-  const configs = [{ consenters: [{ id: 1 }, { id: 2 }] } as unknown as ChannelConfig];
+/** Consenter 1 asks for a restart again and again. */
+function restartForMs(durationMs: number, { stepMs = 10_000, isConsortium = false } = {}) {
+  const first = { consenters: [{ id: 1 }, { id: 2 }], ...(isConsortium && { consortium: {} }) };
+  const configs = [first as unknown as ChannelConfig];
   const seconds: number[] = [];
-  for (let timeMs = 0; timeMs < durationMs; timeMs += 10_000) {
+  for (let timeMs = 0; timeMs < durationMs; timeMs += stepMs) {
     const next = restarted(configs.at(-1)!, 1, timeMs);
     if (findRestartObstacle(configs, next, timeMs) !== undefined) continue;
     configs.push(next);
@@ -55,6 +56,16 @@ t.test(
     t.equal(Math.max(...seconds.map(countFrom)), 16);
   },
 );
+
+t.test('restart pace: a member of a consortium adds at most 84 configs a year', async (t) => {
+  const stepMs = dayMs / 4;
+  const { seconds } = restartForMs(2 * 365 * dayMs, { stepMs, isConsortium: true });
+  const days = seconds.map((at) => (at * 1000) / dayMs);
+  t.strictSame(days.slice(30, 34), [7.5, 7.75, 14.75, 21.75]);
+  t.equal(days.filter((day) => day < 365).length, 83);
+  t.equal(days.filter((day) => day >= 365).length, 52);
+  t.equal(restartForMs(30 * dayMs, { stepMs }).seconds.length, 120, 'an owner has no such limit');
+});
 
 t.test(
   'restart pace: the first primary rotates after a restart, where a primary may lie',

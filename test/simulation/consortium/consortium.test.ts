@@ -1,5 +1,6 @@
 /** A faulty member on whole orderers. The checkers of `Scenario` make each call throw if it succeeds. */
 import t from 'tap';
+import { dayMs } from '../epoch-checker.ts';
 import { Scenario } from '../scenario.ts';
 import { makeMove, moveNames } from './faulty-member.ts';
 import { consortiumProfile } from './simulated-consortium.ts';
@@ -39,6 +40,20 @@ t.test('consortium: own changes and new epochs share one limit', async (t) => {
     await scenario.advance(500);
   }
   t.equal(scenario.channelOf(1).config.sequence, 4);
+});
+
+t.test('consortium: a member cannot fill the chain with configs', async (t) => {
+  const { scenario, consortium } = await start();
+  for (let day = 1; day <= 40; day++) {
+    scenario.cluster.skipTime(dayMs);
+    await scenario.advance(3000);
+    makeMove(consortium, day % 2 === 0 ? 'takeAddressOfNewcomer' : 'requestEpoch', 1);
+    await scenario.advance(500);
+  }
+  t.equal(scenario.channelOf(1).config.sequence, 33, 'one a day, and after 32 one a week');
+  consortium.start(() => {});
+  await consortium.finish();
+  t.notOk(scenario.cluster.checker.members.includes(0), 'the others can still remove it');
 });
 
 t.test('consortium: terms that expire on their way do not hold up their orderer', async (t) => {
