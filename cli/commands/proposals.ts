@@ -34,7 +34,18 @@ function proposing(name: string, description: string, example: string) {
 const proposingForChannel = (...texts: Parameters<typeof proposing>) =>
   proposing(...texts).option('--channel <name>', "the channel (default: the network's first)");
 
-type Flags = { readonly days: number; readonly channel?: string };
+/** The configs of many channels may not fit into one file, and a faulty member can add to them. */
+const proposingForAll = (...texts: Parameters<typeof proposing>) =>
+  proposing(...texts).option(
+    '--only <channels...>',
+    'change the first channel and only these further ones (default: all)',
+  );
+
+type Flags = {
+  readonly days: number;
+  readonly channel?: string;
+  readonly only?: readonly string[];
+};
 type Configs = readonly VerifiedConfig[];
 
 /** Prints the file to standard output, and its meaning to standard error. */
@@ -59,7 +70,7 @@ function printProposal(
 }
 
 async function proposeForAll(flags: Flags, create: (configs: Configs) => ChannelTerms[]) {
-  printProposal(await fetchConfigs(), flags, create);
+  printProposal(await fetchConfigs(flags.only), flags, create);
 }
 
 async function proposeForOne(flags: Flags, create: (config: VerifiedConfig) => ChannelTerms[]) {
@@ -77,18 +88,26 @@ const network = proposing('network', 'found a network without an owner', 'networ
     printProposal([], flags, () => changes.foundNetwork(flags.channel, cards));
   });
 
-const add = proposing('add', 'add a member and its orderer to all channels', 'add epsilon.card')
+const add = proposingForAll(
+  'add',
+  'add a member and its orderer to all channels',
+  'add epsilon.card',
+)
   .argument('<card>', 'its card')
   .action((file, flags) => {
     const card = readCard(file);
     return proposeForAll(flags, (configs) => changes.addSeat(configs, card));
   });
 
-const remove = proposing('remove', 'remove a member from all channels', 'remove delta')
+const remove = proposingForAll('remove', 'remove a member from all channels', 'remove delta')
   .argument('<member>', aboutMember)
   .action((who, flags) => proposeForAll(flags, (configs) => changes.removeSeat(configs, who)));
 
-const replace = proposing('replace', 'replace a member or an orderer', 'replace delta zeta.card')
+const replace = proposingForAll(
+  'replace',
+  'replace a member or an orderer',
+  'replace delta zeta.card',
+)
   .argument('<member>', aboutMember)
   .argument('<card>', 'the card of its successor')
   .action((who, file, flags) => {
@@ -96,7 +115,7 @@ const replace = proposing('replace', 'replace a member or an orderer', 'replace 
     return proposeForAll(flags, (configs) => changes.replaceSeat(configs, who, card));
   });
 
-const key = proposing('key', "replace a member's key, even a lost one", 'key beta next.pub')
+const key = proposingForAll('key', "replace a member's key, even a lost one", 'key beta next.pub')
   .argument('<member>', aboutMember)
   .argument('<file>', 'its new public key, which must approve, too')
   .action((who, file, flags) => {

@@ -84,7 +84,10 @@ export function decodeProposal(bytes: Uint8Array): Proposal | undefined {
 export function formatProposal(proposal: Proposal): string {
   const bytes = encodeProposal(proposal);
   if (bytes.length <= proposalBytesMax && decodeProposal(bytes)) return armor(label, bytes);
-  throw new Failure('failed', 'The proposal was not written, because it would be too large.');
+  throw new Failure(
+    'failed',
+    `The proposal was not written, because it would have more than ${proposalBytesMax >> 20} MiB, or too many configs or signatures. With --only, a change of members takes a few channels at a time.`,
+  );
 }
 
 export const writeProposal = (file: string, proposal: Proposal): Promise<void> =>
