@@ -84,6 +84,7 @@ const join = new Command('join')
   .option(...serviceOption)
   .addOption(new Option('--no-start', 'only write its files').conflicts('service'))
   .addOption(anchorOption())
+  .option('--yes', "join an owner's network without asking")
   .addHelpText('after', exampleHelp('verbatim join p --service'))
   .action((files, flags) =>
     onServer((home) =>

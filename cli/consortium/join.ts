@@ -21,6 +21,7 @@ import { findOwnCard } from '../network/card-file.ts';
 import { ordererKeyFile } from '../network/create-network.ts';
 import { channelUrl } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
+import { askYesOrNo } from '../terminal/question.ts';
 import { applyProposal } from './apply.ts';
 import { refusal } from './chains.ts';
 import { holdsKeyOf, installOrderer, nextKeyFile, type OwnPart, ownSettings } from './install.ts';
@@ -43,6 +44,8 @@ export type JoinFlags = {
   /** False if only the files are written. */
   readonly start?: boolean | undefined;
   readonly anchor?: readonly string[] | undefined;
+  /** True if an owner's network is joined without a question. */
+  readonly yes?: boolean | undefined;
 };
 
 type Plan = {
@@ -58,10 +61,11 @@ type Plan = {
 export async function joinNetwork(
   home: string,
   proposal: Proposal | undefined,
-  { service = false, start = true, anchor }: JoinFlags,
+  flags: JoinFlags,
 ): Promise<string> {
+  const { service = false, start = true } = flags;
   if (service) requireServicePossible(home);
-  const { configs, target, change } = makePlan(home, proposal, anchor);
+  const { configs, target, change } = await makePlan(home, proposal, flags);
   const { id, part, keyFolder } = findSeat(home, target);
   const first = configs[0]!;
   const introduction = { urls: otherUrls(first, id), ...(change && { proposal: change }) };
@@ -99,7 +103,11 @@ export async function joinNetwork(
   return `${orderer} is ready at ${part.addresses.api}.`;
 }
 
-function makePlan(home: string, proposal?: Proposal, anchorFiles?: readonly string[]): Plan {
+async function makePlan(
+  home: string,
+  proposal: Proposal | undefined,
+  { anchor: anchorFiles, yes = false }: JoinFlags,
+): Promise<Plan> {
   const planFor = (known: readonly VerifiedConfig[]): Plan => {
     const configs = known.map((config) => newestOf(home, config));
     return { configs, target: configs[0]! };
@@ -120,19 +128,31 @@ function makePlan(home: string, proposal?: Proposal, anchorFiles?: readonly stri
   const valid = review.tallies.flatMap((tally) => tally.valid);
   const approvals = [...new Map(valid.map((approval) => [approval.key, approval])).values()];
   const target = open?.after ?? configs[0]!;
-  if (review.chains[0]!.root === undefined) requireOwnApproval(home, target, approvals);
+  if (review.chains[0]!.root === undefined) await requireOwnConsent(home, target, approvals, yes);
   return { configs, target, change: { ...proposal, approvals } };
 }
 
-/** Anyone can make up a chain that lists this orderer. Without an anchor, only the member's approval vouches for it. */
-function requireOwnApproval(home: string, target: NextConfig, valid: Proposal['approvals']): void {
+/**
+ * Anyone can make up a chain that lists this orderer. Without an anchor, only the member's approval vouches for the
+ * chain. An owner's network takes no approval from a member, so there the operator is asked.
+ */
+async function requireOwnConsent(
+  home: string,
+  target: NextConfig,
+  valid: Proposal['approvals'],
+  isConfirmed: boolean,
+): Promise<void> {
   const card = findOwnCard(home);
   if (card === undefined || valid.some(({ key }) => key === card.memberKey)) return;
   if (target.consortium !== undefined)
     throw refusal(`${card.name} has not approved it, and no anchor proves its chain`);
   console.error(
-    'This network has an owner, and is no consortium. Compare the id of the proposal with that owner.',
+    'This network has an owner, and is no consortium. Anyone can make up such a network, so compare the id of the proposal with its owner.',
   );
+  const answer = isConfirmed || (await askYesOrNo("Run an orderer in this owner's network?"));
+  if (answer === undefined)
+    throw new Failure('usage', 'Nothing was installed, because no answer came. Add --yes to join.');
+  if (!answer) throw new Failure('failed', 'Nothing was installed.');
 }
 
 /** A file that is used again must not undo what has happened since. */

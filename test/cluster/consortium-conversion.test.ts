@@ -82,7 +82,8 @@ t.test(
       await founder.require(['network', 'publish']);
       for (const server of [beta, gamma, delta, alpha]) {
         const id = String(servers.indexOf(server) + 1);
-        await server.require(['join', await agree(['replace', id, server.card], [founder])]);
+        const handOver = await agree(['replace', id, server.card], [founder]);
+        await server.require(['join', handOver], 'y\n');
         client = clientOf(beta);
         if (server !== alpha) await kill(ordererHome(home, Number(id)));
       }
@@ -145,10 +146,10 @@ t.test(
     t.match(await submit(), { code: 7 });
     await change('channel old --remove');
     const renewed = { ...beta, key: next.secret };
-    t.match(
-      await change(`key beta ${next.published}`, [...three, renewed]),
-      /channels main and trade,/,
-    );
+    const changeKey = (flags = '') =>
+      change(`key beta ${next.published}${flags}`, [...three, renewed]);
+    t.match(await changeKey(' --only main'), /channel main,.*orderers of the channel trade as/s);
+    t.match(await changeKey(), /for the channel trade,/);
     await t.rejects(agree(['settings', 'depth=8'], [beta]), /has no say/);
     await change('settings depth=8', [alpha, renewed, gamma]);
     t.match(await gamma.require(['network', 'settings']), /depth +8/);

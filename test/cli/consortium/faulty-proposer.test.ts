@@ -1,13 +1,14 @@
 /** A faulty member makes the files that go round, and gives each party another one. */
-import { writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { approveChange } from '../../../cli/consortium/approve.ts';
-import { addSeat } from '../../../cli/consortium/changes.ts';
+import { addSeat, replaceSeat } from '../../../cli/consortium/changes.ts';
 import { draftChange } from '../../../cli/consortium/draft.ts';
 import { joinNetwork } from '../../../cli/consortium/join.ts';
 import { provideCard } from '../../../cli/consortium/own-card.ts';
 import { otherUrls } from '../../../cli/consortium/own-orderer.ts';
+import { writeProposal } from '../../../cli/consortium/proposal-file.ts';
 import { reviewOn, reviewProposal } from '../../../cli/consortium/review.ts';
 import { rootOf, type VerifiedConfig } from '../../../client/light/configs.ts';
 import { type ConfigContent, encodeConfig } from '../../../ledger/config/encode-config.ts';
@@ -15,11 +16,13 @@ import { encodeFirstBlock } from '../../../ledger/config/genesis.ts';
 import { agreedPartOf, withOwnParts } from '../../../ledger/consortium/agreed-part.ts';
 import { changeOf, ownChangeOf } from '../../../ledger/consortium/terms.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import { serializedIdentity } from '../../../ledger/envelope.ts';
 import {
   formatIntroduction,
   introductionFile,
   readIntroduction,
 } from '../../../orderer/files/introduction.ts';
+import { verbatim } from '../../support/command-line.ts';
 import { cardOf } from '../../support/consortium-parties.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
 import { approved, ProposedChain, parties } from './proposed-chain.ts';
@@ -85,6 +88,21 @@ t.test('join: a server without an anchor takes only what its member has approved
     joinNetwork(home, approved(proposal, by), { start: false });
   await t.rejects(joinWith(parties.slice(1)), /alpha has not approved/);
   t.match(await joinWith(parties), /is installed/);
+});
+
+t.test("join: a member's new server asks before it joins a network with an owner", async (t) => {
+  const { chain, folder, home, card } = await setUp(t);
+  const administrators = [serializedIdentity('delta', delta.member.publicKeyPem)];
+  const config = makeUp({ ...chain.config, consortium: undefined, administrators });
+  const file = join(folder, 'p');
+  const proposal = approved(draftChange([config], replaceSeat([config], '1', card)), [delta]);
+  await writeProposal(file, proposal);
+  const joinWith = (input: string, ...flags: string[]) =>
+    verbatim(['join', file, '--no-start', ...flags], { VERBATIM_HOME: home }, input);
+  t.match(await joinWith(''), { code: 2, stderr: /has an owner.*no answer came/s });
+  t.match(await joinWith('n\n'), { code: 1, stderr: /Nothing was installed/ });
+  t.notOk(existsSync(join(home, 'genesis.block')));
+  t.match(await joinWith('', '--yes'), { code: 0, stdout: /is installed/ });
 });
 
 t.test('join: no address of a member keeps another orderer from starting', async (t) => {
