@@ -25,6 +25,7 @@ import { Failure } from '../terminal/failure.ts';
 import { type Chain, refusal } from './chains.ts';
 import {
   draftBlock,
+  laterConfigsMax,
   type RestartTerms,
   requireConfirmed,
   requireCurrent,
@@ -42,7 +43,6 @@ type Part = Fields<'RestartPart'>;
 
 /** A member adds two parts to a channel, and merged copies may have earlier ones. */
 const partsPerMemberMax = 6;
-const laterConfigsMax = 100;
 
 const decodePart = (bytes: Uint8Array) => attempt(() => readCanonical('RestartPart', bytes));
 

@@ -1,6 +1,7 @@
 /** How a member whose orderer is left reaches the orderers in a restart. It has no I/O of its own, so the simulator runs it, too. */
 import { toHex } from '../../base/text.ts';
 import type { VerifiedConfig } from '../../client/light/configs.ts';
+import { parseBlock } from '../../ledger/block.ts';
 import type { Card } from '../../ledger/consortium/card.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { toUtf8 } from '../../ledger/protobuf.ts';
@@ -66,11 +67,17 @@ export async function openChannel(
   return { restart: new ChannelRestart(surveyor, { print, isDryRun }), survey, state };
 }
 
-export const stillOrders = (channel: string) =>
-  new Failure(
+/**
+ * `--without` does not make a channel count as stopped, or a faulty member could talk another one into stopping an
+ * orderer that the channel needs.
+ */
+export function stillOrders(channel: string, { without }: Survivor): Failure {
+  const advice = ` If it orders only with the vote of orderer ${without.join(' or ')}, which blocks every change, each other member first closes the port of the protocol to that orderer.`;
+  return new Failure(
     'failed',
-    `A quorum of the orderers votes in ${channel}: there is nothing to restart.`,
+    `A quorum of the orderers votes in ${channel}: there is nothing to restart.${without.length > 0 ? advice : ''}`,
   );
+}
 
 /** Changes nothing. `findRoot` gives the anchor of a further channel. */
 export async function surveyChannels(
@@ -102,7 +109,7 @@ export async function surveyChannels(
   const configs = [await survey(first)];
   for (const listed of configs[0]!.consortium?.channels ?? [])
     configs.push(await survey(findRoot(listed.name)));
-  if (stopped.length === 0) throw stillOrders('each channel');
+  if (stopped.length === 0) throw stillOrders('each channel', survivor);
   return { configs, stopped };
 }
 
@@ -130,6 +137,8 @@ export async function storeBlock(base: StoppedChain, config: VerifiedConfig, sur
       );
     await ask({ kind: 'append', blocks });
   }
-  await survivor.recordOf(config).forget();
+  // The file may be that of an earlier restart, and the record that of one which is under way.
+  const record = survivor.recordOf(config);
+  if (record.find(toHex(parseBlock(config.bytes)!.header.previousHash))) await record.forget();
   await survivor.lossNotesOf(base.shown).forget();
 }

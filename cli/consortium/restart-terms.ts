@@ -36,6 +36,8 @@ export type RestartTerms = {
 };
 
 const timeMsMax = Date.UTC(9999, 0);
+/** A survivor's statement carries the configs that have followed those of the proposal. */
+export const laterConfigsMax = 100;
 
 /** The part of a challenge that names the process. The rest changes if the restart keeps a config block. */
 const processOf = ({ challenge }: Member['state']): string => challenge.slice(0, 48);
@@ -106,9 +108,14 @@ function decodeTerms(crypto: Crypto, proposal: Proposal, chains: readonly Chain[
   return { crypto, proposal, hash, expiresMs, cards, chains, stopped };
 }
 
-/** After an interrupted change, the channels may have different members. */
-const cardsIn = ({ consortium }: VerifiedConfig, cards: readonly Card[]): Card[] =>
-  cards.filter((card) => consortium?.members.some((member) => isCardOf(member, card)));
+/**
+ * The cards that replace an orderer in this channel. After an interrupted change, the channels may have different
+ * members. After a restart of some channels, those list the new orderers already.
+ */
+const cardsIn = ({ consortium, consenters }: VerifiedConfig, cards: readonly Card[]): Card[] =>
+  cards
+    .filter((card) => consortium?.members.some((member) => isCardOf(member, card)))
+    .filter(({ ordererKey }) => !consenters.some(({ identity }) => identity === ordererKey));
 
 /** The numbers of the orderers that these cards replace. */
 export const lostIn = (config: VerifiedConfig, cards: readonly Card[]): number[] =>
@@ -179,6 +186,8 @@ export function requireCurrent({ cards }: RestartTerms, { shown }: Chain, config
     throw refusal(`the orderers of ${shown.channel} lack its config ${toHex(shown.hash)}`);
   if (later.some(({ isRestart }) => isRestart))
     throw refusal(`it is outdated, because ${shown.channel} has been restarted since`);
+  if (later.length > laterConfigsMax)
+    throw refusal(`it is outdated, because ${shown.channel} has had ${later.length} configs since`);
   if (lostKeys(config).join() !== lostKeys(shown).join())
     throw refusal('it is outdated, because a lost member has got another key or orderer since');
 }

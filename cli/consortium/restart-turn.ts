@@ -39,7 +39,7 @@ async function findStopped(
       throw refusal('it was made without your orderer, or before its last start. Propose it again');
   }
   const chain = await restart.findChain();
-  if (chain === undefined) throw stillOrders(channel);
+  if (chain === undefined) throw stillOrders(channel, survivor);
   return { restart, chain, folders: [], lost: [] };
 }
 
@@ -79,7 +79,7 @@ export async function takeTurn(terms: RestartTerms, survivor: Survivor, isDryRun
   for (const [index, { restart, chain }] of prepared.entries()) {
     const base = bases[index]!;
     const { channel } = base.config;
-    if (chain === undefined) throw stillOrders(channel);
+    if (chain === undefined) throw stillOrders(channel, survivor);
     const ownPlans = plans.flatMap((each) => (each.channel === channel ? each.plan : []));
     // A liar can make up blocks without end, and this line shows who does.
     const reporters = nameOrderers(base.config, ownPlans.at(-1)?.reporters ?? []);

@@ -5,7 +5,12 @@ import t from 'tap';
 import { saveOwnAnchor } from '../../../cli/client/anchors.ts';
 import { provideCard } from '../../../cli/consortium/own-card.ts';
 import { approveRestart, restartedConfigs } from '../../../cli/consortium/restart.ts';
-import { draftRestart } from '../../../cli/consortium/restart-terms.ts';
+import {
+  draftRestart,
+  laterConfigsMax,
+  readRestart,
+  requireCurrent,
+} from '../../../cli/consortium/restart-terms.ts';
 import { rootOf, type VerifiedConfig } from '../../../client/light/configs.ts';
 import { encodeConfig } from '../../../ledger/config/encode-config.ts';
 import { encodeFirstBlock } from '../../../ledger/config/genesis.ts';
@@ -46,3 +51,19 @@ t.test('restart: a new server takes only chains that anchors of the members prov
   await t.rejects(approve(config, converted), /former owner/);
   await approve(config, added);
 });
+
+t.test(
+  'restart: a proposal is outdated if a statement cannot carry the later configs',
+  async (t) => {
+    const chain = new ProposedChain();
+    const shown = chain.config;
+    const end = { config: shown, height: 1, tip: '', newestBlock: shown.bytes };
+    const survey = { ...end, members: [], holders: [], missing: [], problems: [], followers: [] };
+    const base = { shown, config: shown, root: shown };
+    const terms = readRestart(nodeCrypto, draftRestart([shown], [survey], [], 1e14), [base]);
+    for (let count = 0; count < laterConfigsMax; count++) chain.moveOn();
+    t.doesNotThrow(() => requireCurrent(terms, base, chain.config));
+    chain.moveOn();
+    t.throws(() => requireCurrent(terms, base, chain.config), /outdated.*101 configs since/);
+  },
+);

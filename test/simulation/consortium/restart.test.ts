@@ -95,7 +95,8 @@ t.test('restart by file: a liar cannot cut the chain, or block the restart', asy
 t.test('restart by file: a liar that is left out cannot pass for a voter', async (t) => {
   const { join, lose, propose, goRound, approve, apply } = await startMembers();
   const cards = [lose(1)];
-  await t.rejects(propose(0, cards), /nothing to restart/);
+  await t.rejects(propose(0, cards), /nothing to restart\.$/);
+  await t.rejects(propose(0, [], { without: [2] }), /closes the port of the protocol/);
   const file = await approve(await propose(0, cards, withoutLiar), [1]);
   await apply(await approve(await goRound(file, [0, 2], withoutLiar), correct, [4]), [0, 2, 3]);
   await join();
@@ -118,6 +119,27 @@ t.test('restart by file: a member signs one block for each restart', async (t) =
   killAllAndKeep(0, 3);
   await apply(await approve(await goRound(await propose(0), all), correct), all);
   await scenario.recover();
+});
+
+t.test('restart by file: the file of an earlier restart does not undo a statement', async (t) => {
+  const { scenario, killAllAndKeep, propose, turn, goRound, approve, apply } = await startMembers();
+  killAllAndKeep(0, 3);
+  const earlier = await approve(await goRound(await propose(0), all), correct);
+  await apply(earlier, all);
+  await scenario.recover();
+  await scenario.advance(1_000);
+  killAllAndKeep(0, 3);
+  const [file, rival] = [await propose(0), await propose(3)];
+  await goRound(file, all);
+  await apply(earlier, [0]);
+  await t.rejects(turn(rival, 0), /stopped for another restart/);
+});
+
+t.test('restart by file: a channel that lists the cards already is not stopped', async (t) => {
+  const { join, cards, file, propose, goRound, approve, apply } = await loseTwo();
+  await apply(await approve(await goRound(file, [0, 3]), correct), [0, 3]);
+  await join();
+  await t.rejects(propose(0, cards), /nothing to restart/);
 });
 
 t.test('restart by file: a restored orderer does not vote again in the same epoch', async (t) => {
