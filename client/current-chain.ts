@@ -16,6 +16,7 @@ import { configsUpTo, findEpoch, rootOf, type VerifiedConfig } from './light/con
 import { LightClient } from './light/light-client.ts';
 import { isPruned, VerificationError } from './light/source.ts';
 import type { Survey } from './light/survey.ts';
+import type { ClientOptions } from './options.ts';
 import { type Fetch, isRejection, isTemporary, ResponseError, totalFailure } from './request.ts';
 import { pause, retryPauseMs } from './retry-pause.ts';
 
@@ -50,13 +51,18 @@ export class CurrentChain {
   #surveying: Promise<Known> | undefined;
 
   /** Throws if the trusted file is no block 0 or anchor, so that no orderer is blamed for that. */
-  constructor(trust: Trust, bases: readonly string[], fetch: Fetch | undefined) {
+  constructor(
+    trust: Trust,
+    bases: readonly string[],
+    fetch: Fetch | undefined,
+    onRestart?: ClientOptions['onRestart'],
+  ) {
     const { crypto, genesis } = trust;
     const sources = bases.map((base) => httpSource(base, base, fetch));
     const root = rootOf(crypto, genesis);
     this.trust = trust;
     this.#sources = sources;
-    this.light = new LightClient({ crypto, root, sources, runtime: systemRuntime });
+    this.light = new LightClient({ crypto, root, sources, runtime: systemRuntime, onRestart });
   }
 
   sourceAt(orderer: string): HttpSource {

@@ -51,6 +51,7 @@ export class Requester {
   readonly firstRetryMs: number;
   readonly #laterRetryMs: number;
   readonly #trust: ClientOptions['trust'];
+  readonly #onRestart: ClientOptions['onRestart'];
   #chain: CurrentChain | undefined;
 
   constructor(options: ClientOptions) {
@@ -63,11 +64,14 @@ export class Requester {
     this.firstRetryMs = firstRetryMs;
     this.#laterRetryMs = retryMs;
     this.#trust = options.trust;
+    this.#onRestart = options.onRestart;
   }
 
   /** Undefined without `trust`. An invalid block 0 is an error of the first call that needs it. */
   get chain(): CurrentChain | undefined {
-    this.#chain ??= this.#trust && new CurrentChain(this.#trust, this.ranking.orderers, this.fetch);
+    this.#chain ??=
+      this.#trust &&
+      new CurrentChain(this.#trust, this.ranking.orderers, this.fetch, this.#onRestart);
     return this.#chain;
   }
 

@@ -31,6 +31,7 @@ import {
   networkHome,
 } from '../network/home.ts';
 import { errorCode, Failure } from '../terminal/failure.ts';
+import { printRestart } from '../terminal/output.ts';
 import { findOwnAnchor, readAnchorFile, trustedBytes } from './anchors.ts';
 
 /** The value of `--channel`. Undefined stands for the channel in the URLs, or else the first one. */
@@ -117,6 +118,7 @@ export function createClient(
     orderers: urls,
     isFirstArchive,
     firstRetryMs: 0,
+    onRestart: printRestart,
     ...(genesis && { trust: { crypto: nodeCrypto, genesis } }),
   });
 }

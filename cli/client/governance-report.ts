@@ -29,7 +29,7 @@ export async function printHistory(urls: readonly string[], isJson: boolean): Pr
 
 export async function governanceNotes(survey: ChainSurvey): Promise<string[]> {
   const { config } = survey;
-  if (config.consortium === undefined) return describeRestarts(config).slice(-1);
+  if (config.consortium === undefined) return describeRestarts(config);
   const { channels } = config.consortium;
   const differences: string[] = [];
   for (let at = 0; at < channels.length; at += channelsAtOnce) {
@@ -47,6 +47,7 @@ export async function governanceNotes(survey: ChainSurvey): Promise<string[]> {
       ? [`Further channels: ${channels.map(({ name }) => name).join(', ')}.`]
       : []),
     ...differences,
+    ...describeRestarts(config),
     '\nThe last changes (`verbatim status --history` lists all):',
     ...listHistory(nodeCrypto, config, changesShown).flatMap((entry) =>
       formatEntry(entry.block === 0 ? { ...entry, changes: [] } : entry),

@@ -25,6 +25,7 @@ import {
 } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
 import type { FlagsOf } from '../terminal/output.ts';
+import { printRestart } from '../terminal/output.ts';
 
 export type ChainFlags = FlagsOf<typeof chainCommand>;
 
@@ -75,7 +76,8 @@ function defaultSnapshotFolder(genesis: string): string {
   return join(cache, 'verbatim-coordination', genesis.slice(0, 16));
 }
 
-export async function followerOptions(flags: ChainFlags, log: Log = () => {}) {
+/** Without a log, as for a command that ends, only the restarts under the tree are printed. */
+export async function followerOptions(flags: ChainFlags, log?: Log) {
   const given = [...new Set(networkUrls())];
   const genesis = readTrustedGenesis(flags.genesis);
   const { config, genesis: first } = readAnchor(fastestCrypto, genesis);
@@ -105,6 +107,6 @@ export async function followerOptions(flags: ChainFlags, log: Log = () => {}) {
       return new NodeConnection(url, config.channel, read(), read);
     }),
     snapshotFolder: flags.snapshots ?? defaultSnapshotFolder(toHex(first.hash)),
-    log,
+    ...(log ? { log } : { log: () => {}, onRestart: printRestart }),
   } satisfies FollowerOptions;
 }

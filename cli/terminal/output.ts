@@ -2,7 +2,12 @@
 import { InvalidArgumentError, Option } from 'commander';
 import { type CounterEntry, parseCounter } from '../../ledger/counters.ts';
 import { describeTolerance, type FaultModel, faultModelNames } from '../../ledger/fault-model.ts';
-import { describeRestarts, type Restarted } from '../../ledger/verify/restarts.ts';
+import {
+  describeRestart,
+  describeRestarts,
+  type OperatorRestart,
+  type Restarted,
+} from '../../ledger/verify/restarts.ts';
 
 /**
  * The flags that a command declares, or the command that a function returns. `tsconfig.json` gives
@@ -118,3 +123,7 @@ export function writersOption() {
 export function printRestarts(verdict: Restarted, print = console.log): void {
   for (const line of describeRestarts(verdict)) print(line);
 }
+
+/** For commands whose standard output is data. */
+export const printRestart = (restart: OperatorRestart): void =>
+  console.error(describeRestart(restart));

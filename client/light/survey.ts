@@ -6,7 +6,8 @@ import { toHex } from '../../base/text.ts';
 import type { Claim } from '../../ledger/claim.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
-import { ConfigTree, readHash, readLastConfig, type VerifiedConfig } from './configs.ts';
+import type { OperatorRestart } from '../../ledger/verify/restarts.ts';
+import { ConfigTree, configAt, readHash, readLastConfig, type VerifiedConfig } from './configs.ts';
 import { type Runtime, type Source, VerificationError } from './source.ts';
 import { allFailed, noResponse, Requests, responseMsMax } from './source-picker.ts';
 import {
@@ -24,6 +25,8 @@ export type SurveyOptions<S extends Source> = {
   /** Fewer than half of them may belong to faulty orderers. */
   readonly sources: readonly S[];
   readonly runtime: Runtime;
+  /** Called once for each restart after the root, before the first survey that rests on it is returned. */
+  readonly onRestart?: ((restart: OperatorRestart) => void) | undefined;
 };
 
 export type Survey<S extends Source = Source> = Verdict & {
@@ -65,6 +68,8 @@ export class Surveyor<S extends Source> {
   readonly #unclaimed = new Map<S, VerifiedConfig>();
   /** The result of the last survey without doubt. */
   #known: VerifiedConfig;
+  /** The history of each restart that `onRestart` has got. After a restore, another one may have its block. */
+  readonly #reported = new Set<string>();
 
   constructor(options: SurveyOptions<S>) {
     this.#options = options;
@@ -125,6 +130,7 @@ export class Surveyor<S extends Source> {
     if (verdict === undefined) throw allFailed('no orderer shows a valid chain', failures);
     const { config, doubt } = verdict;
     if (doubt === undefined) this.#known = config;
+    if (verdict.undisputed !== undefined) this.#reportRestarts(verdict.undisputed);
     return {
       ...verdict,
       ...witnessedRange(answers, config, sources.length),
@@ -133,6 +139,17 @@ export class Surveyor<S extends Source> {
         .sort((a, b) => sources.indexOf(a.source) - sources.indexOf(b.source))
         .map((answer) => ({ ...answer, id: answer.idIn(config) })),
     };
+  }
+
+  #reportRestarts(config: VerifiedConfig): void {
+    const { onRestart } = this.#options;
+    if (onRestart === undefined) return;
+    for (const restart of config.restarts ?? []) {
+      const { history } = configAt(config, restart.block + 1);
+      if (this.#reported.has(history)) continue;
+      this.#reported.add(history);
+      onRestart(restart);
+    }
   }
 
   /** The answer of a source for which a survey has not waited. */

@@ -10,7 +10,7 @@
 import { randomBytes } from 'node:crypto';
 import { headerTypes, signedEnvelope } from '../../ledger/envelope.ts';
 import { auditNextBlock } from '../../ledger/verify/audit.ts';
-import { describeRestart } from '../../ledger/verify/restarts.ts';
+import { describeRestart, type OperatorRestart } from '../../ledger/verify/restarts.ts';
 import { type BundleVerdict, isOrdererIdentity } from '../state/apply.ts';
 import type { Result } from '../state/execute.ts';
 import { unfinishedImportZxid } from '../state/import-mark.ts';
@@ -32,6 +32,8 @@ export type FollowerOptions = SnapshotOptions &
     readonly credentials: Credentials;
     readonly orderers: readonly OrdererConnection[];
     readonly log: Log;
+    /** Called for each restart on which the tree rests. By default, the restart is logged. */
+    readonly onRestart?: ((restart: OperatorRestart) => void) | undefined;
   };
 
 export type FollowerListener = {
@@ -59,6 +61,7 @@ export class Follower {
   /** Number of bundles that gateways of version 0.2 have written while limits were raised. */
   outdatedBundles = 0;
   readonly #log: Log;
+  readonly #onRestart: (restart: OperatorRestart) => void;
   readonly #credentials: Credentials;
   readonly #creator: string;
   readonly #restoredAt: number | undefined;
@@ -73,6 +76,14 @@ export class Follower {
     this.appliedChain = appliedChain;
     this.snapshots = snapshots;
     this.#log = options.log;
+    this.#onRestart =
+      options.onRestart ??
+      ((restart) =>
+        this.#log({
+          level: 'warn',
+          message: 'tree rests on a restart',
+          why: describeRestart(restart),
+        }));
     this.#credentials = options.credentials;
     this.#creator = toBlob(options.credentials.creator);
     this.#restoredAt = options.restoredAt;
@@ -110,7 +121,7 @@ export class Follower {
   /** The first bundle is confirmed when the newest block has been applied. */
   start(listener: FollowerListener): void {
     this.#listener = listener;
-    this.#logRestarts(0);
+    this.#reportRestarts(0);
     this.snapshots.watch(this.appliedChain);
     this.selector.start();
     this.sequencer.heartbeat();
@@ -133,14 +144,10 @@ export class Follower {
     this.#loggedObstacle = why;
   }
 
-  #logRestarts(blockMin: number): void {
+  #reportRestarts(blockMin: number): void {
     for (const restart of this.appliedChain.head.config.restarts ?? [])
       if (restart.block >= blockMin && restart.block > this.recovery.anchor.config.block)
-        this.#log({
-          level: 'warn',
-          message: 'tree rests on a restart',
-          why: describeRestart(restart),
-        });
+        this.#onRestart(restart);
   }
 
   #append(block: Uint8Array): Refusal | undefined {
@@ -156,7 +163,7 @@ export class Follower {
     const refusal = this.recovery.refuse(block, audited.head);
     if (refusal !== undefined) return refusal;
     const content = appliedChain.appendVerified(block, audited, this.#onEvent);
-    if (content.number === audited.head.config.block) this.#logRestarts(content.number);
+    if (content.number === audited.head.config.block) this.#reportRestarts(content.number);
     if (content.number === this.#restoredAt) this.#endRestoredSessions();
     this.publisher.onBlock(content);
     this.sequencer.onBlockEnd();

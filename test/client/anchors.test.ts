@@ -147,6 +147,20 @@ t.test('policy: a single liar must show its restart, and cannot pass an anchor',
   t.equal(anchorId(rootOf(crypto, fetched.anchor)), anchorId(rootOf(crypto, anchor)));
 });
 
+t.test('client: names each restart on which an answer rests, once', async (t) => {
+  const { urls: orderers } = await mockOrderers(t, [byAdministrator]);
+  const read = async (genesis: Uint8Array) => {
+    const named: object[] = [];
+    const onRestart = (restart: object) => void named.push(restart);
+    const client = new Client({ orderers, trust: { crypto, genesis }, onRestart });
+    await client.blockBytes(3);
+    await client.anchor();
+    return named;
+  };
+  t.strictSame(await read(real.genesis), restarts);
+  t.strictSame(await read(anchorOf(byAdministrator.blocks)), [], 'an anchor vouches for it');
+});
+
 t.test('proofs: an old transaction gets a new one, and former keys get none', async (t) => {
   const chain = new SignedChain(4, 1.7e12, { proofs: true, strictBlocks: true });
   const forged = chain.fork();
