@@ -61,6 +61,12 @@ export function unarmor(
   return `it is ${/^[aeiou]/.test(other) ? 'an' : 'a'} ${other}, and no ${name}`;
 }
 
+/** True if the text has the first or the last line of a block with this label, which may be damaged. */
+export function hasArmor(input: Uint8Array, label: string): boolean {
+  const text = new TextDecoder().decode(keepSignificant(input));
+  return ['BEGIN', 'END'].some((word) => text.includes(`-${word}VERBATIM${label}-`));
+}
+
 /** Drops white space, the marks of quoting, and all but ASCII. That also decodes UTF-16, even in a part of a file. */
 function keepSignificant(input: string | Uint8Array): Uint8Array {
   const bytes = typeof input === 'string' ? new TextEncoder().encode(input) : input;

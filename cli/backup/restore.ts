@@ -15,6 +15,7 @@ import { readDurableHeight } from '../../ledger/store/ledger-reader.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';
 import { writeSummaryFile } from '../../orderer/pruning/summary-file.ts';
+import { isAnchorFile } from '../client/anchors.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { pidFileIn } from '../machine/launch.ts';
 import { findRunningPid } from '../machine/processes.ts';
@@ -239,8 +240,10 @@ async function install(
     await rename(join(folder, file), join(aside, file));
     await Promise.all([aside, folder].map(syncEntry));
   }
-  // Block 0 of the first channel of a REST orderer is where its settings say.
-  for (const file of ['ledger', 'tip', ...(folder === target.dataFolder ? [] : ['genesis.block'])])
+  // Block 0 of the first channel of a REST orderer is where its settings say. An anchor stays in its place, so that the
+  // orderer refuses a backup whose chain is abandoned or forged.
+  const keepsRoot = folder === target.dataFolder || isAnchorFile(join(folder, 'genesis.block'));
+  for (const file of ['ledger', 'tip', ...(keepsRoot ? [] : ['genesis.block'])])
     await rename(join(built, file), join(folder, file));
   await syncEntry(folder);
   return present.length > 0 ? [{ folder: aside, laterBlocks }] : [];

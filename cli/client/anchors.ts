@@ -14,7 +14,12 @@ import {
 import type { Survey } from '../../client/light/survey.ts';
 import { countOrderers } from '../../client/light/witnesses.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { anchorBytesMax, encodeAnchor, hasFormerKey } from '../../ledger/verify/anchor.ts';
+import {
+  anchorBytesMax,
+  encodeAnchor,
+  hasFormerKey,
+  isMeantAsAnchor,
+} from '../../ledger/verify/anchor.ts';
 import { readBoundedFile } from '../../orderer/files/stored-file.ts';
 import { findInstalledConfig } from '../machine/orderer-folder.ts';
 import { channelFile, genesisFile, networkHome } from '../network/home.ts';
@@ -37,6 +42,10 @@ export function readAnchorFile(file: string, remedy?: string): VerifiedConfig {
     );
   }
 }
+
+/** True if the file has an anchor, which may be damaged. False for a block 0, and if it cannot be read. */
+export const isAnchorFile = (file: string): boolean =>
+  attempt(() => isMeantAsAnchor(readBoundedFile(file, armoredBytesMax(anchorBytesMax)))) === true;
 
 /** What a verifier is given for this root of trust. */
 export const trustedBytes = (root: VerifiedConfig): Uint8Array =>

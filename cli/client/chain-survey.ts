@@ -28,7 +28,14 @@ import { fetchJson, requestTimeoutMs } from '../network/health.ts';
 import { channelFile, genesisFile, networkHome } from '../network/home.ts';
 import { watchStarts } from '../network/starting-orderers.ts';
 import { Failure } from '../terminal/failure.ts';
-import { advanceOwnAnchor, findOwnAnchor, ownAnchorFile, trustedBytes } from './anchors.ts';
+import {
+  advanceOwnAnchor,
+  findOwnAnchor,
+  isAnchorFile,
+  ownAnchorFile,
+  rootFiles,
+  trustedBytes,
+} from './anchors.ts';
 import { channelOfUrl } from './connection.ts';
 import { findResponders } from './responders.ts';
 
@@ -73,10 +80,14 @@ export async function findRoot(urls: readonly string[]): Promise<VerifiedConfig>
 export function findLocalRoot(urls: readonly string[]) {
   const [home, channel] = [networkHome(), channelOfUrl(urls[0]!)];
   const files = [...(channel ? [channelFile(home, channel)] : []), genesisFile(home)];
-  const find = () => findOwnAnchor(channel, home);
-  // The orderers can replace a damaged block 0, but not an anchor.
-  const local = existsSync(ownAnchorFile(home, channel ?? 'main')) ? find() : attempt(find);
-  return { channel, files, local };
+  try {
+    return { channel, files, local: findOwnAnchor(channel, home) };
+  } catch (error) {
+    // The orderers can replace a damaged block 0, but not an anchor.
+    const roots = channel ? rootFiles(channel, home) : files;
+    if (existsSync(ownAnchorFile(home, channel ?? 'main')) || roots.some(isAnchorFile)) throw error;
+    return { channel, files, local: undefined };
+  }
 }
 
 export const isAccessDenied = (error: unknown): boolean =>

@@ -7,7 +7,7 @@ import { resolve } from 'node:path';
 import { connect, createServer } from 'node:tls';
 import { attempt } from '../../base/attempt.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { readGenesis } from '../../ledger/verify/audit.ts';
+import { readAnchor } from '../../ledger/verify/anchor.ts';
 import { type KeyPair, readCertificates, readKeyPair } from '../../orderer/files/tls-files.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { readFolderConfig } from '../machine/orderer-folder.ts';
@@ -38,8 +38,8 @@ export async function setAccess(network: Network, access: Access): Promise<void>
     ...settings,
     api: { ...settings.api, access },
   }));
-  const genesis = attempt(() => readGenesis(nodeCrypto, readGenesisFile(network.home)));
-  const isKeyToken = genesis?.config.settings.hardened === true;
+  const root = attempt(() => readAnchor(nodeCrypto, readGenesisFile(network.home)));
+  const isKeyToken = root?.config.settings.hardened === true;
   if (access === 'clients') await createOwnClients(network.home, { isKeyToken });
   await write();
 }

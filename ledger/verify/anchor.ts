@@ -3,7 +3,7 @@
  * block 0 is the shortest anchor. A verifier refuses configs that do not descend from it. Before it, signatures count
  * only where neither a former key nor an abandoned chain can have made them. Other blocks need hash links to a config.
  */
-import { armor, unarmor } from '../../base/armor.ts';
+import { armor, hasArmor, unarmor } from '../../base/armor.ts';
 import { parseBlockHeader } from '../block.ts';
 import { extendHistory } from '../claim.ts';
 import type { ChannelConfig } from '../config/config.ts';
@@ -48,6 +48,10 @@ export function encodeAnchor(config: VerifiedConfig): Uint8Array {
   const blocks = configsUpTo(config).map(({ bytes }) => messageField(fields.blocks, bytes));
   return toUtf8(armor('ANCHOR', concat([uintField(fields.version, version), ...blocks])));
 }
+
+/** True for an anchor, also if it is damaged. Block 0 must not take its place, because that trusts former keys again. */
+export const isMeantAsAnchor = (file: Uint8Array): boolean =>
+  parseBlockHeader(file) === undefined && hasArmor(file, 'ANCHOR');
 
 /** People compare this. Their files may differ, because those have signatures. */
 export const anchorId = ({ history }: VerifiedConfig): string => history.slice(0, 40);

@@ -14,7 +14,7 @@ import { equalBytes } from '../../ledger/protobuf.ts';
 import { fileNames } from '../../ledger/store/file-names.ts';
 import type { Damage, Store } from '../../ledger/store/store.ts';
 import { checkGuards } from '../../ledger/store/version-guards.ts';
-import { readAnchor } from '../../ledger/verify/anchor.ts';
+import { isMeantAsAnchor, readAnchor } from '../../ledger/verify/anchor.ts';
 import { treeFolderName } from '../../proofs/log/tree-files.ts';
 import type { ConfigHistory } from '../epoch/config-history.ts';
 import {
@@ -124,6 +124,8 @@ async function checkGenesis({
     return [
       { subject, why: `it is of another chain than the ledger: ${remedy}`, needsOperator: true },
     ];
+  if (attempt(() => isMeantAsAnchor(readFileSync(subject))))
+    return [{ subject, why: `it is a damaged anchor: ${remedy}`, needsOperator: true }];
   const why = 'it is missing or damaged';
   try {
     const found = await store.block(0);
