@@ -3,6 +3,7 @@
     client.py submit <url> <genesis.block> <key.pem> <text>    prints the verified receipt
     client.py verify <genesis.block> <receipt.json>            prints what the receipt proves
 
+An anchor may take the place of genesis.block.
 VERBATIM_TOKEN is the token, if the orderer needs one. Needs the package `cryptography`.
 """
 import json
@@ -16,7 +17,7 @@ from base64 import b64decode
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec, utils
 from protobuf import field
-from receipts import ECDSA, P256_ORDER, parse_block, read_config, require
+from receipts import ECDSA, P256_ORDER, read_anchor, read_config, require
 from receipts import transaction_id, verify_receipt
 
 
@@ -60,11 +61,13 @@ def request(url, body=None):
 
 def submit(url, genesis_bytes, key, data):
     """Returns the verified receipt."""
-    channel = read_config(parse_block(genesis_bytes)).channel
+    channel = read_config(read_anchor(genesis_bytes)[0]).channel
     envelope = create_envelope(key, channel, data, int(time.time()), os.urandom(24))
     request(f"{url}/v1/transactions?wait=certified", envelope)
     receipt = request(f"{url}/v1/transactions/{transaction_id(envelope)}/receipt")
-    verify_receipt(genesis_bytes, receipt)
+    for restart in verify_receipt(genesis_bytes, receipt).get("restarts", []):
+        signers = ", ".join(restart["signers"])
+        print(f"This rests on the restart in block {restart['block']}, signed by {signers}.", file=sys.stderr)
     require(b64decode(receipt["envelope"]) == envelope, "step 6: the receipt is of another envelope")
     return receipt
 

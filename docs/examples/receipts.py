@@ -1,4 +1,5 @@
 """Verifies a receipt. The numbers of the steps are those in docs/other-languages.md."""
+import re
 from base64 import b64decode
 from collections import namedtuple
 from hashlib import sha256
@@ -187,14 +188,31 @@ def verify_block(config, block, restarts):
     return new_config or config
 
 
-def verify_receipt(genesis_bytes, receipt):
+def read_anchor(trusted_bytes):
+    """The config blocks of an anchor, beginning with block 0, or that block alone."""
+    text = re.sub(rb"[^A-Za-z0-9+/-]", b"", trusted_bytes)
+    found = re.search(rb"-BEGINVERBATIMANCHOR-+([^-]+)-+ENDVERBATIMANCHOR-", text)
+    if not found:
+        return [parse_block(trusted_bytes)]
+    # The checksum in the last four bytes is not needed: a receipt must have these very blocks.
+    content = b64decode(found[1] + b"==")[:-4]
+    require(get_integer(content, 1) == 1, "the anchor has an unknown format")
+    return [parse_block(block) for block in repeated(content, 2)]
+
+
+def verify_receipt(trusted_bytes, receipt):
     """Returns what the receipt proves. Raises an exception if it is invalid."""
-    genesis = parse_block(genesis_bytes)
+    genesis, *anchored = read_anchor(trusted_bytes)
     config, restarts = read_config(genesis), []
-    for text in receipt["members"]["blocks"]:
-        block = parse_block(b64decode(text))
+    config_blocks = [parse_block(b64decode(text)) for text in receipt["members"]["blocks"]]
+    for block in config_blocks:
         config = verify_block(config, block, restarts)
         require(config.block == block.number, "step 5: one of members.blocks has no config")
+    shown = [header_der(block) for block in config_blocks[: len(anchored)]]
+    is_anchored = shown == [header_der(block) for block in anchored]
+    require(is_anchored, "step 5: the receipt is older than the anchor, or of another chain")
+    anchor_block = [genesis, *anchored][-1].number
+    restarts = [restart for restart in restarts if restart["block"] > anchor_block]
     header, signatures = receipt["header"], receipt["signatures"]
     block = Block(
         int(header["number"]),

@@ -1,12 +1,16 @@
 /** Keeps the test vectors of `docs/other-languages.md` true, and runs the Python example on them. */
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { toHex } from '../../base/text.ts';
+import { rootOf } from '../../client/light/configs.ts';
+import { requireValid } from '../../client/light/source.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { parseEnvelope } from '../../ledger/envelope.ts';
+import { encodeAnchor, followConfigs } from '../../ledger/verify/anchor.ts';
 import { verifyReceipt } from '../../ledger/verify/receipt.ts';
 import { root } from '../support/sources.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
 import { examples, python, skipReason } from './python.ts';
 import { vectors } from './vectors.ts';
 
@@ -62,4 +66,23 @@ t.test('Python example: agrees with the test vectors', { skip: skipReason() }, a
   );
   for (const [index, { step, what }] of vectors.forgeries.entries())
     t.match(results.forgeries[index], new RegExp(`^step ${step}:`), what);
+});
+
+t.test('Python example: takes an anchor in place of block 0', { skip: skipReason() }, async (t) => {
+  const folder = await makeTempFolder(t);
+  const [anchorFile, receiptFile] = [join(folder, 'anchor'), join(folder, 'receipt')];
+  const { restarted, changed, crash } = vectors.receipts;
+  const genesis = rootOf(nodeCrypto, Buffer.from(vectors.genesis, 'base64'));
+  const blocks = restarted.members.blocks.map((text) => Buffer.from(text, 'base64'));
+  const anchor = encodeAnchor(requireValid(followConfigs(nodeCrypto, genesis, blocks)));
+  writeFileSync(anchorFile, `\ufeff${Buffer.from(anchor)}`.replaceAll('\n', '\r\n'), 'utf16le');
+  const verify = (receipt: object) => {
+    writeFileSync(receiptFile, JSON.stringify(receipt));
+    return python(join(examples, 'client.py'), 'verify', anchorFile, receiptFile);
+  };
+  for (const receipt of [restarted, crash]) {
+    const verdict = JSON.parse((await verify(receipt)).stdout);
+    t.match(verdict, { id: receipt.id, restarts: undefined }, 'the anchor vouches for its restart');
+  }
+  t.match(await verify(changed), { code: 1, stderr: /older than the anchor/ });
 });
