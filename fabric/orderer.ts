@@ -2,7 +2,7 @@
 import type { AddressInfo, Server } from 'node:net';
 import { hostname } from 'node:os';
 import { fastestCrypto } from '../ledger/crypto/sodium.ts';
-import { buildApiServer } from '../orderer/host/api-server.ts';
+import { buildApiServer, createRandomServerKeys } from '../orderer/host/api-server.ts';
 import { Host } from '../orderer/host/host.ts';
 import { listen } from '../orderer/host/listen.ts';
 import { channelMetrics, workerMetrics } from '../orderer/host/operations/host-metrics.ts';
@@ -198,10 +198,13 @@ async function open(
 
   let restAddress: AddressInfo | undefined;
   if (settings.rest !== undefined) {
-    const { listen: address } = settings.rest;
+    const { listen: address, tls } = settings.rest;
     const restLog = logs('orderer.rest');
     const getTls = credentials.ofHttpServer('rest', restLog);
-    const rest = buildApiServer(registrar.port, [address.host], { host, getTls, log: restLog });
+    // Any key completes the handshake of a key connection, so it would get past a demand for client certificates.
+    const getKeys = tls.enabled && tls.clientAuthRequired ? undefined : createRandomServerKeys();
+    const options = { host, getTls, getKeys, log: restLog };
+    const rest = buildApiServer(registrar.port, [address.host], options);
     // fastify ends the streams and waits, but closes only a server that it has made listen.
     closers.push(() => rest.close().then(() => closeHttpServer(rest.server)));
     await rest.ready();

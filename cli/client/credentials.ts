@@ -206,13 +206,13 @@ function toFetch(credentials: AnyCredentials): Fetch {
 }
 
 /** For `status`, about a network whose orderers have a list of clients. */
-export function describeSentToken(): string[] {
+export function describeSentToken(isFabric: boolean): string[] {
   const token = own?.credentials.token;
   if (token === undefined || identityOfToken(token) !== undefined) return [];
-  const home = networkHome();
-  if (!existsSync(networkFile(home)) || token !== attempt(() => readToken(tokenFile(home))))
-    return [];
+  const home = isFabric ? networkHome('verbatim-fabric') : networkHome();
+  const hasNetwork = isFabric || existsSync(networkFile(home));
+  if (!hasNetwork || token !== attempt(() => readToken(tokenFile(home)))) return [];
   return [
-    'Each orderer gets the token of this command line, and could use it at the others. Once all have version 0.5, `verbatim network clients renew` ends that.',
+    `Each orderer gets the token of this command line, and could use it at the others. Once all have version 0.5, \`verbatim ${isFabric ? 'fabric ' : ''}network clients renew\` ends that.`,
   ];
 }

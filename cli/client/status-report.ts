@@ -86,8 +86,8 @@ export function statusNotes(status: NetworkStatus, nowMs: number): string[] {
     ...describeRefusedVersions(reachable, config),
     // The clients of a member are its own matter.
     ...(config?.consortium ? [] : describeClientLists(reachable)),
-    ...(config?.kind !== 'fabric' && reachable.some(({ clientsDigest }) => clientsDigest)
-      ? describeSentToken()
+    ...(reachable.some(({ clientsDigest }) => clientsDigest)
+      ? describeSentToken(config?.kind === 'fabric')
       : []),
     ...(doubt ? [`The members and settings are not confirmed: ${doubt.replace(/\.$/, '')}.`] : []),
     ...(notAsked.length > 0

@@ -30,9 +30,9 @@ export type ClientsNetwork = {
 /** What differs between `verbatim network` and `verbatim fabric network`. */
 export type AccessKind<N extends ClientsNetwork = ClientsNetwork> = {
   readonly command: string;
-  /** True if its orderers take key connections. */
-  readonly hasKeyTokens?: boolean;
   open(): N;
+  /** The URLs of its orderers' REST interfaces, as far as this machine knows them. */
+  findUrls(): readonly string[];
   setAccess(network: N, access: Access): Promise<void>;
   fetchAccess(network: N): Promise<readonly AccessRow[]>;
   /** Gives the list to the named machines, or to all. Undefined for a kind without `--ssh`. */
@@ -127,9 +127,7 @@ const addCommand = (kind: AccessKind) =>
       new Option(
         '--key-token',
         'commands and gateways do not send this token, and prove its key instead',
-      )
-        .conflicts('commonName')
-        .hideHelp(!kind.hasKeyTokens),
+      ).conflicts('commonName'),
     )
     .option('--requests-per-second <n>', 'its own rate limit; 0 for none', integerParser(0, 1e9))
     .option('--replace', 'replace a client of this name; its previous token no longer works')
@@ -146,9 +144,7 @@ const addCommand = (kind: AccessKind) =>
     .action(async (name, flags) => {
       const { role, commonName, requestsPerSecond, replace } = flags;
       const token =
-        name === anyoneName || commonName !== undefined
-          ? undefined
-          : createToken(flags.keyToken && kind.hasKeyTokens);
+        name === anyoneName || commonName !== undefined ? undefined : createToken(flags.keyToken);
       await changeClients(kind, flags, (entries) => {
         if (entries.has(name) && !replace)
           throw new Failure('failed', `Client "${name}" exists. --replace replaces it.`);
@@ -195,7 +191,7 @@ const renewCommand = (kind: AccessKind) =>
     .addHelpText('after', exampleHelp(`${kind.command} clients renew`))
     .action(async () => {
       const { home } = kind.open();
-      await changeClients(kind, {}, (entries) => renewToken(home, entries));
+      await changeClients(kind, {}, (entries) => renewToken(home, entries, kind.findUrls()));
       console.log(
         `${tokenFile(home)} has a new token, which commands do not send. Replace all copies of the old one.`,
       );
@@ -254,5 +250,5 @@ export function clientsCommand(kind: AccessKind) {
     .addCommand(addCommand(kind))
     .addCommand(removeCommand(kind));
   if (kind.copyBySsh) command.addCommand(copyCommand(kind));
-  return kind.hasKeyTokens ? command.addCommand(renewCommand(kind)) : command;
+  return command.addCommand(renewCommand(kind));
 }

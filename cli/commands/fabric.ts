@@ -36,6 +36,7 @@ import { requireChannelName } from '../network/channels.ts';
 import { createOwnClients } from '../network/clients.ts';
 import { networkBasePort, type Provider } from '../network/home.ts';
 import { fabricRemedy, missingSettingNotes } from '../network/recommended-settings.ts';
+import { findRefusalOfKeys } from '../network/token-renewal.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
 import {
   describeFaultModel,
@@ -264,11 +265,19 @@ const processes = processCommands({
   fetchNotes,
 });
 
+/** Only the orderers on this machine have a REST interface by default. */
+const restUrlsOf = (network: FabricNetwork): string[] =>
+  network.hosts ? [] : network.orderers.map((id) => `http://${restUrl(network, id)}`);
+
 const access = accessCommands({
   command: 'verbatim fabric network',
   open: openNetwork,
+  findUrls: () => restUrlsOf(openNetwork()),
   async setAccess(network, access) {
-    if (access === 'clients') await createOwnClients(network.home, { hasOrderersToken: false });
+    if (access === 'clients') {
+      const isKeyToken = (await findRefusalOfKeys(restUrlsOf(network))) === undefined;
+      await createOwnClients(network.home, { hasOrderersToken: false, isKeyToken });
+    }
     await changeOwnSettings(network, { access });
   },
   fetchAccess: async ({ home, hosts, orderers }) =>

@@ -287,7 +287,10 @@ const adviseElsewhere: NonNullable<NetworkKind['adviseElsewhere']> = (name, id) 
 const access = accessCommands({
   command: 'verbatim network',
   open: () => openNetwork(networkHome()),
-  hasKeyTokens: true,
+  findUrls() {
+    const network = findNetwork(networkHome());
+    return network?.orderers.map((id) => apiUrl(network, id)) ?? [];
+  },
   setAccess,
   copyBySsh: copySharedFiles,
   // The folders of a network on several machines are only templates, so the running orderers are asked.

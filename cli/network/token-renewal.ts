@@ -12,10 +12,14 @@ import { writeDurably } from '../machine/durable-files.ts';
 import { errorCode, Failure } from '../terminal/failure.ts';
 import { commandLineName, createToken, credentialsOfToken, withoutKey } from './clients.ts';
 import { requestTimeoutMs } from './health.ts';
-import { apiUrl, findNetwork, tokenFile } from './home.ts';
+import { tokenFile } from './home.ts';
 
 /** Writes the token, and changes its entry, which the caller writes. It needs no valid token, so it can be repeated. */
-export async function renewToken(home: string, entries: Map<string, ClientEntry>): Promise<void> {
+export async function renewToken(
+  home: string,
+  entries: Map<string, ClientEntry>,
+  urls: readonly string[],
+): Promise<void> {
   const [file, entry] = [tokenFile(home), entries.get(commandLineName)];
   const hash = attempt(() => hashToken(readToken(file))) ?? '';
   const name =
@@ -25,18 +29,25 @@ export async function renewToken(home: string, entries: Map<string, ClientEntry>
       'configuration',
       `Nothing was changed: the list has no client "${commandLineName}" with only the token in ${file}. \`verbatim network access clients\` creates a missing one. For another client, put the output of \`verbatim network clients add NAME --role ROLES --replace --key-token\` into that file.`,
     );
-  const network = findNetwork(home);
-  await Promise.all(
-    network?.orderers.map((id) => requireKeyConnections(apiUrl(network, id))) ?? [],
-  );
+  const refusing = await findRefusalOfKeys(urls);
+  if (refusing !== undefined)
+    throw new Failure(
+      'failed',
+      `Nothing was changed: ${refusing} would not accept the new token from commands, because it has a version before 0.5, or is an HTTP proxy. Upgrade or stop that orderer.`,
+    );
   const token = createToken(true);
   await mkdir(dirname(file), { recursive: true, mode: 0o700 });
   await writeDurably(file, `${token}\n`, { mode: 0o600 });
   entries.set(name, { ...entry, ...credentialsOfToken(token) });
 }
 
-/** An orderer that does not answer is no obstacle. */
-async function requireKeyConnections(url: string): Promise<void> {
+/** The first of these URLs that takes no key connection. An orderer that does not answer is no obstacle. */
+export async function findRefusalOfKeys(urls: readonly string[]): Promise<string | undefined> {
+  const refusals = await Promise.all(urls.map(refusesKeys));
+  return urls[refusals.indexOf(true)];
+}
+
+async function refusesKeys(url: string): Promise<boolean> {
   const socket = connectByKey(new URL(url), { identity: createRandomIdentity() }) as TLSSocket;
   const isRefused = await once(socket, 'secureConnect', {
     signal: AbortSignal.timeout(requestTimeoutMs),
@@ -45,9 +56,5 @@ async function requireKeyConnections(url: string): Promise<void> {
     (error) => /SSL/.test(errorCode(error) ?? ''),
   );
   socket.on('error', () => {}).destroy();
-  if (isRefused)
-    throw new Failure(
-      'failed',
-      `Nothing was changed: ${url} would not accept the new token from commands, because it has a version before 0.5, or is an HTTP proxy. Upgrade or stop that orderer.`,
-    );
+  return isRefused;
 }

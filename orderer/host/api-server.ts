@@ -2,6 +2,7 @@
 import { hostname } from 'node:os';
 import type { Port } from '../../api/port.ts';
 import { buildServer, type ServerOptions } from '../../api/rest/server.ts';
+import { createRandomIdentity } from '../../client/key-connection.ts';
 import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import type { Log } from '../observability/log.ts';
 import type { Host } from './host.ts';
@@ -25,6 +26,12 @@ export const browserHosts = (names: readonly string[], host: Host) => ({
   names: [hostname(), ...names],
   hosts: host.settings.get().api.hosts,
 });
+
+/** The keys of a server whose clients ask for no particular one, as commands with a key token do. */
+export function createRandomServerKeys(): NonNullable<ApiServerOptions['getKeys']> {
+  const keys = [createRandomIdentity()];
+  return () => keys;
+}
 
 /** `names`: those under which the orderers are known. The caller calls `listen`. */
 export function buildApiServer(

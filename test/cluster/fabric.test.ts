@@ -13,6 +13,7 @@ import {
   operationsPort,
   ordererAddress,
   ordererTlsRoot,
+  restUrl,
 } from '../../cli/fabric/home.ts';
 import { fetchConfig } from '../../cli/fabric/orderer-client.ts';
 import { portsOf } from '../../cli/fabric/orderers.ts';
@@ -120,6 +121,13 @@ t.test('fabric network: starts, continues after a crash, and changes its orderer
   const token = (await run('network clients add monitor --role operator')).trim();
   while ((await metricsStatus()) !== 401) await sleep(50);
   while ((await metricsStatus(token)) !== 200) await sleep(50);
+  t.match(readFileSync(join(home, 'client/token'), 'utf8'), /^vbk_/, 'no orderer gets the token');
+  await run('network clients renew');
+  const VERBATIM_API = restUrl(openFabricNetwork(home), 2);
+  const getChain = (more = {}) =>
+    verbatim(['get', 'chain'], { ...environment, VERBATIM_API, ...more });
+  t.match(await getChain(), { code: 0 });
+  t.match(await getChain({ VERBATIM_TOKEN: 'vbk_unknown' }), { stderr: /token is unknown/ });
   await run('network kill 1');
   t.strictSame(await readyOrderers(), [2, 3, 4]);
   t.match(await run('network up'), /4 orderers are running/);
