@@ -83,6 +83,18 @@ export async function recordAddresses(
   });
 }
 
+/**
+ * Records the machine at which ssh reaches this orderer. Undefined forgets it, as for a successor that was installed by
+ * hand. Otherwise changes of the clients, and the orderers' token, would go to the machine of its predecessor.
+ */
+export async function recordMachine(home: string, id: number, destination?: string): Promise<void> {
+  const network = findNetwork(home);
+  if (network === undefined || network.ssh?.[id] === destination) return;
+  const { [id]: _, ...others } = network.ssh ?? {};
+  const ssh = { ...others, ...(destination !== undefined && { [id]: destination }) };
+  await writeNetwork(home, { ...network, ssh });
+}
+
 /** Makes the commands of the administrator's machine use the orderers and the fault model of the first channel. */
 export async function recordMembers({ home, local, urls }: Administration): Promise<void> {
   const network = findNetwork(home);

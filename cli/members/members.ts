@@ -22,7 +22,7 @@ import { channelUrl, counterHome, findOrdererFolders } from '../network/home.ts'
 import { fetchChannelState, supervise } from '../network/orderers.ts';
 import { knowsSetting, laterSettingsOf } from '../network/versions.ts';
 import { Failure } from '../terminal/failure.ts';
-import { recordAddresses, recordMembers } from './addresses.ts';
+import { recordAddresses, recordMachine, recordMembers } from './addresses.ts';
 import { memberChannels } from './consenter-change.ts';
 import {
   createJoiningFolder,
@@ -98,7 +98,7 @@ export async function joinOrderer(
     async record(orderer) {
       if (orderer.hasNewAddress !== false) await recordAddresses(home, id, orderer.addresses);
       await recordMembers(survey);
-      await installer?.record();
+      await (installer ? installer.record() : recordMachine(home, id));
       // Once the orderer counts as joined, the same command creates another one. For `add` on other machines,
       // that must wait until it is ready.
       if (local || command === 'replace') endJoining(orderer);

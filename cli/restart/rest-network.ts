@@ -17,7 +17,7 @@ import { describeMissingKey, fetchInstallations, holdsKey } from '../client/inst
 import { findResponders } from '../client/responders.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { unitHome, unitName } from '../machine/unit.ts';
-import { recordAddresses, recordMembers } from '../members/addresses.ts';
+import { recordAddresses, recordMachine, recordMembers } from '../members/addresses.ts';
 import { isListed, memberChannels } from '../members/consenter-change.ts';
 import {
   createJoiningFolder,
@@ -227,6 +227,7 @@ async function appendRestartBlocks(
   }
   for (const orderer of joining) {
     if (orderer.hasNewAddress) await recordAddresses(home, orderer.member.id, orderer.addresses);
+    if (ownKeys === undefined) await recordMachine(home, orderer.member.id);
     steps.push(...stepsForOthers(survey, orderer), ...stepsToInstall(survey, orderer));
   }
   if (ownKeys && !stopped.some(({ chain }) => takesOnlyFiles(chain)))

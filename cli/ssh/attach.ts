@@ -5,10 +5,11 @@ import { publicKeyId } from '../../ledger/public-key.ts';
 import type { Administration } from '../channel/administration.ts';
 import { fetchConfig } from '../channel/config-change.ts';
 import { addressesAt } from '../consortium/own-card.ts';
+import { recordMachine } from '../members/addresses.ts';
 import { openNetwork } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
 import { ask, findHost, onEach } from './connection.ts';
-import { chainOf, readSharedFiles, recordMachine } from './machines.ts';
+import { chainOf, readSharedFiles } from './machines.ts';
 import { cardIn, requireOwnMachines } from './new-orderer.ts';
 
 export async function attachMachines(

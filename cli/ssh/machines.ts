@@ -8,7 +8,6 @@ import { readTextFile } from '../../orderer/files/text-file.ts';
 import { withLock } from '../machine/processes.ts';
 import { readClients } from '../network/clients.ts';
 import { clientsFile, openNetwork, readGenesisFile } from '../network/home.ts';
-import { writeNetwork } from '../network/orderer-settings.ts';
 import { Failure } from '../terminal/failure.ts';
 import { ask, onEach } from './connection.ts';
 import { type SharedFiles, sharedNames } from './requests.ts';
@@ -22,14 +21,6 @@ export function readSharedFiles(home: string): SharedFiles {
   readClients(clientsFile(home));
   const names = sharedNames.filter((name) => existsSync(join(home, name)));
   return Object.fromEntries(names.map((name) => [name, readTextFile(join(home, name))]));
-}
-
-/** Undefined forgets the machine of the orderer. */
-export function recordMachine(home: string, id: number, destination?: string): Promise<void> {
-  const network = openNetwork(home);
-  const { [id]: _, ...others } = network.ssh ?? {};
-  const ssh = { ...others, ...(destination !== undefined && { [id]: destination }) };
-  return writeNetwork(home, { ...network, ssh });
 }
 
 /** Throws a Failure unless the machines of these orderers are known. */

@@ -2,13 +2,14 @@
 import type { Addresses } from '../../ledger/config/addresses.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { unitName } from '../machine/unit.ts';
+import { recordMachine } from '../members/addresses.ts';
 import type { JoiningOrderer, TypedOptions } from '../members/joining-folder.ts';
 import { addressFlags } from '../members/remote-steps.ts';
 import { apiUrl, type Network, openNetwork, transportPort } from '../network/home.ts';
 import { findSettings } from '../network/orderer-settings.ts';
 import { Failure } from '../terminal/failure.ts';
 import { ask, findHost, onEach } from './connection.ts';
-import { chainOf, recordMachine, requireMachines } from './machines.ts';
+import { chainOf, requireMachines } from './machines.ts';
 
 /** The addresses of a new orderer, as for the flags, and as for its card. */
 export type Place = { readonly typed: TypedOptions; readonly addresses: Addresses };

@@ -1,5 +1,5 @@
 /** The steps with archives that earlier manuals had, and the way from such a network to the commands with `--ssh`. */
-import t from 'tap';
+import t, { type Test } from 'tap';
 import type { Machine } from '../support/machines.ts';
 import {
   administer,
@@ -33,6 +33,16 @@ async function installArchive(site: Site, id: number, machine: Machine): Promise
 /** The commands of each step that a command has printed. */
 const stepsIn = (output: string): string[] => output.match(/(^ {5}.*\n)+/gm) ?? [];
 
+async function replaceByHand(t: Test, site: Site, id: number, flags = ''): Promise<void> {
+  const replace = await atAdministrator(site, `network replace ${id} ${flags}`);
+  const [pack, unpack] = stepsIn(replace.stdout);
+  t.match(replace, { code: 1, stdout: /tar -czf/ });
+  await site.administrator.run(pack!);
+  site.move(`orderer${id}.tgz`, site.administrator, site.orderer(id));
+  await site.orderer(id).run(unpack!);
+  await administer(site, `network replace ${id} ${flags}`);
+}
+
 t.test(
   'manual: a network is installed and changed by hand, and then by ssh',
   { skip: skipReason() },
@@ -51,13 +61,7 @@ t.test(
       'for i in {1..100}; do verbatim network status && break; sleep 0.5; done',
     );
 
-    const replace = await atAdministrator(site, 'network replace 2');
-    const [pack, unpack] = stepsIn(replace.stdout);
-    t.match(replace, { code: 1, stdout: /tar -czf/ });
-    await administrator.run(pack!);
-    site.move('orderer2.tgz', administrator, site.orderer(2));
-    await site.orderer(2).run(unpack!);
-    await administer(site, 'network replace 2');
+    await replaceByHand(t, site, 2);
 
     const addresses = '--api 10.0.0.4:8001 --transport 10.0.0.4:7001';
     t.match(await atAdministrator(site, `network add ${addresses}`), { code: 1 });
@@ -82,5 +86,12 @@ t.test(
     await site.orderer(2).run(prepareService);
     await administer(site, move);
     await requireOrdering(t, site, 'with the moved orderer');
+
+    await replaceByHand(t, site, 3, '--api 10.0.0.3:8001 --transport 10.0.0.3:7001');
+    t.match(
+      await atAdministrator(site, 'network clients copy'),
+      { code: 3, stderr: /orderers 3 are not known here/ },
+      "the machine of its predecessor no longer counts as the orderer's",
+    );
   },
 );
