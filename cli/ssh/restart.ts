@@ -2,16 +2,19 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Administration } from '../channel/administration.ts';
+import { fetchConfig } from '../channel/config-change.ts';
 import { isHybrid } from '../channel/counters.ts';
 import { readChannelFile } from '../channel/network-channels.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { endJoining, readJoining } from '../members/joining-folder.ts';
 import { joinChannel } from '../network/channels.ts';
-import { findAddedChannels, openNetwork, ordererHome } from '../network/home.ts';
+import { channelUrl, findAddedChannels, openNetwork, ordererHome } from '../network/home.ts';
 import { fetchNetworkState } from '../network/orderers.ts';
+import type { Survivor } from '../restart/rest-block.ts';
 import { type RestartOptions, restartNetwork } from '../restart/rest-network.ts';
-import { findSurvivors } from '../restart/survivors.ts';
+import { findSurvivors, waitForChannels } from '../restart/survivors.ts';
 import { waitForState } from '../supervisor/orderer-state.ts';
 import { Failure } from '../terminal/failure.ts';
 import { onEach } from './connection.ts';
@@ -31,15 +34,17 @@ export async function restartBySsh(
       '--ssh needs one machine for each orderer of --replace, in the same order.',
     );
   if (options.isDryRun) return restartNetwork(administration, options);
-  const { config } = await findSurvivors(administration, options);
-  requireAnnounceable(home, [config], lost);
+  const first = await findSurvivors(administration, options);
+  const { config } = first;
+  const configs = [config, ...(await fetchFurtherConfigs(home, first.survivors))];
+  requireAnnounceable(home, configs, lost);
   const findJoining = (id: number) => readJoining(ordererHome(home, id), id);
   const orderers = await onEach(lost, async (id, index) => {
     const destination = destinations[index]!;
     const { typed, addresses } = await choosePlace(openNetwork(home), destination, id);
     const earlier = findJoining(id);
     const earlierKey = earlier?.command === 'restart' ? earlier.member.identity : undefined;
-    const request = { id, addresses, hasCounter: isHybrid(config), earlierKey };
+    const request = { id, addresses, hasCounter: configs.some(isHybrid), earlierKey };
     const orderer = await fetchCard(destination, chainOf(home), request);
     return { ...orderer, typed, isEarlier: orderer.card.ordererKey === earlierKey };
   });
@@ -84,4 +89,16 @@ export async function restartBySsh(
   joining.forEach(endJoining);
   for (const id of lost) await rm(markOf(id));
   return `The new orderers ${lost.join(', ')} are ready.`;
+}
+
+/** Too few orderers may be left to confirm these configs. They only decide what a new machine needs. */
+async function fetchFurtherConfigs(home: string, survivors: readonly Survivor[]) {
+  const names = findAddedChannels(home);
+  await waitForChannels(survivors, names);
+  const configs: ChannelConfig[] = [];
+  for (const name of names) {
+    const urls = survivors.map(({ url }) => channelUrl(url, name));
+    configs.push(await fetchConfig(urls, { acceptsDoubt: true }));
+  }
+  return configs;
 }
