@@ -67,21 +67,40 @@ export function hasArmor(input: Uint8Array, label: string): boolean {
   return ['BEGIN', 'END'].some((word) => text.includes(`-${word}VERBATIM${label}-`));
 }
 
-/** Drops white space, the marks of quoting, and all but ASCII. That also decodes UTF-16, even in a part of a file. */
+/** The PEM of a public key in its usual form, from a text that has passed through mail. Undefined if it has none. */
+export function findPublicKeyPem(input: Uint8Array): string | undefined {
+  const text = new TextDecoder().decode(keepSignificant(input));
+  const body = /-BEGINPUBLICKEY-+([^-]+)-+ENDPUBLICKEY-/.exec(text)?.[1];
+  return body && `-----BEGIN PUBLIC KEY-----\n${pad(body)}\n-----END PUBLIC KEY-----\n`;
+}
+
+const equalsSign = 0x3d;
+
+/**
+ * Drops white space, the marks of quoting, and all but ASCII. That also decodes UTF-16, even in a part of a file. In a
+ * mail that is quoted-printable, an equals sign ends a line that goes on, or begins the hex digits of a byte.
+ */
 function keepSignificant(input: string | Uint8Array): Uint8Array {
   const bytes = typeof input === 'string' ? new TextEncoder().encode(input) : input;
   const kept = new Uint8Array(bytes.length);
   let length = 0;
   for (let at = 0; at < bytes.length; at++) {
-    const byte = bytes[at]!;
-    const isQuoting = byte === 0x3e || byte === 0x7c;
-    if (byte > 0x20 && byte < 0x7f && !isQuoting) kept[length++] = byte;
+    let byte = bytes[at]!;
+    if (byte === equalsSign && isHexDigit(bytes[at + 1]) && isHexDigit(bytes[at + 2]))
+      byte = Number.parseInt(String.fromCharCode(bytes[++at]!, bytes[++at]!), 16);
+    const isMark = byte === 0x3e || byte === 0x7c || byte === equalsSign;
+    if (byte > 0x20 && byte < 0x7f && !isMark) kept[length++] = byte;
   }
   return kept.subarray(0, length);
 }
 
+const isHexDigit = (byte = 0): boolean =>
+  (byte >= 0x30 && byte <= 0x39) || (byte >= 0x41 && byte <= 0x46);
+
+const pad = (base64: string): string => base64.padEnd(4 * Math.ceil(base64.length / 4), '=');
+
 function decodeBody(body: string): Uint8Array | undefined {
-  const summed = fromBase64(body.padEnd(4 * Math.ceil(body.length / 4), '='));
+  const summed = fromBase64(pad(body));
   if (summed === undefined || summed.length < checksumBytes) return undefined;
   const content = summed.subarray(0, -checksumBytes);
   const checksum = new DataView(summed.buffer).getUint32(content.length);

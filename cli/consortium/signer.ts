@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
+import { findPublicKeyPem } from '../../base/armor.ts';
 import { fromBase64, fromHex } from '../../base/text.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { parseSignature, toLowSignature } from '../../ledger/crypto/strict-ecdsa.ts';
@@ -62,11 +63,15 @@ function fileSigner(file: string): MemberSigner {
 const keyFileBytesMax = 64 * 1024;
 
 export function readMemberKey(file: string): string {
-  const text = decodeText(readBoundedFile(file, keyFileBytesMax));
+  const bytes = readBoundedFile(file, keyFileBytesMax);
+  const text = findPublicKeyPem(bytes) ?? decodeText(bytes);
   if (nodeCrypto.publicKey(text) !== undefined) return canonicalPem(text);
+  const warning = text.includes('PRIVATE KEY')
+    ? ' It has a private key, which you must not send to anyone.'
+    : '';
   throw new Failure(
     'configuration',
-    `${file} has no public key of Ed25519 or P-256 in PEM format, as \`verbatim keygen\` prints it.`,
+    `${file} has no public key of Ed25519 or P-256 in PEM format, as \`verbatim keygen\` prints it.${warning}`,
   );
 }
 

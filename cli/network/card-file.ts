@@ -3,11 +3,14 @@ import { existsSync } from 'node:fs';
 import { armor, armoredBytesMax, unarmor } from '../../base/armor.ts';
 import { type Card, cardBytesMax, parseCard } from '../../ledger/consortium/card.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { equalBytes } from '../../ledger/protobuf.ts';
 import { readBoundedFile } from '../../orderer/files/stored-file.ts';
 import { Failure } from '../terminal/failure.ts';
 import { clientMsp, ownCardFile } from './home.ts';
 
 const label = 'CARD';
+/** The reply to a mail may quote the card again. */
+const copiesMax = 4;
 
 export const formatCard = (bytes: Uint8Array): string => armor(label, bytes);
 
@@ -20,9 +23,10 @@ export function readCard(file: string): Card {
 
 /** Returns the card, or why the text is none. */
 export function parseCardText(text: string | Uint8Array): Card | string {
-  const blocks = unarmor(text, label, cardBytesMax);
+  const blocks = unarmor(text, label, copiesMax * cardBytesMax);
   if (typeof blocks === 'string') return blocks;
-  if (blocks.length > 1) return `it has ${blocks.length} cards, and each needs a file of its own`;
+  if (blocks.some((other) => !equalBytes(other, blocks[0]!)))
+    return `it has ${blocks.length} cards, and each needs a file of its own`;
   return parseCard(nodeCrypto, blocks[0]!);
 }
 

@@ -11,6 +11,7 @@ const manglings: ((text: string) => string | Uint8Array)[] = [
   (text) => `Grüße!\n${text.replace(/^/gm, '>\u00a0> ')}\n-- \nAnna`,
   (text) => text.replaceAll('\n', ''),
   (text) => text.replace(/.{20}/g, '$&\n'),
+  (text) => text.replaceAll('\n', ' ').replace(/.{75}/g, '$&=\r\n').replaceAll(' ', '=20'),
   utf16,
   (text) => utf16(text).swap16(),
 ];
