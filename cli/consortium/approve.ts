@@ -1,5 +1,6 @@
-/** Shows a proposal to a member, and signs it. It needs no network. */
+/** Shows a proposal to a member, and signs it. It needs no network, and asks no orderer but that of this machine. */
 import { existsSync } from 'node:fs';
+import { attempt } from '../../base/attempt.ts';
 import { rootOf } from '../../client/light/configs.ts';
 import { approvalBytes } from '../../ledger/consortium/approvals.ts';
 import type { Card } from '../../ledger/consortium/card.ts';
@@ -8,14 +9,16 @@ import { describeKey } from '../../ledger/consortium/describe-change.ts';
 import { foundingBlock } from '../../ledger/consortium/founding.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import { findOwnAnchor, saveOwnAnchor } from '../client/anchors.ts';
+import { findOwnAnchor, saveOwnAnchor, trustedBytes } from '../client/anchors.ts';
+import { surveyChain } from '../client/chain-survey.ts';
+import { findInstalledConfig, ownApiUrl } from '../machine/orderer-folder.ts';
 import { findOwnCard, readCard } from '../network/card-file.ts';
-import { genesisFile, networkHome } from '../network/home.ts';
+import { channelUrl, genesisFile, networkHome } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
 import { askYesOrNo } from '../terminal/question.ts';
-import { genesisOf, refusal } from './chains.ts';
+import { type Chain, followChains, genesisOf, refusal } from './chains.ts';
 import { type Proposal, writeProposal } from './proposal-file.ts';
-import { describeApprovals, findLack, type Review, reviewOn, reviewProposal } from './review.ts';
+import { describeApprovals, findLack, type Review, reviewOn } from './review.ts';
 import { openSigners, type SignerFlags } from './signer.ts';
 import { listNames } from './wording.ts';
 
@@ -27,7 +30,7 @@ export type ApproveFlags = SignerFlags & {
 
 /** Writes the proposal to `file`, with the new approval and without invalid ones. */
 export async function approveChange(proposal: Proposal, file: string, flags: ApproveFlags) {
-  const review = reviewProposal(proposal, flags.anchor);
+  const review = reviewOn(proposal, await withOwnConfigs(followChains(proposal, flags.anchor)));
   console.log(review.lines.join('\n'));
   if (review.tallies.length === 0) return console.log('The proposal is in force already.');
   const signers = findOwnParties(review, flags).filter(({ hasApproved }) => !hasApproved);
@@ -49,6 +52,24 @@ export async function approveChange(proposal: Proposal, file: string, flags: App
   const result = reviewOn(signed, review.chains);
   console.log(`${file} has your approval. ${describeApprovals(result)}`);
   if (findLack(result) === undefined) console.log(describeNextStep(result));
+}
+
+/**
+ * Only a newer config shows that another proposal has come first, so that a round of signatures would be in vain. The
+ * orderer of this machine is asked for it, if there is one and it answers.
+ */
+async function withOwnConfigs(chains: readonly Chain[]): Promise<readonly Chain[]> {
+  const installed = attempt(() => findInstalledConfig(networkHome()));
+  if (installed === undefined) return chains;
+  const advanced: Chain[] = [];
+  for (const chain of chains) {
+    const url = channelUrl(ownApiUrl(installed), chain.config.channel);
+    const survey = await surveyChain([url], trustedBytes(chain.config)).catch(() => undefined);
+    // An orderer that hangs must not delay the command once for each channel.
+    if (survey === undefined) break;
+    advanced.push({ ...chain, config: survey.config });
+  }
+  return [...advanced, ...chains.slice(advanced.length)];
 }
 
 function findOwnParties({ tallies, chains }: Review, flags: SignerFlags) {

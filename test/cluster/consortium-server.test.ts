@@ -29,6 +29,11 @@ t.test('join: a foreign or outdated proposal installs nothing', async (t) => {
   await alpha.require(['apply', await agree(['channel', 'trade'], [alpha, beta, gamma])]);
   t.match(await epsilon.run(['join', addition]), { code: 7, stderr: /outdated/ });
   t.strictSame(listOrdererFolders(epsilon.home), []);
+  t.match(
+    await delta.run(['approve', addition, '--yes']),
+    { code: 7, stderr: /outdated/ },
+    'a server knows that from its own orderer',
+  );
 });
 
 t.test('rekey: it works with a key that is offline, and `join` can be repeated', async (t) => {
