@@ -10,6 +10,7 @@ import { describeCreator } from '../creator.ts';
 import { serializedIdentity } from '../envelope.ts';
 import { portableSha256 } from '../portable-hashes.ts';
 import { agreedPartOf } from './agreed-part.ts';
+import { settingMeanings } from './setting-meanings.ts';
 
 type Before = NextConfig | undefined;
 
@@ -93,11 +94,7 @@ function describeSettings(before: ChannelSettings, after: ChannelSettings): stri
     .filter((name) => before[name] !== after[name])
     .map((name) => {
       const former = before === defaultSettings ? '' : ` from ${before[name]}`;
-      const effect =
-        name === 'pruning'
-          ? ' Each orderer may then delete old blocks. This cannot be undone.'
-          : '';
-      return `Sets ${name}${former} to ${after[name]}.${effect}`;
+      return `Sets ${name}${former} to ${after[name]}. ${settingMeanings[name]}`;
     });
 }
 

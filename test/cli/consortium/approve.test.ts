@@ -48,7 +48,10 @@ async function setUp(t: Test, party = alpha) {
 t.test('approve: says what each kind of proposal changes', async (t) => {
   const { chain, draft, words } = await setUp(t);
   const key = epsilon.member.publicKeyPem;
-  t.equal(words(chain.proposeWindow(512)), 'Sets window from 256 to 512.');
+  t.equal(
+    words(chain.proposeWindow(512)),
+    'Sets window from 256 to 512. That is the number of decisions that may follow the newest checkpoint.',
+  );
   t.match(
     words(draft(changes.changeKey([chain.config], 'beta', key))),
     /^Changes the key of the member beta to \w{40}\./,
