@@ -7,7 +7,8 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { type HistoryEntry, listHistory, listMembers } from '../../ledger/verify/governance.ts';
 import { describeRestarts } from '../../ledger/verify/restarts.ts';
-import { channelUrl } from '../network/home.ts';
+import { findOwnCard } from '../network/card-file.ts';
+import { channelUrl, networkHome } from '../network/home.ts';
 import { printJson } from '../terminal/output.ts';
 import { findOwnAnchor, trustedBytes } from './anchors.ts';
 import { type ChainSurvey, confirmChain, fetchRoot, surveyChain } from './chain-survey.ts';
@@ -38,6 +39,7 @@ export async function governanceNotes(survey: ChainSurvey): Promise<string[]> {
   }
   const { quorum, n } = config.faultModel;
   return [
+    ...describeRemoval(config),
     `\n${quorum} of these ${n} members decide:`,
     ...listMembers(config).map(
       ({ name, key, orderer, address }) =>
@@ -52,6 +54,20 @@ export async function governanceNotes(survey: ChainSurvey): Promise<string[]> {
     ...listHistory(nodeCrypto, config, changesShown).flatMap((entry) =>
       formatEntry(entry.block === 0 ? { ...entry, changes: [] } : entry),
     ),
+  ];
+}
+
+/** The other orderers no longer answer the server of a removed member, which makes them look stopped. */
+function describeRemoval(config: VerifiedConfig): string[] {
+  const name = attempt(() => findOwnCard(networkHome()))?.name;
+  const isListed = ({ consortium }: VerifiedConfig) =>
+    consortium?.members.some((member) => member.name === name);
+  const configs = configsUpTo(config);
+  const last = configs.findLastIndex(isListed);
+  const removal = last < 0 ? undefined : configs[last + 1];
+  if (removal === undefined) return [];
+  return [
+    `${name}, the member of this server, was removed in block ${removal.block}. So the other orderers do not answer it, although they may be ordering. \`verbatim stop\` ends its orderer.`,
   ];
 }
 

@@ -107,6 +107,8 @@ t.test(
     // The new config that delta causes must not void the approvals.
     await rekeyUnderApplications(t, delta);
     await paste('Remove a member', 2, gamma);
+    const status = 'for i in {1..20}; do verbatim status | grep "was removed" && break; done';
+    t.match(await run(delta, status), /^delta, the member of this server, was removed in block/);
     await run(delta, 'verbatim stop');
     await requireOrdering(t, alpha, 4, 'without delta');
 
