@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { armoredBytesMax } from '../../base/armor.ts';
+import { armoredBytesMax, hasArmor } from '../../base/armor.ts';
 import { attempt } from '../../base/attempt.ts';
 import { replaceFile } from '../../base/io/durable-write.ts';
 import {
@@ -36,6 +36,8 @@ export function readAnchorFile(file: string, remedy?: string): VerifiedConfig {
     return rootOf(nodeCrypto, bytes);
   } catch (error) {
     const why = escapeForTerminal(Buffer.from((error as Error).message));
+    if (['ANCHOR', 'PROPOSAL', 'CARD'].some((label) => hasArmor(bytes, label)))
+      throw new Failure('configuration', `${file} cannot be used: ${why}.`);
     throw new Failure(
       'configuration',
       `${file} is not a block 0 in stored form, nor an anchor (${why}). Copy it again, as a binary file.`,

@@ -66,7 +66,7 @@ const card = new Command('card')
   )
   .action((name, { host, member, counter, newOrderer = false, ...ports }) =>
     onServer(async (home) => {
-      const { ordererKey, bytes } = await provideCard(home, {
+      const { ordererKey, memberKey, bytes } = await provideCard(home, {
         name,
         addresses: addressesAt(host, ports),
         counter,
@@ -74,6 +74,7 @@ const card = new Command('card')
         ...(member !== undefined && { memberKey: readMemberKey(member), hasClient: true }),
       });
       console.error(`The orderer's key ${describeKey(ordererKey)} stays in ${home}.`);
+      if (memberKey) console.error(`The member's key is ${describeKey(memberKey)}.`);
       return formatCard(bytes);
     }),
   );

@@ -37,8 +37,10 @@ const keygen = new Command('keygen')
     } catch (error) {
       if (errorCode(error) !== 'EEXIST') throw error;
       // The shell has emptied the file of the public key, if the command is repeated.
-      process.stdout.write(attempt(() => loadIdentity(file).publicKeyPem) ?? '');
-      throw new Failure('configuration', `${file} already exists and was not overwritten.`);
+      const publicKey = attempt(() => loadIdentity(file).publicKeyPem) ?? '';
+      process.stdout.write(publicKey);
+      const note = publicKey && ' Its public key was printed again.';
+      throw new Failure('configuration', `${file} already exists and was not overwritten.${note}`);
     }
     process.stdout.write(signer.publicKeyPem);
   });

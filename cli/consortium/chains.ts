@@ -44,6 +44,11 @@ export function followChains(proposal: Proposal, anchorFiles: readonly string[] 
     const root = chains[0]
       ? findFurtherRoot(chains[0], genesis, findAnchor(channel))
       : (findAnchor(undefined) ?? findAnchor(channel) ?? given[0]);
+    if (root !== undefined && root.channel !== channel)
+      throw new Failure(
+        'unverified',
+        `The proposal is for another chain: its first channel is ${channel}, and the anchor is of ${root.channel}. If both belong to one network, name the anchor of ${channel} with --anchor, too.`,
+      );
     const shown = followConfigs(nodeCrypto, root ?? genesis, blocks);
     if (typeof shown === 'string')
       throw new Failure(

@@ -3,6 +3,7 @@
  * mends channels that have come to differ. Each function throws an Error with the cause if the change is impossible.
  */
 import { configsUpTo, type VerifiedConfig } from '../../client/light/configs.ts';
+import { membersMin } from '../../ledger/config/consortium.ts';
 import { type ChannelSettings, completeSettings } from '../../ledger/config/settings.ts';
 import {
   type Agreed,
@@ -56,6 +57,13 @@ function findOrderer(configs: Configs, who: string): number {
 }
 
 export function foundNetwork(channel: string, cards: readonly Card[]): ChannelTerms[] {
+  const names = cards.map(({ name }) => name);
+  const repeated = names.find((name, position) => names.indexOf(name) < position);
+  if (repeated !== undefined) throw new Error(`two cards have the name ${repeated}`);
+  if (cards.length < membersMin)
+    throw new Error(
+      `it takes the cards of at least ${membersMin} founders, and there are ${cards.length}`,
+    );
   const agreed = cards.reduce(
     (result, card, at) => withCard(result, at + 1, card, true),
     newChannel,

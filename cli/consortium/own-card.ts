@@ -36,11 +36,13 @@ export function addressesAt(
     api: `${tls ? 'https' : 'http'}://${at(apiPort)}`,
     transport: at(transportPort),
   };
-  const isHost = isIP(bare) === 0 ? isHostName(bare) : reachableHost(bare) === bare;
+  // A name that ends with a number is a mistyped address.
+  const isName = isHostName(bare) && !/(^|\.)\d+$/.test(bare);
+  const isHost = isIP(bare) === 0 ? isName : reachableHost(bare) === bare;
   if (isHost && addressesError(addresses) === undefined) return addresses;
   throw new Failure(
     'usage',
-    `The host ${JSON.stringify(host)} must be the name or an IP address of a machine, without a port.`,
+    `The host ${JSON.stringify(host)} must be a name in ASCII or an IP address at which other machines reach this one, without a port.`,
   );
 }
 

@@ -5,6 +5,7 @@ import { type Addresses, hostAndPort } from '../../ledger/config/addresses.ts';
 import type { NextConfig } from '../../ledger/config/config.ts';
 import { approvalBytes } from '../../ledger/consortium/approvals.ts';
 import type { Card } from '../../ledger/consortium/card.ts';
+import { describeKey } from '../../ledger/consortium/describe-change.ts';
 import { ownChangeOf, passBase } from '../../ledger/consortium/terms.ts';
 import { findOwnAnchor, readAnchorFile } from '../client/anchors.ts';
 import { useOrdererKey } from '../client/credentials.ts';
@@ -70,8 +71,12 @@ export async function proposeOwnChange(
     configs = await fetchWithPass(root, await makeCard(root), keyFile, signer);
   } else requireAllAnchors(root, anchors);
 
-  if (signer && signer.publicKeyPem !== findMember(configs[0]!, name).key)
-    throw new Failure('rejected', `Nothing was changed: the signing key is not that of ${name}.`);
+  const { key } = findMember(configs[0]!, name);
+  if (signer && signer.publicKeyPem !== key)
+    throw new Failure(
+      'rejected',
+      `Nothing was changed: the signing key ${describeKey(signer.publicKeyPem)} is not that of ${name}, which is ${describeKey(key)}. If the members have replaced it, name the new one with --key.`,
+    );
   const card = await makeCard(configs[0]!);
   const parts = configs.map((config) => ownChangeOf(config, card));
   const proposal = draftChange(configs, parts);

@@ -30,7 +30,7 @@ export type Consortium = {
 };
 
 /** Fewer would tolerate no faulty one. */
-const membersMin = 4;
+export const membersMin = 4;
 export const listedChannelsMax = 999;
 export const hashBytes = 32;
 

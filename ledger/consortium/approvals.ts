@@ -112,5 +112,7 @@ function describeLack(parties: readonly Party[], quorum: number): string | undef
   const open = namesOf(voters).filter((name) => !counted.includes(name));
   if (counted.length < quorum)
     missing.push(open.length === 1 ? open[0]! : `${quorum - counted.length} of ${open.join(', ')}`);
-  return missing.length === 0 ? undefined : `${missing.join(' and ')} must still approve`;
+  if (missing.length === 0) return undefined;
+  const all = [missing.slice(0, -1).join(', '), missing.at(-1)].filter(Boolean);
+  return `${all.join(' and ')} must still approve`;
 }

@@ -2,15 +2,20 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { foundNetwork } from '../../cli/consortium/changes.ts';
 import { installOrderer, ownSettings } from '../../cli/consortium/install.ts';
 import { addressesAt, newOrdererFolder, provideCard } from '../../cli/consortium/own-card.ts';
+import { readMemberKey } from '../../cli/consortium/signer.ts';
 import { readFolderConfig } from '../../cli/machine/orderer-folder.ts';
 import { parseCardText } from '../../cli/network/card-file.ts';
 import { createGenesisBlock } from '../../cli/network/create-network.ts';
 import { type Card, consenterOf } from '../../ledger/consortium/card.ts';
+import { generateSigner } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
+import { canonicalPem } from '../../ledger/public-key.ts';
 import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
+import { parties } from './consortium/proposed-chain.ts';
 
 const content = { name: 'alpha', addresses: addressesAt('192.0.2.1') };
 
@@ -32,13 +37,38 @@ t.test('card: bad input creates nothing, and a repeat prints the same card', asy
   const home = join(await makeTempFolder(t), 'home');
   const card = (...args: string[]) => verbatim(['card', ...args], { VERBATIM_HOME: home });
   t.match(await card('Al pha', '--host', 'a.example'), { code: 2, stderr: /name/ });
-  for (const host of ['a.example:8001', '10.0.0.1:8001', 'a;b', '-a', '', '0.0.0.0'])
+  for (const host of ['a.example:8001', '10.0.0.1:8001', 'a;b', '-a', '', '0.0.0.0', '10.0.0.999'])
     t.throws(() => addressesAt(host), /host/, host);
   t.notOk(existsSync(home));
   const { stdout } = await card('alpha', '--host', 'fd00::1');
   t.match(parseCardText(stdout), { addresses: { api: 'https://[fd00::1]:8001' } });
   t.equal((await card('alpha', '--host', 'fd00::1')).stdout, stdout);
-  t.match(parseCardText(stdout + stdout), /2 cards/);
+  t.match(parseCardText(stdout + stdout.replace(/^/gm, '> ')), { name: 'alpha' });
+  t.match(parseCardText(stdout + (await card('beta', '--host', 'fd00::1')).stdout), /2 cards/);
+});
+
+t.test("card: a member's public key survives mail, and a private one is named", async (t) => {
+  const file = join(await makeTempFolder(t), 'member.pub');
+  for (const algorithm of ['ed25519', 'p256'] as const) {
+    const { signer, privateKeyPem } = generateSigner(algorithm);
+    const pem = signer.publicKeyPem;
+    for (const text of [
+      `Hello,\n${pem.replace(/^/gm, '>\u00a0')}\n-- \nAnna`,
+      pem.replaceAll('=', '=3D'),
+      pem.replaceAll('\n', ' '),
+    ]) {
+      writeFileSync(file, text);
+      t.equal(readMemberKey(file), canonicalPem(pem));
+    }
+    writeFileSync(file, privateKeyPem);
+    t.throws(() => readMemberKey(file), /has a private key/);
+  }
+});
+
+t.test('propose network: names too few cards, and a card that is given twice', async (t) => {
+  const cards = parties.map(({ card }) => card);
+  t.throws(() => foundNetwork('main', cards.slice(0, 3)), /at least 4 founders.*there are 3/);
+  t.throws(() => foundNetwork('main', [...cards, cards[1]!]), /two cards have the name beta/);
 });
 
 t.test('installation: a key gets one folder, for one number and one chain', async (t) => {
