@@ -815,6 +815,11 @@ type ClientOptions = {
     /** The trusted block 0. With it, blocks, transactions, receipts and proofs are verified before they are returned. */
     readonly trust?: Trust;
     /**
+     * With `trust`, called once for each restart after the trusted block, before the first answer that rests on it. The
+     * signers of a restart can make up all that follows, so an application should compare them with the restarts that it knows of.
+     */
+    readonly onRestart?: ((restart: OperatorRestart) => void) | undefined;
+    /**
      * With `trust`, `transactions` begins with a block that enough orderers have. With this option, the first orderer
      * makes the list alone once the others have pruned blocks. It can then omit transactions, but not forge any.
      */
