@@ -1,0 +1,35 @@
+/** The administrator's commands with `--ssh` are killed at each of their steps, and repeated. */
+import { join } from 'node:path';
+import t from 'tap';
+import { runWithInterruptions } from '../support/interruptions.ts';
+import {
+  checkouts,
+  installVerbatim,
+  prepareMachine,
+  requireOrdering,
+  Site,
+  skipReason,
+} from './manual-site.ts';
+
+/** The paths as the administrator's machine sees them. */
+const variables =
+  'NODE_OPTIONS=--import=/opt/verbatim/out/test/support/kill-at-new-step.js VERBATIM_TEST_STEPS=/root/steps';
+
+t.test('manual: init and add by ssh survive interruptions', { skip: skipReason() }, async (t) => {
+  const site = await Site.create(t, { pages: ['docs/operations.md'], checkouts });
+  const { administrator } = site;
+  await installVerbatim(administrator);
+  await administrator.run('export VERBATIM_HOME=~/ledger');
+  for (const id of [3, 4]) site.orderers.delete(id);
+  for (const machine of site.orderers.values()) await prepareMachine(site, machine);
+  const interrupt = (command: string) =>
+    runWithInterruptions(join(administrator.home, 'steps'), () =>
+      administrator.run(`${variables} verbatim network ${command}`),
+    );
+
+  await interrupt('init --ssh root@h1 root@h2');
+  await requireOrdering(t, site, 'after an interrupted founding');
+  site.orderers.set(3, await prepareMachine(site, await site.boot(5)));
+  await interrupt('add --ssh root@h5');
+  await requireOrdering(t, site, 'with exactly one further orderer');
+});
