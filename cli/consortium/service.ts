@@ -8,7 +8,13 @@ import { packageFolder } from '../../base/version.ts';
 import { createCounter, hasCounter, readCounter } from '../../counter/process/folder.ts';
 import type { CounterEntry } from '../../ledger/counters.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { exitReasonIn, launchProgram, pidFileIn, stopTimeoutMs } from '../machine/launch.ts';
+import {
+  adoptProgram,
+  exitReasonIn,
+  launchProgram,
+  pidFileIn,
+  stopTimeoutMs,
+} from '../machine/launch.ts';
 import { environmentOf, findLedgerProcess, findOtherOwner } from '../machine/orderer-folder.ts';
 import { findRunningPid, stopProcess } from '../machine/processes.ts';
 import { unitHome, unitName, unitOrdererOf } from '../machine/unit.ts';
@@ -80,7 +86,7 @@ export async function startOrderer(folder: string, isService: boolean): Promise<
 
 async function startService(folder: string): Promise<void> {
   requireServicePossible(dirname(folder));
-  await stopProcess(pidFileIn(folder), stopTimeoutMs);
+  await stopLaunched(folder);
   await installUnit('orderer', 'verbatim');
   const files = orderersFiles.map((name) => join(unitHome, name)).filter(existsSync);
   run('chown', '-h', 'verbatim:', unitHome, ...files);
@@ -89,11 +95,17 @@ async function startService(folder: string): Promise<void> {
   run('systemctl', 'enable', '--now', unitName(unitOrdererOf(folder)!));
 }
 
+async function stopLaunched(folder: string): Promise<void> {
+  const pid = findLedgerProcess(folder);
+  if (pid !== undefined) adoptProgram(folder, pid);
+  await stopProcess(pidFileIn(folder), stopTimeoutMs);
+}
+
 /** A service does not start with the machine afterwards. */
 export async function stopOrderer(folder: string): Promise<void> {
   const unit = findUnit(folder);
   if (unit !== undefined) run('systemctl', 'disable', '--now', unit);
-  await stopProcess(pidFileIn(folder), stopTimeoutMs);
+  await stopLaunched(folder);
   const pid = findLedgerProcess(folder);
   if (pid === undefined) return;
   throw new Failure(

@@ -6,13 +6,16 @@ import {
   constants,
   fstatSync,
   openSync,
+  readlinkSync,
   readSync,
+  realpathSync,
   renameSync,
   statfsSync,
   statSync,
   writeSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { attempt } from '../../base/attempt.ts';
 import { errorCode, Failure } from '../terminal/failure.ts';
 import { writePidFile } from './processes.ts';
 
@@ -98,6 +101,16 @@ export function launchProgram({
     throw error;
   }
   child.unref();
+}
+
+/**
+ * Writes the pid file of a program that `launchProgram` has started, if the command was killed before it could do so.
+ * Only such a process has the log of the folder as its output.
+ */
+export function adoptProgram(folder: string, pid: number): void {
+  const output = attempt(() => readlinkSync(`/proc/${pid}/fd/1`));
+  if (output !== undefined && output === attempt(() => realpathSync(logFileIn(folder))))
+    writePidFile(pidFileIn(folder), pid);
 }
 
 /** Runs a JavaScript file with this command's terminal and signals, and takes over its exit code. */
