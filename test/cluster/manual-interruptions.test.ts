@@ -20,16 +20,16 @@ t.test('manual: init and add by ssh survive interruptions', { skip: skipReason()
   const { administrator } = site;
   await installVerbatim(administrator);
   await administrator.run('export VERBATIM_HOME=~/ledger');
-  for (const id of [3, 4]) site.orderers.delete(id);
+  site.orderers.delete(4);
   for (const machine of site.orderers.values()) await prepareMachine(site, machine);
   const interrupt = (command: string) =>
     runWithInterruptions(join(administrator.home, 'steps'), () =>
       administrator.run(`${variables} verbatim network ${command}`),
     );
 
-  await interrupt('init --ssh root@h1 root@h2');
+  await interrupt('init --fault-model crash --ssh root@h1 root@h2 root@h3');
   await requireOrdering(t, site, 'after an interrupted founding');
-  site.orderers.set(3, await prepareMachine(site, await site.boot(5)));
+  site.orderers.set(4, await prepareMachine(site, await site.boot(5)));
   await interrupt('add --ssh root@h5');
   await requireOrdering(t, site, 'with exactly one further orderer');
 });
