@@ -90,4 +90,12 @@ export const faultyMembers: readonly Mutant[] = [
     becomes: 'false',
     tests: ['ledger/consortium/formats'],
   },
+  {
+    id: 'M1078',
+    bug: 'lets a member add configs at the daily limit for ever',
+    file: 'orderer/epoch/restart-pace',
+    was: 'inYear >= yearlyRestartsMax',
+    becomes: 'false',
+    tests: ['simulation/consortium/consortium'],
+  },
 ];
