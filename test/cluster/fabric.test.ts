@@ -124,10 +124,10 @@ t.test('fabric network: starts, continues after a crash, and changes its orderer
   t.match(readFileSync(join(home, 'client/token'), 'utf8'), /^vbk_/, 'no orderer gets the token');
   await run('network clients renew');
   const VERBATIM_API = restUrl(openFabricNetwork(home), 2);
-  const getChain = (more = {}) =>
-    verbatim(['get', 'chain'], { ...environment, VERBATIM_API, ...more });
-  t.match(await getChain(), { code: 0 });
-  t.match(await getChain({ VERBATIM_TOKEN: 'vbk_unknown' }), { stderr: /token is unknown/ });
+  const getHeader = (more = {}) =>
+    verbatim(['get', 'header', '0'], { ...environment, VERBATIM_API, ...more });
+  t.match(await getHeader(), { code: 0 });
+  t.match(await getHeader({ VERBATIM_TOKEN: 'vbk_unknown' }), { stderr: /token is unknown/ });
   await run('network kill 1');
   t.strictSame(await readyOrderers(), [2, 3, 4]);
   t.match(await run('network up'), /4 orderers are running/);
