@@ -278,7 +278,8 @@ export class VirtualDisk {
   }
 
   async writeDurably(mountId: number, write: PendingWrite): Promise<void> {
-    this.#pendingWrites.add(write);
+    // Callbacks of a process may still run after its simulated end, but they write nothing.
+    if (mountId === this.#mountId) this.#pendingWrites.add(write);
     await this.#afterDelay(mountId, () => {
       this.#pendingWrites.delete(write);
       const { content, buffers } = write;
