@@ -52,6 +52,14 @@ t.test(
   },
 );
 
+t.test('latency checker: a faulty primary may be replaced by another faulty one', async (t) => {
+  const run = { healthyMedianMs: 4, faultyPrimaryUntilMs: 5000 };
+  const judgeOne = (ms: number) =>
+    findLatencyViolation([{ ordererId: 1, submittedMs: 0, ms, spansViews: true }], run);
+  t.equal(judgeOne(400), undefined);
+  t.match(judgeOne(1001), /while a faulty primary was replaced/);
+});
+
 t.test('primary checker: a faulty primary does not excuse the loss of the next one', async (t) => {
   const problems: string[] = [];
   const checker = new PrimaryChecker({

@@ -15,6 +15,8 @@ export type Latency = {
   readonly ms: number;
   /** True if it was submitted in one epoch, and certified in the next. */
   readonly spansEpochs?: boolean;
+  /** True if the primary was replaced meanwhile. Its successor may be faulty, too. */
+  readonly spansViews?: boolean;
   /** The whole shares of a block that waited at its orderer when it was submitted. */
   readonly sharesAhead?: number;
 };
@@ -38,12 +40,19 @@ export function findLatencyViolation(
   run: { readonly healthyMedianMs: number; readonly faultyPrimaryUntilMs: number | undefined },
 ): string | undefined {
   const { healthyMedianMs, faultyPrimaryUntilMs = Number.NEGATIVE_INFINITY } = run;
-  for (const { ordererId, submittedMs, ms, spansEpochs, sharesAhead = 0 } of latencies) {
+  for (const {
+    ordererId,
+    submittedMs,
+    ms,
+    spansEpochs,
+    spansViews,
+    sharesAhead = 0,
+  } of latencies) {
     if (ms <= (spansEpochs ? replacementMsMax : latencyMsMax)) continue;
     const delay = `orderer ${ordererId}: an envelope of ${submittedMs.toFixed(0)} ms ${Number.isFinite(ms) ? `took ${ms.toFixed(0)} ms` : 'was rejected or not certified'}`;
     if (faultyPrimaryUntilMs < submittedMs - tickMs) return `${delay} under a correct primary`;
     if (ms <= (1 + sharesAhead) * latencyMsMax) continue;
-    if (faultyPrimaryUntilMs > submittedMs + replacementMsMax)
+    if (!spansViews && faultyPrimaryUntilMs > submittedMs + replacementMsMax)
       return `${delay}, and the faulty primary kept its place`;
     if (ms > replacementMsMax) return `${delay} while a faulty primary was replaced`;
   }

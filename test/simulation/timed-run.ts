@@ -63,9 +63,11 @@ async function measureLatencies(
       submittedMs,
       ms: Number.POSITIVE_INFINITY,
       spansEpochs: false,
+      spansViews: false,
       sharesAhead: Math.floor(waitingShares[orderer.id]!),
     };
     const configBlock = orderer.channel?.config.block;
+    const view = orderer.channel?.consensus.view;
     if (orderer.isCorrect && submittedMs >= fromMs) latencies.push(latency);
     // Batches of one envelope and of several are verified in different ways.
     const { count, dataBytes } = clients.drawListSize(orderer, 2);
@@ -75,6 +77,7 @@ async function measureLatencies(
       latency.ms = eventQueue.now - submittedMs;
     waitingShares[orderer.id]! -= profile.n * blocks;
     latency.spansEpochs = orderer.channel?.config.block !== configBlock;
+    latency.spansViews = orderer.channel?.consensus.view !== view;
   };
   // No queue of verifiers is full.
   cluster.areFaultsOver = true;
