@@ -51,8 +51,9 @@ async function start(t: Test) {
   const file = readFileSync(join(home, 'orderer.json'), 'utf8');
   const flags: Record<string, string> = { workers: '2' };
   const read = () => loadConfig({ home, file, environment: {}, flags });
-  const errors: unknown[] = [];
-  const log: Log = ({ level, why }) => void (level === 'error' && errors.push(why));
+  const errors: string[] = [];
+  const log: Log = ({ level, message, why, reason }) =>
+    void (level === 'error' && errors.push(String(why ?? `${message}: ${reason}`)));
   const threads: Worker[] = [];
   const onWorker = (thread: Worker) => threads.push(thread);
   process.on('worker', onWorker);
@@ -259,8 +260,10 @@ t.test(
     await Promise.race(untaken);
     await threads[0]!.terminate();
     await Promise.all(loads);
-    await until(() => errors.length >= 2);
-    t.strictSame(errors.toSorted(), ['it has not answered 15 checks', 'its thread has ended']);
+    // A request may fail while its thread is ended. It is not acknowledged then.
+    const failures = () => errors.filter((error) => !error.startsWith('request failed'));
+    await until(() => failures().length >= 2);
+    t.strictSame(failures().toSorted(), ['it has not answered 15 checks', 'its thread has ended']);
     t.notOk(
       (await Promise.all(untaken)).includes(undefined),
       'the main thread serves what a worker has not taken',
