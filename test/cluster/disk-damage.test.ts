@@ -25,7 +25,8 @@ import { ordererProgram, supervise } from '../../cli/network/orderers.ts';
 import { Client } from '../../client/client.ts';
 import { ProblemError, request } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { fillerByte } from '../../orderer/journal/segment-files.ts';
+import { Arena } from '../../orderer/journal/arena.ts';
+import { decodeHeader, Group, groupSize, sectorBytes } from '../../orderer/journal/group.ts';
 import { Auditor } from '../support/auditor.ts';
 import { verbatim } from '../support/command-line.ts';
 import { openLedger } from '../support/damaged-ledger.ts';
@@ -243,13 +244,14 @@ t.test('journal: an incomplete last write loses no votes', async (t) => {
   const log = await damageAndRestart(t, () => {
     const segment = filesOf('journal', /^segment/)[0]!;
     change(segment, (bytes) => {
-      // Keep only the first sector of the last group. A group of one sector stays complete.
-      let last = 0;
-      while (bytes.subarray(last, last + 4096).some((byte) => byte !== fillerByte)) last += 4096;
-      bytes.fill(fillerByte, last - 4096 + 512, last);
+      // The orderer may have acted on each group that it wrote, so the first sector of one more is added.
+      let [end, last] = [0, decodeHeader(bytes)!];
+      for (let next: typeof last | undefined = last; next; next = decodeHeader(bytes.subarray(end)))
+        [end, last] = [end + groupSize(next.bytes), next];
+      const group = new Group(new Arena({ allocateAligned: (size) => new Uint8Array(size) }));
+      group.append(1, 1, 0, [new Uint8Array(4 * sectorBytes)], undefined);
+      bytes.set(group.seal({ ...last, group: last.group + 1 })[0]!.subarray(0, sectorBytes), end);
     });
-    // The mark would not name a write that has not ended.
-    for (const mark of filesOf('mark', /^journal/)) rmSync(mark);
   });
   t.notMatch(log, /recovering|may have been lost/);
 });
