@@ -68,9 +68,10 @@ t.test('TLS: a renewed certificate serves new connections, and open ones go on',
 });
 
 t.test('TLS: plain HTTP gets a problem, and unfinished handshakes are closed', async (t) => {
-  const { url, tcpPort } = await start(t, { headersTimeoutMs: 200 });
-  const response = await fetch(url.replace('https', 'http'));
+  const response = await fetch((await start(t)).url.replace('https', 'http'));
   t.match([response.status, await response.json()], [400, { detail: /begin the URL with https/ }]);
+  // On a busy machine, the first `fetch` of a process would take longer than this timeout.
+  const { tcpPort } = await start(t, { headersTimeoutMs: 200 });
   for (const bytes of [[], [0x16], [0x16, 3, 1, 0, 1, 255]]) {
     const socket = connect(tcpPort, '127.0.0.1').on('error', () => {});
     socket.resume().write(Buffer.from(bytes));
