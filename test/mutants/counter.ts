@@ -121,7 +121,7 @@ export const counterBugs: readonly Mutant[] = [
     file: 'counter/counter',
     was: 'number <= last.number',
     becomes: 'false',
-    tests: ['counter/byzantine-hosts'],
+    tests: ['counter/counter'],
   },
   {
     id: 'M199',
