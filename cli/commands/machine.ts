@@ -101,7 +101,14 @@ const changingCommand = (name: string) =>
 
 function changeOwnPart(flags: OwnChange & SignerFlags & JoinFlags & { readonly propose?: true }) {
   return onServer(async (home) => {
-    if (flags.propose) return formatProposal(await proposeOwnChange(home, flags, undefined));
+    if (flags.propose) {
+      const proposal = await proposeOwnChange(home, flags, undefined);
+      if (proposal.kind !== 'listing') return formatProposal(proposal);
+      throw new Failure(
+        'rejected',
+        'No proposal was made: all channels have this key and these addresses already. `verbatim join` with the earlier proposal finishes that change.',
+      );
+    }
     if (flags.service) requireServicePossible(home);
     return joinNetwork(home, await proposeOwnChange(home, flags, openSigner(flags)), flags);
   });

@@ -33,12 +33,12 @@ const retryPauseMs = 200;
 /** Rejections after which a new envelope can succeed. */
 const passingCodes = ['config-outdated', 'identity-conflict', 'restart-too-soon'];
 
-/** It checks all channels before it changes one, and skips those that have the change. */
+/** It checks all channels before it changes one, and skips those that have the change. `made`: the new config of each. */
 export async function applyProposal(
   proposal: Proposal,
   givenUrls?: readonly string[],
   anchorFiles?: readonly string[],
-): Promise<Review> {
+): Promise<Review & { readonly made: readonly VerifiedConfig[] }> {
   const known = followChains(proposal, anchorFiles);
   if (known.length === 0)
     throw new Failure(
@@ -58,6 +58,7 @@ export async function applyProposal(
   requireApproved(review);
   for (const effect of review.effects) await requireVoters(urlsOf(effect.part.channel), effect);
   const { terms, configs } = review;
+  const made: VerifiedConfig[] = [];
   // The first channel comes last, because a change there may end the access to the others.
   for (const before of configs.filter(({ channel }) => partFor(terms, channel)).reverse()) {
     const after = await submitUpdate(
@@ -73,13 +74,14 @@ export async function applyProposal(
         return undefined;
       },
     );
-    for (const block of foundedBlocks(nodeCrypto, findConfigOf(terms, after)!.bytes)) {
+    made.push(findConfigOf(terms, after)!);
+    for (const block of foundedBlocks(nodeCrypto, made.at(-1)!.bytes)) {
       const { channel, hash } = channelConfig(nodeCrypto, block);
       if (after.consortium?.channels.some(({ genesis }) => equalBytes(genesis, hash)))
         await waitForChannel(urlsOf(channel), block);
     }
   }
-  return review;
+  return { ...review, made };
 }
 
 /** Throws a Failure if a change of the orderers would leave no running quorum, which only a restart could mend. */

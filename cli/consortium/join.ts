@@ -48,6 +48,9 @@ export type JoinFlags = {
   readonly yes?: boolean | undefined;
 };
 
+/** The configs of all channels, if an interrupted command has put its change in force in each. */
+export type Listing = { readonly kind: 'listing'; readonly configs: readonly VerifiedConfig[] };
+
 type Plan = {
   /** The newest known config of each channel, beginning with the first one. */
   readonly configs: readonly VerifiedConfig[];
@@ -60,7 +63,7 @@ type Plan = {
 /** Without a proposal, it runs the orderer that the anchor of this machine lists. Returns the sentence for the operator. */
 export async function joinNetwork(
   home: string,
-  proposal: Proposal | undefined,
+  proposal: Proposal | Listing | undefined,
   flags: JoinFlags,
 ): Promise<string> {
   const { service = false, start = true } = flags;
@@ -86,7 +89,11 @@ export async function joinNetwork(
   if (!start) return `Orderer ${id} is installed in ${folder}.`;
 
   if (isNewcomer) await waitForCopies(await runOrderer(folder, service), configs, others);
-  if (change) await applyProposal(change, [...others, ownApiUrl(readFolderConfig(folder))]);
+  if (change) {
+    const { made } = await applyProposal(change, [...others, ownApiUrl(readFolderConfig(folder))]);
+    // A later `join` without a proposal takes the key and the addresses of the orderer from this anchor.
+    for (const config of made) await saveOwnAnchor(newestOf(home, config), home);
+  }
   if (hasKey(nextKeyFile(folder), part.ordererKey)) {
     await rename(nextKeyFile(folder), ordererKeyFile(folder));
     await syncEntry(folder);
@@ -96,7 +103,7 @@ export async function joinNetwork(
   await provideCredentials(folder, part);
   const own = await runOrderer(folder, service);
   const orderer = `Orderer ${id} of ${part.name}`;
-  if (change === undefined)
+  if (change === undefined && proposal?.kind !== 'listing')
     return `${orderer} runs at ${part.addresses.api}. The network orders while ${target.faultModel.quorum} of its ${target.faultModel.n} orderers run; see \`verbatim status\`.`;
   const advice = `It is in the channel. Check that the others reach it at ${part.addresses.transport}.`;
   for (const name of channelNames(configs)) await waitForOwnState(own, name, { advice });
@@ -105,7 +112,7 @@ export async function joinNetwork(
 
 async function makePlan(
   home: string,
-  proposal: Proposal | undefined,
+  proposal: Proposal | Listing | undefined,
   { anchor: anchorFiles, yes = false }: JoinFlags,
 ): Promise<Plan> {
   const planFor = (known: readonly VerifiedConfig[]): Plan => {
@@ -117,6 +124,7 @@ async function makePlan(
     if (own) return planFor([own]);
     throw new Failure('usage', `${home} has no orderer yet. Name the file of a proposal.`);
   }
+  if (proposal.kind === 'listing') return planFor(proposal.configs);
   if (proposal.kind === 'restart') return planFor(restartedConfigs(proposal, anchorFiles));
   const review = reviewProposal(proposal, anchorFiles);
   requireApproved(review);

@@ -16,11 +16,11 @@ import { ordererKeyFile } from '../network/create-network.ts';
 import { Failure } from '../terminal/failure.ts';
 import { draftChange, fetchConfigs } from './draft.ts';
 import { nextKeyFile } from './install.ts';
-import { explainDenial, isListedIn } from './join.ts';
+import { explainDenial, isListedIn, type Listing } from './join.ts';
 import { addressesAt, newOrdererFolder, provideCard } from './own-card.ts';
 import { otherUrls } from './own-orderer.ts';
 import type { Proposal } from './proposal-file.ts';
-import { readTerms, reviewProposal } from './review.ts';
+import { readTerms, reviewProposal, verifyChains } from './review.ts';
 import type { MemberSigner } from './signer.ts';
 
 export type OwnChange = {
@@ -36,12 +36,15 @@ export type OwnChange = {
 
 const passValidMs = 10 * 60_000;
 
-/** Makes the keys and the card, and returns the proposal for `joinNetwork`. Without a signer, it is not approved yet. */
+/**
+ * Makes the keys and the card, and returns the proposal for `joinNetwork`. Without a signer, it is not approved yet.
+ * It leaves out the channels that an interrupted command has changed, because a member gets only few own changes.
+ */
 export async function proposeOwnChange(
   home: string,
   change: OwnChange,
   signer: MemberSigner | undefined,
-): Promise<Proposal> {
+): Promise<Proposal | Listing> {
   const anchors = (change.anchor ?? []).map((file) => readAnchorFile(file));
   const root = anchors[0] ?? findOwnAnchor(undefined, home);
   const name = change.name ?? findOwnCard(home)?.name;
@@ -78,13 +81,26 @@ export async function proposeOwnChange(
       `Nothing was changed: the signing key ${describeKey(signer.publicKeyPem)} is not that of ${name}, which is ${describeKey(key)}. If the members have replaced it, name the new one with --key.`,
     );
   const card = await makeCard(configs[0]!);
-  const parts = configs.map((config) => ownChangeOf(config, card));
+  const lacking = configs.filter((config) => !hasOwnPart(config, card));
+  const parts = lacking.map((config) => ownChangeOf(config, card));
   const proposal = draftChange(configs, parts);
+  if (parts.length === 0)
+    return { kind: 'listing', configs: verifyChains(proposal, change.anchor) };
   // This verifies the configs from the anchors, before anything is signed for them.
   const { lines } = reviewProposal(proposal, change.anchor);
   if (signer !== undefined) return approve(proposal, signer);
   console.error(lines.join('\n'));
   return proposal;
+}
+
+function hasOwnPart(config: NextConfig, { ordererKey, clientKey, addresses }: Card): boolean {
+  return config.consenters.some(
+    (each) =>
+      each.identity === ordererKey &&
+      each.clientKey === clientKey &&
+      each.addresses?.api === addresses.api &&
+      each.addresses.transport === addresses.transport,
+  );
 }
 
 function findMember({ consortium, consenters, channel }: NextConfig, name: string) {

@@ -52,6 +52,17 @@ t.test('rekey: it replaces a key that is lost', async (t) => {
   t.match(await gamma.require(['rekey']), /is ready/);
 });
 
+t.test('move: other ports hold after a stop, and a repetition changes no config', async (t) => {
+  const ports = await addServer('ports');
+  const move = ['move', ...addressOf(ports)];
+  await delta.require(move);
+  await delta.require(['stop']);
+  t.match(await delta.require(['join']), ports.url);
+  const history = await alpha.require(['status', '--history']);
+  t.match(await delta.require(move), /is ready/);
+  t.equal(await alpha.require(['status', '--history']), history);
+});
+
 t.test('move: a new machine replaces a lost one in all channels, from an old anchor', async (t) => {
   await beta.kill();
   const next = await addServer('beta', beta.key);
