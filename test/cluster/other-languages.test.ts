@@ -40,9 +40,9 @@ t.test(
   'Python example: submits and verifies, across config changes',
   { skip: skipReason() },
   async (t) => {
-    const submit = async (key: string): Promise<Receipt> => {
+    const submit = async (key: string, note = /^$/): Promise<Receipt> => {
       const { stdout, stderr } = await example('submit', url, genesis, key, 'hello');
-      t.equal(stderr, '');
+      t.match(stderr, note);
       return JSON.parse(stdout);
     };
     const verify = (receipt: Receipt) =>
@@ -64,7 +64,8 @@ t.test(
       code: 0,
       stdout: /signed by the administrator/,
     });
-    const receipt = await submit(keyFile(network.home, 'client'));
+    const note = /^This rests on the restart in block \d+, signed by administrator 1\.\n$/;
+    const receipt = await submit(keyFile(network.home, 'client'), note);
     t.match(await verify(receipt), { code: 0, stdout: `"block": ${receipt.header.number},` });
 
     const { signatures, members } = receipt;
