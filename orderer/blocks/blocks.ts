@@ -90,12 +90,16 @@ export class BlocksStage {
   /** Chain heights after the newest sequences, by sequence mod 2W. */
   readonly #heights: Float64Array;
 
-  /** `states`: by sequence, the encoded channel states of the checkpoints that the journal has. */
+  /**
+   * `states`: by sequence, the encoded channel states of the checkpoints that the journal has.
+   * `previous`: the stage of the previous epoch, which has ended.
+   */
   constructor(
     options: BlocksOptions,
     dependencies: BlocksDependencies,
     state: ChannelState,
     states: ReadonlyMap<Sequence, Uint8Array> = new Map(),
+    previous?: BlocksStage,
   ) {
     this.#options = options;
     this.#dependencies = dependencies;
@@ -103,8 +107,13 @@ export class BlocksStage {
     // After a restart, peers can request these states.
     this.#states = new Map(states).set(state.sequence, state.encode());
     this.#heights = new Float64Array(2 * options.window);
-    const { bulk } = dependencies;
-    this.duplicates = new DuplicateWindow(bulk, options.duplicateWindow, options.blockEnvelopesMax);
+    if (previous !== undefined && BlocksStage.#canContinue(previous, options, state)) {
+      this.duplicates = previous.duplicates;
+      this.#rebuiltFor = previous.#rebuiltFor;
+    } else {
+      const { duplicateWindow, blockEnvelopesMax } = options;
+      this.duplicates = new DuplicateWindow(dependencies.bulk, duplicateWindow, blockEnvelopesMax);
+    }
     this.#staleBatches = options.strictBlocks
       ? new StaleBatches(options, dependencies, this.duplicates)
       : undefined;
@@ -115,6 +124,21 @@ export class BlocksStage {
       this.#staleBatches,
     );
     this.certification = new Certification(options, dependencies);
+  }
+
+  /**
+   * True if an epoch can continue the duplicate window of the previous one, and so reads only the blocks
+   * that it lacks. Clients would otherwise wait at each config until the whole window was read again, which
+   * takes seconds in a chain of small blocks.
+   */
+  static #canContinue(previous: BlocksStage, options: BlocksOptions, state: ChannelState): boolean {
+    return (
+      // A rebuild that is under way would still change the window.
+      previous.#rebuiltFor === previous.#state &&
+      previous.#state.chain.height <= state.chain.height &&
+      previous.#options.duplicateWindow === options.duplicateWindow &&
+      previous.#options.blockEnvelopesMax === options.blockEnvelopesMax
+    );
   }
 
   /** Rebuilds the duplicate window from the ledger. Must complete before the first decision. */

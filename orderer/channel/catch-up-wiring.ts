@@ -37,6 +37,8 @@ export function createCatchUp(
     certificate: CheckpointCertificate,
     state: Uint8Array,
   ): Promise<void> {
+    // The next epoch may have taken over the duplicate window.
+    if (port.isClosed()) return;
     log({ level: 'info', message: 'caught up', height: certificate.height });
     const isValid = await blocks.installState(certificate, state);
     if (!isValid || port.isClosed()) return;

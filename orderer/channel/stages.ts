@@ -137,7 +137,7 @@ export class Stages {
     this.ownBatches = this.#makeOwnBatches();
     this.payload = this.#makePayload();
     this.replica = this.#makeReplica(restored);
-    this.blocks = this.#makeBlocks(restored.channelState, recovered.states);
+    this.blocks = this.#makeBlocks(restored.channelState, recovered.states, previous?.blocks);
     this.deliver = previous?.deliver ?? new DeliverService(store);
     this.deliver.onReader = () => this.blocks.certification.demand.demandAllBlocks();
     if (this.deliver.hasReaders) this.blocks.certification.demand.demandAllBlocks();
@@ -298,7 +298,11 @@ export class Stages {
     });
   }
 
-  #makeBlocks(state: ChannelState, states: RecoveredState['states']): BlocksStage {
+  #makeBlocks(
+    state: ChannelState,
+    states: RecoveredState['states'],
+    previous: BlocksStage | undefined,
+  ): BlocksStage {
     const { crypto, epoch, journal } = this.#dependencies;
     const { settings, consenters, faultModel } = epoch.config;
     const outcomes = new Outcomes(this, this.#batchTimer, this.#dependencies);
@@ -337,6 +341,7 @@ export class Stages {
       },
       state,
       states,
+      previous,
     );
   }
 

@@ -64,7 +64,13 @@ function checkpointAt(sequence: number, height: number) {
 
 const { config } = new SignedChain(1);
 
-function createBlocks(store: Store, port: Partial<BlocksPort> = {}): BlocksStage {
+type EpochStart = { height?: number; duplicateWindow?: number; previous?: BlocksStage };
+
+function createBlocks(
+  store: Store,
+  port: Partial<BlocksPort> = {},
+  { height = 1, duplicateWindow = 10, previous }: EpochStart = {},
+): BlocksStage {
   return new BlocksStage(
     {
       self: 0,
@@ -75,7 +81,7 @@ function createBlocks(store: Store, port: Partial<BlocksPort> = {}): BlocksStage
       ...byzantineFaultModel(n),
       window,
       checkpointInterval: 4,
-      duplicateWindow: 10,
+      duplicateWindow,
       blockEnvelopesMax: 10,
     },
     {
@@ -93,7 +99,9 @@ function createBlocks(store: Store, port: Partial<BlocksPort> = {}): BlocksStage
       validateConfig: () => undefined,
       port: port as BlocksPort,
     },
-    new ChannelState(n, window, { height: 1, tip: hashOf(0), lastConfigBlock: 0 }),
+    new ChannelState(n, window, { height, tip: hashOf(height - 1), lastConfigBlock: 0 }),
+    undefined,
+    previous,
   );
 }
 
@@ -126,6 +134,36 @@ t.test('blocks: a state transfer reads envelope IDs only of blocks that it skipp
     (number) => blocks.duplicates.table.find(envelopeId(number))?.high,
   );
   t.strictSame(found, [1, 4, 5, 6]);
+});
+
+t.test('blocks: a new epoch continues the duplicate window where that is right', async (t) => {
+  const { store, read, release } = slowLedger(6);
+  const releaseTimer = setInterval(release, 0);
+  t.teardown(() => clearInterval(releaseTimer));
+  async function startAfter(next: EpochStart, isPreviousReady = true) {
+    const previous = createBlocks(store, {}, { height: 5 });
+    if (isPreviousReady) await previous.start();
+    read.length = 0;
+    const blocks = createBlocks(store, {}, { ...next, previous });
+    await blocks.start();
+    const covered = [1, 2, 3, 4, 5, 6].filter((number) =>
+      blocks.duplicates.table.find(envelopeId(number)),
+    );
+    return { read: [...new Set(read)], covered };
+  }
+  t.strictSame(await startAfter({ height: 5 }), { read: [], covered: [1, 2, 3, 4] });
+  t.strictSame(
+    await startAfter({ height: 7 }),
+    { read: [6, 5], covered: [1, 2, 3, 4, 5, 6] },
+    'the ledger got blocks from other orderers',
+  );
+  t.strictSame(
+    await startAfter({ height: 3 }),
+    { read: [2, 1], covered: [1, 2] },
+    'the previous epoch had assembled blocks that this one replaces',
+  );
+  t.strictSame((await startAfter({ height: 5, duplicateWindow: 2 })).covered, [3, 4]);
+  t.strictSame((await startAfter({ height: 5 }, false)).covered, [1, 2, 3, 4]);
 });
 
 t.test(
