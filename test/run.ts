@@ -40,6 +40,7 @@ const longTests = [
   'cluster/backup',
   'cluster/bench',
   'cluster/bench-coordination',
+  'cluster/budget',
   'cluster/channels',
   'cluster/consortium-access',
   'cluster/consortium-conversion',
