@@ -33,8 +33,17 @@ type AssembledSequence = {
   readonly primary: ReplicaId;
 };
 
-/** A wait lasts at most this many times as long as the last sequence. A client needs one or two to return. */
-const waitSequencesMax = 3;
+/**
+ * A wait lasts at most this many times as long as the recent sequences. Before a client returns, its block is certified,
+ * and the clients before it are answered. A wait that ends earlier splits the clients into small batches, whose cost
+ * delays the next clients further.
+ */
+const waitSequencesMax = 4;
+/**
+ * The share of the newest sequence in the mean duration. One sequence alone says little: an orderer that was busy
+ * meanwhile reads the proposal and its votes in the same turn.
+ */
+const newestWeight = 1 / 8;
 /** A sequence counts as at least this long, because a fast disk does not make clients return sooner. */
 const sequenceMsMin = 1;
 /** The primary waits this much longer than the others, for the batches that they seal at the end of their wait. */
@@ -48,6 +57,7 @@ export class Gathering {
   /** The newest sequence that was seen in flight, and since when. */
   #sequence = 0;
   #sequenceStartMs: number | undefined;
+  #meanSequenceMs = sequenceMsMin;
   /** Own envelopes in the sequence that was assembled last. */
   #lastOwnCount = 0;
   /** The open batch waits until it has this many envelopes. */
@@ -77,8 +87,7 @@ export class Gathering {
   /** Begins the waits. Call it when a sequence is assembled and no other one is in flight. */
   begin({ effective, hasWaitingBatches, primary }: AssembledSequence): void {
     const nowMs = this.#timers.nowMs();
-    const sequenceMs = Math.max(sequenceMsMin, nowMs - (this.#sequenceStartMs ?? nowMs));
-    const waitMs = Math.floor(Math.min(waitSequencesMax * sequenceMs, this.#waitMsMax));
+    const waitMs = this.#measureWait(nowMs - (this.#sequenceStartMs ?? nowMs));
     const ownCount = countEnvelopes(effective.filter(({ origin }) => origin === this.#self));
     // Clients may choose another orderer for each request, so only the smaller of the last two counts is expected.
     const returningCount = Math.min(ownCount, this.#lastOwnCount, largeBatchEnvelopes);
@@ -102,6 +111,14 @@ export class Gathering {
         this.#port.onProposalDue();
       });
     }
+  }
+
+  /** Adds the duration of a sequence to the mean, and returns how long the waits after it may last. */
+  #measureWait(durationMs: number): number {
+    // The upper bound keeps a single pause, such as a view change, from prolonging many waits.
+    const sequenceMs = Math.max(sequenceMsMin, Math.min(durationMs, this.#waitMsMax));
+    this.#meanSequenceMs += newestWeight * (sequenceMs - this.#meanSequenceMs);
+    return Math.floor(Math.min(waitSequencesMax * this.#meanSequenceMs, this.#waitMsMax));
   }
 
   /** Ends the waits if this sequence is new. Call it in each turn with the highest sequence in flight. */

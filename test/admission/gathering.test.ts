@@ -40,13 +40,30 @@ t.test('gathering: a single client causes no wait', async (t) => {
   );
 });
 
-t.test('gathering: a wait lasts three sequences, within its bounds', async (t) => {
-  const waitsMs = (durationMs: number) => [
-    ...afterSequences([8, 8], { durationMs, primary: 1 }).timers.values(),
+t.test('gathering: a wait lasts four mean sequences, within its bounds', async (t) => {
+  const waitsMs = (durationMs: number, sequences = 100) => [
+    ...afterSequences(Array(sequences).fill(8), { durationMs, primary: 1 }).timers.values(),
   ];
-  t.strictSame(waitsMs(0.1), [3, 4]);
-  t.strictSame(waitsMs(2), [6, 7]);
-  t.strictSame(waitsMs(100), [20, 21]);
+  t.strictSame(
+    waitsMs(0.1),
+    [4, 5],
+    'a sequence counts as 1 ms, and the primary waits 1 ms longer',
+  );
+  t.strictSame(waitsMs(2.1), [8, 9]);
+  t.strictSame(waitsMs(100), [20, 21], 'the setting bounds it');
+});
+
+t.test('gathering: one short or long sequence changes the wait little', async (t) => {
+  function waitAfter(lastMs: number): number | undefined {
+    const { gathering, timers, passTime } = afterSequences(Array(100).fill(8), { durationMs: 2.1 });
+    gathering.onSequenceInFlight(101);
+    passTime(lastMs);
+    const batch = { origin: 1, incarnation: 1, number: 101, digest: '', count: 8, bytes: 1 };
+    gathering.begin({ effective: [batch], hasWaitingBatches: false, primary: 0 });
+    return [...timers.values()][0];
+  }
+  t.equal(waitAfter(0), 7, '4 × (7/8 × 2.1 + 1/8 × 1)');
+  t.equal(waitAfter(60_000), 17, '4 × (7/8 × 2.1 + 1/8 × 20)');
 });
 
 t.test('gathering: both waits end when their time is up', async (t) => {
@@ -67,6 +84,6 @@ t.test('gathering: a late client can join the next sequence until that begins', 
 
 t.test('gathering: late clients share a batch again if no sequence begins', async (t) => {
   const { gathering, passTime } = afterSequences([8, 8]);
-  passTime(26);
+  passTime(20 + 5);
   t.notOk(gathering.isPrimaryWaiting);
 });

@@ -275,7 +275,7 @@ export class SimulatedOrderer {
         statusTicks: 10,
         tickMs,
         sealTicks: 1,
-        gatheringMsMax: 10,
+        gatheringMsMax: 25,
         poolBytesMax: () => profile.poolBytesMax,
       },
       selectProtocol: ({ faultModel }) => cluster.protocolOf(faultModel.name).protocol,

@@ -131,7 +131,7 @@ export async function openChannel(
         statusTicks: toTicks(100),
         tickMs: settings.tickMs,
         sealTicks: toTicks(settings.sealMs),
-        gatheringMsMax: 2 * settings.sealMs,
+        gatheringMsMax: 5 * settings.sealMs,
         isBatchHeld: settings.isBatchHeld,
         poolBytesMax: (config) => Math.min(settings.poolBytes, fittingPoolBytes(config)) / 4,
       },
