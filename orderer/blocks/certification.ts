@@ -61,6 +61,8 @@ export class Certification {
   readonly #undurable: Assembly[] = [];
   /** Number of blocks up to the newest one that a response has reported as certified. */
   #answeredHeight = 0;
+  /** True after an event that may let a block advance. Most turns of the channel have none. */
+  #hasNews = false;
   /** Unsubscribes from the ledger, which outlives this stage. */
   readonly close: () => void;
 
@@ -70,6 +72,7 @@ export class Certification {
     const demand = new SignatureDemand(options.n, options.self, (replica) => {
       if (replica === options.self) port.sendDemand(demand.encode());
       this.signer.onDemandChange();
+      this.#hasNews = true;
       port.scheduleTurn();
     });
     this.demand = demand;
@@ -110,6 +113,7 @@ export class Certification {
 
   /** Adds the next sequence, after its block if it has one. `isAwaited`: a client waits for its certificate. */
   addSequence(sequence: Assembly, isAwaited: boolean): void {
+    this.#hasNews = true;
     this.#uncertified.push(sequence);
     if (isAwaited) this.#awaited.push(sequence);
   }
@@ -123,16 +127,20 @@ export class Certification {
 
   /** See `Certifier.onSignature`. */
   onSignature(from: ReplicaId, frame: Uint8Array): ReturnType<Certifier['onSignature']> {
+    this.#hasNews = true;
     return this.#certifier.onSignature(from, frame);
   }
 
   /** Signs the blocks without demand, and sends their signatures. */
   signAll(): void {
+    this.#hasNews = true;
     this.signer.signAll();
   }
 
   /** Signs the blocks without demand if that is due, and sends signatures again that may be lost. */
   tick(clockMs: number): void {
+    // The ledger may also have got blocks from another orderer, or have skipped pruned ones.
+    this.#hasNews = true;
     if (this.#pace.tick(clockMs)) this.signAll();
     for (const { to, frame } of this.#certifier.tick())
       this.#dependencies.port.sendSignature(to, frame);
@@ -141,6 +149,8 @@ export class Certification {
 
   /** Signs, certifies and appends blocks as far as demand and signatures allow. */
   advance(): void {
+    if (!this.#hasNews) return;
+    this.#hasNews = false;
     this.signer.signUrgent();
     this.#certifyAwaited();
     this.#appendCertified();
@@ -193,6 +203,7 @@ export class Certification {
    */
   append(block: NewBlock): void {
     const { store, bufferPool } = this.#dependencies;
+    this.#hasNews = true;
     store.append(block);
     for (const skipped of this.#certifier.skipTo(store.height)) {
       // A restart has displaced it. Its clients must not be told that it is certified.

@@ -82,7 +82,7 @@ export class Channel implements Receiver {
 
   /** Does all the work that the events since the last turn have made possible. */
   turn(): void {
-    const { ownBatches, payload, blocks, journalCompactor, replica, peers } = this.#stages;
+    const { ownBatches, payload, blocks, journalCompactor, replica } = this.#stages;
     this.#isTurnScheduled = false;
     if (this.#isClosed) return;
     try {
@@ -102,7 +102,6 @@ export class Channel implements Receiver {
       // Flush: each peer that was sent anything in this turn is woken once.
       this.transport.flush();
 
-      peers.reporter.reportViewChanges();
       this.#dependencies.onTurnEnd();
     } catch (error) {
       this.#fail(error as Error);
@@ -113,10 +112,13 @@ export class Channel implements Receiver {
   #scheduleTurn(): void {
     if (this.#isTurnScheduled) return;
     this.#isTurnScheduled = true;
-    queueMicrotask(() => {
-      if (this.#isTurnScheduled) this.turn();
-    });
+    // `queueMicrotask` would create an async resource each time.
+    void Promise.resolve().then(this.#takeScheduledTurn);
   }
+
+  readonly #takeScheduledTurn = (): void => {
+    if (this.#isTurnScheduled) this.turn();
+  };
 
   // Events. The transport ends each burst of its calls with `turn`.
 
@@ -156,7 +158,7 @@ export class Channel implements Receiver {
     const { epochHandover, peers } = this.#stages;
     const { configs, store, onEpochEnd } = this.#dependencies;
     tickStages(this.#stages, this.#options, this.#dependencies, missedTicks);
-    if (!this.#isClosed) peers.reporter.reportCluster();
+    if (!this.#isClosed) peers.reporter.reportChanges();
     this.turn();
     // The next config came with blocks from other orderers. End this epoch even if its remaining
     // sequences cannot be fetched: their holders may be gone.

@@ -293,6 +293,7 @@ export class Stages {
         onAttestation: (from, attestation) => this.payload.onAttestation(from, attestation),
         persist: (record) => this.journalCompactor.append(record),
         report: (suspicion) => this.peers.reporter.reportSuspicion(suspicion),
+        onStatus: () => this.peers.reporter.reportChanges(),
         turn: () => this.#port.turn(),
       },
     });

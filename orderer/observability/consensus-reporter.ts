@@ -24,7 +24,7 @@ export type ClusterReport = {
 export type ReporterDependencies = {
   readonly log: Log;
   readonly metrics: Metrics;
-  /** Called at the first turn of an epoch, and after each change. */
+  /** Called at the beginning of an epoch, and after each change. */
   readonly onClusterReport?: ((cluster: ClusterReport) => void) | undefined;
 };
 
@@ -71,8 +71,8 @@ export class ConsensusReporter {
     else this.#log.debug?.('suspicion', { reason: code, orderer, ...details });
   }
 
-  /** Call after each turn. */
-  reportViewChanges(): void {
+  /** Call after each tick, and whenever the replica tells its status, which it does at each change of its view. */
+  reportChanges(): void {
     const { view, requestedView, suspectedView, suspicionCause, isPrimarySlow } = this.#status;
     if (suspectedView > this.#suspectedView) {
       this.#logView('warn', 'view suspected', suspectedView, { why: suspicionCause });
@@ -89,8 +89,7 @@ export class ConsensusReporter {
     this.#view = view;
     this.#requestedView = requestedView;
     this.#suspectedView = suspectedView;
-    const last = this.#cluster;
-    if (last?.view !== view || last.primary !== this.#activePrimary) this.reportCluster();
+    this.#reportCluster();
   }
 
   get #activePrimary(): ReplicaId | undefined {
@@ -100,8 +99,8 @@ export class ConsensusReporter {
     return isActive && isQuorumConnected && peers[primary]?.connected ? primary : undefined;
   }
 
-  /** Reports the cluster if it has changed. Call after each tick, because only ticks update the connection states. */
-  reportCluster(): void {
+  /** Reports the cluster if it has changed. */
+  #reportCluster(): void {
     const { view, peers, primary: primaryOfView } = this.#status;
     const primary = this.#activePrimary;
     const last = this.#cluster;

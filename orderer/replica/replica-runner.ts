@@ -37,6 +37,8 @@ export interface RunnerPort {
   /** Appends a record to the journal. */
   persist(record: Tagged): void;
   report(fault: FaultReport): void;
+  /** The replica tells all others its status. It does so at intervals, and at each change of its view. */
+  onStatus(): void;
   /** Called when effects were executed after a journal write or a counter's answer, which begins a turn. */
   turn(): void;
 }
@@ -214,6 +216,7 @@ export class ReplicaRunner {
       }
       case 'multicast': {
         const { message } = effect;
+        if (message.kind === 'status') port.onStatus();
         if (effect.early === true) this.#durable.whenViewDurable(() => this.#send('all', message));
         else this.#durable.whenDurable(() => this.#send('all', message));
         return;

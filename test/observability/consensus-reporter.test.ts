@@ -35,8 +35,7 @@ function createReports() {
   const report = (next: Partial<ConsensusStatus> & { view: number }): void => {
     Object.assign(status, next, { primary: status.primaryOf(next.view) });
     // Connections and counters are compared only in a tick.
-    if (next.peers !== undefined && next.peers !== normal.peers) reports.reportCluster();
-    reports.reportViewChanges();
+    reports.reportChanges();
   };
   return { lines, metrics, clusters, reports, report };
 }

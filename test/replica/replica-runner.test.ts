@@ -22,6 +22,7 @@ function createReplicaRunner(isAuthentic: boolean) {
     context,
     board: new VoteBoard(pbft.votes, n, window),
     transport: { send: () => true },
+    port: { onStatus() {} },
     authenticator: { countSignatures: () => 1, isAuthentic: () => isAuthentic },
     trace: (message: string, { reason }: { reason: string }) => log.push(`${message}: ${reason}`),
   } as unknown as ConstructorParameters<typeof ReplicaRunner>[2];
