@@ -41,7 +41,12 @@ export type CertifierOptions = {
   readonly strictBlocks?: boolean;
 };
 
-type ReceivedSignature = { readonly replica: ReplicaId; readonly frame: SignatureFrame };
+type ReceivedSignature = {
+  readonly replica: ReplicaId;
+  readonly frame: SignatureFrame;
+  /** The bytes that the sender of the frame claims were signed. */
+  readonly signed: Uint8Array;
+};
 
 type UncertifiedBlock = {
   readonly block: DecidedBlock;
@@ -73,11 +78,6 @@ export type AddressedFrame = {
   readonly to: readonly ReplicaId[] | 'all';
   readonly frame: Uint8Array;
 };
-
-/** The bytes that the sender of a frame claims were signed. */
-function signedIn({ metadataValue, identifierHeader, headerDer }: SignatureFrame): Uint8Array {
-  return signedBytes(metadataValue, identifierHeader, headerDer, joinBytes);
-}
 
 export class Certifier {
   readonly #options: CertifierOptions;
@@ -146,7 +146,8 @@ export class Certifier {
     }
     const signer = this.#findSigner(identifierHeader);
     if (signer < 0) return 'malformed';
-    this.#dependencies.equivocationDetector.observe(signer, signedIn(frame), signature);
+    const signed = signedBytes(frame.metadataValue, identifierHeader, frame.headerDer, joinBytes);
+    this.#dependencies.equivocationDetector.observe(signer, signed, signature);
     if (number < this.#nextNumber) {
       if (isRequest) return 'request';
       this.#explain('the block is certified', signer, number);
@@ -156,7 +157,7 @@ export class Certifier {
       this.#explain('the block is too far ahead', from, number);
       return 'handled';
     }
-    const received = { replica: signer, frame };
+    const received = { replica: signer, frame, signed };
     const uncertified = this.#uncertified[number - this.#nextNumber];
     if (uncertified === undefined)
       this.#explain('the block is not decided here yet', signer, number);
@@ -257,7 +258,7 @@ export class Certifier {
     const { signatories, verifyAll = verifyEach } = this.#dependencies;
     const validity = verifyAll(
       candidates.map(({ received }) => (signatories[received.replica] as Signatory).key),
-      candidates.map(({ received }) => signedIn(received.frame)),
+      candidates.map(({ received }) => received.signed),
       candidates.map(({ received }) => received.frame.signature),
     );
     const invalid: ReplicaId[] = [];

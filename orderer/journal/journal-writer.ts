@@ -156,7 +156,8 @@ export class JournalWriter implements Journal {
   #scheduleIfDue(): void {
     if (!this.#mayBeginWrite) return;
     this.#isScheduled = true;
-    queueMicrotask(() => process.nextTick(this.#writeNext));
+    // `queueMicrotask` would create an async resource each time.
+    void Promise.resolve().then(() => process.nextTick(this.#writeNext));
   }
 
   readonly #writeNext = (): void => {

@@ -106,7 +106,8 @@ export class BatchFetcher {
   }
 
   #needOf(batch: BatchId | Reference): Request['need'] {
-    return 'bytes' in batch ? this.#requests.get(neededKeyOf(batch))?.need : undefined;
+    if (this.#requests.size === 0 || !('bytes' in batch)) return undefined;
+    return this.#requests.get(neededKeyOf(batch))?.need;
   }
 
   isNeeded(batch: BatchId | Reference): boolean {
