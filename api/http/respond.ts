@@ -47,9 +47,19 @@ export function formatResponse(
     formatHeaders(moreHeaders) +
     formatHeaders(headers) +
     `content-type: ${type}\r\n` +
-    `date: ${new Date().toUTCString()}\r\n` +
+    `date: ${formatDate()}\r\n` +
     `content-length: ${Buffer.byteLength(body)}\r\n\r\n${body}`
   );
+}
+
+let lastDate = { second: 0, text: '' };
+
+/** The header `Date` changes once in a second, and so is formatted only then. */
+function formatDate(): string {
+  const second = Math.floor(Date.now() / 1000);
+  if (second !== lastDate.second)
+    lastDate = { second, text: new Date(1000 * second).toUTCString() };
+  return lastDate.text;
 }
 
 function formatHeaders(headers: ResponseHeaders): string {

@@ -17,12 +17,7 @@ import { type Responder, SubmissionConnection } from '../http/submission-connect
 import { locateChannel, missingChannelProblem, withoutBaseUrl } from './channel-urls.ts';
 import { failureProblem } from './replies.ts';
 import { authorise, checkBodyType, checkPool, checkRequest, negotiate } from './request-checks.ts';
-import {
-  handleSubmit,
-  type SubmitHead,
-  type SubmitRequest,
-  submitSchema,
-} from './routes/submit.ts';
+import { handleSubmit, type SubmitHead, submitSchema } from './routes/submit.ts';
 import { bodyTypesOf, responseTypesOf } from './schemas/operations.ts';
 import { createValidator } from './validation.ts';
 
@@ -128,10 +123,17 @@ export class SubmissionServer {
     else if (channel === undefined) result = missingChannelProblem(api.port, location.name, client);
     else {
       const request = { socket, channel, client, body, getSignal: () => signal };
-      result = await this.#submit(id, head, request, signal);
-      const { certifiedHeight, height } = channel.port;
+      const { port } = channel;
+      // The signal then also aborts if the channel stops.
+      api.channels.beginWait(signal, port);
+      try {
+        result = checkPool(api, port, headers) ?? (await handleSubmit(api, head, request));
+      } catch (error) {
+        result = failureProblem(api, id, `${location.basePath}/transactions`, error, true);
+      }
+      api.channels.endWait(signal);
       if (client.roles.has('reader'))
-        responseHeaders['verbatim-height'] = String(certifiedHeight ?? height);
+        responseHeaders['verbatim-height'] = String(port.certifiedHeight ?? port.height);
     }
 
     responseHeaders['x-request-id'] = id;
@@ -141,24 +143,5 @@ export class SubmissionServer {
     if (result.kind === 'response') return formatResponse(result, responseHeaders);
     access.onProblem(result);
     return formatResponse(problemResponse(result, id, headers, location.prefix), responseHeaders);
-  }
-
-  /** Calls the handler, and turns its exception into a problem. `signal` also aborts if the channel stops. */
-  async #submit(
-    id: string,
-    head: SubmitHead,
-    request: SubmitRequest,
-    signal: ClientSignal,
-  ): Promise<HttpResponse | Problem> {
-    const { api } = this.#app;
-    const { port } = request.channel;
-    api.channels.beginWait(signal, port);
-    try {
-      return checkPool(api, port, head.headers) ?? (await handleSubmit(api, head, request));
-    } catch (error) {
-      return failureProblem(api, id, `${head.location.basePath}/transactions`, error, true);
-    } finally {
-      api.channels.endWait(signal);
-    }
   }
 }
