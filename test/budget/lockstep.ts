@@ -8,31 +8,46 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { attempt } from '../../base/attempt.ts';
 import type { ThreadCounts } from './probe.ts';
 
-/** A lone decision takes four passes, so this is a machine that decides in two milliseconds. */
+/** A round takes fewer passes unless it waits for a timer. No tick falls into them, and so none races with a write. */
+const timelessPasses = 8;
 const passMs = 0.5;
 const passesMax = 2_000;
 const stepMsMax = 60_000;
 const sleeper = new Int32Array(new SharedArrayBuffer(4));
 
-/** The state of each thread, and how often it has got a core. A thread that ends meanwhile has an empty line. */
-function readThreads(pid: number): string[] {
-  return readdirSync(`/proc/${pid}/task`).map((thread) => {
-    const read = (name: string) => readFileSync(`/proc/${pid}/task/${thread}/${name}`, 'latin1');
-    const line = attempt(() => `${/\) (.)/.exec(read('stat'))![1]} ${read('schedstat')}`);
-    return line ?? '';
-  });
+/** The state of a thread, and how often it has left a core. Empty if it has ended meanwhile. */
+function readThread(pid: number, thread: number | string): string {
+  const status = attempt(() => readFileSync(`/proc/${pid}/task/${thread}/status`, 'latin1')) ?? '';
+  return status.match(/(?<=^(State|voluntary_ctxt_switches):\s+)\w+/gm)?.join(' ') ?? '';
 }
 
-/** Waits until all threads have one of these states, and none has run since the look before. */
-function waitForStates(pid: number, states: RegExp): void {
+function waitUntil(pid: number, isDone: () => boolean): void {
   const deadlineMs = Date.now() + stepMsMax;
-  for (let last = ''; ; Atomics.wait(sleeper, 0, 0, 0.1)) {
-    const threads = readThreads(pid);
-    if (threads.join() === last && threads.every((thread) => states.test(thread))) return;
-    last = threads.join();
-    if (last.startsWith('Z') || Date.now() > deadlineMs)
+  while (!isDone()) {
+    if (readThread(pid, pid).startsWith('Z') || Date.now() > deadlineMs)
       throw new Error(`the orderer with the pid ${pid} has ended, or does not come to rest`);
+    Atomics.wait(sleeper, 0, 0, 0.3);
   }
+}
+
+/** Resumes a process until all its threads sleep, and none has run since the look before. */
+function runUntilRest(pid: number): void {
+  let last = '';
+  process.kill(pid, 'SIGCONT');
+  waitUntil(pid, () => {
+    const before = last;
+    last = readThread(pid, pid);
+    if (!last.startsWith('S')) return false;
+    const threads = readdirSync(`/proc/${pid}/task`).map((thread) => readThread(pid, thread));
+    last = threads.join();
+    return last === before && threads.every((thread) => thread.startsWith('S'));
+  });
+  stop(pid);
+}
+
+function stop(pid: number): void {
+  process.kill(pid, 'SIGSTOP');
+  waitUntil(pid, () => /^[Tt]/.test(readThread(pid, pid)));
 }
 
 export class Lockstep {
@@ -59,15 +74,15 @@ export class Lockstep {
   /** Stops the orderers, and brings their clock to a whole second, on which all their intervals begin. */
   async takeOver(pids: readonly number[]): Promise<void> {
     this.#pids = pids;
-    for (const pid of pids) this.#stop(pid);
+    for (const pid of pids) stop(pid);
     this.#timeMs = 10 * Math.ceil(Date.now() / 10);
     await this.#pass(0);
     do await this.#pass(10);
     while (this.#timeMs % 1000 !== 0);
   }
 
-  /** Runs the orderers until the promise is settled. */
-  async runUntil(work: Promise<unknown>): Promise<void> {
+  /** Runs the orderers until the promise is settled, and then until the clock is at the next multiple of the period. */
+  async runUntil(work: Promise<unknown>, periodMs: number): Promise<void> {
     let isSettled = false;
     const settle = (): void => {
       isSettled = true;
@@ -75,14 +90,21 @@ export class Lockstep {
     work.then(settle, settle);
     for (let passes = 0; !isSettled; passes++) {
       if (passes === passesMax) throw new Error(`no answer after ${passesMax} passes`);
-      await this.#pass(passMs);
+      await this.#pass(passes < timelessPasses ? 0 : passMs);
     }
     await work;
+    await this.#pass(periodMs - (this.#timeMs % periodMs));
   }
 
-  /** Lets time pass in which no client sends anything. */
-  async idle(ms: number): Promise<void> {
-    for (let passed = 0; passed < ms; passed += 5) await this.#pass(5);
+  /**
+   * Lets the orderers finish what they have put off: they sign, certify and write all blocks. The clock advances
+   * in a few leaps, because the number of ticks until an orderer is idle differs from run to run.
+   */
+  async settle(): Promise<void> {
+    for (let leap = 0; leap < 4; leap++) {
+      await this.#pass(50 - (this.#timeMs % 50));
+      await this.#pass(0);
+    }
   }
 
   /** Returns what each thread of each orderer has done during `run`. */
@@ -113,14 +135,7 @@ export class Lockstep {
     for (const pid of this.#pids) {
       // The clients of this process read their answers, and write the next requests.
       for (let turns = 0; turns < 3; turns++) await nextTurn();
-      process.kill(pid, 'SIGCONT');
-      waitForStates(pid, /^S/);
-      this.#stop(pid);
+      runUntilRest(pid);
     }
-  }
-
-  #stop(pid: number): void {
-    process.kill(pid, 'SIGSTOP');
-    waitForStates(pid, /^[Tt]/);
   }
 }

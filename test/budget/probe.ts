@@ -4,7 +4,7 @@
  */
 import { openSync, readSync, writeFileSync } from 'node:fs';
 import { Session } from 'node:inspector';
-import { GCProfiler, getHeapStatistics } from 'node:v8';
+import { GCProfiler, getHeapSpaceStatistics, type HeapSpaceStatistics } from 'node:v8';
 import { BroadcastChannel, isMainThread, threadId } from 'node:worker_threads';
 import { setTime } from './virtual-clock.ts';
 
@@ -14,7 +14,7 @@ export type Command = { readonly timeMs: number; readonly isCounting: number };
 export type ThreadCounts = {
   /** By `<file>:<function>`. Node's own functions are left out, because they differ between its versions. */
   readonly calls: Record<string, number>;
-  /** In the heap of V8. The memory of larger byte arrays lies outside of it. */
+  /** In V8's space for new objects. Compiled code, and the memory of larger byte arrays, lie outside of it. */
   readonly allocatedBytes: number;
 };
 
@@ -43,16 +43,22 @@ function takeCalls(): ThreadCounts['calls'] {
   return calls;
 }
 
+const readUsedBytes = (): number =>
+  getHeapSpaceStatistics().find((space) => space.space_name === 'new_space')!.space_used_size;
+
+const usedBytesIn = (heap: { heapSpaceStatistics: HeapSpaceStatistics[] }): number =>
+  heap.heapSpaceStatistics.find((space) => space.spaceName === 'new_space')!.spaceUsedSize;
+
 /** Returns the function that ends the counts. */
 function beginCounts(): () => ThreadCounts {
   takeCalls();
   const collections = new GCProfiler();
   collections.start();
-  const usedBytes = getHeapStatistics().used_heap_size;
+  const usedBytes = readUsedBytes();
   return () => {
-    let allocatedBytes = getHeapStatistics().used_heap_size - usedBytes;
+    let allocatedBytes = readUsedBytes() - usedBytes;
     for (const { beforeGC, afterGC } of collections.stop().statistics)
-      allocatedBytes += beforeGC.heapStatistics.usedHeapSize - afterGC.heapStatistics.usedHeapSize;
+      allocatedBytes += usedBytesIn(beforeGC) - usedBytesIn(afterGC);
     return { allocatedBytes, calls: takeCalls() };
   };
 }
