@@ -68,7 +68,8 @@ export class Lockstep {
   }
 
   get nodeOptions(): string[] {
-    return ['--import', new URL('./probe.js', import.meta.url).href];
+    // While V8 marks in steps, it does not report all collections, and the probe would miss their bytes.
+    return ['--no-incremental-marking', '--import', new URL('./probe.js', import.meta.url).href];
   }
 
   /** Stops the orderers, and brings their clock to a whole second, on which all their intervals begin. */
