@@ -29,6 +29,9 @@ const detailsMax = 100;
 
 type Run = Map<string, Costs>;
 
+/** Some counts need `strace` and root, or Node 20. */
+const skipReason = (omissions: Costs['omissions']): string => omissions.join('; ');
+
 /** One row for each count of each load, with its value in each run. */
 function toRows(use: string, runs: readonly Run[]) {
   return [...runs[0]!].flatMap(([load, { counts }]) =>
@@ -68,7 +71,7 @@ for (const [use, startNetwork] of [
       const largest = Object.entries(details).sort(([, a], [, b]) => b - a);
       for (const [name, count] of largest.slice(0, detailsMax))
         t.comment(`${load}: ${count} ${name}`);
-      for (const why of omissions) t.pass(`${load}: further counts`, { skip: why });
+      if (omissions.length > 0) t.pass(`${load}: further counts`, { skip: skipReason(omissions) });
     }
     for (const { load, kind, values, budget, isWithin } of toRows(use, runs))
       t.ok(isWithin, `${load}: ${kind} ${values.join(', ')}, with a budget of ${budget}`);
