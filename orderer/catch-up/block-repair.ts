@@ -6,6 +6,7 @@
  * Every peer is asked for every damaged block, each at its own pace, and the first valid copy counts. So a peer
  * that is slow, refuses or lies delays no other one. The cost is that a block may arrive from all of them.
  */
+import { lastConfigOf } from '../../client/light/configs.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { AuditedBlock } from '../../ledger/verify/audit.ts';
 import type { ReplicaId } from '../consensus/types.ts';
@@ -216,13 +217,29 @@ export async function repairFrom(context: RepairContext, chain: PublicChain): Pr
     if (range === undefined) return;
     const { from, to } = range;
     const bytesMax = 2 * configs.at(from).settings.blockBytesMax + responseBytes;
-    const blocks = await chain.blocks(from, to - from, bytesMax).catch(() => []);
-    const copies = verifyCopies(context, from, blocks);
-    if (typeof copies === 'string') throw new Error(copies);
-    for (const copy of copies) await restore(context, copy);
-    if (configs.unreadableBlocks.includes(from)) throw new Error(`it has no copy of block ${from}`);
+    const read = (first: BlockNumber, count: number) =>
+      chain.blocks(first, count, bytesMax).catch(() => []);
+    await restoreAll(context, from, await read(from, to - from));
+    // If the chain has pruned that block, a later one of the same epoch proves that it has no config.
+    for (let last = configs.unreadableBlocks.at(-1)!; configs.unreadableBlocks.includes(from); ) {
+      const blocks = last > from ? await read(last, 1) : [];
+      const lastConfig = blocks[0] && lastConfigOf(blocks[0]);
+      if (lastConfig === undefined) throw new Error(`it has no copy of block ${from}`);
+      await restoreAll(context, last, blocks);
+      last = Math.min(last, lastConfig) - 1;
+    }
     if (needsCopy(context, from)) refusals += 1;
   }
+}
+
+async function restoreAll(
+  context: RepairContext,
+  from: BlockNumber,
+  blocks: readonly Uint8Array[],
+): Promise<void> {
+  const copies = verifyCopies(context, from, blocks);
+  if (typeof copies === 'string') throw new Error(copies);
+  for (const copy of copies) await restore(context, copy);
 }
 
 /** A block that the disk can read again still needs one, if its config was not read at the start. */
@@ -256,7 +273,9 @@ function verifyCopies(
   for (const [i, bytes] of blocks.entries()) {
     const number = from + i;
     if (!needsCopy(context, number) || ignored?.has(number)) continue;
-    if (context.configs.unreadableBlocksFor(number).some(mayHaveConfig)) break;
+    // A block that names the known config needs no earlier one, which all orderers may have pruned.
+    const namesKnownConfig = lastConfigOf(bytes) === context.configs.at(number).block;
+    if (!namesKnownConfig && context.configs.unreadableBlocksFor(number).some(mayHaveConfig)) break;
     // A copy of the bytes, because the config in a block keeps views of them.
     const copy = verifyCopy(
       context,

@@ -81,9 +81,14 @@ export class ConfigHistory {
     return this.#unreadableBlocks.filter((block) => known < block && block < number);
   }
 
-  /** Removes a repaired block from `unreadableBlocks`. `config`: the one in force after it. */
+  /**
+   * Removes a repaired block from `unreadableBlocks`, and those between it and `config`, which is in force after it.
+   * Its certificate names that config as the last one, so none of them has a config.
+   */
   markRepaired(block: BlockNumber, config: ChannelConfig): void {
-    this.#unreadableBlocks = this.#unreadableBlocks.filter((number) => number !== block);
+    this.#unreadableBlocks = this.#unreadableBlocks.filter(
+      (number) => number > block || (number < block && number <= config.block),
+    );
     this.add(config);
   }
 

@@ -3,11 +3,11 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
-import { BlockRepair } from '../../orderer/catch-up/block-repair.ts';
+import { BlockRepair, repairFrom } from '../../orderer/catch-up/block-repair.ts';
 import { Download } from '../../orderer/catch-up/download.ts';
 import { ledgerPort } from '../../orderer/catch-up/ledger-port.ts';
 import { decodeBlocksRequest, encodeBlocksResponse } from '../../orderer/catch-up/peer-source.ts';
-import { ConfigHistory } from '../../orderer/epoch/config-history.ts';
+import { ConfigHistory, keptBlocks } from '../../orderer/epoch/config-history.ts';
 import { inlineBlockVerifier } from '../support/inline-block-verifier.ts';
 import { memoryStore } from '../support/memory-store.ts';
 import { SignedChain } from '../support/signed-chain.ts';
@@ -81,6 +81,79 @@ t.test('block repair: a damaged config comes first, and no correct peer is blame
     t.strictSame(configs.unreadableBlocks, []);
     for (const number of damaged) t.equal((await store.block(number)).kind, 'block');
   }
+});
+
+t.test(
+  'block repair: lost configs are found if the others have pruned the blocks between',
+  async (t) => {
+    const chain = new SignedChain(4);
+    const text = 'long enough for the damage to hit it'.repeat(50);
+    for (let epoch = 0; epoch < 3; epoch++) {
+      for (let i = 0; i < 3; i++) chain.extend(text);
+      chain.reconfigure(4);
+    }
+    chain.extend(text);
+    const configBlocks = [0, 4, 8, 12];
+    const kept = keptBlocks(configBlocks, chain.height);
+    const readPruned = (from: number) => (kept.includes(from) ? [chain.blocks[from]!] : []);
+    type Ledger = ReturnType<typeof createLedger> & { log(): void };
+
+    async function repairFromPeers(ledger: Ledger): Promise<void> {
+      const requests: Uint8Array[] = [];
+      const repair = new BlockRepair({
+        ...ledger,
+        peers: [1],
+        transport: { send: (_peer, _kind, bytes) => requests.push(bytes) > 0 },
+        onFatal: (error) => t.error(error),
+      });
+      repair.tick();
+      for (const request of requests) {
+        const { from } = decodeBlocksRequest(request)!;
+        t.ok(repair.onBlocksResponse(1, encodeBlocksResponse(from, readPruned(from))));
+        await nextTurn();
+        repair.tick();
+      }
+    }
+    const repairFromApi = (ledger: Ledger) =>
+      repairFrom(ledger, { blocks: async (from) => readPruned(from) });
+
+    // The newest lost block is an earlier config, the block before the newest one, or that one.
+    for (const lastLost of [8, 11, 12]) {
+      for (const repair of [repairFromPeers, repairFromApi]) {
+        const ledger = { ...createLedger(chain.blocks), log() {} };
+        const { store, configs } = ledger;
+        for (let number = 1; number <= lastLost; number++) store.damage(number);
+        store.records = async () => []; // The database has lost them, too.
+        await configs.load(crypto, store);
+        await repair(ledger);
+        t.strictSame(configs.unreadableBlocks, []);
+        t.strictSame(
+          configs.upTo(chain.height).map(({ block }) => block),
+          configBlocks,
+        );
+      }
+    }
+  },
+);
+
+t.test('block repair: a block without a quorum does not hide a lost config', async (t) => {
+  const chain = new SignedChain(4);
+  const text = 'long enough for the damage to hit it'.repeat(50);
+  chain.extend(text);
+  // The liar's block 3 names block 0 as the last config.
+  const forged = Object.assign(chain.fork(), { signers: chain.signers.slice(0, 1) });
+  for (let i = 0; i < 2; i++) forged.extend(text);
+  chain.reconfigure(4);
+  chain.extend(text);
+  chain.reconfigure(4);
+  const ledger = { ...createLedger(chain.blocks), log() {} };
+  const { store, configs } = ledger;
+  for (const number of [1, 2, 3]) store.damage(number);
+  store.records = async () => [];
+  await configs.load(crypto, store);
+  const blocks = async (from: number) => (from === 3 ? [forged.blocks[3]!] : []);
+  await t.rejects(repairFrom(ledger, { blocks }), /^block 3 /);
+  t.strictSame(configs.unreadableBlocks, [1, 2, 3]);
 });
 
 t.test('config history: the record of a damaged newest block leads to the configs', async (t) => {
