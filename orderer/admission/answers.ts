@@ -1,11 +1,11 @@
 /**
  * Answers a client whose list is admitted: at once for `wait=admitted`, and otherwise when the batches with its
- * envelopes have reached the requested stage (`stage-waits.ts`), or the time is up.
+ * envelopes have reached the requested stage, or the time is up.
  */
 import type { RejectionCode } from '../../api/json-types.ts';
-import { type ChainView, findConflicts, findPlaces } from './chain-lookup.ts';
+import { findConflicts, findPlaces } from './chain-lookup.ts';
 import type { AdmissionDependencies } from './dependencies.ts';
-import { StageWaits } from './stage-waits.ts';
+import type { PendingBatch } from './pending-batch.ts';
 import type { Submission } from './submission-queue.ts';
 import type { SubmissionResult } from './submission-result.ts';
 
@@ -18,35 +18,55 @@ export const codesOfThisOrderer: ReadonlySet<RejectionCode> = new Set([
 ]);
 
 export class Answers {
-  readonly #waits: StageWaits;
+  /** The number of clients that wait. */
+  waitingCount = 0;
   readonly #getDependencies: () => AdmissionDependencies;
 
   /** `getDependencies` returns those of the current epoch, which may change while a client waits. */
-  constructor(chain: ChainView, getDependencies: () => AdmissionDependencies) {
-    this.#waits = new StageWaits(chain);
+  constructor(getDependencies: () => AdmissionDependencies) {
     this.#getDependencies = getDependencies;
-  }
-
-  /** The number of clients that wait. */
-  get waitingCount(): number {
-    return this.#waits.count;
   }
 
   /** Settles the submission with `result`, in which admission has recorded what it did with each envelope. */
   answer(submission: Submission, result: SubmissionResult): void {
     const { options, resolve, reject } = submission;
+    const { timeoutMs, signal } = options;
     if (result.rejectedCount > 0) this.#logRejections(result);
     if (options.wait === 'admitted') {
       resolve(result);
       return;
     }
     const batches = result.pendingBatches();
-    this.#waits.add(batches, options, (isComplete) => {
-      result.isComplete = isComplete;
+    let stage = options.wait;
+    /** The first batch that has not reached the stage. */
+    let awaited: PendingBatch | undefined;
+
+    const waitForNextBatch = (): void => {
+      awaited = batches.find((batch) => !batch.hasReached(stage));
+      if (awaited !== undefined) awaited.whenReached(stage, waitForNextBatch);
+      else if (stage === 'certified' || this.#getDependencies().chain.mayReportDecided()) end();
+      else {
+        // This orderer may not report a decision now, so the client waits for the certificate.
+        stage = 'certified';
+        waitForNextBatch();
+      }
+    };
+    const end = (): void => {
+      this.waitingCount--;
+      clearTimeout(timer);
+      signal?.removeEventListener('abort', end);
+      awaited?.forget(waitForNextBatch);
+      result.isComplete = awaited === undefined;
       const isDoubtful = batches.some((batch) => batch.hasRejections || batch.hasDuplicates);
       if (isDoubtful) this.#rejectLate(submission, result).then(resolve, reject);
       else resolve(result);
-    });
+    };
+
+    this.waitingCount++;
+    const timer = setTimeout(end, timeoutMs);
+    signal?.addEventListener('abort', end);
+    waitForNextBatch();
+    if (awaited !== undefined && signal?.aborted) end();
   }
 
   /**

@@ -55,11 +55,14 @@ export class PendingBatch {
     return this.#rejections !== undefined && this.#rejections.size > 0;
   }
 
+  hasReached(target: TransactionStage): boolean {
+    return target === 'admitted' || this.#progress === target || this.#progress === 'certified';
+  }
+
   /** Calls back once, as soon as the batch has reached `target`; at once if it has. */
   whenReached(target: TransactionStage, callback: () => void): void {
-    if (target === 'certified' && this.#progress !== 'certified') this.#onCertified.push(callback);
-    else if (target === 'decided' && this.#progress === 'admitted') this.#onDecided.push(callback);
-    else callback();
+    if (this.hasReached(target)) callback();
+    else (target === 'decided' ? this.#onDecided : this.#onCertified).push(callback);
   }
 
   /** Takes back a callback of `whenReached`. */

@@ -5,8 +5,8 @@ export const pruningBugs: readonly Mutant[] = [
   {
     id: 'M450',
     bug: 'V4: submits again what it cannot look up',
-    file: 'orderer/admission/admission',
-    was: 'searchedHeight < this.#dependencies.chain.firstSearchable()',
+    file: 'orderer/admission/possible-duplicates',
+    was: 'searchedHeight < chain.firstSearchable()',
     becomes: 'false',
     tests: ['simulation/pruning'],
   },
