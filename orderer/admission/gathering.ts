@@ -10,7 +10,8 @@
  *   (`consensus/turnout.ts`). It has no fine clock, so this file tells it when the time is up.
  *
  * A single client never causes a wait. With 16 clients in the default network, the rate is 30 % lower without both
- * waits, and 7 % lower without the first.
+ * waits, and 7 % lower without the first. The cost falls on clients that send at fixed times and never return: an
+ * orderer cannot tell them from those that do, so their median latency is about a fifth longer.
  */
 import type { Reference, ReplicaId, Sequence } from '../consensus/types.ts';
 import type { Services } from '../services/services.ts';
