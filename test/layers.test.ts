@@ -186,7 +186,10 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/blocks/': stage,
   'orderer/deliver/': stage,
   'orderer/payload/': stage,
-  'orderer/catch-up/': { imports: [...formats, 'orderer/verification/'], types: services },
+  'orderer/catch-up/': {
+    imports: [...formats, 'orderer/verification/', 'client/light/configs.ts'],
+    types: services,
+  },
   'orderer/services/': { imports: [], types: [...formats, ...services] },
   'orderer/transport/': { imports: ofHost },
   'orderer/verification/': {
