@@ -182,7 +182,7 @@ const entries = {
     status: 415,
     title: 'Unsupported media type or content encoding',
     remedy:
-      'Send an uncompressed body with one of the media types in `supported`. curl sends a form unless `-H` sets another `Content-Type`.',
+      'Send a body with one of the media types in `supported`, uncompressed or in gzip. curl sends a form unless `-H` sets another `Content-Type`.',
   },
   'expectation-failed': {
     status: 417,

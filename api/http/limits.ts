@@ -5,12 +5,16 @@ import { descriptorsMax } from '../../base/limits/descriptors.ts';
 export type Limits = Readonly<typeof defaultLimits>;
 
 export const defaultLimits = {
-  /** Size of one request body. */
+  /** Size of one request body, both as it is sent and when it is inflated. */
   bodyBytesMax: 32 << 20,
   /** Total size of all incomplete request bodies. */
   unfinishedBodyBytesMax: budget.clientBufferBytes,
   /** Total size of the JSON bodies that are decoded, or wait for a turn. Each takes about three times its size. */
   decodingBytesMax: Math.floor(budget.clientBufferBytes / 2),
+  /** Compressed bodies that wait to be inflated. */
+  inflationsMax: 256,
+  /** Total size of the compressed bodies, and of what they give, from which on no further one is inflated. */
+  inflatedBytesMax: Math.floor(budget.clientBufferBytes / 2),
   /**
    * Total size of all responses that clients have not read. Above it, the oldest connections are
    * closed.
@@ -61,6 +65,7 @@ export function shareOfLimits(workers: number): Partial<Limits> {
   return Object.fromEntries([
     share('unfinishedBodyBytesMax', bodyBytesMax),
     share('decodingBytesMax', bodyBytesMax),
+    share('inflatedBytesMax', bodyBytesMax),
     // The JSON of a block is larger than its envelopes.
     share('unreadResponseBytesMax', 2 * bodyBytesMax),
     share('largeResponsesMax'),

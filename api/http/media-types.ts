@@ -24,14 +24,17 @@ export function mediaTypeOf(contentType: string | undefined): string {
   return contentType?.split(';', 1)[0]?.trim().toLowerCase() ?? '';
 }
 
+export const isGzipped = (headers: IncomingHttpHeaders): boolean =>
+  /^(x-)?gzip$/i.test(headers['content-encoding'] ?? '');
+
 /**
- * The encoding of a request body, such as `gzip`; undefined if it is sent as it is. Node decodes
- * `chunked` only.
+ * The encoding of a request body that cannot be decoded, such as `br`; undefined if there is none. Of the
+ * transfer codings, Node decodes `chunked` only.
  */
 export function bodyEncodingOf(headers: IncomingHttpHeaders): string | undefined {
   const codings = headers['transfer-encoding']?.split(',') ?? [];
   if (codings.at(-1)?.trim().toLowerCase() === 'chunked') codings.pop();
-  const encodings = [headers['content-encoding'], codings.join(',')];
+  const encodings = [isGzipped(headers) ? '' : headers['content-encoding'], codings.join(',')];
   return encodings.find((encoding) => encoding && !/^(identity)?$/i.test(encoding.trim()));
 }
 

@@ -69,7 +69,7 @@ export function negotiate(
   );
 }
 
-/** Undefined if the body has one of these media types, and no encoding. */
+/** Undefined if the body has one of these media types, and no encoding other than gzip. */
 export function checkBodyType(
   headers: IncomingHttpHeaders,
   supported: readonly string[],
@@ -84,7 +84,7 @@ export function checkBodyType(
   }
   const encoding = bodyEncodingOf(headers);
   if (encoding === undefined) return undefined;
-  const detail = `The encoding "${encoding}" is not supported; send the body uncompressed.`;
+  const detail = `The encoding "${encoding}" is not supported; send the body uncompressed, or with \`Content-Encoding: gzip\`.`;
   return problem('unsupported-media-type', detail, { supported });
 }
 

@@ -200,11 +200,11 @@ t.test('submit: a malformed content type is the first fault that is reported', a
   t.equal((await createTestApi(t).app.inject(request)).statusCode, 415);
 });
 
-t.test('submit: rejects a compressed body', async (t) => {
+t.test('submit: rejects other encodings than gzip', async (t) => {
   const { app, port } = createTestApi(t);
-  const headers = { 'content-type': 'text/plain', 'content-encoding': 'gzip' };
+  const headers = { 'content-type': 'text/plain', 'content-encoding': 'gzip, br' };
   const packed = { method: 'POST', url: '/v1/transactions', payload: 'hello', headers } as const;
-  t.match((await app.inject(packed)).json(), { status: 415, detail: /gzip/ });
+  t.match((await app.inject(packed)).json(), { status: 415, detail: /gzip, br/ });
   headers['content-encoding'] = '';
   const transferEncoding = { ...headers, 'transfer-encoding': 'gzip, chunked' };
   const chunked = await app.inject({ ...packed, headers: transferEncoding });
