@@ -28,11 +28,27 @@ export function parseJson(bytes: Buffer, itemsMax: number): { readonly value: un
   }
   if (!isUtf8(bytes)) return problem('malformed-body', 'The body is not UTF-8.');
   const text = bytes.toString();
+  let value: unknown;
   try {
-    return { value: JSON.parse(text.startsWith(byteOrderMark) ? text.slice(1) : text) };
+    value = JSON.parse(text.startsWith(byteOrderMark) ? text.slice(1) : text);
   } catch (error) {
     return problem('malformed-body', `The body is not JSON: ${(error as Error).message}.`);
   }
+  return hasRepeatedMember(bytes, value) ? schemaProblem('/', 'a member is repeated') : { value };
+}
+
+/**
+ * Of two members with one name, the parser silently drops the first, and with it a transaction. Each member has a
+ * colon, which base64 does not have, so the colons show that. Other colons belong to items that are rejected anyway.
+ */
+function hasRepeatedMember(bytes: Buffer, value: unknown): boolean {
+  const items = [value].flat();
+  if (countByte(bytes, ':', items.length + 1) <= items.length) return false;
+  const members = items.flatMap((item) => (isObject(item) ? Object.entries(item) : [[item]]));
+  const isPlain = (text: unknown): boolean => typeof text === 'string' && !text.includes(':');
+  return (
+    members.flat().every(isPlain) && countByte(bytes, ':', members.length + 1) > members.length
+  );
 }
 
 function countByte(bytes: Buffer, character: string, countMax: number): number {

@@ -131,3 +131,14 @@ t.test('JSON data: lines are split as a regular expression splits them', async (
   });
   t.strictSame(differing, []);
 });
+
+t.test('JSON submission: a repeated member drops no transaction silently', async (t) => {
+  const { app } = createTestApi(t);
+  const headers = { 'content-type': json };
+  const send = async (payload: string) =>
+    (await app.inject({ method: 'POST', url: '/v1/transactions', headers, payload })).json();
+  const twice = '{"data":"YQ==","data":"Yg=="}';
+  for (const body of [twice, `[{"data":"YQ=="},${twice}]`])
+    t.match(await send(body), { status: 400, detail: /a member is repeated/ });
+  t.match(await send('[{"data":"a:b"},{"data":"YQ=="}]'), [{ status: 400 }, { id: String }]);
+});
