@@ -49,7 +49,10 @@ export async function chainRoutes(app: App): Promise<void> {
       await waitForTurn();
       const claim = await channel.port.claim(query.nonce);
       if (claim !== undefined) return jsonResponse(claim, noStore);
-      return problem('catching-up', 'This orderer has not read its newest config yet.');
+      return problem(
+        'catching-up',
+        'This orderer has not read its newest config yet, or its key cannot sign now.',
+      );
     },
   });
 
