@@ -92,8 +92,15 @@ export const listedTransaction = object(
  */
 export type TransactionJson = ValueOf<typeof transaction>;
 export const transaction = object(
-  { id: digest, status: transactionStage, duplicate: bool, block: place, ...content },
-  ['duplicate', 'block', 'type', 'creator', 'time', 'size', 'data'],
+  {
+    id: digest,
+    status: transactionStage,
+    duplicate: bool,
+    client: described(text, 'In a look-up by key: the client for which an orderer has signed.'),
+    block: place,
+    ...content,
+  },
+  ['duplicate', 'client', 'block', 'type', 'creator', 'time', 'size', 'data'],
 );
 
 /** Result of one item of a list. `status` is the HTTP status that a single submission would have had. */

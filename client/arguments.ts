@@ -1,12 +1,34 @@
 /**
- * Checks arguments of applications in plain JavaScript, where the compiler does not: a text in place
+ * Checks arguments of applications in plain JavaScript, where the compiler does not: an object in place
  * of bytes would be ordered as zeros, and a missing `http://` would only show as a failed request.
  */
 
-export function requireBytes(data: unknown): void {
-  const { BYTES_PER_ELEMENT: size } = (data ?? {}) as { readonly BYTES_PER_ELEMENT?: number };
-  if (ArrayBuffer.isView(data) && size === 1) return;
-  throw new TypeError('data must be a Uint8Array, such as new TextEncoder().encode(text)');
+export function requireBytes(name: string, value: unknown): Uint8Array {
+  const { BYTES_PER_ELEMENT: size } = (value ?? {}) as { readonly BYTES_PER_ELEMENT?: number };
+  if (ArrayBuffer.isView(value) && size === 1) return value as Uint8Array;
+  throw new TypeError(`${name} must be a Uint8Array`);
+}
+
+/** The bytes that are ordered. UTF-8 has no form for half of a surrogate pair, and encoders would replace it. */
+export function toDataBytes(data: Uint8Array | string): Uint8Array {
+  if ((data as unknown) instanceof ArrayBuffer) return new Uint8Array(data as never);
+  if (typeof data !== 'string') return requireBytes('data that is not a string', data);
+  if (/\p{Surrogate}/u.test(data))
+    throw new TypeError(
+      'data has half of a surrogate pair, as a text that was cut within an emoji',
+    );
+  return new TextEncoder().encode(data);
+}
+
+/** The number 17 would give another nonce than the text '17'. An empty key mostly comes from a missing value. */
+export function requireKey(key: unknown): string {
+  if (typeof key === 'string' && key !== '') return key;
+  throw new TypeError('`idempotencyKey` must be a string that is not empty; write a hash in hex');
+}
+
+export function requireCount(name: string, value: number): number {
+  if (Number.isSafeInteger(value) && value >= 0) return value;
+  throw new TypeError(`\`${name}\` must be a whole number`);
 }
 
 /** Web pages may also use a path on their own site. */

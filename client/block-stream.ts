@@ -21,8 +21,8 @@ export type StreamOptions = {
    * where it has stopped learns if the chain was restored to an earlier block meanwhile.
    */
   readonly previousHash?: string;
-  /** The last block. Without it, the generator follows the chain without end. */
-  readonly until?: number;
+  /** The last block; `latest` is the newest one at the start. Without it, the generator follows the chain without end. */
+  readonly until?: number | 'latest';
   readonly transactions?: 'ids' | 'full' | 'none';
   /**
    * Time without a single byte from an orderer, in ms, after which the next one is used. Default
@@ -48,6 +48,8 @@ type StreamSource = {
 export type StreamRequest<Event, Item> = {
   readonly detail: NonNullable<StreamOptions['transactions']> | 'header';
   readonly first: number | Date | 'oldest';
+  /** The last block, or Infinity. */
+  readonly until: number;
   /** The block that the application has received last: the one before `first`, or a part of that. */
   readonly known: KnownBlock | undefined;
   /** If it throws, the stream continues with the same block at another orderer. */
@@ -65,10 +67,10 @@ const defaultRetryMs = 600_000;
  */
 export async function* followChain<Event extends HeaderJson, Item>(
   { ranking, fetch, firstRetryMs }: StreamSource,
-  { detail, first, known, accept }: StreamRequest<Event, Item>,
+  { detail, first, until, known, accept }: StreamRequest<Event, Item>,
   options: StreamOptions,
 ): AsyncGenerator<Item, void, void> {
-  const { until = Infinity, stallMs = defaultStallMs, signal } = options;
+  const { stallMs = defaultStallMs, signal } = options;
   const getRetryMs = (): number =>
     options.retryMs ?? (ranking.hasResponded ? defaultRetryMs : firstRetryMs);
   const attempts = new StreamAttempts(ranking, getRetryMs, signal);

@@ -19,7 +19,8 @@ import { encodeAnchor } from '../ledger/verify/anchor.ts';
 import type { Evidence } from '../ledger/verify/evidence.ts';
 import type { Receipt } from '../ledger/verify/receipt.ts';
 import { type Restarted, restartsOf } from '../ledger/verify/restarts.ts';
-import { type BlockName, encodeBlockName, requireBytes } from './arguments.ts';
+import { formatProof, parseProof } from '../proofs/proof.ts';
+import { type BlockName, encodeBlockName, toDataBytes } from './arguments.ts';
 import { askAll } from './ask-all.ts';
 import type { StreamOptions } from './block-stream.ts';
 import type { VerifiedTransaction } from './chain-verifier.ts';
@@ -30,6 +31,8 @@ import { type Attempt, hedgedRequest, slowResponseMsMax } from './hedged-request
 import { checkHistory, type HistoryVerdict } from './history-check.ts';
 import { LogReader } from './log-reader.ts';
 import type { ClientOptions } from './options.ts';
+import { type ProvenSubmission, submitAndProve } from './proven-submission.ts';
+import { type KeyQuery, type ProvenTransaction, Prover } from './prover.ts';
 import { parseJson, type ResponseContent, ResponseError } from './request.ts';
 import { asBytes, Requester } from './requester.ts';
 import { fetchStoredBlocks } from './stored-blocks.ts';
@@ -63,6 +66,7 @@ export type DataOptions = SubmitOptions & {
 export class Client {
   readonly #requester: Requester;
   readonly #log: LogReader;
+  #createdProver: Prover | undefined;
 
   constructor(options: ClientOptions) {
     this.#requester = new Requester(options);
@@ -73,6 +77,12 @@ export class Client {
   get #verified(): VerifiedRequests | undefined {
     const { chain } = this.#requester;
     return chain && new VerifiedRequests(chain, this.#requester);
+  }
+
+  /** Throws without `trust`. */
+  get #prover(): Prover {
+    this.#createdProver ??= new Prover(this.#requester, this);
+    return this.#createdProver;
   }
 
   /** Submits one signed envelope (common.Envelope). With `trust`, the place of a certified one is confirmed. */
@@ -97,9 +107,11 @@ export class Client {
    * certainly not accepted. Without an idempotency key it throws after a timeout or a lost connection,
    * because then the data may have been accepted.
    */
-  async submitData(data: Uint8Array, options: DataOptions = {}): Promise<TransactionJson> {
-    // `fetch` encodes a text correctly, but not other objects.
-    if (typeof data === 'object' && !((data as unknown) instanceof ArrayBuffer)) requireBytes(data);
+  async submitData(
+    content: Uint8Array | string,
+    options: DataOptions = {},
+  ): Promise<TransactionJson> {
+    const data = toDataBytes(content);
     const { timeoutSeconds = 30, signal, idempotencyKey } = options;
     const path = `transactions?sign=orderer&${submitQuery(options)}`;
     const { ranking, fetch, retryMs } = this.#requester;
@@ -107,10 +119,37 @@ export class Client {
     return submitToOne(ranking, { fetch, signal }, submission, retryMs);
   }
 
-  /** With `decode`, a certified transaction has its `data`, `type` and `creator`. */
+  /**
+   * Signs and submits data, and returns its transaction once that is certified and proved. It needs `trust`. With an
+   * `idempotencyKey`, the call can be repeated at any time: it then returns the first transaction as a `duplicate`, or
+   * throws the ProblemError `idempotency-conflict` if that has other data.
+   */
+  async submitAndProve(
+    submission: ProvenSubmission,
+  ): Promise<ProvenTransaction & { readonly duplicate: boolean }> {
+    return submitAndProve(this, this.#prover, submission);
+  }
+
+  /**
+   * The certified transaction that was submitted with this key, with its data and its proof. It needs `trust`, and throws
+   * the ProblemError `no-such-transaction` if there is none.
+   */
+  async findByKey(query: KeyQuery): Promise<ProvenTransaction> {
+    return this.#prover.findByKey(query);
+  }
+
+  /** Like `findByKey`, for an ID. */
+  async prove(id: string): Promise<ProvenTransaction> {
+    return this.#prover.prove(id);
+  }
+
+  /**
+   * With `decode`, a certified transaction has its `data`, `type` and `creator`. In `json`, a number that JavaScript would
+   * round is a string with the submitted digits.
+   */
   async transaction(id: string, decode?: 'base64' | 'text' | 'json'): Promise<TransactionJson> {
     const path = `transactions/${id}${decode === undefined ? '' : `?decode=${decode}`}`;
-    return this.#verified?.transaction(path, id, decode) ?? this.#getJson(path);
+    return this.#verified?.transaction(path, id, decode) ?? this.#getJson(path, decode);
   }
 
   /**
@@ -139,10 +178,12 @@ export class Client {
 
   /**
    * The proof of a certified transaction, which discloses no other one (c2sp.org/tlog-proof). With `trust`, an
-   * invalid proof counts as a failed request. `verifyProof` checks it offline.
+   * invalid proof counts as a failed request. `verifyProof` checks it offline. With `envelope: false`, the proof lacks
+   * the envelope, for tools that cannot read long lines.
    */
-  proof(id: string): Promise<string> {
-    return this.#log.readProof(id);
+  async proof(id: string, options: { readonly envelope?: boolean } = {}): Promise<string> {
+    const proof = await this.#log.readProof(id);
+    return options.envelope === false ? formatProof(parseProof(proof), new Uint8Array()) : proof;
   }
 
   /** The size and root of the transparency log, cosigned by a quorum. With `trust`, it is verified. */
@@ -271,8 +312,8 @@ export class Client {
     return { ranking, post, places, hasTimedOut, retryMs: () => this.#requester.retryMs, signal };
   }
 
-  #getJson<T>(path: string): Promise<T> {
-    return this.#requester.request(path, {}, ({ body }) => parseJson<T>(body));
+  #getJson<T>(path: string, decode?: string): Promise<T> {
+    return this.#requester.request(path, {}, ({ body }) => parseJson<T>(body, decode));
   }
 
   #getBytes(path: string): Promise<Uint8Array> {

@@ -1,7 +1,23 @@
-/** Creates signed transactions, for applications and the command line. */
+/** Creates and decodes signed transactions, for applications and the command line. */
+import { readContent } from '../api/envelope-content.ts';
+import { defaultMspId, normalisePem, writerNonceOf } from '../api/idempotency-keys.ts';
+import type { CreatorJson } from '../api/json-types.ts';
+import { toHex } from '../base/text.ts';
+import { describeCreator } from '../ledger/creator.ts';
 import type { Signer } from '../ledger/crypto-interface.ts';
-import { headerTypes, serializedIdentity, signedEnvelope } from '../ledger/envelope.ts';
-import { requireBytes } from './arguments.ts';
+import {
+  computeEnvelopeId,
+  creatorOf,
+  encodeEnvelope,
+  encodePayload,
+  headerTypes,
+  serializedIdentity,
+} from '../ledger/envelope.ts';
+import { portableSha256 } from '../ledger/portable-hashes.ts';
+import { getBytes } from '../ledger/protobuf.ts';
+import { proto } from '../ledger/protobuf-fields.ts';
+import { requireBytes, requireKey, toDataBytes } from './arguments.ts';
+import { type AsyncSigner, signStrictly } from './async-signer.ts';
 
 export type EnvelopeOptions = {
   readonly channel: string;
@@ -13,30 +29,78 @@ export type EnvelopeOptions = {
    */
   readonly certificate?: string;
   readonly signer: Signer;
-  readonly data: Uint8Array;
+  /** A text is encoded as UTF-8. */
+  readonly data: Uint8Array | string;
   /** Default: 24 random bytes. Of the envelopes with one creator and one nonce, only the first is ordered. */
   readonly nonce?: Uint8Array | undefined;
+  /**
+   * The application's name for this transaction, such as an order number, from which the nonce is derived. So it is
+   * ordered once for this signer, and `Client.findByKey` finds it.
+   */
+  readonly idempotencyKey?: string | undefined;
+};
+
+export type AsyncEnvelopeOptions = Omit<EnvelopeOptions, 'signer'> & {
+  readonly signer: AsyncSigner;
 };
 
 /**
  * Returns a signed envelope (common.Envelope) for `Client.submit`. By default each has a new nonce, so the same
  * data twice is two transactions. To repeat a submission, send the same envelope again.
  */
-export function createEnvelope({
-  channel,
-  msp = 'ClientMSP',
-  signer,
-  certificate = signer.publicKeyPem,
-  data,
-  nonce = crypto.getRandomValues(new Uint8Array(24)),
-}: EnvelopeOptions): Uint8Array {
-  requireBytes(data);
-  return signedEnvelope(signer, {
+export function createEnvelope(options: EnvelopeOptions): Uint8Array {
+  const payload = createPayload(options, options.signer.publicKeyPem);
+  const signature = options.signer.sign(payload);
+  if (typeof Object(signature).then === 'function')
+    throw new TypeError('the signer returns a promise: use `await createEnvelopeAsync(…)`');
+  return encodeEnvelope(payload, signature);
+}
+
+/** Like `createEnvelope`, for a signer that may be asynchronous, such as WebCrypto or a key service. */
+export async function createEnvelopeAsync(options: AsyncEnvelopeOptions): Promise<Uint8Array> {
+  const { signer } = options;
+  // A channel lists its writers with the line breaks of OpenSSL, which a key service may not use.
+  const payload = createPayload(options, normalisePem(signer.publicKeyPem) ?? signer.publicKeyPem);
+  return encodeEnvelope(payload, await signStrictly(signer, payload));
+}
+
+function createPayload(options: AsyncEnvelopeOptions, publicKeyPem: string): Uint8Array {
+  const { channel, msp = defaultMspId, certificate = publicKeyPem, data } = options;
+  return encodePayload({
     type: headerTypes.message,
     channel,
     timestampMs: Date.now(),
     creator: serializedIdentity(msp, certificate),
-    nonce,
-    data,
+    nonce: chooseNonce(options),
+    data: toDataBytes(data),
   });
+}
+
+function chooseNonce({ nonce, idempotencyKey }: AsyncEnvelopeOptions): Uint8Array {
+  if (idempotencyKey !== undefined) {
+    if (nonce !== undefined) throw new TypeError('give either `nonce` or `idempotencyKey`');
+    return writerNonceOf(portableSha256, requireKey(idempotencyKey));
+  }
+  if (nonce === undefined) return crypto.getRandomValues(new Uint8Array(24));
+  return requireBytes('nonce', nonce);
+}
+
+export type DecodedEnvelope = {
+  readonly id: string;
+  /** A name of common.HeaderType, such as `MESSAGE` or `CONFIG`. */
+  readonly type: string;
+  /** Not authenticated in a channel with `writers=anyone`, where the signatures of clients are not verified. */
+  readonly creator: CreatorJson;
+  readonly data: Uint8Array;
+};
+
+/** Reads an envelope, such as that of a verified proof. It verifies nothing, and throws if the bytes are no envelope. */
+export function decodeEnvelope(envelope: Uint8Array): DecodedEnvelope {
+  const payload = getBytes(requireBytes('the envelope', envelope), proto.Envelope.payload);
+  if (payload.length === 0 || creatorOf(payload) === undefined)
+    throw new TypeError('the bytes are not an envelope');
+  const { content, data } = readContent(envelope, (each) => describeCreator(portableSha256, each));
+  const id = toHex(computeEnvelopeId(portableSha256, envelope));
+  // Copies, because creators are cached, and the data would share the memory of the envelope.
+  return { id, type: content.type, creator: { ...content.creator }, data: new Uint8Array(data) };
 }

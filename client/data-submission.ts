@@ -1,4 +1,5 @@
 /** Submits data that an orderer signs. Two orderers would make two transactions of it. */
+import { headerKeyPattern, headerKeyRule } from '../api/idempotency-keys.ts';
 import type { TransactionJson } from '../api/json-types.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
 import {
@@ -34,8 +35,8 @@ export async function submitToOne(
   retryMs: number,
 ): Promise<TransactionJson> {
   const { signal } = request;
-  if (idempotencyKey !== undefined && !/^[!-~]{1,256}$/.test(idempotencyKey))
-    throw new TypeError('an idempotency key has 1 to 256 visible ASCII characters, without spaces');
+  if (idempotencyKey !== undefined && !headerKeyPattern.test(idempotencyKey))
+    throw new TypeError(`an idempotency key has ${headerKeyRule}`);
   const silenceMs = ranking.defaultSilenceMs;
   const headers =
     idempotencyKey === undefined ? {} : { 'idempotency-key': JSON.stringify(idempotencyKey) };

@@ -2,6 +2,7 @@
 
 import type { ProblemJson } from '../api/json-types.ts';
 import { concat, fromUtf8 } from '../ledger/protobuf.ts';
+import { parseExactJson } from './exact-json.ts';
 import { StallTimer } from './stall-timer.ts';
 
 /** Maximum size of a problem, and of other responses without blocks or lists. */
@@ -22,6 +23,20 @@ export class ProblemError extends Error {
     this.retryAfterMs = retryAfterMs;
   }
 }
+
+/** For a rejection that the client has found out itself, in the form in which an orderer would report it. */
+export function createProblemError(
+  status: number,
+  code: string,
+  detail: string,
+  extensions: object = {},
+): ProblemError {
+  const names = { type: `/problems/${code}`, title: code, instance: '' };
+  return new ProblemError({ ...names, status, code, detail, ...extensions });
+}
+
+export const hasProblem = (error: unknown, code: string): boolean =>
+  error instanceof ProblemError && error.code === code;
 
 /** There is a response, but it is invalid, or comes from a proxy and not from an orderer. */
 export class ResponseError extends Error {
@@ -198,9 +213,10 @@ export async function fetchSmallJson<T extends object>(
   throw new ResponseError('the response is not a JSON object');
 }
 
-export function parseJson<T>(body: Uint8Array): T {
+/** `decode`: the form in which the response has the data of transactions. */
+export function parseJson<T>(body: Uint8Array, decode?: string): T {
   try {
-    return JSON.parse(fromUtf8(body)) as T;
+    return (decode === 'json' ? parseExactJson : JSON.parse)(fromUtf8(body)) as T;
   } catch {
     throw new ResponseError('the response is not valid JSON');
   }

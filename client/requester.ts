@@ -110,7 +110,7 @@ export class Requester {
     let next: PageStart | undefined = firstPageStart(query);
     while (next !== undefined) {
       const start: PageStart = next;
-      const read = (response: ResponseContent) => readPage(response, start, query.order);
+      const read = (response: ResponseContent) => readPage(response, start, query);
       const attempt = this.attempt(pagePath(query, start), {}, read);
       const page = await hedgedRequest(ranking, attempt, this.retryMs, query.signal);
       yield* page.items;

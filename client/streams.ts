@@ -31,7 +31,7 @@ export async function* streamBlocks(
 ): AsyncGenerator<BlockJson, void, void> {
   const { from = 'latest', transactions = 'ids' } = options;
   const known = blockBefore(options);
-  const { first, verifier } = await begin(client, from, options);
+  const { first, until, verifier } = await begin(client, from, options);
   const accept = async (block: BlockJson, orderer: string): Promise<BlockJson> => {
     if (verifier === undefined) return block;
     await verifier.verifyBlock(block, orderer);
@@ -39,7 +39,7 @@ export async function* streamBlocks(
   };
   // Only the envelopes prove the ids and the count.
   const detail = verifier === undefined ? transactions : 'full';
-  yield* followChain(client, { detail, first, known, accept }, options);
+  yield* followChain(client, { detail, first, until, known, accept }, options);
 }
 
 export async function* streamHeaders(
@@ -47,12 +47,12 @@ export async function* streamHeaders(
   options: StreamOptions,
 ): AsyncGenerator<HeaderEventJson, void, void> {
   const known = blockBefore(options);
-  const { first, verifier } = await begin(client, options.from ?? 'latest', options);
+  const { first, until, verifier } = await begin(client, options.from ?? 'latest', options);
   const accept = async (header: HeaderEventJson, orderer: string): Promise<HeaderEventJson> => {
     await verifier?.verifyHeader(header, orderer);
     return verifier ? dropUnknown(schemas.headerEvent, header) : header;
   };
-  yield* followChain(client, { detail: 'header', first, known, accept }, options);
+  yield* followChain(client, { detail: 'header', first, until, known, accept }, options);
 }
 
 export async function* streamTransactions(
@@ -62,11 +62,11 @@ export async function* streamTransactions(
   if (client.chain === undefined)
     throw new TypeError('`transactionStream` verifies, so the client needs the option `trust`');
   const cursor = position === undefined || position === null ? undefined : readPosition(position);
-  const { first, verifier } = await begin(client, cursor?.block ?? from, options);
+  const { first, until, verifier } = await begin(client, cursor?.block ?? from, options);
   const accept = (block: BlockJson, orderer: string) => verifier!.verifyBlock(block, orderer);
   const blocks = followChain(
     client,
-    { detail: 'full', first, known: cursor?.known, accept },
+    { detail: 'full', first, until, known: cursor?.known, accept },
     options,
   );
   for await (const { number, transactions } of blocks) {
@@ -87,7 +87,17 @@ async function begin(client: Requester, from: From, options: StreamOptions) {
   const time = from instanceof Date ? from : undefined;
   const verifier = chain && new StreamVerifier(chain, { time, timeoutMs, signal });
   const isAsked = from === 'latest' || (from === 'oldest' && chain !== undefined);
-  return { first: isAsked ? await client.askNumber(from, options) : from, verifier };
+  const first = isAsked ? await client.askNumber(from, options) : from;
+  return { first, until: await findLast(client, options), verifier };
+}
+
+/** Any other value would compare as lower than each block, and so give an empty stream. */
+async function findLast(client: Requester, options: StreamOptions): Promise<number> {
+  const { until = Infinity } = options;
+  if (until === 'latest') return client.askNumber(until, options);
+  // Applications in plain JavaScript pass the `number` of a header, which is a text.
+  if (/^(-?\d+|Infinity)$/.test(String(until))) return Number(until);
+  throw new TypeError("`until` must be the number of a block, or 'latest'");
 }
 
 function blockBefore({ from, previousHash: hash }: StreamOptions): KnownBlock | undefined {

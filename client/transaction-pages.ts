@@ -14,7 +14,7 @@ export type TransactionQuery = {
   readonly until?: BlockName | undefined;
   /** `desc` begins with the newest transaction. Default: `asc`. */
   readonly order?: 'asc' | 'desc' | undefined;
-  /** With it, each transaction has its `data`. */
+  /** With it, each transaction has its `data`. In `json`, a number that JavaScript would round is a string. */
   readonly decode?: 'base64' | 'text' | 'json' | undefined;
   readonly signal?: AbortSignal;
 };
@@ -47,9 +47,9 @@ export function pagePath(query: TransactionQuery, { from, index }: PageStart): s
 export function readPage(
   { headers, body }: ResponseContent,
   start: PageStart,
-  order: TransactionQuery['order'],
+  { order, decode }: TransactionQuery,
 ): Page {
-  const items = parseJson<ListedTransactionJson[]>(body);
+  const items = parseJson<ListedTransactionJson[]>(body, decode);
   if (!Array.isArray(items)) throw new ResponseError('the response is not a list of transactions');
   const [, query] = /\?([^>]*)>; rel="next"/.exec(headers.get('link') ?? '') ?? [];
   if (query === undefined) return { items, next: undefined };

@@ -19,6 +19,7 @@ import { isBlockNumber } from './arguments.ts';
 import type { VerifiedHeader } from './chain-verifier.ts';
 import { rebuildHeader } from './chain-verifier.ts';
 import type { CurrentChain, StoredBlock } from './current-chain.ts';
+import { parseExactJson } from './exact-json.ts';
 import { ResponseError } from './request.ts';
 import type { TransactionQuery } from './transaction-pages.ts';
 
@@ -63,7 +64,7 @@ export function describeListed(
   form: TransactionQuery['decode'],
 ): ListedTransactionJson {
   const { envelope, place } = requireInBlock(chain, block, id, index);
-  const { data, ...content } = decodeEnvelope(chain, envelope, dataError ? undefined : form);
+  const { data, ...content } = describeContent(chain, envelope, dataError ? undefined : form);
   return { id, index, ...content, block: place, ...(dataError ? { dataError } : form && { data }) };
 }
 
@@ -81,7 +82,7 @@ function findInBlock({ number, hash, time, envelopes }: StoredBlock, index: numb
 }
 
 /** The members that `?decode=` adds to a transaction. */
-export function decodeEnvelope(
+export function describeContent(
   { trust }: CurrentChain,
   envelope: Uint8Array,
   form: TransactionQuery['decode'],
@@ -93,7 +94,7 @@ export function decodeEnvelope(
   const decoded = attempt(() => {
     if (form === 'base64') return toBase64(data);
     const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: form === 'text' }).decode(data);
-    return form === 'text' ? text : JSON.parse(text);
+    return form === 'text' ? text : parseExactJson(text);
   });
   if (decoded === undefined) throw new ResponseError(`the data of the transaction is not ${form}`);
   return { ...content, data: decoded };

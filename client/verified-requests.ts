@@ -25,7 +25,7 @@ import type { TransactionQuery } from './transaction-pages.ts';
 import {
   blockNumberOf,
   checkFirstOfTime,
-  decodeEnvelope,
+  describeContent,
   describeListed,
   readPlace,
   verifyHeader,
@@ -118,7 +118,7 @@ export class VerifiedRequests {
         id,
         status: 'certified',
         block: place,
-        ...(decode && decodeEnvelope(this.#chain, envelope, decode)),
+        ...(decode && describeContent(this.#chain, envelope, decode)),
       };
     };
     const first = await this.#requester.request(path, {}, read);

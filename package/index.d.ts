@@ -261,6 +261,8 @@ type TransactionJson = {
     readonly id: string;
     readonly status: TransactionStage;
     readonly duplicate?: boolean;
+    /** In a look-up by key: the client for which an orderer has signed. */
+    readonly client?: string;
     readonly block?: PlaceJson;
     /** Name of common.HeaderType, such as `MESSAGE`. */
     readonly type?: string;
@@ -287,6 +289,24 @@ declare class AbandonedBlockError extends Error {
 /** A number, a hash, `latest`, `oldest`, or a time: the first block of that time or a later one. */
 type BlockName = number | string | Date;
 
+/** Every `Signer` is one, too. */
+type AsyncSigner = {
+    readonly algorithm: KeyAlgorithm;
+    /** PEM of the public key (`PUBLIC KEY`). */
+    readonly publicKeyPem: string;
+    /** ECDSA signs the SHA-256 of the message. Its signature may be in DER or r ‖ s, and may have a high s. */
+    sign(message: Uint8Array): Uint8Array | ArrayBuffer | PromiseLike<Uint8Array | ArrayBuffer>;
+};
+
+type KeyAlgorithm = 'ed25519' | Curve;
+
+/**
+ * The interface for hashes and signatures. `crypto/` has three implementations: `node.ts`;
+ * `sodium.ts`, the fastest, which orderers use; and `portable.ts`, the reference, which runs in
+ * browsers. All accept exactly the same signatures.
+ */
+type Curve = 'p224' | 'p256' | 'p384' | 'p521';
+
 type StreamOptions = {
     /** The first block, by number or time. Default: `latest`, the newest one. */
     readonly from?: number | Date | 'oldest' | 'latest';
@@ -295,8 +315,8 @@ type StreamOptions = {
      * where it has stopped learns if the chain was restored to an earlier block meanwhile.
      */
     readonly previousHash?: string;
-    /** The last block. Without it, the generator follows the chain without end. */
-    readonly until?: number;
+    /** The last block; `latest` is the newest one at the start. Without it, the generator follows the chain without end. */
+    readonly until?: number | 'latest';
     readonly transactions?: 'ids' | 'full' | 'none';
     /**
      * Time without a single byte from an orderer, in ms, after which the next one is used. Default
@@ -369,15 +389,6 @@ interface VerificationKey {
      */
     verify(message: Uint8Array, signature: Uint8Array): boolean;
 }
-
-type KeyAlgorithm = 'ed25519' | Curve;
-
-/**
- * The interface for hashes and signatures. `crypto/` has three implementations: `node.ts`;
- * `sodium.ts`, the fastest, which orderers use; and `portable.ts`, the reference, which runs in
- * browsers. All accept exactly the same signatures.
- */
-type Curve = 'p224' | 'p256' | 'p384' | 'p521';
 
 /** The algorithms of X.509 certificates. */
 interface CertificateCrypto {
@@ -727,8 +738,26 @@ declare class Client {
      * certainly not accepted. Without an idempotency key it throws after a timeout or a lost connection,
      * because then the data may have been accepted.
      */
-    submitData(data: Uint8Array, options?: DataOptions): Promise<TransactionJson>;
-    /** With `decode`, a certified transaction has its `data`, `type` and `creator`. */
+    submitData(content: Uint8Array | string, options?: DataOptions): Promise<TransactionJson>;
+    /**
+     * Signs and submits data, and returns its transaction once that is certified and proved. It needs `trust`. With an
+     * `idempotencyKey`, the call can be repeated at any time: it then returns the first transaction as a `duplicate`, or
+     * throws the ProblemError `idempotency-conflict` if that has other data.
+     */
+    submitAndProve(submission: ProvenSubmission): Promise<ProvenTransaction & {
+        readonly duplicate: boolean;
+    }>;
+    /**
+     * The certified transaction that was submitted with this key, with its data and its proof. It needs `trust`, and throws
+     * the ProblemError `no-such-transaction` if there is none.
+     */
+    findByKey(query: KeyQuery): Promise<ProvenTransaction>;
+    /** Like `findByKey`, for an ID. */
+    prove(id: string): Promise<ProvenTransaction>;
+    /**
+     * With `decode`, a certified transaction has its `data`, `type` and `creator`. In `json`, a number that JavaScript would
+     * round is a string with the submitted digits.
+     */
     transaction(id: string, decode?: 'base64' | 'text' | 'json'): Promise<TransactionJson>;
     /**
      * Yields the certified transactions that match, by default from the oldest to the newest. With `trust`, enough
@@ -740,9 +769,12 @@ declare class Client {
     receipt(id: string): Promise<Receipt>;
     /**
      * The proof of a certified transaction, which discloses no other one (c2sp.org/tlog-proof). With `trust`, an
-     * invalid proof counts as a failed request. `verifyProof` checks it offline.
+     * invalid proof counts as a failed request. `verifyProof` checks it offline. With `envelope: false`, the proof lacks
+     * the envelope, for tools that cannot read long lines.
      */
-    proof(id: string): Promise<string>;
+    proof(id: string, options?: {
+        readonly envelope?: boolean;
+    }): Promise<string>;
     /** The size and root of the transparency log, cosigned by a quorum. With `trust`, it is verified. */
     checkpoint(): Promise<string>;
     /**
@@ -836,20 +868,63 @@ type FetchInit = {
     readonly signal?: AbortSignal;
 };
 
-type TransactionQuery = {
-    /** A fingerprint in hex, or an MSP id. The orderer reads only the blocks of this creator. */
-    readonly creator?: string | undefined;
-    /** A name of common.HeaderType, such as `MESSAGE`. */
-    readonly type?: string | undefined;
-    /** The first block, by number or time. Default: `oldest`, or `latest` in descending order. */
-    readonly from?: BlockName | undefined;
-    /** The last block, by number or time. Default: the end of the chain. */
-    readonly until?: BlockName | undefined;
-    /** `desc` begins with the newest transaction. Default: `asc`. */
-    readonly order?: 'asc' | 'desc' | undefined;
-    /** With it, each transaction has its `data`. */
-    readonly decode?: 'base64' | 'text' | 'json' | undefined;
+type ProvenSubmission = Pick<EnvelopeOptions, 'data' | 'idempotencyKey' | 'msp' | 'certificate'> & {
+    /** Without one, an orderer signs, as with `submitData`. */
+    readonly signer?: AsyncSigner | undefined;
+    /** Time to wait for the certificate: 0 to 120, default 30. */
+    readonly timeoutSeconds?: number;
     readonly signal?: AbortSignal;
+};
+
+type EnvelopeOptions = {
+    readonly channel: string;
+    /** MSP id, the organisation of the key. Default `ClientMSP`, as in a local network. */
+    readonly msp?: string;
+    /**
+     * The certificate of the key, in PEM, for channels under Hyperledger Fabric's rules. By default, the
+     * public key is the identity.
+     */
+    readonly certificate?: string;
+    readonly signer: Signer;
+    /** A text is encoded as UTF-8. */
+    readonly data: Uint8Array | string;
+    /** Default: 24 random bytes. Of the envelopes with one creator and one nonce, only the first is ordered. */
+    readonly nonce?: Uint8Array | undefined;
+    /**
+     * The application's name for this transaction, such as an order number, from which the nonce is derived. So it is
+     * ordered once for this signer, and `Client.findByKey` finds it.
+     */
+    readonly idempotencyKey?: string | undefined;
+};
+
+/** A signing key. */
+interface Signer {
+    /** Only identities of Fabric's organisations may have others than `ed25519` and `p256`. */
+    readonly algorithm: KeyAlgorithm;
+    /** PEM of the public key (`PUBLIC KEY`). */
+    readonly publicKeyPem: string;
+    sign(message: Uint8Array): Uint8Array;
+}
+
+type ProvenTransaction = DecodedEnvelope & {
+    readonly block: number;
+    readonly index: number;
+    /** The agreed time of the block, in RFC 3339. Null in block 0 and in blocks of Fabric's own orderers. */
+    readonly time: string | null;
+    readonly envelope: Uint8Array;
+    /** For `verifyProof`. Absent if the transparency log does not cover the transaction. */
+    readonly proof?: string;
+    /** For `verifyReceipt`, in place of `proof`. It discloses the whole block. */
+    readonly receipt?: Receipt;
+};
+
+type DecodedEnvelope = {
+    readonly id: string;
+    /** A name of common.HeaderType, such as `MESSAGE` or `CONFIG`. */
+    readonly type: string;
+    /** Not authenticated in a channel with `writers=anyone`, where the signatures of clients are not verified. */
+    readonly creator: CreatorJson;
+    readonly data: Uint8Array;
 };
 
 /**
@@ -891,6 +966,39 @@ type Receipt = {
 
 /** A SHA-256 value as 64 lowercase hex digits: compares with `===`, keys a Map, prints well. */
 type Digest = string;
+
+/** Without `signer` and `certificate`, the query is for data that an orderer has signed. */
+type KeyQuery = {
+    readonly idempotencyKey: string;
+    /** The writer that has signed. Only its public key is needed. */
+    readonly signer?: {
+        readonly publicKeyPem: string;
+    } | undefined;
+    readonly certificate?: string | undefined;
+    readonly msp?: string | undefined;
+    /** The name of the client for which an orderer has signed, or '' for one without credentials. Default: this client. */
+    readonly client?: string | undefined;
+    /** The position of the item in its list, or of the file among those of `verbatim submit`. Default 0. */
+    readonly index?: number | undefined;
+    /** The line of `verbatim submit --lines`, from 1. */
+    readonly line?: number | undefined;
+};
+
+type TransactionQuery = {
+    /** A fingerprint in hex, or an MSP id. The orderer reads only the blocks of this creator. */
+    readonly creator?: string | undefined;
+    /** A name of common.HeaderType, such as `MESSAGE`. */
+    readonly type?: string | undefined;
+    /** The first block, by number or time. Default: `oldest`, or `latest` in descending order. */
+    readonly from?: BlockName | undefined;
+    /** The last block, by number or time. Default: the end of the chain. */
+    readonly until?: BlockName | undefined;
+    /** `desc` begins with the newest transaction. Default: `asc`. */
+    readonly order?: 'asc' | 'desc' | undefined;
+    /** With it, each transaction has its `data`. In `json`, a number that JavaScript would round is a string. */
+    readonly decode?: 'base64' | 'text' | 'json' | undefined;
+    readonly signal?: AbortSignal;
+};
 
 /**
  * `checkpoint` is today's, which can take the place of the earlier one. The sizes are numbers of transactions.
@@ -949,35 +1057,21 @@ type TransactionStreamOptions = Pick<StreamOptions, 'until' | 'stallMs' | 'retry
     readonly type?: string | undefined;
 };
 
-type EnvelopeOptions = {
-    readonly channel: string;
-    /** MSP id, the organisation of the key. Default `ClientMSP`, as in a local network. */
-    readonly msp?: string;
-    /**
-     * The certificate of the key, in PEM, for channels under Hyperledger Fabric's rules. By default, the
-     * public key is the identity.
-     */
-    readonly certificate?: string;
-    readonly signer: Signer;
-    readonly data: Uint8Array;
-    /** Default: 24 random bytes. Of the envelopes with one creator and one nonce, only the first is ordered. */
-    readonly nonce?: Uint8Array | undefined;
+type AsyncEnvelopeOptions = Omit<EnvelopeOptions, 'signer'> & {
+    readonly signer: AsyncSigner;
 };
-
-/** A signing key. */
-interface Signer {
-    /** Only identities of Fabric's organisations may have others than `ed25519` and `p256`. */
-    readonly algorithm: KeyAlgorithm;
-    /** PEM of the public key (`PUBLIC KEY`). */
-    readonly publicKeyPem: string;
-    sign(message: Uint8Array): Uint8Array;
-}
 
 /**
  * Returns a signed envelope (common.Envelope) for `Client.submit`. By default each has a new nonce, so the same
  * data twice is two transactions. To repeat a submission, send the same envelope again.
  */
-declare function createEnvelope({ channel, msp, signer, certificate, data, nonce, }: EnvelopeOptions): Uint8Array;
+declare function createEnvelope(options: EnvelopeOptions): Uint8Array;
+
+/** Like `createEnvelope`, for a signer that may be asynchronous, such as WebCrypto or a key service. */
+declare function createEnvelopeAsync(options: AsyncEnvelopeOptions): Promise<Uint8Array>;
+
+/** Reads an envelope, such as that of a verified proof. It verifies nothing, and throws if the bytes are no envelope. */
+declare function decodeEnvelope(envelope: Uint8Array): DecodedEnvelope;
 
 /** Certificates and keys are in PEM format. */
 type Credentials = {
@@ -1335,17 +1429,21 @@ declare function verifyProof(crypto: Crypto, proof: string, policy: string): Pro
 export type { BlockJson, ChainJson, ClusterJson, FaultModelJson, HeaderEventJson, HeaderJson, ItemJson, ListedTransactionJson, ProblemJson, TransactionJson };
 export { AbandonedBlockError };
 export type { BlockName };
+export type { AsyncSigner };
+export { signerFromKeyPair };
 export type { StreamOptions };
 export type { ChainVerdict, Trust, VerifiedBlock, VerifiedHeader, VerifiedTransaction };
 export { ChainVerifier };
 export type { DataOptions, SubmitOptions };
 export { Client };
-export type { EnvelopeOptions };
-export { createEnvelope };
+export type { AsyncEnvelopeOptions, DecodedEnvelope, EnvelopeOptions };
+export { createEnvelope, createEnvelopeAsync, decodeEnvelope };
 export type { Credentials };
 export { createFetch };
 export type { HistoryVerdict };
 export type { ClientOptions };
+export type { ProvenSubmission };
+export type { KeyQuery, ProvenTransaction };
 export type { Fetch };
 export { ProblemError };
 export type { TransactionStreamOptions };

@@ -19,6 +19,8 @@ export type {
 } from '../api/json-types.ts';
 export { AbandonedBlockError } from '../client/abandoned-blocks.ts';
 export type { BlockName } from '../client/arguments.ts';
+export type { AsyncSigner } from '../client/async-signer.ts';
+export { signerFromKeyPair } from '../client/async-signer.ts';
 export type { StreamOptions } from '../client/block-stream.ts';
 export type {
   ChainVerdict,
@@ -30,12 +32,18 @@ export type {
 export { ChainVerifier } from '../client/chain-verifier.ts';
 export type { DataOptions, SubmitOptions } from '../client/client.ts';
 export { Client } from '../client/client.ts';
-export type { EnvelopeOptions } from '../client/create-envelope.ts';
-export { createEnvelope } from '../client/create-envelope.ts';
+export type {
+  AsyncEnvelopeOptions,
+  DecodedEnvelope,
+  EnvelopeOptions,
+} from '../client/create-envelope.ts';
+export { createEnvelope, createEnvelopeAsync, decodeEnvelope } from '../client/create-envelope.ts';
 export type { Credentials } from '../client/credentials.ts';
 export { createFetch } from '../client/credentials.ts';
 export type { HistoryVerdict } from '../client/history-check.ts';
 export type { ClientOptions } from '../client/options.ts';
+export type { ProvenSubmission } from '../client/proven-submission.ts';
+export type { KeyQuery, ProvenTransaction } from '../client/prover.ts';
 export type { Fetch } from '../client/request.ts';
 export { ProblemError } from '../client/request.ts';
 export type { TransactionStreamOptions } from '../client/streams.ts';

@@ -12,6 +12,7 @@ import { proto } from '../../ledger/protobuf-fields.ts';
 import { unknownIndex } from '../../ledger/types.ts';
 import type { Client } from '../access/roles.ts';
 import { isProblem, type Problem, problem, schemaProblem, unknownOutcome } from '../http/errors.ts';
+import { headerKeyPattern, headerKeyRule, ordererNonceOf } from '../idempotency-keys.ts';
 import type {
   CancelSignal,
   ItemResult,
@@ -37,9 +38,9 @@ export function parseIdempotencyKey(
   const text = typeof header === 'string' ? header : header.join(', ');
   const quoted = /^"((?:[^"\\]|\\["\\])*)"$/.exec(text)?.[1];
   const key = quoted?.replace(/\\(.)/g, '$1') ?? text;
-  return /^[!-~]{1,256}$/.test(key)
+  return headerKeyPattern.test(key)
     ? key
-    : schemaProblem('Idempotency-Key', 'must be 1 to 256 visible ASCII characters, without spaces');
+    : schemaProblem('Idempotency-Key', `must be ${headerKeyRule}`);
 }
 
 type Request = {
@@ -147,11 +148,9 @@ class KeyedSubmission {
     });
   }
 
-  /** Keys in the chain outlive versions of the program: this derivation must never change. */
   #nonceOf(index: number): Uint8Array {
     const { client, api } = this.#request;
-    const name = JSON.stringify(['verbatim idempotency', client.name ?? null, this.#key, index]);
-    return api.crypto.sha256(Buffer.from(name)).subarray(0, 24);
+    return ordererNonceOf(api.crypto.sha256, client.name, this.#key, index);
   }
 
   /** The envelope to submit, or the outcome if there is nothing to submit. */

@@ -133,7 +133,14 @@ t.test('client: arguments of the wrong type are named, and nothing is sent', asy
     t.throws(() => createEnvelope({ channel: 'main', signer, data }), /must be a Uint8Array/);
   }
   const text = 'hello' as unknown as Uint8Array;
-  t.throws(() => createEnvelope({ channel: 'main', signer, data: text }), /must be a Uint8Array/);
+  const create = (options: object) => () =>
+    createEnvelope({ channel: 'main', signer, data: text, ...options });
+  t.throws(create({ nonce: 'order-17' }), /nonce must be a Uint8Array/);
+  for (const idempotencyKey of [17, '', new Uint8Array(32)])
+    t.throws(create({ idempotencyKey }), /must be a string/);
+  t.throws(create({ data: 'a😀'.slice(0, 2) }), /half of a surrogate pair/);
+  await t.rejects(client.submitData('a😀'.slice(0, 2)), /half of a surrogate pair/);
+  await t.rejects(client.blocks({ until: 'newest' as never }).next(), /`until` must be/);
   t.equal(port.main.height, 1);
   await client.submitData(text);
   t.equal(port.main.height, 2);

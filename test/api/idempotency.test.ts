@@ -2,9 +2,11 @@ import t from 'tap';
 import type { Client } from '../../api/access/roles.ts';
 import { readSubmission } from '../../api/rest/submission.ts';
 import { toHex } from '../../base/text.ts';
+import { createEnvelope } from '../../client/create-envelope.ts';
 import { parseEnvelope, parseHeaders } from '../../ledger/envelope.ts';
 import { FakeChannel, Writer } from '../support/fake-port.ts';
 import { createTestApi, type TestApi, until } from '../support/test-api.ts';
+import { bearer, startGuardedApi } from './guarded-api.ts';
 
 const base64 = (data: string | Uint8Array): string => Buffer.from(data).toString('base64');
 
@@ -104,6 +106,48 @@ t.test('idempotency: invalid keys, and keys for signed envelopes, are rejected',
   t.equal(api.port.main.signedCount, 0);
   const unsigned = createTestApi(t, { signsForClients: false });
   t.equal((await post(unsigned, 'k', 'a')).json().code, 'not-a-writer');
+});
+
+t.test('look-up: finds the data that an orderer has signed for a client and key', async (t) => {
+  const { app, port } = await startGuardedApi(t);
+  const headers = { ...bearer('writer'), 'idempotency-key': 'a/b+1' };
+  const payload = [{ data: base64('x') }, { data: base64('y') }];
+  const url = '/v1/transactions?wait=certified';
+  const [first, second] = (await app.inject({ method: 'POST', url, headers, payload })).json();
+  const find = async (query: string, token = 'writer') =>
+    (await app.inject({ url: `/v1/transactions/by-key?${query}`, headers: bearer(token) })).json();
+  const key = 'key=a/b%2B1';
+  t.has(await find(`${key}&decode=text`), { id: first.id, client: 'writer', data: 'x' });
+  t.has(await find(`${key}&index=1&client=writer`, 'reader'), {
+    id: second.id,
+    status: 'certified',
+  });
+  t.has(await find(key, 'reader'), { code: 'no-such-transaction' });
+  t.has(await find(`${key}&client=`), { code: 'no-such-transaction' });
+  for (const query of ['', 'key=', 'key=a/b+1', `${key}&line=1`, `${key}&identity=x`])
+    t.has(await find(query), { code: 'schema' }, query);
+  port.main.oldest = 1;
+  t.has(await find('key=other'), { code: 'no-such-transaction', oldest: '1' });
+  port.main.hasNewestBlocks = false;
+  t.has(await find('key=other'), { code: 'catching-up' });
+});
+
+t.test('look-up: finds the data that a writer has signed, by its public key', async (t) => {
+  const { app, port } = createTestApi(t);
+  const [{ signer }, other] = [new Writer(), new Writer()];
+  const key = 'order 17, ü';
+  port.main.extend(createEnvelope({ channel: 'main', signer, data: 'x', idempotencyKey: key }));
+  const find = async (identity: string, query = {}) =>
+    (
+      await app.inject({
+        url: '/v1/transactions/by-key',
+        query: { key, identity, decode: 'text', ...query },
+      })
+    ).json();
+  for (const pem of [signer.publicKeyPem, signer.publicKeyPem.trim().replaceAll('\n', '\r\n')])
+    t.has(await find(pem), { data: 'x' });
+  t.has(await find(signer.publicKeyPem, { mspId: 'Other' }), { code: 'no-such-transaction' });
+  t.has(await find(other.signer.publicKeyPem), { code: 'no-such-transaction' });
 });
 
 t.test('submission: data needs the role writer, and an envelope needs none', async (t) => {

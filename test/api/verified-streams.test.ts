@@ -250,3 +250,12 @@ t.test('verifier: needs each config block, and is not changed by invalid input',
   for (const data of 'xy') forked.extend(data);
   t.match(follower.verifyBlock(forked.blocks[2]!), { why: /wrong previous hash/ });
 });
+
+t.test('streams: `until` may be the newest block', async (t) => {
+  const client = new Client({ orderers: [await serve(t)], trust });
+  const transactions = await collect(
+    client.transactionStream({ until: 'latest', type: 'MESSAGE' }),
+  );
+  t.equal(transactions.map(({ data }) => Buffer.from(data)).join(''), all);
+  t.match(await collect(client.headers({ until: 'latest' })), { length: 1, 0: { number: '7' } });
+});

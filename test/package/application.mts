@@ -9,6 +9,7 @@ import {
   defaultCrypto,
   generateSigner,
   ProblemError,
+  type ProvenTransaction,
   type Receipt,
   signerFromPem,
   type TransactionJson,
@@ -38,6 +39,9 @@ const signer = signerFromPem(readFileSync(`${home}/client/key.pem`, 'utf8'));
 const { id }: TransactionJson = await client.submit(
   createEnvelope({ channel: 'main', signer, data }),
 );
+const order = { signer, idempotencyKey: 'order-17' };
+const proven: ProvenTransaction = await client.submitAndProve({ ...order, data: 'two chairs' });
+if ((await client.findByKey(order)).id !== proven.id) throw new Error('the key is not found');
 const receipt: Receipt = await client.receipt(id);
 const verdict = verifyReceipt(defaultCrypto, receipt, genesis);
 console.log(verdict.ok ? `verified: block ${verdict.block}` : verdict.why);

@@ -82,6 +82,8 @@ export type FakeOptions = {
   readonly writers?: readonly Uint8Array[];
   readonly sealing?: 'at once' | 'by hand';
   readonly signsForClients?: boolean;
+  /** False as under `writers=anyone` in a real channel. */
+  readonly verifiesSignatures?: boolean;
   readonly envelopeBytesMax?: number;
   readonly waitersMax?: number;
 };
@@ -216,7 +218,8 @@ export class FakeChannel implements ChannelPort {
     };
     const fault = validateEnvelope(envelope, rule);
     if (fault !== validationCodes.valid) return rejected(rejectionCodes[fault], id);
-    if (!isSigned(envelope)) return rejected('bad-signature', id);
+    if (this.#options.verifiesSignatures !== false && !isSigned(envelope))
+      return rejected('bad-signature', id);
     const known = this.#envelopes.get(id);
     if (known !== undefined && !Buffer.from(known).equals(envelope)) {
       return { ...rejected('identity-conflict', id), place: this.#places.get(id) };

@@ -6,6 +6,7 @@ import { isValid } from './json-schema.ts';
 const variants: Readonly<Record<string, readonly string[]>> = {
   '/v1/transactions': ['?decode=text', '?unknown=1'],
   '/v1/transactions/{id}': ['?decode=base64', '?decode=json'],
+  '/v1/transactions/by-key': ['?key=unknown'],
   '/v1/blocks': ['?transactions=full', '?transactions=none', '?from=999999'],
 };
 
@@ -42,7 +43,8 @@ export async function findSchemaViolations(url: string, id: string): Promise<str
       for (const [, name, json] of events) check(path, schemas[eventSchemas[name!]!], json!);
     }
     if (get === undefined || !types.includes('application/json')) continue;
-    for (const query of ['', ...(variants[path] ?? [])]) {
+    const needsQuery = path.endsWith('/by-key');
+    for (const query of [...(needsQuery ? [] : ['']), ...(variants[path] ?? [])]) {
       const response = await fetch(filled + query);
       const { content = {} } =
         get.responses[query ? response.status : 200] ?? get.responses['default']!;

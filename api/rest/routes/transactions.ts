@@ -1,4 +1,4 @@
-/** Routes that read a transaction: its status, its data, its envelope, its receipt. */
+/** Routes that read a transaction by its ID or its key: its status, its data, its envelope, its receipt. */
 
 import { strict as assert } from 'node:assert';
 import type { Crypto } from '../../../ledger/crypto-interface.ts';
@@ -21,6 +21,7 @@ import { placeIn, placeJson } from '../block-head.ts';
 import type { ChannelContext } from '../channel-contexts.ts';
 import { readConfigBlocksBelow } from '../config-blocks.ts';
 import type { App } from '../context.ts';
+import { findByKey, keyParameters } from '../key-look-up.ts';
 import { responses, returnsJson } from '../schemas/operations.ts';
 import { named, query } from '../schemas/parameters.ts';
 import { schemaRef } from '../schemas.ts';
@@ -47,10 +48,10 @@ type CertifiedTransaction = {
 };
 
 /** An orderer that prunes can speak only for the blocks that it has kept. */
-function unknownProblem(port: ChannelContext['port'], id: string): Problem {
+function unknownProblem(port: ChannelContext['port'], subject: string, id?: string): Problem {
   const { oldest } = port.chain();
-  if (oldest === 0) return problem('no-such-transaction', `Transaction ${id} is unknown.`, { id });
-  const detail = `Transaction ${id} is in no block from ${oldest} on. It may be in an earlier one, which was pruned.`;
+  if (oldest === 0) return problem('no-such-transaction', `${subject} is unknown.`, { id });
+  const detail = `${subject} is in no block from ${oldest} on. It may be in an earlier one, which was pruned.`;
   return problem('no-such-transaction', detail, { id, oldest: String(oldest) });
 }
 
@@ -59,7 +60,7 @@ async function findStatus(
   id: string,
 ): Promise<TransactionStatus | Problem> {
   const status = await port.transaction(id);
-  if (status === undefined) return unknownProblem(port, id);
+  if (status === undefined) return unknownProblem(port, `Transaction ${id}`, id);
   if (status.place?.index !== unknownIndex) return status;
   const detail = `Transaction ${id} may be in block ${status.place.block}, whose copy is damaged.`;
   return problem('damaged-block', detail);
@@ -94,28 +95,26 @@ export async function transactionRoutes(app: App): Promise<void> {
       querystring: query({ decode: decodeParameter }),
       response: responses({ [jsonType]: schemaRef('Transaction'), [octetStreamType]: binary }),
     },
-    async handler({ channel, params: { id }, query: { decode }, accept }) {
-      if (accept === octetStreamType) {
-        if (decode !== undefined)
-          return schemaProblem('decode', `requires \`Accept: ${jsonType}\``);
-        const transaction = await findCertified(channel, id);
-        if (isProblem(transaction)) return transaction;
-        return httpResponse(octetStreamType, transaction.envelope, noCache);
+    handler: ({ channel, params: { id }, query: { decode }, accept }) =>
+      readTransaction(app.api.crypto, channel, { id }, decode, accept),
+  });
+
+  app.get('/transactions/by-key', {
+    schema: {
+      operationId: 'findTransactionByKey',
+      summary: 'The same for the transaction that was submitted with an idempotency key',
+      querystring: query({ ...keyParameters, decode: decodeParameter }),
+      response: responses({ [jsonType]: schemaRef('Transaction'), [octetStreamType]: binary }),
+    },
+    async handler({ channel, client, query, accept }) {
+      const { crypto } = app.api;
+      const found = await findByKey(crypto, channel.port, client.name, query);
+      if (found === undefined) {
+        const signer = query.identity ? 'this writer' : 'an orderer for this client';
+        return unknownProblem(channel.port, `A transaction with this key, signed by ${signer},`);
       }
-      const status = await findStatus(channel.port, id);
-      if (isProblem(status)) return status;
-      if (decode !== undefined && status.status === 'certified') {
-        const transaction = await findCertified(channel, id);
-        return isProblem(transaction)
-          ? transaction
-          : decodedResponse(app.api.crypto, id, transaction, decode);
-      }
-      const { place } = status;
-      const isCertified = status.status === 'certified';
-      const block =
-        place && (isCertified ? await channel.blockCache.readPlace(place) : placeJson(place));
-      const body: TransactionJson = { id, status: status.status, ...(block && { block }) };
-      return jsonResponse(body, block?.hash === undefined ? noStore : noCache);
+      if (isProblem(found)) return found;
+      return readTransaction(crypto, channel, found, query.decode, accept);
     },
   });
 
@@ -148,17 +147,51 @@ export async function transactionRoutes(app: App): Promise<void> {
   });
 }
 
+/** The members with which the response begins. */
+type Names = Pick<TransactionJson, 'id' | 'client'>;
+
+async function readTransaction(
+  crypto: Crypto,
+  channel: ChannelContext,
+  names: Names,
+  decode: Decoding | undefined,
+  accept: string,
+): Promise<HttpResponse | Problem> {
+  const { id } = names;
+  if (accept === octetStreamType) {
+    if (decode !== undefined) return schemaProblem('decode', `requires \`Accept: ${jsonType}\``);
+    const transaction = await findCertified(channel, id);
+    if (isProblem(transaction)) return transaction;
+    return httpResponse(octetStreamType, transaction.envelope, noCache);
+  }
+  const status = await findStatus(channel.port, id);
+  if (isProblem(status)) return status;
+  if (decode !== undefined && status.status === 'certified') {
+    const transaction = await findCertified(channel, id);
+    return isProblem(transaction)
+      ? transaction
+      : decodedResponse(crypto, names, transaction, decode);
+  }
+  const { place } = status;
+  const isCertified = status.status === 'certified';
+  const block =
+    place && (isCertified ? await channel.blockCache.readPlace(place) : placeJson(place));
+  const body: TransactionJson = { ...names, status: status.status, ...(block && { block }) };
+  return jsonResponse(body, block?.hash === undefined ? noStore : noCache);
+}
+
 function decodedResponse(
   { sha256 }: Crypto,
-  id: string,
+  names: Names,
   { block, index }: CertifiedTransaction,
   decode: Decoding,
 ): HttpResponse | Problem {
   const { content, data } = contentAt(sha256, block, index);
   const decoded = decodeData(data, decode);
-  if (decoded.kind === 'undecodable') return problem('undecodable-data', decoded.why, { id });
+  if (decoded.kind === 'undecodable')
+    return problem('undecodable-data', decoded.why, { id: names.id });
   const body: TransactionJson = {
-    id,
+    ...names,
     status: 'certified',
     block: placeIn(block.head, index),
     ...content,

@@ -26,7 +26,7 @@ export const bodyOf = (content: Content): Typed<Uint8Array> => mediaTypes(conten
 export const idempotencyKeyHeader = named({
   'Idempotency-Key': described(
     { ...text, minLength: 1, maxLength: 256 },
-    'Makes it safe to repeat data that the orderer signs',
+    'Makes it safe to repeat data that the orderer signs, and lets `/transactions/by-key` find it',
   ),
 });
 

@@ -1,0 +1,205 @@
+/**
+ * Returns transactions together with what proves them, by their ID or by their idempotency key. The nonce in a proved
+ * envelope shows its key, and the signature shows its creator.
+ */
+import {
+  creatorsOf,
+  defaultMspId,
+  normalisePem,
+  ordererNonceOf,
+  writerNonceOf,
+} from '../api/idempotency-keys.ts';
+import type { TransactionJson } from '../api/json-types.ts';
+import { anySignal } from '../base/signals.ts';
+import { fromBase64, toHex } from '../base/text.ts';
+import {
+  headerViews,
+  parseEnvelope,
+  parseSerializedIdentity,
+  serializedIdentity,
+} from '../ledger/envelope.ts';
+import { empty, equalBytes } from '../ledger/protobuf.ts';
+import { readAnchor } from '../ledger/verify/anchor.ts';
+import { type Receipt, verifyReceipt } from '../ledger/verify/receipt.ts';
+import { parseEntry } from '../proofs/entry.ts';
+import { parseProof } from '../proofs/proof.ts';
+import { requireCount, requireKey } from './arguments.ts';
+import { agreeOnItems } from './ask-all.ts';
+import { type DecodedEnvelope, decodeEnvelope } from './create-envelope.ts';
+import type { CurrentChain } from './current-chain.ts';
+import { hedgedRequest, slowResponseMsMax } from './hedged-request.ts';
+import { OrdererRanking } from './orderer-ranking.ts';
+import {
+  createProblemError,
+  hasProblem,
+  isRejection,
+  type ProblemError,
+  parseJson,
+  ResponseError,
+  totalFailure,
+} from './request.ts';
+import type { Read, Requester } from './requester.ts';
+
+export type ProvenTransaction = DecodedEnvelope & {
+  readonly block: number;
+  readonly index: number;
+  /** The agreed time of the block, in RFC 3339. Null in block 0 and in blocks of Fabric's own orderers. */
+  readonly time: string | null;
+  readonly envelope: Uint8Array;
+  /** For `verifyProof`. Absent if the transparency log does not cover the transaction. */
+  readonly proof?: string;
+  /** For `verifyReceipt`, in place of `proof`. It discloses the whole block. */
+  readonly receipt?: Receipt;
+};
+
+/** Without `signer` and `certificate`, the query is for data that an orderer has signed. */
+export type KeyQuery = {
+  readonly idempotencyKey: string;
+  /** The writer that has signed. Only its public key is needed. */
+  readonly signer?: { readonly publicKeyPem: string } | undefined;
+  readonly certificate?: string | undefined;
+  readonly msp?: string | undefined;
+  /** The name of the client for which an orderer has signed, or '' for one without credentials. Default: this client. */
+  readonly client?: string | undefined;
+  /** The position of the item in its list, or of the file among those of `verbatim submit`. Default 0. */
+  readonly index?: number | undefined;
+  /** The line of `verbatim submit --lines`, from 1. */
+  readonly line?: number | undefined;
+};
+
+/** Both verify their results, and try the next orderer after an invalid one. */
+type ProofSource = {
+  proof(id: string): Promise<string>;
+  receipt(id: string): Promise<Receipt>;
+};
+
+export class Prover {
+  readonly #requester: Requester;
+  readonly #chain: CurrentChain;
+  readonly #source: ProofSource;
+  readonly channel: string;
+
+  constructor(requester: Requester, source: ProofSource) {
+    const { chain } = requester;
+    if (chain === undefined) throw new TypeError('this call needs the option trust, with block 0');
+    this.#requester = requester;
+    this.#chain = chain;
+    this.#source = source;
+    this.channel = readAnchor(chain.trust.crypto, chain.trust.genesis).genesis.channel;
+  }
+
+  async prove(id: string): Promise<ProvenTransaction> {
+    const { envelope, block, index, timeMs, evidence } = await this.#readProof(id).catch((error) =>
+      hasProblem(error, 'not-logged') ? this.#readReceipt(id) : Promise.reject(error),
+    );
+    const time = timeMs > 0 ? new Date(timeMs).toISOString() : null;
+    return { ...decodeEnvelope(envelope), block, index, time, envelope, ...evidence };
+  }
+
+  async #readProof(id: string) {
+    const proof = await this.#source.proof(id);
+    const { entry, envelope } = parseProof(proof);
+    return { ...parseEntry(entry), envelope, evidence: { proof } };
+  }
+
+  async #readReceipt(id: string) {
+    const receipt = await this.#source.receipt(id);
+    const { crypto, genesis } = this.#chain.trust;
+    const verdict = verifyReceipt(crypto, receipt, readAnchor(crypto, genesis).genesis.bytes);
+    if (!verdict.ok) throw new ResponseError(`invalid receipt: ${verdict.why}`);
+    return { ...verdict, envelope: fromBase64(receipt.envelope)!, evidence: { receipt } };
+  }
+
+  async findByKey(query: KeyQuery): Promise<ProvenTransaction> {
+    const { signer, certificate = signer?.publicKeyPem, msp, client, line } = query;
+    const key = requireKey(query.idempotencyKey);
+    const index = requireCount('index', query.index ?? 0);
+    if (signer === undefined && certificate === undefined) {
+      if (msp !== undefined || line !== undefined)
+        throw new TypeError('`msp` and `line` need the `signer` or its `certificate`');
+      return this.#findSignedByOrderer(key, index, client);
+    }
+    if (client !== undefined) throw new TypeError('give either `signer` or `client`');
+    if (typeof certificate !== 'string' || normalisePem(certificate) === undefined)
+      throw new TypeError('`signer.publicKeyPem` or `certificate` must be a text in PEM format');
+    const { sha256 } = this.#chain.trust.crypto;
+    const nonce = writerNonceOf(sha256, key, index, requireCount('line', line ?? 0));
+    const [creator = empty, other] = creatorsOf(msp ?? defaultMspId, certificate);
+    return this.proveSigned(nonce, creator).catch((error) =>
+      other && hasProblem(error, 'no-such-transaction')
+        ? this.proveSigned(nonce, other)
+        : Promise.reject(error),
+    );
+  }
+
+  /** The transaction that this creator has signed with this nonce. */
+  async proveSigned(nonce: Uint8Array, creator: Uint8Array): Promise<ProvenTransaction> {
+    const proven = await this.prove(toHex(this.#chain.trust.crypto.sha256(nonce, creator)));
+    if (this.#isSigned(proven, nonce, [creator])) return proven;
+    const detail = `Transaction ${proven.id} has the ID of this key and signer, but not their signature. Under writers=anyone, any client can take an ID.`;
+    throw createProblemError(409, 'identity-conflict', detail, { id: proven.id });
+  }
+
+  async #findSignedByOrderer(key: string, index: number, client: string | undefined) {
+    const named = await this.#askForId(key, index, client);
+    const proven = await this.prove(named.id);
+    const name = (client ?? named.client) || undefined;
+    const nonce = ordererNonceOf(this.#chain.trust.crypto.sha256, name, key, index);
+    const configs = await this.#chain.withConfigs(async (known) => known.configs);
+    const creators = configs
+      .flatMap(({ consenters }) => consenters)
+      .map(({ mspId, identity }) => serializedIdentity(mspId, identity));
+    if (this.#isSigned(proven, nonce, creators)) return proven;
+    const why = new ResponseError(`no orderer has signed transaction ${proven.id} for this key`);
+    throw totalFailure('the transaction of the key is not proved', [why]);
+  }
+
+  /**
+   * Each orderer can sign a transaction for the key, and only the first one in the chain counts. No proof shows which
+   * that is, or which name this client has. So enough orderers to include a correct one must give the same answer.
+   */
+  async #askForId(key: string, index: number, client: string | undefined) {
+    const requester = this.#requester;
+    const { orderers, witnessCount, defaultSilenceMs } = requester.ranking;
+    const parameters = { key, index: `${index}`, ...(client !== undefined && { client }) };
+    const read: Read<Pick<TransactionJson, 'id' | 'client'>> = ({ body }) => {
+      const { id, status, client } = Object(parseJson(body)) as TransactionJson;
+      if (!/^[0-9a-f]{64}$/.test(id)) throw new ResponseError('the response has no valid ID');
+      // Another orderer may have admitted another transaction for the key.
+      if (status === 'admitted')
+        throw createProblemError(404, 'no-such-transaction', 'The key is in no block yet.');
+      return { id, ...(typeof client === 'string' && { client }) };
+    };
+    const path = `transactions/by-key?${new URLSearchParams(parameters)}`;
+    const attempt = requester.attempt(path, {}, read);
+    const finished = new AbortController();
+    const signal = anySignal(finished.signal, AbortSignal.timeout(slowResponseMsMax));
+    const rejections: ProblemError[] = [];
+    const answers = orderers.map(async function* (orderer) {
+      const only = new OrdererRanking([orderer], defaultSilenceMs);
+      // A rejection is an answer, too, so that agreeing on it does not wait for an orderer that is down.
+      yield await hedgedRequest(only, attempt, requester.retryMs, signal).catch((error) => {
+        if (!isRejection(error)) throw error;
+        rejections.push(error);
+        return error.code;
+      });
+    });
+    const { value } = await agreeOnItems(answers, witnessCount)
+      .next()
+      .finally(() => finished.abort());
+    if (typeof value === 'object') return value;
+    const same = rejections.filter(({ code }) => code === value);
+    // The application must learn that the transaction may be in a pruned block.
+    throw same.find(({ problem }) => problem['oldest'] !== undefined) ?? same[0];
+  }
+
+  #isSigned({ envelope }: ProvenTransaction, nonce: Uint8Array, creators: readonly Uint8Array[]) {
+    const { payload = empty, signature = empty } = parseEnvelope(envelope) ?? {};
+    const headers = headerViews(payload);
+    if (headers === undefined || !equalBytes(headers.nonce, nonce)) return false;
+    if (!creators.some((creator) => equalBytes(creator, headers.creator))) return false;
+    const pem = parseSerializedIdentity(headers.creator)?.idBytes ?? empty;
+    // Keys on other curves exist only under Fabric's rules, where the orderers verify every signature.
+    return this.#chain.trust.crypto.publicKey(pem)?.verify(payload, signature) ?? true;
+  }
+}
