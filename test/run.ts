@@ -29,6 +29,7 @@ const longTests = [
   'cli/anchor-files',
   'cli/cli',
   'cli/fabric',
+  'cli/followed-file',
   'cli/network',
   'cli/other-machines',
   'cli/submit-lines',

@@ -6,12 +6,12 @@ import { buffer } from 'node:stream/consumers';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createEnvelope, type EnvelopeOptions } from '../../client/create-envelope.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
-import { utf16Encoding } from '../../orderer/files/text-file.ts';
 import { defaultMsp } from '../network/card-file.ts';
 import { findNetwork, keyFile, networkHome } from '../network/home.ts';
-import { Failure } from '../terminal/failure.ts';
+import { Failure, readingSettings } from '../terminal/failure.ts';
 import { findOwnAnchor } from './anchors.ts';
 import { channelInUrls } from './connection.ts';
+import { isBlank, readLines } from './lines.ts';
 
 /**
  * Maximum size of one request: within the limits of the API, and large enough that its overhead is
@@ -19,8 +19,6 @@ import { channelInUrls } from './connection.ts';
  */
 const groupItemsMax = 1_000;
 const groupBytesMax = 8 << 20;
-/** Maximum size of one line: no orderer accepts a larger request. */
-const lineBytesMax = 32 << 20;
 
 export type SignOptions = {
   /** Private key file. Default: the key of the local network's client. */
@@ -63,11 +61,29 @@ export function createEnvelopeSigner({
   return (data, nonce) => createEnvelope({ channel: name, ...signing, data, nonce });
 }
 
+/** The identity of Hyperledger Fabric that `--msp-folder` and `--msp` name. */
+export async function loadMspIdentity(folder: string, msp: string | undefined) {
+  if (msp === undefined)
+    throw new Failure(
+      'usage',
+      'Name the organisation of --msp-folder: --msp Org1MSP, for example.',
+    );
+  // Loaded only here, so that other commands start sooner.
+  const { loadLocalMsp } = await import('../../fabric/settings/local-msp.ts');
+  const { certificate, signer } = readingSettings(
+    '--msp-folder: ',
+    () => loadLocalMsp({ id: msp, folder }).identity,
+  );
+  return { msp, certificate, signer };
+}
+
 export type InputOptions = {
   /** True if each line is a transaction, not each file. */
   readonly lines?: boolean | undefined;
-  /** True if an empty file or line is a transaction, too. Otherwise it is skipped. */
+  /** True if an empty file or a blank line is a transaction, too. Otherwise it is skipped. */
   readonly allowEmpty?: boolean | undefined;
+  /** With a key, the input may be submitted again when it has grown. */
+  readonly idempotencyKey?: string | undefined;
 };
 
 /** The data of one transaction, and where it comes from. */
@@ -75,7 +91,7 @@ export type Input = {
   readonly data: Uint8Array;
   /** The name of the file, or `standard input`. */
   readonly name: string;
-  /** The position of the file among those of the command, from 0. */
+  /** The position of the file among those of the command, or among the rotations of a log, from 0. */
   readonly fileIndex: number;
   /** From 1, with the empty lines counted. Undefined if the data is the whole file. */
   readonly line: number | undefined;
@@ -91,7 +107,7 @@ export const describeInput = ({ name, line }: Input): string =>
  */
 export async function* readInputs(
   files: readonly string[],
-  { lines = false, allowEmpty = false }: InputOptions = {},
+  { lines = false, allowEmpty = false, idempotencyKey }: InputOptions = {},
 ): AsyncGenerator<Input> {
   if (files.length === 0 && process.stdin.isTTY)
     console.error('Reading from the terminal; Ctrl-D ends the input.');
@@ -103,9 +119,17 @@ export async function* readInputs(
     const name = file ?? 'standard input';
     let skipped = 0;
     let line = 0;
-    for await (const data of lines ? readLines(source, name) : [await buffer(source)]) {
+    const onUnfinished = (number: number): void => {
+      if (idempotencyKey === undefined) return;
+      console.error(
+        `Line ${number} of ${name} has no line feed, and is submitted as it is. For a file that still grows, use --position.`,
+      );
+    };
+    for await (const data of lines
+      ? readLines(source, name, onUnfinished)
+      : [await buffer(source)]) {
       line++;
-      const isSkipped = data.length === 0 && !allowEmpty;
+      const isSkipped = (lines ? isBlank(data) : data.length === 0) && !allowEmpty;
       if (isSkipped) skipped++;
       else count++;
       if (!isSkipped) yield { data, name, fileIndex, line: lines ? line : undefined };
@@ -128,52 +152,6 @@ export async function* openInput(file: string | undefined): AsyncGenerator<Buffe
   } catch (error) {
     throw Object.assign(error as Error, { path: file ?? 'standard input' });
   }
-}
-
-/** Yields the lines of a text, without LF or CRLF. The bytes of a line are not changed. */
-async function* readLines(
-  source: AsyncIterable<Uint8Array>,
-  name: string,
-): AsyncGenerator<Uint8Array> {
-  let parts: Uint8Array[] = [];
-  let length = 0;
-  let number = 0;
-  const takeLine = (): Uint8Array => {
-    const line = Buffer.concat(parts);
-    [parts, length] = [[], 0];
-    const start = number++ === 0 ? byteOrderMarkLength(line, name) : 0;
-    return line.subarray(start, line.at(-1) === carriageReturn ? -1 : undefined);
-  };
-  for await (const chunk of source) {
-    let at = 0;
-    for (let end = chunk.indexOf(lineFeed); end >= 0; end = chunk.indexOf(lineFeed, at)) {
-      parts.push(chunk.subarray(at, end));
-      yield takeLine();
-      at = end + 1;
-    }
-    if (at < chunk.length) parts.push(chunk.subarray(at));
-    length += chunk.length - at;
-    if (length > lineBytesMax) {
-      throw new Failure(
-        'usage',
-        `${name}: line ${number + 1} is longer than ${lineBytesMax} bytes.`,
-      );
-    }
-  }
-  if (length > 0) yield takeLine();
-}
-
-const [lineFeed, carriageReturn] = [0x0a, 0x0d];
-
-/** Editors may put a mark in front of a text, which is not part of its first line. */
-function byteOrderMarkLength(line: Uint8Array, name: string): number {
-  if (utf16Encoding(line) !== undefined) {
-    throw new Failure(
-      'usage',
-      `${name} is UTF-16 text. Convert it to UTF-8: iconv -f UTF-16 -t UTF-8.`,
-    );
-  }
-  return line[0] === 0xef && line[1] === 0xbb && line[2] === 0xbf ? 3 : 0;
 }
 
 /**

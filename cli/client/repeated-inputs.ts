@@ -5,6 +5,7 @@
  * conflict and name the place of the first one. The data there shows whether the input is the same.
  */
 
+import { writerNonceOf } from '../../api/idempotency-keys.ts';
 import type { ItemJson, PlaceJson } from '../../api/json-types.ts';
 import { toHex } from '../../base/text.ts';
 import type { Client } from '../../client/client.ts';
@@ -20,11 +21,11 @@ import type { Input } from './envelopes.ts';
 
 export type Result = Omit<ItemJson, 'index'>;
 
-/** Keys in the chain outlive versions of the program: this derivation must never change. */
-export function nonceOf(key: string, { fileIndex, line = 0 }: Input): Uint8Array {
-  const name = JSON.stringify(['verbatim submit', key, fileIndex, line]);
-  return nodeCrypto.sha256(Buffer.from(name)).subarray(0, 24);
-}
+export const nonceOf = (key: string, { fileIndex, line }: Input): Uint8Array =>
+  writerNonceOf(nodeCrypto.sha256, key, fileIndex, line);
+
+/** A command that follows a file makes a new check for each group of lines, and warns once. */
+const warnedClients = new WeakSet<object>();
 
 export class ResultCheck {
   readonly #client: Pick<Client, 'blockBytes'>;
@@ -32,7 +33,6 @@ export class ResultCheck {
   #last:
     | { readonly number: string; readonly envelopes: Promise<readonly Uint8Array[]> }
     | undefined;
-  #hasWarned = false;
 
   constructor(client: Pick<Client, 'blockBytes'>) {
     this.#client = client;
@@ -68,11 +68,11 @@ export class ResultCheck {
       why = (requestFailure(error) as Error).message;
       const problem = findProblem(error);
       if (isAccessDenied(problem) || isPruned(problem)) {
-        if (!this.#hasWarned)
+        if (!warnedClients.has(this.#client))
           console.error(
             'The places are not proved, because the only orderer refuses to send a block.',
           );
-        this.#hasWarned = true;
+        warnedClients.add(this.#client);
         return result;
       }
     }

@@ -31,7 +31,7 @@ const repeatPauseMs = 200;
 /** Yields a result for each input, in their order. Throws a Failure if a request fails as a whole. */
 export async function* submitInputs(
   client: Client,
-  inputs: AsyncIterable<Input>,
+  inputs: AsyncIterable<Input> | Iterable<Input>,
   signData: SignData,
   settings: SubmitSettings,
 ): AsyncGenerator<readonly [Input, Result]> {

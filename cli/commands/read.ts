@@ -5,7 +5,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, Option } from 'commander';
-import type { BlockJson } from '../../api/json-types.ts';
+import type { BlockJson, ListedTransactionJson } from '../../api/json-types.ts';
+import { decodeData } from '../../api/rest/transaction-content.ts';
 import { toHex } from '../../base/text.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { getBytes } from '../../ledger/protobuf.ts';
@@ -18,6 +19,7 @@ import {
   withChannelOption,
 } from '../client/connection.ts';
 import { governanceNotes, printHistory } from '../client/governance-report.ts';
+import { withKeyLookUp } from '../client/key-look-up.ts';
 import { fetchNetworkStatus } from '../client/orderer-states.ts';
 import { PositionFile } from '../client/position-file.ts';
 import { openClient, openEvidenceClient, openProvingClient } from '../client/readers.ts';
@@ -28,7 +30,14 @@ import {
   restRemedy,
 } from '../network/recommended-settings.ts';
 import { exitCodes } from '../terminal/failure.ts';
-import { exampleHelp, integerParser, printJson, printTable } from '../terminal/output.ts';
+import { flushOutput } from '../terminal/flush.ts';
+import {
+  exampleHelp,
+  formatJson,
+  integerParser,
+  printJson,
+  printTable,
+} from '../terminal/output.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
 import { getAnchor } from './anchors.ts';
 import { getCheckpoint, getPolicy, getProof } from './proofs.ts';
@@ -83,9 +92,23 @@ const getTransactions = new Command('transactions')
     ),
   )
   .action(async (query) => {
-    for await (const transaction of (await openClient()).transactions(query))
-      printJson(transaction);
+    const isJson = query.decode === 'json';
+    const client = await openClient();
+    for await (const transaction of client.transactions(
+      isJson ? { ...query, decode: 'base64' } : query,
+    )) {
+      console.log(isJson ? formatWithJsonData(transaction) : formatJson(transaction));
+      await flushOutput();
+    }
   });
+
+/** Has the data as it was submitted. A parser would round long numbers, and drop or reorder members. */
+function formatWithJsonData({ data, ...members }: ListedTransactionJson): string {
+  if (typeof data !== 'string') return formatJson(members);
+  const decoded = decodeData(Buffer.from(data, 'base64'), 'json');
+  if (decoded.kind === 'undecodable') return formatJson({ ...members, dataError: decoded.why });
+  return formatJson({ ...members, data: 0 }).replace(/0(?=\s*\}$)/, () => decoded.json);
+}
 
 const getTransaction = new Command('tx')
   .description('print the status of a transaction, its data, or its envelope')
@@ -99,7 +122,10 @@ const getTransaction = new Command('tx')
   .option('--raw', 'print the bytes of common.Envelope')
   .addHelpText(
     'after',
-    exampleHelp('verbatim get tx 5f0c…', 'verbatim get tx 5f0c… --data > order.json'),
+    exampleHelp(
+      'verbatim get tx 5f0c…',
+      'verbatim get tx --idempotency-key order-17 --data > order.json',
+    ),
   )
   .action(async (id, { raw, data }) => {
     if (raw) await printBytes(await (await openClient()).envelope(id));
@@ -163,12 +189,12 @@ const get = new Command('get')
   )
   .addCommand(getBlock)
   .addCommand(getHeader)
-  .addCommand(getTransaction)
+  .addCommand(withKeyLookUp(getTransaction))
   .addCommand(getTransactions)
-  .addCommand(getProof)
+  .addCommand(withKeyLookUp(getProof))
   .addCommand(getCheckpoint)
   .addCommand(getPolicy)
-  .addCommand(getReceipt)
+  .addCommand(withKeyLookUp(getReceipt))
   .addCommand(getEvidence)
   .addCommand(getAnchor)
   .addCommand(getGenesis);

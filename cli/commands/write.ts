@@ -1,5 +1,5 @@
 /** `verbatim keygen | sign | submit`: create keys, sign transactions, and submit them. */
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { Command, Option } from 'commander';
 import { attempt } from '../../base/attempt.ts';
 import { toBase64 } from '../../base/text.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
@@ -9,15 +9,18 @@ import {
   createEnvelopeSigner,
   describeInput,
   type Input,
+  loadMspIdentity,
   readInputs,
   type SignData,
 } from '../client/envelopes.ts';
+import { parseIdempotencyKey } from '../client/key-look-up.ts';
 import { openSubmittingClient } from '../client/readers.ts';
 import type { Result } from '../client/repeated-inputs.ts';
+import { type FollowSettings, submitFollowed } from '../client/submit-followed.ts';
 import { submitInputs } from '../client/submit-inputs.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { clientMsp } from '../network/home.ts';
-import { errorCode, exitCodes, Failure, readingSettings } from '../terminal/failure.ts';
+import { errorCode, exitCodes, Failure } from '../terminal/failure.ts';
 import { flushOutput } from '../terminal/flush.ts';
 import { exampleHelp, type FlagsOf, integerParser, printJson } from '../terminal/output.ts';
 
@@ -66,18 +69,7 @@ async function createSigner(flags: FlagsOf<typeof signingCommand>): Promise<Sign
   if (mspFolder === undefined) return createEnvelopeSigner(flags);
   if (key !== undefined)
     throw new Failure('usage', 'Use either --key or --msp-folder, which contains a key.');
-  if (msp === undefined)
-    throw new Failure(
-      'usage',
-      'Name the organisation of --msp-folder: --msp Org1MSP, for example.',
-    );
-  // Loaded only here, so that other submissions start sooner.
-  const { loadLocalMsp } = await import('../../fabric/settings/local-msp.ts');
-  const { certificate, signer } = readingSettings(
-    '--msp-folder: ',
-    () => loadLocalMsp({ id: msp, folder: mspFolder }).identity,
-  );
-  return createEnvelopeSigner({ ...flags, identity: { msp, certificate, signer } });
+  return createEnvelopeSigner({ ...flags, identity: await loadMspIdentity(mspFolder, msp) });
 }
 
 const sign = signingCommand('sign')
@@ -94,6 +86,9 @@ const sign = signingCommand('sign')
     }
   });
 
+const followExample =
+  'verbatim submit --follow -f app.log --idempotency-key app --position app.position';
+
 const submit = signingCommand('submit')
   .description('sign data and submit it; prints the transaction id and its position')
   .option(
@@ -102,13 +97,18 @@ const submit = signingCommand('submit')
   )
   .option(
     '--lines',
-    'submit each line as a transaction, as soon as it arrives; empty lines are skipped',
+    'submit each line as a transaction, as soon as it arrives; blank lines are skipped',
   )
   .option(
     '--idempotency-key <name>',
-    'a name for this input: a repeat with the same name and signer submits only the lines or files that the chain lacks',
+    'a name for this input: a repeat with the same name and signer submits only the lines or files that the chain lacks, and `get tx` finds them by it',
     parseIdempotencyKey,
   )
+  .option(
+    '--position <file>',
+    'submit the whole lines of a log that grows and is rotated; keep in this file how far it was read, and continue there',
+  )
+  .option('--follow', 'with --position: wait for new lines')
   .addOption(
     new Option('--wait <state>', 'stage to wait for')
       .choices(['admitted', 'decided', 'certified'])
@@ -120,42 +120,54 @@ const submit = signingCommand('submit')
     'after',
     exampleHelp(
       'echo hello | verbatim submit',
-      'tail -f app.log | verbatim submit --lines',
+      followExample,
       'verbatim submit --lines -f orders.txt --idempotency-key orders-2026-01-05',
       'verbatim submit --msp-folder users/User1/msp --msp Org1MSP -f order.json',
     ),
   )
   .action(async (flags) => {
+    const followed = followSettingsOf(flags);
     const signEnvelope = await createSigner(flags);
-    const inputs = readInputs(flags.file ?? [], flags);
+    const client = await openSubmittingClient();
     let repeated = 0;
-    for await (const [input, result] of submitInputs(
-      await openSubmittingClient(),
-      inputs,
-      signEnvelope,
-      flags,
-    )) {
+    const onResult = async (input: Input, result: Result): Promise<void> => {
       printResult(input, result, flags);
       if (result.duplicate && flags.idempotencyKey !== undefined) repeated++;
       await flushOutput();
+    };
+    if (followed !== undefined) await submitFollowed(client, signEnvelope, followed, onResult);
+    else {
+      const inputs = readInputs(flags.file ?? [], flags);
+      for await (const [input, result] of submitInputs(client, inputs, signEnvelope, flags))
+        await onResult(input, result);
     }
     if (repeated > 0) console.error(`Submitted before, and not doubled: ${repeated}.`);
   });
 
-/** An empty name mostly comes from a variable that is not set, and would be shared by unrelated inputs. */
-function parseIdempotencyKey(text: string): string {
-  if (text === '') throw new InvalidArgumentError('It must not be empty.');
-  return text;
+/** Undefined without `--position` and `--follow`. */
+function followSettingsOf(flags: FlagsOf<typeof submit>): FollowSettings | undefined {
+  const { position, idempotencyKey, timeout, follow = false, allowEmpty = false } = flags;
+  if (position === undefined && !follow) return undefined;
+  const [file, ...others] = flags.file ?? [];
+  if (!file || others.length > 0 || !position || idempotencyKey === undefined)
+    throw new Failure(
+      'usage',
+      `Following a log needs one file, a key and a file for the position: ${followExample}`,
+    );
+  if (flags.wait !== 'certified')
+    throw new Failure('usage', 'The position moves only past certified lines: leave out --wait.');
+  return { file, position, idempotencyKey, timeout, follow, allowEmpty };
 }
 
 function printResult(
   input: Input,
   { id, status, duplicate, block, problem }: Result,
-  { wait, json }: FlagsOf<typeof submit>,
+  { wait, json, position }: FlagsOf<typeof submit>,
 ): void {
   const isUnknown = problem?.outcome === 'unknown';
   const where = describeInput(input);
-  if (json) printJson({ id, duplicate, block, problem, line: input.line });
+  const rotations = position === undefined ? undefined : input.fileIndex;
+  if (json) printJson({ id, duplicate, block, problem, line: input.line, rotations });
   else if (isUnknown) console.error(`${id}  ${problem?.detail} (${where})`);
   else if (problem) console.error(`Rejected: ${problem.detail} (${problem.code}) in ${where}`);
   else console.log(`${id}  ${block ? `block ${block.number}, index ${block.index}` : 'admitted'}`);

@@ -22,9 +22,12 @@ export function exampleHelp(...lines: readonly string[]): string {
   return `\nExample:\n${lines.map((line) => `  ${line}`).join('\n')}`;
 }
 
-/** Prints JSON, indented on a terminal and on one line otherwise. */
+/** JSON for the standard output: indented on a terminal, and on one line otherwise. */
+export const formatJson = (value: unknown): string =>
+  JSON.stringify(value, null, process.stdout.isTTY ? 2 : undefined);
+
 export function printJson(value: unknown): void {
-  console.log(JSON.stringify(value, null, process.stdout.isTTY ? 2 : undefined));
+  console.log(formatJson(value));
 }
 
 /** Prints rows in columns. All rows have the same members, whose names are the header. */

@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { gzipSync } from 'node:zlib';
 import t from 'tap';
 import { toHex } from '../../base/text.ts';
 import {
@@ -77,6 +78,36 @@ t.test('input: a line keeps its bytes, without line ends and byte order mark', a
   t.strictSame(await readAll([file], { lines: true }), [Buffer.from([0xe9])]);
   writeFileSync(file, Buffer.from('\uFEFFa\n', 'utf16le'));
   await t.rejects(read(), { name: 'Failure', message: /UTF-16 text.*iconv/ });
+});
+
+t.test('input: gives the lines that were meant, or names the cause', async (t) => {
+  const file = join(await makeTempFolder(t), 'data');
+  const read = async (content: string | Buffer) => {
+    writeFileSync(file, content);
+    return (await readAll([file], { lines: true })).map(String);
+  };
+  for (const text of [
+    '\uFEFFa\n\uFEFFb\n',
+    'a\n  \t\n\u00a0\nb\n ',
+    'a\r\r\nb\r\r\n',
+    'a\r\nb\r\n\x1a',
+  ])
+    t.strictSame(await read(text), ['a', 'b'], JSON.stringify(text));
+  for (const line of [' a ', 'a\0b', '{"a":\r"\uFEFF"}']) t.strictSame(await read(line), [line]);
+  const refused: [string | Buffer, RegExp][] = [
+    ['a\rb\r', /carriage return/],
+    ['a\rb\n', /carriage return/],
+    ['{"a":1}\uFEFF{"b":2}\n', /Line 1 .* byte order mark inside/],
+    [gzipSync('a\n'), /compressed/],
+  ];
+  for (const text of ['a', 'a\nb\n', 'a\r\nb', '\n', '日本\n語\n']) {
+    const littleEndian = Buffer.from(text, 'utf16le');
+    refused.push([littleEndian, /UTF-16/], [Buffer.from(littleEndian).swap16(), /UTF-16/]);
+  }
+  for (const [content, message] of refused) {
+    writeFileSync(file, content);
+    await t.rejects(readInputs([file], { lines: true }).next(), { exitCode: 2, message });
+  }
 });
 
 t.test('input: without data, no transaction is created unless asked for', async (t) => {

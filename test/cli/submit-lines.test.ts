@@ -1,7 +1,7 @@
 /** `verbatim submit --lines`: lines as they arrive, their numbers, and repeats. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { appendFileSync, copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
@@ -90,6 +90,60 @@ t.test('submit --lines: a repeat waits for what an interrupted run has left', as
   channel.seal();
   t.match(await repeat, { code: 0, stdout: /index 0\n.*index 1\n.*index 2\n$/ });
   t.strictSame(await stored(), ['a', 'b', 'c']);
+});
+
+t.test('submit --follow: orders each whole line once, across a rotation and a kill', async (t) => {
+  const { start, run, stored, channel, home, environment } = await startOrderer(t, {
+    sealing: 'by hand',
+    envelopeBytesMax: 1000,
+  });
+  const [log, position] = [join(home, 'app.log'), join(home, 'app.position')];
+  const flags = ['-f', log, '--idempotency-key', 'app', '--position', position];
+  writeFileSync(log, 'a\n{"pay":10');
+  const killed = start(...flags, '--follow');
+  await until(() => channel.waitingSubmissions === 1);
+  killed.kill('SIGKILL');
+  await until(() => channel.waitingSubmissions === 0);
+  appendFileSync(log, `00}\n${'x'.repeat(2000)}\n \n`);
+  copyFileSync(log, `${log}.1`);
+  writeFileSync(log, 'a\nb\n');
+  const sealing = setInterval(() => channel.seal(), 10);
+  t.teardown(() => clearInterval(sealing));
+  t.match(await run('', ...flags), { code: 7, stderr: /too-large\) in line 3 / });
+
+  channel.rejectWith = 'not-a-writer';
+  appendFileSync(log, 'c\n');
+  t.match(await run('', ...flags), { code: 7, stderr: /stopped at line 3 .*not-a-writer/ });
+  channel.rejectWith = 'not-a-consenter';
+  const follower = start(...flags, '--follow', '--json');
+  await once(follower.stderr, 'data');
+  channel.rejectWith = undefined;
+  t.match(JSON.parse(String(await once(follower.stdout, 'data'))), { line: 3, rotations: 1 });
+  follower.kill('SIGKILL');
+  await once(follower, 'close');
+  const lines = ['a', '{"pay":1000}', 'a', 'b', 'c'];
+  t.strictSame(await stored(), lines);
+  const find = 'get tx --idempotency-key app --index 1 --line 2 --data'.split(' ');
+  t.match(await verbatim(find, environment), { code: 0, stdout: /^b$/ });
+
+  rmSync(position);
+  writeFileSync(log, 'd\ne\nf\ng\nh\n');
+  t.match(await run('', ...flags), { code: 7, stderr: /app.position was lost/ });
+  t.match(await run('', '--follow', '-f', log), { code: 2, stderr: /--position app.position/ });
+  t.strictSame(await stored(), lines);
+});
+
+t.test('get transactions: prints JSON data as it was submitted', async (t) => {
+  const { channel, environment } = await startOrderer(t);
+  const document = '{"account":12345678901234567890,"2":1.10,"1":"$&","1":1e400}';
+  channel.extend(...[`${document}\n`, 'text'].map((data) => new Writer().envelope(data)));
+  const { stdout } = await verbatim(
+    'get transactions --from 1 --decode json'.split(' '),
+    environment,
+  );
+  const [first = '', second = ''] = stdout.split('\n');
+  t.ok(first.endsWith(`,"data":${document}}`), first);
+  t.match(JSON.parse(second), { data: undefined, dataError: /is not JSON/ });
 });
 
 t.test('get receipt: a receipt that is larger than a pipe arrives whole', async (t) => {

@@ -1,10 +1,18 @@
 /** What applications use, against the orderers of a local network. The tests build on each other. */
-import { existsSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import type { ClusterJson, StatisticsJson } from '../../api/json-types.ts';
 import type { Writer } from '../../cli/channel/writers.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
+import {
+  Client,
+  type ClientOptions,
+  defaultCrypto,
+  type Fetch,
+  signerFromPem,
+  verifyProof,
+} from '../../package/node.ts';
 import { verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { until } from '../support/test-api.ts';
@@ -79,11 +87,61 @@ t.test('network writers: a key can write after add, and not after remove', async
   t.has(await post(1, 'new', 'a'), { status: 'certified' }, 'the new key is a writer');
 });
 
+function clientAt(ids: readonly number[], options: Partial<ClientOptions> = {}): Client {
+  const genesis = readFileSync(join(environment.VERBATIM_HOME, 'genesis.block'));
+  return new Client({
+    orderers: ids.map(urlOf),
+    trust: { crypto: defaultCrypto, genesis },
+    ...options,
+  });
+}
+
+t.test('keys: what a writer has submitted is found and proved in every way', async (t) => {
+  const key = join(folder, 'shop.pem');
+  const signer = signerFromPem(readFileSync(key, 'utf8'));
+  const order = { signer, idempotencyKey: 'order 17', data: 'two chairs' };
+  const clients = [[1, 2, 3, 4], [3, 4, 1, 2], [4]].map((ids) => clientAt(ids));
+  const results = await Promise.all(clients.map((client) => client.submitAndProve(order)));
+  const { id, proof } = results[0]!;
+  for (const result of results) t.has(result, { id, data: new TextEncoder().encode('two chairs') });
+  t.equal(results.filter(({ duplicate }) => !duplicate).length, 1);
+  t.has(verifyProof(defaultCrypto, proof!, await clients[0]!.policy()), { ok: true, id });
+  await t.rejects(clients[1]!.submitAndProve({ ...order, data: 'a table' }), {
+    code: 'idempotency-conflict',
+  });
+  t.has(await clientAt([2]).findByKey(order), { id });
+  const query = new URLSearchParams({ key: 'order 17', identity: signer.publicKeyPem });
+  t.has(await get(3, `transactions/by-key?${query}`), { id, status: 'certified' });
+  const flags = ['--idempotency-key', 'order 17', '--key', key];
+  t.match(await verbatim(['submit', ...flags], environment, 'two chairs'), { code: 0, stdout: id });
+  t.match(await verbatim(['get', 'proof', ...flags], environment), {
+    code: 0,
+    stdout: proof!.split('\n\n')[0]!.split('\n')[1],
+  });
+  t.match(await run('get tx --idempotency-key k'), { code: 1, stderr: /--client/ });
+  t.match(await run('get tx --idempotency-key k --client'), { code: 0, stdout: firstId });
+});
+
+t.test('keys: an orderer cannot pass off another transaction as that of a key', async (t) => {
+  const { id } = await clientAt([2, 3, 4]).submitAndProve({ idempotencyKey: 'mine', data: 'a' });
+  const lying: Fetch = async (url, init) =>
+    url.startsWith(urlOf(1)) && url.includes('/by-key')
+      ? Response.json({ id: firstId, status: 'certified' })
+      : fetch(url, init as RequestInit);
+  const find = (ids: number[], idempotencyKey: string) =>
+    clientAt(ids, { fetch: lying }).findByKey({ idempotencyKey });
+  t.has(await find([1, 2, 3, 4], 'mine'), { id });
+  await t.rejects(find([1, 2, 3, 4], 'none'), { code: 'no-such-transaction' });
+  await t.rejects(find([1], 'mine'), /no orderer has signed transaction/);
+});
+
 t.test('cluster: a stopped member is unreachable, with the reason', async (t) => {
   await run('network kill 4');
   const members = async () => (await get<ClusterJson>(1, 'cluster')).members;
   await until(async () => (await members())[3]?.role === 'unreachable');
   t.match((await members())[3], { provider: 'shm', notReady: [/no connection/] });
+  const client = clientAt([4, 1, 2, 3], { retryMs: 600_000 });
+  await t.rejects(client.findByKey({ idempotencyKey: 'none' }), { code: 'no-such-transaction' });
 });
 
 t.test('statistics: a restart does not count the transactions of its journal again', async (t) => {

@@ -1,0 +1,128 @@
+/**
+ * Submits the whole lines of a log file, for `verbatim submit --position`. The ID of a line follows from the key, the
+ * number of rotations and its number, so a line that is sent again after a crash or a timeout is not ordered twice.
+ */
+import { accessSync, constants, existsSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Client } from '../../client/client.ts';
+import { isRejectionStatus } from '../../client/request.ts';
+import { retryPauseMs } from '../../client/retry-pause.ts';
+import { exitCodes, Failure } from '../terminal/failure.ts';
+import { describeInput, type Input, type SignData } from './envelopes.ts';
+import { FollowedFile, type Line, pollMs } from './followed-file.ts';
+import {
+  type FollowedPosition,
+  firstPosition,
+  readPosition,
+  writePosition,
+} from './followed-position.ts';
+import { dataOfLine, isBlank } from './lines.ts';
+import type { Result } from './repeated-inputs.ts';
+import { submitInputs } from './submit-inputs.ts';
+
+export type FollowSettings = {
+  readonly file: string;
+  readonly position: string;
+  readonly idempotencyKey: string;
+  /** False if the command ends with the last whole line. */
+  readonly follow: boolean;
+  readonly allowEmpty: boolean;
+  /** In seconds, for each request. */
+  readonly timeout: number;
+};
+
+type OnResult = (input: Input, result: Result) => Promise<void>;
+
+export async function submitFollowed(
+  client: Client,
+  signData: SignData,
+  settings: FollowSettings,
+  onResult: OnResult,
+): Promise<void> {
+  const { file: path, idempotencyKey: key, follow } = settings;
+  const store = (position: FollowedPosition) => writePosition(settings.position, key, position);
+  let position = readPosition(settings.position, key);
+  if (position === undefined) {
+    if (!follow) accessSync(path, constants.R_OK);
+    position = firstPosition(path);
+    await store(position);
+  }
+  if (!existsSync(path)) console.error(`${path} does not exist${follow ? ' yet' : ''}.`);
+  const file = new FollowedFile(path, position, store);
+  const submit = (lines: readonly Line[]) =>
+    submitUntilFinal(client, inputsOf(lines, settings), signData, settings, onResult);
+  try {
+    for (;;) {
+      if (await file.advance(submit)) continue;
+      if (!follow) break;
+      await sleep(pollMs);
+    }
+    if (file.isUnfinished) console.error(`The last line of ${path} is left until it is whole.`);
+  } finally {
+    await file.close();
+  }
+}
+
+/** A line that is refused is reported and passed over, because nobody can correct it in a log. */
+function inputsOf(lines: readonly Line[], { file: name, allowEmpty }: FollowSettings): Input[] {
+  return lines.flatMap(({ bytes, number: line, fileIndex }) => {
+    try {
+      const data = dataOfLine(withoutHole(bytes), line, name);
+      return isBlank(data) && !allowEmpty ? [] : { data, name, fileIndex, line };
+    } catch (error) {
+      if (!(error instanceof Failure)) throw error;
+      console.error(`Not submitted: ${error.message}`);
+      process.exitCode = exitCodes.rejected;
+      return [];
+    }
+  });
+}
+
+/** After a power failure, a log can have zeros before the next line. No encoding has four of them in a row. */
+function withoutHole(line: Buffer): Buffer {
+  const found = line.findIndex((byte) => byte !== 0);
+  const start = found < 0 ? line.length : found;
+  return start < 4 ? line : line.subarray(start);
+}
+
+/** Resolves when no input needs to be sent again. With `follow`, it waits for orderers that do not respond. */
+async function submitUntilFinal(
+  client: Client,
+  inputs: readonly Input[],
+  signData: SignData,
+  settings: FollowSettings,
+  onResult: OnResult,
+): Promise<void> {
+  const open = new Set(inputs);
+  const options = { ...settings, wait: 'certified', lines: true } as const;
+  for (let round = 1; open.size > 0; round++) {
+    try {
+      for await (const [input, result] of submitInputs(client, [...open], signData, options)) {
+        requireFinal(input, result, settings);
+        open.delete(input);
+        await onResult(input, result);
+      }
+    } catch (error) {
+      const mayPass = error instanceof Failure && ['timeout', 'unreachable'].includes(error.kind);
+      if (!mayPass || !settings.follow) throw error;
+      console.error(`${error.message}\nThe lines are sent again.`);
+      await sleep(retryPauseMs(round));
+    }
+  }
+}
+
+/** Throws a Failure unless the line is in the chain, or is too large ever to be. */
+function requireFinal(input: Input, { status, block, problem }: Result, settings: FollowSettings) {
+  const where = describeInput(input);
+  if (problem?.code === 'idempotency-conflict')
+    throw new Failure(
+      'rejected',
+      `The chain has other data for ${where} under this key, so ${settings.position} was lost or belongs to another file. Restore it, or submit the whole file with a new --idempotency-key and a new --position.`,
+    );
+  // A problem with a block concerns a line of an earlier run, which is in that block and cannot be compared.
+  const isOrdered = problem === undefined ? status === 200 : block !== undefined;
+  if (isOrdered || problem?.code === 'too-large' || problem?.code === 'pruned') return;
+  const cause = problem ? `${problem.detail} (${problem.code})` : 'It is not certified in time.';
+  const kind = problem && isRejectionStatus(status) ? 'rejected' : 'timeout';
+  throw new Failure(kind, `The submission stopped at ${where}. ${cause}`);
+}

@@ -1,0 +1,188 @@
+/** Reading a log through rotations, with and without a restart in between. */
+import * as fs from 'node:fs';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import t, { type Test } from 'tap';
+import { FollowedFile, type Line } from '../../cli/client/followed-file.ts';
+import { firstPosition, readPosition, writePosition } from '../../cli/client/followed-position.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
+
+t.jobs = 8;
+const notes: string[] = [];
+t.intercept(console, 'error', { value: (note: string) => notes.push(note) });
+
+/** A log, its rotations as logrotate makes them, and a chain that takes each ID once. */
+async function createLog(t: Test) {
+  const folder = await makeTempFolder(t);
+  const [path, positionFile] = [join(folder, 'app.log'), join(folder, 'app.log.position')];
+  const ordered = new Map<string, string>();
+  let file: FollowedFile | undefined;
+  let clock = Date.now() / 1000;
+  // The clock of a file system is too coarse for steps that follow each other at once.
+  const touch = (name: string) => fs.utimesSync(name, ++clock, clock);
+  const store = (position: Parameters<typeof writePosition>[2]) =>
+    writePosition(positionFile, 'key', position);
+  const log = {
+    path,
+    write(text: string | Buffer, name = path) {
+      fs.appendFileSync(name, text);
+      touch(name);
+    },
+    rotate(how: 'rename' | 'copy', isCompressed = false) {
+      for (const number of [3, 2, 1])
+        for (const end of ['', '.gz'].filter((each) => fs.existsSync(`${path}.${number}${each}`)))
+          fs.renameSync(`${path}.${number}${end}`, `${path}.${number + 1}${end}`);
+      (how === 'rename' ? fs.renameSync : fs.copyFileSync)(path, `${path}.1`);
+      if (how === 'copy') touch(`${path}.1`);
+      fs.writeFileSync(path, '');
+      if (!isCompressed) return;
+      log.write(gzipSync(fs.readFileSync(`${path}.1`)), `${path}.1.gz`);
+      fs.rmSync(`${path}.1`);
+    },
+    async stop() {
+      await file?.close();
+      file = undefined;
+    },
+    /** Returns all lines that are ordered. With `isKilled`, it ends before it learns of its first submission. */
+    async read({ isKilled = false } = {}): Promise<string[]> {
+      if (!fs.existsSync(positionFile)) await store(firstPosition(path));
+      file ??= new FollowedFile(path, readPosition(positionFile, 'key')!, store);
+      const submit = async (lines: readonly Line[]) => {
+        for (const { fileIndex, number, bytes } of lines) {
+          const id = `${fileIndex} ${number}`;
+          if ((ordered.get(id) ?? `${bytes}`) !== `${bytes}`) t.fail(`two lines have the ID ${id}`);
+          ordered.set(id, `${bytes}`);
+        }
+        if (isKilled) throw new Error('killed');
+      };
+      try {
+        while (await file.advance(submit));
+      } catch (error) {
+        await log.stop();
+        if (!isKilled) throw error;
+      }
+      return [...ordered.values()];
+    },
+    notes: () => notes.filter((note) => note.startsWith(path)),
+  };
+  t.teardown(log.stop);
+  return log;
+}
+
+for (const how of ['rename', 'copy'] as const)
+  for (const isCompressed of [false, true])
+    for (const isStopped of [false, true]) {
+      const title = `${how}${isCompressed ? ' and gzip' : ''}, ${isStopped ? 'while stopped' : 'while running'}`;
+      t.test(`followed file: each line once after ${title}`, async (t) => {
+        const log = await createLog(t);
+        log.write('earlier\n');
+        log.rotate(how, isCompressed);
+        log.write('head\na\n{"pay":10');
+        t.strictSame(await log.read(), ['head', 'a']);
+        if (isStopped) await log.stop();
+        for (const text of ['00}\n', 'head\nb\n', '']) {
+          log.write(text);
+          log.rotate(how, isCompressed);
+        }
+        const lines = ['head', 'a', '{"pay":1000}', 'head', 'b'];
+        t.strictSame(await log.read(), lines);
+        if (isStopped) await log.stop();
+        log.write('head\nb\nlonger than the files before\n');
+        t.strictSame(await log.read(), [...lines, 'head', 'b', 'longer than the files before']);
+        t.strictSame(log.notes(), []);
+      });
+    }
+
+t.test('followed file: lines keep their IDs through kills and rotations at random', async (t) => {
+  const log = await createLog(t);
+  const written: string[] = [];
+  let seed = 7;
+  const pick = (count: number): number => {
+    seed = (seed * 48271) % 2147483647;
+    return seed % count;
+  };
+  await log.read();
+  for (let round = 0; round < 12; round++) {
+    for (let count = 1 + pick(3); count > 0; count--) {
+      written.push(`${written.length}`.repeat(1 + pick(2) * 3000));
+      log.write(`${written.at(-1)}\n`);
+    }
+    if (pick(2) === 0) log.rotate(pick(2) === 0 ? 'copy' : 'rename', pick(2) === 0);
+    await log.read({ isKilled: round % 3 !== 2 });
+  }
+  t.strictSame(await log.read(), written);
+});
+
+t.test('followed file: a truncated file is new although it has the same heading', async (t) => {
+  const log = await createLog(t);
+  log.write('head\n');
+  await log.read();
+  fs.copyFileSync(log.path, `${log.path}.1`);
+  log.write('', `${log.path}.1`);
+  log.write('a\n');
+  t.strictSame(await log.read(), ['head', 'a'], 'a copy alone is no rotation');
+  for (const line of ['b', 'c']) {
+    log.write(`${line}\n`);
+    log.rotate('copy');
+    log.write('head\na\n');
+    await log.read();
+    await log.stop();
+  }
+  t.strictSame(await log.read(), ['head', 'a', 'b', 'head', 'a', 'c', 'head', 'a']);
+});
+
+t.test('followed file: a writer may notice a rotation late, or be cut within a line', async (t) => {
+  const log = await createLog(t);
+  log.write('a\n');
+  await log.read();
+  log.rotate('rename');
+  await log.read();
+  log.write('late\nnever whole', `${log.path}.1`);
+  log.write('b\n{"pay":10');
+  t.strictSame(await log.read(), ['a', 'late', 'b']);
+  log.rotate('copy');
+  // This writer goes on at its old offset.
+  log.write(Buffer.concat([Buffer.alloc(300_000), Buffer.from('00}\n{"lost":')]));
+  await log.read({ isKilled: true });
+  await log.read();
+  log.rotate('copy');
+  log.write('{"new":1}\n');
+  t.strictSame(await log.read(), ['a', 'late', 'b', '{"pay":1000}', '{"new":1}']);
+  t.match(log.notes(), { length: 2, 0: /within a line/, 1: /within a line/ });
+});
+
+t.test(
+  'followed file: says what it cannot find, and takes no other log for a rotated one',
+  async (t) => {
+    const log = await createLog(t);
+    log.write('a\nb\n');
+    await log.read();
+    log.write('other\n', log.path.replace('.log', '-2.log'));
+    log.write('a\n', `${log.path}.2`);
+    log.write('c\n', `${log.path}.1`);
+    fs.writeFileSync(log.path, 'd\n');
+    t.strictSame(await log.read(), ['a', 'b', 'c', 'd']);
+    t.match(log.notes(), [/after line 2, they are not submitted, nor .*app\.log\.2\.$/]);
+  },
+);
+
+t.test('followed file: a replaced file continues, unless its lines were changed', async (t) => {
+  const log = await createLog(t);
+  const replace = (text: string) => {
+    log.write(text, `${log.path}~`);
+    fs.renameSync(`${log.path}~`, log.path);
+  };
+  const long = 'x'.repeat(600_000);
+  log.write(`${long}\na\n`);
+  await log.read();
+  replace(`${long}\na\nb\n`);
+  t.strictSame(await log.read(), [long, 'a', 'b']);
+  replace(`${long}\nb\nc\n`);
+  await t.rejects(log.read(), /lines that were submitted are changed/);
+  const file = `${log.path}.position`;
+  t.throws(() => readPosition(file, 'other'), /position of the key "key"/);
+  for (const text of ['', '{"version":1}', '2@00']) {
+    fs.writeFileSync(file, text);
+    t.throws(() => readPosition(file, 'key'), /does not hold a position/);
+  }
+});
