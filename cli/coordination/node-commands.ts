@@ -18,6 +18,12 @@ const expectedVersion = ({ ifVersion }: { readonly ifVersion?: number }) =>
 
 /** The argument, or standard input for `-`. */
 async function readData(argument: string): Promise<Uint8Array | string> {
+  // Node has replaced the bytes of an argument that are not UTF-8.
+  if (argument.includes('\ufffd'))
+    throw new Failure(
+      'usage',
+      'The data is not UTF-8, or has the character U+FFFD. Pass it on standard input, with - as the data.',
+    );
   if (argument !== '-') return argument;
   const chunks: Buffer[] = [];
   let bytes = 0;
