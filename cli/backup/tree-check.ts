@@ -32,7 +32,8 @@ export class TreeCheck {
     if (!this.#isMissing) return;
     // The config after the block serves here: only a config block changes it, and that has no bundles.
     const content = readBlockContent(block.head.config, block);
-    this.#hasBundles ||= content.bundles.length > 0;
+    // A gateway that waits for a tree submits bundles, too, but without operations.
+    this.#hasBundles ||= content.bundles.some(({ bundle }) => bundle.operations.length > 0);
     this.#hasSnapshot = this.#snapshots.read(content, block.head).length > 0;
   }
 

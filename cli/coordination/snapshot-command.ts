@@ -1,6 +1,6 @@
-/** `verbatim coordination snapshot`: checks and installs the snapshot of another gateway. */
-import { InvalidArgumentError } from 'commander';
-import { installSnapshot } from '../../coordination/chain/install-snapshot.ts';
+/** `verbatim coordination snapshot`: checks and installs the snapshot of another gateway, or an empty tree. */
+import { InvalidArgumentError, Option } from 'commander';
+import { installEmptyTree, installSnapshot } from '../../coordination/chain/install-snapshot.ts';
 import { OperatorError } from '../../coordination/chain/operator-error.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
@@ -13,7 +13,7 @@ function parseDigest(text: string): string {
 
 export const snapshotCommand = chainCommand('snapshot')
   .description("check a snapshot of another gateway, and put it into this gateway's folder")
-  .argument('<file>', 'a copy of the newest file in the snapshot folder of a running gateway')
+  .argument('[file]', 'a copy of the newest file in the snapshot folder of a running gateway')
   .option(
     '--digest <hex>',
     'require this digest, which gateways log and answer to the word `hash`',
@@ -23,6 +23,12 @@ export const snapshotCommand = chainCommand('snapshot')
     '--accept-loss',
     'if the blocks after the file are pruned and no gateway has the tree: go on without their writes',
   )
+  .addOption(
+    new Option(
+      '--empty',
+      'if the channel was pruned before it had a tree: begin with an empty one',
+    ).conflicts(['digest', 'acceptLoss']),
+  )
   .addHelpText(
     'after',
     exampleHelp(
@@ -30,13 +36,13 @@ export const snapshotCommand = chainCommand('snapshot')
     ),
   )
   .action(async (source, flags) => {
+    if ((source === undefined) !== (flags.empty === true))
+      throw new Failure('usage', 'Name either the file of a snapshot, or --empty.');
     const options = await followerOptions(flags);
     try {
-      const { file, appliedChain, digest, skippedFrom } = await installSnapshot(
-        source,
-        options,
-        flags,
-      );
+      const { file, appliedChain, digest, skippedFrom } = await (source === undefined
+        ? installEmptyTree(options)
+        : installSnapshot(source, options, flags));
       const { state, head } = appliedChain;
       console.log(
         `Installed ${file}: ${state.tree.size} nodes, ${head.height} blocks, digest ${digest}.`,

@@ -1,6 +1,8 @@
-/** Checks a snapshot file that an operator has copied, and puts it into the gateway's folder. */
-import { mkdir, open } from 'node:fs/promises';
+/** Puts a snapshot into the gateway's folder: a file that an operator has copied, or an empty tree. */
+import { mkdir, open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { ChainBlock } from '../../client/light/light-client.ts';
+import { readBlockContent } from '../state/apply.ts';
 import { AppliedChain } from './applied-chain.ts';
 import { ChainReader, type ChainSources, type CurrentChain } from './current-chain.ts';
 import { type FetchOptions, fetchSnapshot } from './fetch-snapshot.ts';
@@ -11,6 +13,9 @@ import { saveSnapshot, snapshotName } from './snapshots.ts';
 
 /** An orderer that sends so many of the blocks that others have pruned is taken to have them all. */
 const sampleBlocks = 64;
+
+/** This many of the newest blocks are searched for signs of a tree before an empty one is installed. */
+const searchedBlocks = 1_024;
 
 export type InstallOptions = FetchOptions & ChainSources;
 
@@ -72,6 +77,41 @@ export async function installSnapshot(
   return { file, appliedChain, digest };
 }
 
+/**
+ * For a channel that was pruned before its first gateway ran. Only the operator can know that the pruned blocks had no
+ * tree. Throws an OperatorError if the chain or the folder shows one, or if no block is pruned.
+ */
+export async function installEmptyTree(options: InstallOptions): Promise<InstalledSnapshot> {
+  const { snapshotFolder } = options;
+  const names = await readdir(snapshotFolder).catch(() => []);
+  const file = names.find((name) => name.endsWith('.snapshot'));
+  if (file !== undefined)
+    throw new OperatorError(
+      `${join(snapshotFolder, file)} has a tree already. Start the gateway, or move that file away`,
+    );
+  const chain = await new ChainReader(options).open().catch(explain);
+  if (!(await isTooOld(chain, 1)))
+    throw new OperatorError('the orderers have all blocks, so a gateway needs none. Start it');
+  const from = Math.max(chain.oldest, chain.survey.height - searchedBlocks);
+  const hasOperations = (block: ChainBlock): boolean =>
+    readBlockContent(block.config, block).bundles.some(
+      ({ bundle }) => bundle.operations.length > 0,
+    );
+  if ((await chain.read(from, searchedBlocks, hasOperations).catch(explain)).includes(true))
+    throw new OperatorError(
+      'a gateway has served a tree in this channel. Start the new gateway, whose log says how to get that tree',
+    );
+  return skipPrunedBlocks(
+    chain,
+    AppliedChain.initial(options.credentials.crypto, options.credentials.genesis),
+    options,
+  );
+}
+
+function explain(error: unknown): never {
+  throw new OperatorError(describe(error));
+}
+
 const describe = (error: unknown): string => escapeControls(describeError(error).slice(0, 400));
 
 /** An orderer's word that it has kept the blocks is not enough: a liar could then forbid `--accept-loss`. */
@@ -95,9 +135,6 @@ async function skipPrunedBlocks(
   options: InstallOptions,
 ): Promise<InstalledSnapshot> {
   const { credentials, snapshotFolder } = options;
-  const explain = (error: unknown): never => {
-    throw new OperatorError(describe(error));
-  };
   if (await fetchSnapshot(chain, options, old.head.height).catch(explain))
     throw new OperatorError(
       'the chain has a later snapshot, so nothing needs to be lost. Start the gateway, which fetches it',
@@ -109,6 +146,7 @@ async function skipPrunedBlocks(
     chain.configBlocksBelow(head.height),
     old.state,
   );
+  await mkdir(snapshotFolder, { recursive: true, mode: 0o700 });
   const saved = await saveSnapshot(snapshotFolder, appliedChain, credentials);
   return { ...saved, appliedChain, skippedFrom: old.head.height };
 }

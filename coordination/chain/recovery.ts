@@ -109,7 +109,8 @@ export class Recovery {
       'Start or upgrade a gateway that still has the tree, which writes a snapshot into the chain; ' +
       'or install a copy of its newest snapshot with `verbatim coordination snapshot <file>`, and start again; ' +
       'or name an orderer that has all blocks in VERBATIM_API. ' +
-      `If none of these exists, install ${lastStopName} of the gateway that ran last, with --accept-loss`
+      `If none of these exists, install ${lastStopName} of the gateway that ran last, with --accept-loss. ` +
+      'If the channel never had a tree, run `verbatim coordination snapshot --empty`, and start again'
     );
   }
 
