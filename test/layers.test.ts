@@ -173,7 +173,16 @@ const layers: Readonly<Record<string, Rule>> = {
     imports: ['orderer/', ...pureCounter, 'client/light/', 'proofs/', 'ledger/', 'node:assert'],
   },
   'orderer/pruning/': {
-    imports: [...formats, 'orderer/blocks/', 'client/light/', 'proofs/', 'base/io/', 'node:'],
+    imports: [
+      ...formats,
+      'orderer/blocks/',
+      'coordination/chain/kept-blocks.ts',
+      'coordination/state/operations.ts',
+      'client/light/',
+      'proofs/',
+      'base/io/',
+      'node:',
+    ],
     types: [...services, 'orderer/catch-up/'],
   },
   'orderer/restart/': {
@@ -186,7 +195,10 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/blocks/': stage,
   'orderer/deliver/': stage,
   'orderer/payload/': stage,
-  'orderer/catch-up/': { imports: [...formats, 'orderer/verification/'], types: services },
+  'orderer/catch-up/': {
+    imports: [...formats, 'orderer/verification/', 'client/light/configs.ts'],
+    types: services,
+  },
   'orderer/services/': { imports: [], types: [...formats, ...services] },
   'orderer/transport/': { imports: ofHost },
   'orderer/verification/': {

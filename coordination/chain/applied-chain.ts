@@ -17,6 +17,9 @@ import { createState, type State } from '../state/state.ts';
 export type ChainPosition = Pick<AppliedChain, 'head' | 'configBlocks'>;
 type OnEvent = (event: BundleVerdict | Result) => void;
 
+/** Verifying a certificate takes as long as applying this many bytes, and an orderer stores about as many for it. */
+const certificateBytes = 4_096;
+
 export class AppliedChain {
   readonly state: State;
   /** All config blocks after block 0. They prove the config in force. */
@@ -24,8 +27,8 @@ export class AppliedChain {
   head: ChainHead;
   /** Number of envelopes in the blocks that this object has applied. */
   envelopeCount = 0;
-  /** Size of the newest block without its certificate, whose size differs between orderers. */
-  lastDataBytes = 0;
+  /** Their size. Each certificate counts as `certificateBytes`, because its true size differs between orderers. */
+  byteCount = 0;
   readonly #crypto: Crypto;
 
   constructor(crypto: Crypto, head: ChainHead, configBlocks: Uint8Array[], state: State) {
@@ -61,7 +64,7 @@ export class AppliedChain {
     const content = readBlockContent(config, audited);
     for (const event of apply(this.state, content)) onEvent(event);
     this.envelopeCount += content.envelopeCount;
-    this.lastDataBytes = audited.data.length;
+    this.byteCount += audited.data.length + certificateBytes;
     this.head = audited.head;
     if (this.head.config.block !== config.block) this.configBlocks.push(Uint8Array.from(bytes));
     return content;

@@ -15,6 +15,7 @@ import { readBlockContent } from '../state/apply.ts';
 import { fromBlob, toBlob } from '../wire/jute.ts';
 import type { AppliedChain } from './applied-chain.ts';
 import type { CurrentChain } from './current-chain.ts';
+import { reminderIndex, snapshotDistanceBytesMax } from './kept-blocks.ts';
 import { describeError } from './log.ts';
 import {
   isLastPiece,
@@ -39,6 +40,9 @@ const firstSearchBlocks = 256;
 /** What the searched blocks have. */
 type Findings = {
   readonly envelopeCount: number;
+  readonly bytes: number;
+  /** The earliest block from `first` on that announced a snapshot for which they have a reminder, or else their first one. */
+  readonly remindedBlock: number;
   /** The newest snapshot of each creator. */
   readonly snapshots: ReadonlyMap<string, PublishedSnapshot>;
 };
@@ -102,14 +106,23 @@ async function findSnapshots(
   const { window, duplicateWindow } = config.settings;
   const listed = config.writers.filter((writer) => isListedGateway(config, writer)).map(toBlob);
   const own = toBlob(credentials.creator);
+  /** The first block that orderers must keep. It is known once the remembered blocks have been searched. */
+  let firstKept: number | undefined;
   for (let count = firstSearchBlocks; ; count *= 2) {
     const from = Math.max(first, height - count);
-    const { envelopeCount, snapshots } = await search(chain, credentials, from);
+    const { envelopeCount, bytes, remindedBlock, snapshots } = await search(
+      chain,
+      credentials,
+      from,
+      first,
+    );
     const all = [...snapshots.values()].sort((a, b) => a.height - b.height);
     const trusted = all.filter(({ creator }) => listed.includes(creator) || creator === own);
+    if (height - from >= 2 * window && envelopeCount >= duplicateWindow)
+      firstKept ??= remindedBlock;
     const hasSearchedEnough =
       listed.every((creator) => snapshots.has(creator)) ||
-      (height - from >= 2 * window && envelopeCount >= duplicateWindow);
+      (firstKept !== undefined && (from <= firstKept || bytes >= snapshotDistanceBytesMax));
     if (trusted.length > 0 && hasSearchedEnough) return trusted;
     // Keys that were removed since count only if no other has a snapshot, as after a change of keys.
     if (from !== height - count) return trusted.length > 0 ? trusted : all;
@@ -120,18 +133,23 @@ async function search(
   chain: CurrentChain,
   { crypto, creator }: Credentials,
   from: number,
+  first: number,
 ): Promise<Findings> {
   const published = new PublishedSnapshots(crypto, creator);
   const snapshots = new Map<string, PublishedSnapshot>();
-  let envelopeCount = 0;
+  let [envelopeCount, bytes, remindedBlock] = [0, 0, from];
   for await (const block of chain.blocks(from)) {
     const content = readBlockContent(block.config, block);
     envelopeCount += content.envelopeCount;
+    bytes += block.data.length;
+    for (const { index, height } of piecesIn(content.bundles))
+      if (index === reminderIndex && height > first)
+        remindedBlock = Math.min(remindedBlock, height - 1);
     for (const snapshot of published.read(content, block.head))
       if (snapshot.height > (snapshots.get(snapshot.creator)?.height ?? 0))
         snapshots.set(snapshot.creator, snapshot);
   }
-  return { envelopeCount, snapshots };
+  return { envelopeCount, bytes, remindedBlock, snapshots };
 }
 
 async function download(

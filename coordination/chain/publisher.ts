@@ -1,13 +1,15 @@
 /**
  * Writes snapshots into the chain, if the orderers may prune. The blocks that every orderer must keep then
  * have a whole snapshot and all writes after it. So a backup has the tree, and a new gateway finds it
- * (`fetch-snapshot.ts`), although the orderers contain no code of the service.
+ * (`fetch-snapshot.ts`), although the orderers keep no tree.
  *
  *   1. When a snapshot is due, each gateway submits `snapshotStart`. The first one in the chain gets the turn.
  *   2. All gateways encode the state after that block. The one that has the turn submits it in pieces.
  *   3. The others compare its digest with their own. If it differs, they log an error and write a snapshot
  *      themselves, so that a new gateway sees the contradiction.
+ *   4. Until the next one is due, they submit reminders, so that the orderers keep this one (`kept-blocks.ts`).
  */
+import { empty } from '../../ledger/protobuf.ts';
 import type { BlockContent } from '../state/apply.ts';
 import { snapshotPieceHeaderBytes } from '../state/operations.ts';
 import type { AppliedChain } from './applied-chain.ts';
@@ -17,6 +19,7 @@ import {
   dueShare,
   type Position,
   positionOf,
+  reminderIndex,
   shareOfKeptBlocks,
 } from './kept-blocks.ts';
 import type { Log } from './log.ts';
@@ -52,6 +55,17 @@ type Turn = SnapshotSource & {
   /** Of this gateway's tree. Undefined if this gateway is the writer, or was catching up when the turn began. */
   readonly digest: Promise<string> | undefined;
   heardAtMs: number;
+  /** Of its pieces so far. */
+  bytes: number;
+};
+
+/** A snapshot in the chain: the position of its state, that of its last piece, and its size. */
+type Newest = {
+  readonly state: Position;
+  readonly end: Position;
+  readonly bytes: number;
+  /** The position of its last piece or reminder. */
+  reminded: Position;
 };
 
 /** Small, because the writes of clients share a bundle with a piece, and have to wait for it. */
@@ -61,6 +75,8 @@ const silenceMsMax = 10_000;
 /** Two gateways with different trees must not fill the chain with their snapshots. */
 const correctionIntervalMs = 60_000;
 const checkIntervalMs = 1_000;
+/** Above `dueShare`, so that a small tree is written again before it needs a reminder. */
+const reminderShare = 1 / 2;
 
 export class Publisher {
   readonly #port: PublisherPort;
@@ -68,13 +84,11 @@ export class Publisher {
   readonly #lane: Lane = [];
   /** Where this gateway began. */
   readonly #first: Position;
-  /**
-   * The newest snapshot in the chain: the position of its state, and that of its last piece. Undefined if
-   * this gateway began at a snapshot of its folder, and has seen none since.
-   */
-  #newest: { readonly state: Position; readonly end: Position } | undefined;
+  /** Undefined if this gateway began at a snapshot of its folder, and has seen none in the chain since. */
+  #newest: Newest | undefined;
   #turn: Turn | undefined;
   #isStarting = false;
+  #isReminding = false;
   #wasOutdated = false;
   #needsCorrection = false;
   #correctedAtMs = Number.NEGATIVE_INFINITY;
@@ -85,12 +99,15 @@ export class Publisher {
     this.#first = positionOf(port.appliedChain);
     this.#published = new PublishedSnapshots(port.credentials.crypto, port.credentials.creator);
     if (port.appliedChain.head.height === chainStart.height)
-      this.#newest = { state: chainStart, end: chainStart };
+      this.#newest = { state: chainStart, end: chainStart, reminded: chainStart, bytes: 0 };
   }
 
   /** True if the orderers may prune blocks that the newest snapshot in the chain needs. */
   get isOutdated(): boolean {
-    return shareOfKeptBlocks(this.#port.appliedChain, this.#newest?.state ?? this.#first) >= 1;
+    const { appliedChain } = this.#port;
+    const { hardened } = appliedChain.head.config.settings;
+    const since = (hardened ? this.#newest?.reminded : this.#newest?.state) ?? this.#first;
+    return shareOfKeptBlocks(appliedChain, since) >= 1;
   }
 
   get #hasCaughtUp(): boolean {
@@ -128,16 +145,36 @@ export class Publisher {
       const record = appliedChain.state.gateways.get(bundle.gateway);
       return record?.lastBlock === content.number && record.lastBundle === bundle.number;
     });
-    for (const snapshot of this.#published.read(content, appliedChain.head))
-      this.#onSnapshot(snapshot);
+    let isTurnOver = false;
     for (const piece of piecesIn(bundles)) {
+      if (piece.index === reminderIndex && piece.height === this.#newest?.state.height)
+        this.#newest.reminded = positionOf(appliedChain);
       if (this.#turn === undefined || !isSameSource(piece, this.#turn)) continue;
       this.#turn.heardAtMs = performance.now();
-      if (isLastPiece(piece)) this.#turn = undefined;
+      this.#turn.bytes += piece.bytes.length;
+      isTurnOver ||= isLastPiece(piece);
     }
+    for (const snapshot of this.#published.read(content, appliedChain.head))
+      this.#onSnapshot(snapshot);
+    if (isTurnOver) this.#turn = undefined;
     const starting = bundles.find(hasSnapshotStart);
     if (starting !== undefined) this.#onStart(starting.creator, starting.bundle.gateway);
     this.#askForTurn();
+    this.#remind();
+  }
+
+  #remind(): void {
+    const { appliedChain, sequencer } = this.#port;
+    const newest = this.#newest;
+    if (!this.#hasCaughtUp || this.#isReminding || !appliedChain.head.config.settings.hardened)
+      return;
+    if (!newest?.bytes || shareOfKeptBlocks(appliedChain, newest.reminded) < reminderShare) return;
+    const { height } = newest.state;
+    const reminder = { session: 0, height, index: reminderIndex, digest: empty, bytes: empty };
+    this.#isReminding = true;
+    sequencer.submit(this.#lane, { kind: 'snapshotPiece', ...reminder }, () => {
+      this.#isReminding = false;
+    });
   }
 
   #askForTurn(): void {
@@ -147,7 +184,7 @@ export class Publisher {
     if (isWriting || !allowsPruning(appliedChain)) return;
     const isDue =
       this.#newest === undefined ||
-      shareOfKeptBlocks(appliedChain, this.#newest.end) >= dueShare ||
+      shareOfKeptBlocks(appliedChain, this.#newest.end, this.#newest.bytes) >= dueShare ||
       (this.#needsCorrection && performance.now() - this.#correctedAtMs >= correctionIntervalMs);
     if (!isDue) return;
     if (this.#needsCorrection) this.#correctedAtMs = performance.now();
@@ -166,7 +203,15 @@ export class Publisher {
     const digest = snapshot === undefined || isOwn ? undefined : computeDigest(snapshot);
     const position = positionOf(appliedChain);
     const { height } = position;
-    this.#turn = { creator, gateway, height, position, digest, heardAtMs: performance.now() };
+    this.#turn = {
+      creator,
+      gateway,
+      height,
+      position,
+      digest,
+      heardAtMs: performance.now(),
+      bytes: 0,
+    };
     if (snapshot !== undefined && isOwn) void this.#write(this.#turn, snapshot);
   }
 
@@ -204,7 +249,10 @@ export class Publisher {
     // This gateway has no digest for a snapshot that was written out of turn, so it may be wrong.
     this.#needsCorrection = turn === undefined || !isSameSource(snapshot, turn);
     if (turn === undefined || this.#needsCorrection) return;
-    const newest = { state: turn.position, end: positionOf(this.#port.appliedChain) };
+    const end = positionOf(this.#port.appliedChain);
+    // A snapshot that this gateway has not compared with its own tree postpones no further one.
+    const isCompared = turn.digest !== undefined || turn.gateway === this.#port.sequencer.gateway;
+    const newest = { state: turn.position, end, reminded: end, bytes: isCompared ? turn.bytes : 0 };
     this.#newest = newest;
     const { gateway, height, digest } = snapshot;
     void turn.digest?.then((ownDigest) => {

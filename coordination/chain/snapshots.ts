@@ -33,8 +33,6 @@ export type SnapshotOptions = {
   readonly snapshotBytes?: number | undefined;
 };
 
-/** Verifying the certificate of a block takes as long as applying this many bytes. */
-const certificateBytes = 4_096;
 const snapshotsKept = 3;
 /** An unfinished file of this age belongs to no running gateway. */
 const abandonedMs = 3_600_000;
@@ -74,7 +72,6 @@ export class Snapshots {
   readonly #bytesMin: number;
   readonly #credentials: Credentials;
   readonly #log: Log;
-  #bytesSinceLast = 0;
   #treeBytesAtLast = 0;
   /** Where the last snapshot was due, whether it was written or not. */
   #lastDue: Position = chainStart;
@@ -132,12 +129,11 @@ export class Snapshots {
 
   /** Call after each block. */
   onBlock(appliedChain: AppliedChain): void {
-    this.#bytesSinceLast += appliedChain.lastDataBytes + certificateBytes;
+    const bytesSinceLast = appliedChain.byteCount - this.#lastDue.byteCount;
     const isDue =
-      this.#bytesSinceLast >= Math.max(this.#bytesMin, this.#treeBytesAtLast / 4) ||
-      shareOfKeptBlocks(appliedChain, this.#lastDue) >= dueShare;
+      bytesSinceLast >= Math.max(this.#bytesMin, this.#treeBytesAtLast / 4) ||
+      shareOfKeptBlocks(appliedChain, this.#lastDue, this.#treeBytesAtLast) >= dueShare;
     if (!isDue) return;
-    this.#bytesSinceLast = 0;
     this.#treeBytesAtLast = appliedChain.state.tree.bytes;
     this.#lastDue = positionOf(appliedChain);
     this.#startWriting(appliedChain);
@@ -166,7 +162,7 @@ export class Snapshots {
     }
     const isOutdated =
       (isLost && this.newest === newest) ||
-      shareOfKeptBlocks(appliedChain, this.newest ?? chainStart) >= 1;
+      shareOfKeptBlocks(appliedChain, this.newest ?? chainStart, this.#treeBytesAtLast) >= 1;
     if (isOutdated && !this.isOutdated) {
       const why = 'the orderers may prune blocks without which this gateway cannot start again';
       this.#log({ level: 'error', message: 'no recent snapshot', folder: this.#folder, why });
@@ -202,9 +198,10 @@ export class Snapshots {
   }
 
   async #write(folder: string, appliedChain: AppliedChain): Promise<void> {
-    const [zxid, { height, envelopeCount }] = [appliedChain.state.zxid, positionOf(appliedChain)];
+    const [zxid, position] = [appliedChain.state.zxid, positionOf(appliedChain)];
+    const { height } = position;
     const { file, digest } = await saveSnapshot(folder, appliedChain, this.#credentials);
-    this.newest = { zxid, height, envelopeCount, digest, file };
+    this.newest = { ...position, zxid, digest, file };
     this.#log({ level: 'info', message: 'snapshot written', zxid, height, digest });
     await this.#removeOld(folder, file);
   }

@@ -3,7 +3,7 @@ import { randomBytes, randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import t from 'tap';
 import { AppliedChain } from '../../coordination/chain/applied-chain.ts';
-import { installSnapshot } from '../../coordination/chain/install-snapshot.ts';
+import { installEmptyTree, installSnapshot } from '../../coordination/chain/install-snapshot.ts';
 import type { OrdererConnection } from '../../coordination/chain/orderer-selector.ts';
 import {
   type Credentials,
@@ -24,7 +24,7 @@ import { fastestSigner } from '../../ledger/crypto/sodium.ts';
 import { headerTypes, serializedIdentity, signedEnvelope } from '../../ledger/envelope.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { until } from '../support/test-api.ts';
-import type { MemoryChain } from './memory-chain.ts';
+import { MemoryChain } from './memory-chain.ts';
 import { checkBackup, fetchTree, keptBlocks, startWriter } from './pruning-service.ts';
 import { connectClient, keepGateway, textOf } from './service.ts';
 
@@ -118,6 +118,17 @@ t.test('fetching a snapshot: the search covers all blocks that orderers must kee
   await stop();
   publish(chain, chain.credentials);
   chain.extend(300);
+  publish(chain, chain.otherCredentials, { balance: 'forgery' });
+  await t.rejects(fetchTree(t, chain), /contradict each other/);
+});
+
+t.test('fetching a snapshot: the search follows a reminder', async (t) => {
+  const { chain, client, stop } = await startWriter(t, { strictBlocks: true, hardened: true });
+  await client.create('/balance', 'genuine');
+  await client.create('/large', 'x'.repeat(900_000));
+  await client.create('/larger', 'x'.repeat(900_000));
+  for (let left = 300; left > 0; left--) await client.add('/counter');
+  await stop();
   publish(chain, chain.otherCredentials, { balance: 'forgery' });
   await t.rejects(fetchTree(t, chain), /contradict each other/);
 });
@@ -247,4 +258,32 @@ t.test('displaced tree: a backup says so, and the last gateway brings it back', 
   }
   t.equal(checkBackup(chain), undefined);
   await t.rejects(install(true), /nothing needs to be lost/);
+});
+
+t.test('empty tree: a channel that was pruned before its first gateway gets one', async (t) => {
+  const chain = new MemoryChain({ pruning: 'allowed' });
+  const optionsFor = async (chain: MemoryChain) => ({
+    credentials: chain.credentials,
+    orderers: correctOrderers(chain, 4),
+    snapshotFolder: join(await makeTempFolder(t), 'new'),
+  });
+  const options = await optionsFor(chain);
+  await t.rejects(installEmptyTree(options), /have all blocks/);
+  displace(chain);
+  const { length } = chain.blocks;
+  const waiting = keepGateway(t, chain, { snapshotFolder: await makeTempFolder(t) });
+  await until(() => waiting.logged.some(({ why }) => /snapshot --empty/.test(String(why))));
+  t.ok(chain.blocks.length > length, 'it has submitted a bundle');
+  t.match(checkBackup(chain), { isCertain: false });
+
+  await installEmptyTree(options);
+  await t.rejects(installEmptyTree(options), /has a tree already/);
+  const first = keepGateway(t, chain, { snapshotFolder: options.snapshotFolder });
+  await (await connectClient(t, [await first.whenServing()])).create('/first', 'one');
+  t.equal(
+    textOf(await (await connectClient(t, [await waiting.whenServing()])).get('/first')),
+    'one',
+  );
+  t.equal(checkBackup(chain), undefined);
+  await t.rejects(installEmptyTree(await optionsFor(chain)), /has served a tree/);
 });

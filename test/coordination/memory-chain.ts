@@ -6,6 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { ProblemError } from '../../client/request.ts';
 import type { OrdererConnection } from '../../coordination/chain/orderer-selector.ts';
 import type { Credentials } from '../../coordination/chain/snapshot-file.ts';
+import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
 import { operatorRestartBlock, type RestartChange } from '../../ledger/config/operator-restart.ts';
@@ -39,6 +40,7 @@ export class MemoryChain {
     identity: signer.publicKeyPem,
   }));
   #signerCount: number;
+  readonly #isStrict: boolean;
   readonly #administrator = { id: 1, signer: newSigner() };
   /** Ascending. */
   #configBlocks = [0];
@@ -53,6 +55,7 @@ export class MemoryChain {
   /** `consenterCount`: how many of the four `members` block 0 lists. */
   constructor(settings: Partial<ChannelSettings> = {}, consenterCount = 4) {
     this.#signerCount = consenterCount;
+    this.#isStrict = settings.strictBlocks === true;
     const signers = {
       ClientMSP: newSigner(),
       OrdererMSP: this.#consenters[0]!.signer,
@@ -79,7 +82,11 @@ export class MemoryChain {
 
   /** Appends a block, also if the chain has these envelopes already. */
   append(...envelopes: readonly Uint8Array[]): void {
-    const options = { lastConfig: this.#configBlocks.at(-1)!, timeMs: this.clock() };
+    const lastConfig = this.#configBlocks.at(-1)!;
+    const inForce = this.#configBlocks.findLast((number) => number < this.blocks.length)!;
+    const { header } = parseBlock(this.blocks[inForce]!)!;
+    const epoch = this.#isStrict ? headerHash(fastestCrypto.sha256, header) : undefined;
+    const options = { lastConfig, timeMs: this.clock(), epoch };
     const signers = this.#consenters.slice(0, this.#signerCount);
     this.blocks.push(certifiedBlock(this.blocks.at(-1)!, envelopes, signers, options));
     for (const read of this.#readers) setImmediate(read);

@@ -5,7 +5,9 @@ import { ChainReader } from '../../coordination/chain/current-chain.ts';
 import { fetchSnapshot } from '../../coordination/chain/fetch-snapshot.ts';
 import type { OrdererConnection } from '../../coordination/chain/orderer-selector.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
+import type { PruningPoint, Store } from '../../ledger/store/store.ts';
 import { auditNextBlock, readGenesis } from '../../ledger/verify/audit.ts';
+import { GatewayBlocks } from '../../orderer/pruning/gateway-blocks.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { MemoryChain } from './memory-chain.ts';
 import { connectClient, startGateway } from './service.ts';
@@ -67,4 +69,34 @@ export async function fetchTree(
 ) {
   const remote = await new ChainReader({ credentials, orderers }).open();
   return fetchSnapshot(remote, { credentials, snapshotFolder: await makeTempFolder(t) }, 1);
+}
+
+/** Returns a function that deletes all that an orderer with `hardened` may. Each block begins a file. */
+export function pruneHardened(chain: MemoryChain, settings: ChannelSettings): () => Promise<void> {
+  let points: PruningPoint[] = [];
+  const store = {
+    pruningPoints: async () => points,
+    get oldest() {
+      return chain.oldest;
+    },
+    get height() {
+      return chain.blocks.length;
+    },
+    blocks: async (from: number, count: number) => chain.blocks.slice(from, from + count),
+  };
+  const gatewayBlocks = new GatewayBlocks(store as unknown as Store);
+  return async () => {
+    const settled = store.height - 2 * settings.window;
+    points = [];
+    for (let [number, bytes] = [store.height - 1, 0]; number > chain.oldest; number--) {
+      bytes += chain.blocks[number]!.length;
+      points.unshift({ number, bytes });
+    }
+    const firstRemembered = Math.max(0, settled - settings.duplicateWindow);
+    // One file at a time, as for a ledger that is just above its limit.
+    for (const point of points.filter(({ number }) => number <= settled)) {
+      if (!(await gatewayBlocks.selectOldest([point], firstRemembered, settings))) break;
+      chain.oldest = point.number;
+    }
+  };
 }

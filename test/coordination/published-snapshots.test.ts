@@ -13,7 +13,7 @@ import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { until } from '../support/test-api.ts';
 import { MemoryChain } from './memory-chain.ts';
-import { checkBackup, fetchTree, startWriter } from './pruning-service.ts';
+import { checkBackup, fetchTree, pruneHardened, startWriter } from './pruning-service.ts';
 import { connectClient, keepGateway, startGateway, type TestGateway, textOf } from './service.ts';
 
 const published = ({ logged }: Pick<TestGateway, 'logged'>) =>
@@ -55,6 +55,44 @@ t.test('published snapshots: a large tree fits into few kept blocks', async (t) 
     chain.oldest = Math.max(0, chain.blocks.length - 32);
     t.equal(checkBackup(chain), undefined);
   }
+});
+
+const hardened = { strictBlocks: true, hardened: true };
+
+t.test(
+  'published snapshots: with hardened, the interval follows the size of the tree',
+  async (t) => {
+    const writer = await startWriter(t, { ...hardened, duplicateWindow: 32 });
+    const { chain, client, gateway } = writer;
+    const prune = pruneHardened(chain, gateway.follower.appliedChain.head.config.settings);
+    await client.create('/large', 'x'.repeat(600_000));
+    const before = published(writer).length;
+    for (let count = 1; count <= 300; count++) {
+      await client.add('/counter');
+      await prune();
+      if (count % 60 === 0) t.ok((await fetchTree(t, chain))?.state.tree.get('/large'), `${count}`);
+    }
+    const count = published(writer).length - before;
+    t.ok(count >= 2 && count <= 4, `${count} snapshots`);
+    t.ok(chain.oldest > 100 && !gateway.follower.publisher.isOutdated);
+  },
+);
+
+t.test('published snapshots: with hardened, large writes keep no duplicate window', async (t) => {
+  const sizes = { duplicateWindow: 100_000, blockBytesPreferred: 100_000 };
+  const { chain, client, gateway } = await startWriter(t, { ...hardened, ...sizes });
+  const prune = pruneHardened(chain, gateway.follower.appliedChain.head.config.settings);
+  for (let count = 0; count < 80; count++) {
+    await client.set('/counter', 'x'.repeat(20_000));
+    await prune();
+  }
+  t.ok(chain.blocks.length - chain.oldest < 40);
+  t.equal(checkBackup(chain), undefined);
+  await client.close();
+  await gateway.close();
+  chain.extend(600);
+  await prune();
+  t.ok(await fetchTree(t, chain), 'the last snapshot stays within the duplicate window');
 });
 
 t.test('published snapshots: no orderer can forge or hide one', async (t) => {

@@ -133,9 +133,9 @@ export const pruningBugs: readonly Mutant[] = [
   {
     id: 'M466',
     bug: 'prunes the blocks with the snapshots of gateways',
-    file: 'orderer/pruning/pruner',
-    was: 'blocks.findIndex(isOfGateway)',
-    becomes: '-1',
+    file: 'orderer/pruning/gateway-blocks',
+    was: 'this.#newestBundleBlock < firstRemembered',
+    becomes: 'true',
     tests: ['pruning/pruner'],
   },
   {
