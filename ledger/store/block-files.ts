@@ -37,11 +37,8 @@ import type { PruningPoint } from './store.ts';
 export type BlockFilesOptions = {
   /** A segment that has reached this size takes no more blocks. */
   readonly segmentBytes: number;
-  /**
-   * If set, a segment takes a sixteenth of what all others have, and at least this much. Pruning can then
-   * delete small parts of a small ledger.
-   */
-  readonly segmentBytesMin?: number | undefined;
+  /** Nor does one that has reached this size, which may change. Pruning can then delete small parts of a small ledger. */
+  readonly segmentBytesPreferred?: (() => number) | undefined;
   readonly randomBytes: (count: number) => Uint8Array;
 };
 
@@ -59,7 +56,11 @@ type ActiveSegment = {
   next: BlockNumber;
 };
 
-const segmentsOfSmallLedger = 16;
+/**
+ * A segment takes this share of what all others have, and at least `bytesMin`. The segment with the newest blocks
+ * cannot be deleted, so a limit that is set on a small full disk would otherwise free too little.
+ */
+const smallLedger = { share: 1 / 8, bytesMin: 8 << 20 } as const;
 
 export class BlockFiles {
   readonly #folder: Folder;
@@ -116,7 +117,10 @@ export class BlockFiles {
    */
   async append(entries: readonly Entry[]): Promise<PlacedEntry[]> {
     const { number } = entries[0]!;
-    const isNew = this.#active?.next !== number || this.#active.bytes >= this.#active.bytesMax;
+    const preferred = this.#options.segmentBytesPreferred?.() ?? Number.POSITIVE_INFINITY;
+    const isNew =
+      this.#active?.next !== number ||
+      this.#active.bytes >= Math.min(this.#active.bytesMax, preferred);
     if (isNew) await this.#startSegment(number);
     const active = this.#active!;
     await active.writer.append(encodeEntries(markerOf(active.name), entries));
@@ -142,10 +146,9 @@ export class BlockFiles {
   }
 
   async #selectSegmentBytes(): Promise<number> {
-    const { segmentBytes, segmentBytesMin } = this.#options;
-    if (segmentBytesMin === undefined) return segmentBytes;
     const [{ bytes = 0 } = {}] = await this.pruningPoints();
-    return Math.min(segmentBytes, Math.max(segmentBytesMin, bytes / segmentsOfSmallLedger));
+    const fitting = Math.max(smallLedger.bytesMin, smallLedger.share * bytes);
+    return Math.min(this.#options.segmentBytes, fitting);
   }
 
   async #finishSegment(): Promise<void> {

@@ -18,13 +18,15 @@ import type { StoredChain } from './stored-chain.ts';
 
 /**
  * Delay between the first buffered block and the write. A write starts earlier if `writeBatchBytes`
- * or `writeBatchBlocks` are buffered.
+ * are buffered, or `writeBatchShare` of the window.
  */
 const writeDelayMs = 100;
 /**
- * The window of consensus moves on only when blocks are durable. Its default of 256 sequences has room
- * for these blocks, for a checkpoint interval, and for the blocks that arrive during the write.
+ * The window of consensus moves on only when blocks are durable. It has room for this share of its size in
+ * buffered blocks, for a checkpoint interval, and for the blocks that arrive during the write.
  */
+const writeBatchShare = 3 / 8;
+/** That share of the default window. A larger window does not delay the writes further. */
 const writeBatchBlocks = 96;
 /** Also the limit for one write of small blocks, whose records would hold up the event loop. */
 const writeBatchBytes = 3 << 19;
@@ -44,6 +46,8 @@ export type ChainStoreDependencies = {
   readonly index: HashIndex;
   /** Memory for the newest blocks, in bytes. */
   readonly recentBytes: () => number;
+  /** The window of consensus. */
+  readonly window?: () => number;
   readonly onFatal: (error: Error) => void;
   /** Called for each problem that was handled while the store is open. */
   readonly onNote: (note: string) => void;
@@ -242,8 +246,9 @@ export class ChainStore implements ChainWriter {
 
   #schedule(): void {
     if (this.#writing !== undefined || this.waiting.size === 0) return;
-    if (this.waitingBytes >= writeBatchBytes || this.waiting.size >= writeBatchBlocks)
-      this.#write();
+    const window = this.#dependencies.window?.() ?? Number.POSITIVE_INFINITY;
+    const blocksMax = Math.min(writeBatchBlocks, writeBatchShare * window);
+    if (this.waitingBytes >= writeBatchBytes || this.waiting.size >= blocksMax) this.#write();
     else this.#cancelWrite ??= this.#dependencies.setTimer(() => this.#write(), writeDelayMs);
   }
 

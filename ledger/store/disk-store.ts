@@ -32,10 +32,12 @@ export type StoreOptions = {
   readonly onNote?: (note: string) => void;
   /** Default: `onNote` gets the progress of a migration or of a new database, about once a second. */
   readonly onProgress?: OnProgress | undefined;
-  /** Size of the files in which blocks are stored and pruned. Default: 64 MiB. */
+  /** The largest size of the files in which blocks are stored and pruned. Default: 64 MiB. */
   readonly segmentBytes?: number;
-  /** If set, a small ledger has smaller files, down to this size. */
-  readonly segmentBytesMin?: number | undefined;
+  /** A smaller size for those files, which may change while the store is open. */
+  readonly segmentBytesPreferred?: () => number;
+  /** The window of consensus, which may change while the store is open. Default: that of a new channel. */
+  readonly window?: () => number;
   /** Memory for the newest blocks, which may change while the store is open. Default: 16 MiB. */
   readonly recentBytes?: () => number;
 };
@@ -59,8 +61,8 @@ export async function createStore(home: Folder): Promise<void> {
  */
 export async function openStore(options: StoreOptions): Promise<Store> {
   const { home, crypto, onFatal = throwLater, onNote = () => {} } = options;
-  const { segmentBytes = defaultFileOptions.segmentBytes, segmentBytesMin } = options;
-  const fileOptions = { ...defaultFileOptions, segmentBytes, segmentBytesMin };
+  const { segmentBytes = defaultFileOptions.segmentBytes, segmentBytesPreferred } = options;
+  const fileOptions = { ...defaultFileOptions, segmentBytes, segmentBytesPreferred };
   const { recentBytes = () => 16 << 20 } = options;
   const onProgress = options.onProgress ?? throttleProgress(onNote);
   const notes: string[] = [];

@@ -23,6 +23,8 @@ const queueDelayMsMax = 500;
 export type PoolLimits = {
   readonly batchEnvelopesMax: number;
   readonly batchBytesMax: number;
+  /** Only a batch of a single envelope exceeds this. Default: `batchBytesMax`. */
+  readonly batchBytesPreferred?: number | undefined;
   /** Bytes of own envelopes that may wait for their certificate. */
   readonly poolBytesMax: () => number;
   readonly poolEnvelopesMax: number;
@@ -132,12 +134,14 @@ export class EnvelopePool {
 
   /** How many of the rows [from, to) fit into the open batch. 0 if it must be sealed first. */
   countFitting(rows: Columns, from: number, to: number): number {
-    const { batchEnvelopesMax, batchBytesMax } = this.#limits;
+    const { batchEnvelopesMax, batchBytesMax, batchBytesPreferred = batchBytesMax } = this.#limits;
     if (this.openBatch.isFull) return 0;
     // The other orderers scan a batch into columns like these, and reject one with more envelopes.
     const countMax = Math.min(batchEnvelopesMax, rows.rowsMax);
     const end = Math.min(to, from + countMax - this.openBatch.count);
-    let room = batchBytesMax - this.openBatch.bytes;
+    const firstBytes = this.openBatch.count === 0 && from < end ? (rows.length[from] as number) : 0;
+    let room =
+      Math.min(batchBytesMax, Math.max(batchBytesPreferred, firstBytes)) - this.openBatch.bytes;
     let row = from;
     while (row < end && (rows.length[row] as number) <= room) room -= rows.length[row++] as number;
     return row - from;

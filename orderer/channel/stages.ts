@@ -125,6 +125,9 @@ export class Stages {
       new BatchBuffer(dependencies.bufferPool),
       {
         ...settings,
+        // A limit of the disk relies on the size of blocks (`pruning/disk-budget.ts`).
+        batchBytesPreferred:
+          settings.pruning === 'allowed' ? settings.blockBytesPreferred : undefined,
         poolBytesMax: () => options.poolBytesMax(epoch.config),
         poolEnvelopesMax: settings.duplicateWindow,
       },

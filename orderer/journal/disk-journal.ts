@@ -100,13 +100,14 @@ async function startFreshJournal(
   marker: Marker,
   markedSerial = 0,
 ): Promise<void> {
-  const { folder, segmentBytesMin } = settings;
+  const { folder } = settings;
+  const bytes = Math.min(settings.segmentBytesMin, settings.segmentBytesPreferred());
   await folder.make();
   const serial = Math.max(markedSerial, ...(await listSegments(folder))) + 1;
   await quarantineSegments(folder);
-  await prepareSegment(folder, serial, segmentBytesMin);
+  await prepareSegment(folder, serial, bytes);
   await createSentinel(folder, serial + 1);
-  const segment = createSegment(serial, await openSegment(folder, serial), segmentBytesMin, 0);
+  const segment = createSegment(serial, await openSegment(folder, serial), bytes, 0);
   const segmentLog = new SegmentLog(settings, segment);
   await segmentLog.writeMarker(marker, new Arena(folder));
   await segmentLog.close();
@@ -152,7 +153,12 @@ async function openSegmentLog(
   for (const segment of result.segments.slice(0, newest + 1)) await fillTail(folder, segment);
   const full: FullSegment[] = result.segments
     .slice(0, newest)
-    .map(({ serial, scan }, i) => ({ serial, bytes: scan.end, sequenceMax: sequencesMax[i]! }));
+    .map(({ serial, bytes, scan }, i) => ({
+      serial,
+      fileBytes: bytes,
+      bytes: scan.end,
+      sequenceMax: sequencesMax[i]!,
+    }));
   await rewriteLastGroup(folder, result.segments[newest]!, allocate, arena);
   const { serial, scan } = result.segments[newest]!;
   const file = await openSegment(folder, serial);

@@ -159,6 +159,8 @@ export class Group {
   bytes = 0;
   /** Highest sequence of a record. */
   sequenceMax = 0;
+  /** True if no earlier group is needed once this one is durable. */
+  startsOver = false;
   readonly #arena: Arena;
   readonly #chunks: Chunk[] = [];
   /** Offset of the next byte in the encoded group. */

@@ -13,8 +13,8 @@ export type JournalLocation = {
   readonly segmentBytes?: number;
   /** Size of a file while little is written: `segmentBytes`, the default, divided by a power of 4. */
   readonly segmentBytesMin?: number | undefined;
-  /** Size of a file under load, unless a record needs more: one of the same sizes. Default: `segmentBytes`. */
-  readonly segmentBytesPreferred?: number | undefined;
+  /** The largest size of a file, unless a record needs more: one of the same sizes. It may change. Default: `segmentBytes`. */
+  readonly segmentBytesPreferred?: () => number;
 };
 
 export type JournalOptions = JournalLocation & {
@@ -39,7 +39,7 @@ export type JournalSettings = ReturnType<typeof withDefaults>;
 
 export function withDefaults(options: JournalOptions) {
   const { segmentBytes = 64 << 20, segmentBytesMin = segmentBytes } = options;
-  const { segmentBytesPreferred = segmentBytes } = options;
+  const { segmentBytesPreferred = () => segmentBytes } = options;
   const { onFatal = throwLater, clock = () => performance.now() } = options;
   return { ...options, segmentBytes, segmentBytesMin, segmentBytesPreferred, onFatal, clock };
 }

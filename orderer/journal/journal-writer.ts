@@ -88,6 +88,13 @@ export class JournalWriter implements Journal {
     }
   }
 
+  startOver(): void {
+    // In `memory` mode, an earlier group is the only sign that a crash has lost records.
+    if (this.mode === 'memory') return;
+    this.#queueOpenGroup();
+    this.#openGroup.startsOver = true;
+  }
+
   get waitMs(): number {
     const now = this.#options.clock();
     const { endedAt, durationMs } = this.#lastWrite;

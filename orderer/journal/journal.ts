@@ -43,6 +43,11 @@ export interface Journal {
    */
   trim(sequence: number): void;
   /**
+   * Allows the journal to delete all records so far, whatever their sequences are, once the next one is durable.
+   * That record begins a new file, so its write is slow.
+   */
+  startOver(): void;
+  /**
    * How long votes wait for the disk, in ms: the duration of the durable write under way, or of the
    * last one if that was longer and ended no longer ago than it took. 0 if there is none.
    */

@@ -15,12 +15,16 @@ import { createSentinel, openSegment, prepareSegment, segmentName } from './segm
 const sparesMax = 2;
 /** The next file is larger or smaller by `factor` if half of a file takes less or more time to fill. */
 const resizing = { factor: 4, growBelowMs: 1_000, shrinkAboveMs: 60_000 } as const;
+/** The size of the file with which the journal starts over. Votes wait until it is filled. */
+const startOverBytes = 4 << 20;
 /** Errors that may pass. After others, such as EIO, a repeated sync could succeed without effect. */
 const shortageCodes = ['EMFILE', 'ENFILE', 'ENOMEM', 'ENOSPC', 'EDQUOT'];
 
 /** A segment that takes no more groups. */
 export type FullSegment = {
   readonly serial: number;
+  readonly fileBytes: number;
+  /** Size of its groups. */
   readonly bytes: number;
   /** Highest sequence of a record. */
   readonly sequenceMax: number;
@@ -62,6 +66,10 @@ export class SegmentLog {
   #active: ActiveSegment;
   /** When the writes to the active segment began. */
   #activeSinceMs: number;
+  /** True if the active segment has more than the preferred size because a large group needed that. */
+  #isEnlarged = false;
+  /** True if the preferred size has fallen below that of the active segment, which then takes no more groups. */
+  #isOversized = false;
   #next: { readonly bytes: number; readonly file: Promise<DiskFile> } | undefined;
 
   constructor(options: JournalSettings, active: ActiveSegment, full: FullSegment[] = []) {
@@ -108,8 +116,11 @@ export class SegmentLog {
    */
   write(group: Group): Promise<void> | undefined {
     const size = groupSize(group.bytes);
-    if (this.#active.end + size <= this.#active.bytes) return this.#writeToActive(group, size);
-    return this.#startNextSegment(size).then(() => this.#writeToActive(group, size));
+    const fits = this.#active.end + size <= this.#active.bytes;
+    if (fits && !group.startsOver && !this.#isOversized) return this.#writeToActive(group, size);
+    return this.#startNextSegment(size, group.startsOver).then(() =>
+      this.#writeToActive(group, size),
+    );
   }
 
   #writeToActive(group: Group, size: number): Promise<void> | undefined {
@@ -139,7 +150,7 @@ export class SegmentLog {
     active.groupCount += 1;
     active.end += size;
     active.sequenceMax = Math.max(active.sequenceMax, group.sequenceMax);
-    if (trimmedCount > 0 || this.#spares.length > sparesMax) this.#recycle(trimmedCount);
+    if (trimmedCount > 0) this.#recycle(trimmedCount);
     // Early enough that the next file is ready when needed, late enough that small journals need
     // only one.
     if (2 * active.end > active.bytes) this.#next ??= this.#prepareNext(this.#selectNextBytes());
@@ -157,6 +168,8 @@ export class SegmentLog {
     while (this.#full.length > 0 && this.#full[0]!.sequenceMax <= sequence) {
       this.#trimmed.push(this.#full.shift()!);
     }
+    this.#isOversized =
+      !this.#isEnlarged && this.#active.bytes > this.#options.segmentBytesPreferred();
   }
 
   async close(): Promise<void> {
@@ -170,29 +183,41 @@ export class SegmentLog {
    * To be called when a durable group no longer names the first `count` trimmed segments as needed.
    */
   #recycle(count: number): void {
-    this.#spares.push(...this.#trimmed.splice(0, count).map(({ serial }) => serial));
-    while (this.#spares.length > sparesMax) {
-      // If removing fails, the next start removes the file.
-      this.#options.folder.remove(segmentName(this.#spares.pop()!)).catch(() => {});
+    const preferred = this.#options.segmentBytesPreferred();
+    for (const { serial, fileBytes } of this.#trimmed.splice(0, count)) {
+      if (fileBytes <= preferred && this.#spares.length < sparesMax) this.#spares.push(serial);
+      else this.#remove(serial);
     }
   }
 
-  async #startNextSegment(groupBytes: number): Promise<void> {
+  #remove(serial: number): void {
+    // If removing fails, the next start removes the file.
+    this.#options.folder.remove(segmentName(serial)).catch(() => {});
+  }
+
+  async #startNextSegment(groupBytes: number, startsOver: boolean): Promise<void> {
+    const { segmentBytes, segmentBytesMin, segmentBytesPreferred } = this.#options;
     // The attempt may be long ago, and nothing was promised on its file, so it can be repeated.
     await this.#next?.file.catch(({ code = '' }: NodeJS.ErrnoException) => {
       if (shortageCodes.includes(code)) this.#next = undefined;
     });
-    this.#next ??= this.#prepareNext(this.#selectNextBytes());
-    if (groupBytes > this.#next.bytes) {
-      await (await this.#next.file).close();
-      let { bytes } = this.#next;
-      while (bytes < groupBytes) bytes *= resizing.factor;
-      this.#next = this.#prepareNext(Math.min(bytes, this.#options.segmentBytes));
+    const preferred = segmentBytesPreferred();
+    let bytes = startsOver
+      ? Math.min(startOverBytes, segmentBytesMin, preferred)
+      : Math.min(this.#next?.bytes ?? this.#selectNextBytes(), preferred);
+    while (bytes < groupBytes) bytes = Math.min(bytes * resizing.factor, segmentBytes);
+    if (this.#next?.bytes !== bytes) {
+      await (await this.#next?.file)?.close();
+      this.#next = this.#prepareNext(bytes);
     }
     const file = await this.#next.file;
-    const { serial, groupCount, end, sequenceMax, file: fullFile } = this.#active;
-    this.#full.push({ serial, bytes: end, sequenceMax });
-    this.#active = createSegment(serial + 1, file, this.#next.bytes, groupCount);
+    const { serial, groupCount, end, sequenceMax, file: fullFile, bytes: fileBytes } = this.#active;
+    this.#full.push({ serial, fileBytes, bytes: end, sequenceMax });
+    if (startsOver) this.#trimmed.push(...this.#full.splice(0));
+    if (startsOver || this.#isOversized)
+      for (const spare of this.#spares.splice(0)) this.#remove(spare);
+    this.#active = createSegment(serial + 1, file, bytes, groupCount);
+    [this.#isEnlarged, this.#isOversized] = [bytes > preferred, false];
     this.#activeSinceMs = this.#options.clock();
     this.#next = undefined;
     await fullFile.close();
@@ -204,7 +229,7 @@ export class SegmentLog {
     let { bytes } = this.#active;
     if (fillMs < resizing.growBelowMs) bytes *= resizing.factor;
     if (fillMs > resizing.shrinkAboveMs) bytes /= resizing.factor;
-    return Math.min(segmentBytesPreferred, Math.max(segmentBytesMin, bytes));
+    return Math.min(segmentBytesPreferred(), Math.max(segmentBytesMin, bytes));
   }
 
   #prepareNext(bytes: number): { readonly bytes: number; readonly file: Promise<DiskFile> } {

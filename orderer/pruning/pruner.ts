@@ -4,23 +4,23 @@
  * - block 0, the config blocks, and the block before each (`client/light/chain-start.ts`)
  * - the newest two windows of blocks, from which an orderer continues after a start or catches up (`blocks/horizon.ts`)
  * - the blocks from the newest summary on, which has the IDs of the earlier ones (`summary.ts`)
+ * - the snapshots of the coordination service, and the blocks after them (`gateway-blocks.ts`)
  *
- * The blocks with the remembered IDs stay whole in two cases: if the channel has no summaries, and if gateways of the
- * coordination service write to it, because these rely on finding their snapshots there.
+ * If the channel has no summaries, the blocks with the remembered IDs stay whole.
  *
  * The channel must allow pruning, although each orderer has its own limits. All orderers must find the
  * same duplicates, so the window may not grow over blocks that some have deleted, and only a rule for
  * configs can ensure that. Allowing it cannot be undone.
  */
-import { parseBlock } from '../../ledger/block.ts';
 import { parseCertificate, parseConsenterMetadata } from '../../ledger/certificate.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
-import { headerViews, parseEnvelope } from '../../ledger/envelope.ts';
-import { hasBytesAt } from '../../ledger/protobuf.ts';
+import type { PruningPoint } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { TransparencyLog } from '../../proofs/log/transparency-log.ts';
 import { findBlockBeforeWindow } from '../blocks/duplicate-window.ts';
 import type { Services } from '../services/services.ts';
+import { GatewayBlocks } from './gateway-blocks.ts';
 import type { Summaries } from './summaries.ts';
 
 /** Blocks beyond either limit are deleted. `bytes`: those of the files of blocks. */
@@ -30,8 +30,18 @@ export type Retention = { readonly ageMs?: number; readonly bytes?: number };
 export type PruningResult =
   | { readonly kind: 'pruned' | 'forbidden' | 'damaged' }
   | { readonly kind: 'unsigned'; readonly why: string }
-  /** The channel needs this many newest blocks, and this many transactions before them. */
-  | { readonly kind: 'needed'; readonly blocks: number; readonly transactions: number };
+  | NeededBlocks;
+
+/** The channel needs this many newest blocks, and this many transactions before them. */
+export type NeededBlocks = {
+  readonly kind: 'needed';
+  readonly blocks: number;
+  readonly transactions: number;
+  /** True if older blocks stay only for the coordination service. */
+  readonly isForGateways: boolean;
+  readonly settings: ChannelSettings;
+  readonly ordererCount: number;
+};
 
 export type PrunerDependencies = Pick<
   Services,
@@ -41,21 +51,7 @@ export type PrunerDependencies = Pick<
   readonly transparencyLog?: Pick<TransparencyLog, 'beforePruning' | 'afterPruning'>;
 };
 
-const blocksPerRead = 256;
 const searchesPerRange = 8;
-const bytesPerRead = 1 << 20;
-/** The data of each transaction of a gateway begins with this (`coordination/state/operations.ts`). */
-const gatewayPrefix = Buffer.from('VZK1');
-
-function isOfGateway(block: Uint8Array): boolean {
-  if (!Buffer.from(block.buffer, block.byteOffset, block.length).includes(gatewayPrefix))
-    return false;
-  return parseBlock(block)!.data.some((bytes) => {
-    const envelope = parseEnvelope(bytes);
-    const headers = envelope && headerViews(envelope.payload);
-    return headers !== undefined && hasBytesAt(headers.data, 0, gatewayPrefix);
-  });
-}
 
 const newestBlocksNeeded = ({ strictBlocks, window }: ChannelSettings): number =>
   (strictBlocks ? 3 : 2) * window;
@@ -64,12 +60,12 @@ export class Pruner {
   readonly #dependencies: PrunerDependencies;
   /** The last search for the first block with a remembered ID. */
   #search = { firstNeeded: 0, configBlock: 0, nextHeight: 0 };
-  /** No block from the result of that search up to this one has a transaction of a gateway. */
-  #scannedHeight = 0;
+  readonly #gatewayBlocks: GatewayBlocks;
   #hasWarned = false;
 
   constructor(dependencies: PrunerDependencies) {
     this.#dependencies = dependencies;
+    this.#gatewayBlocks = new GatewayBlocks(dependencies.store);
   }
 
   /** Deletes the oldest file of blocks, and further ones of up to `bytes` together, as `prune` does. */
@@ -83,12 +79,12 @@ export class Pruner {
     const { crypto, store, configs, transparencyLog, log } = this.#dependencies;
     if (configs.unreadableBlocks.length > 0) return { kind: 'damaged' };
     const due = await this.#findDuePoints(retention);
-    const { settings } = configs.at(store.durableHeight);
-    if (settings.pruning === 'forbidden') {
+    const config = configs.at(store.durableHeight);
+    if (config.settings.pruning === 'forbidden') {
       if (due.length > 0) this.#warnOnce();
       return { kind: 'forbidden' };
     }
-    const oldest = await this.#selectOldest(due, settings);
+    const oldest = await this.#selectOldest(due, config);
     if (typeof oldest !== 'number') return oldest;
     // The record of a block outlasts its damage.
     const [first] = await store.records(oldest, 1);
@@ -103,43 +99,36 @@ export class Pruner {
 
   /** The last of these points up to which blocks may go, or why there is none. */
   async #selectOldest(
-    due: readonly BlockNumber[],
-    settings: ChannelSettings,
+    due: readonly PruningPoint[],
+    { settings, consenters }: ChannelConfig,
   ): Promise<BlockNumber | PruningResult> {
     const { store, summaries } = this.#dependencies;
-    const lastUpTo = (limit: BlockNumber) => due.findLast((number) => number <= limit);
+    const lastUpTo = (limit: BlockNumber) => due.findLast(({ number }) => number <= limit)?.number;
     if (due.length > 0) await this.#searchIfDue();
     const { firstNeeded } = this.#search;
-    const [whole, blocks] = [lastUpTo(firstNeeded), newestBlocksNeeded(settings)];
-    const needsWhole = { kind: 'needed', blocks, transactions: settings.duplicateWindow } as const;
-    if (!settings.hardened) return whole ?? needsWhole;
+    const needsWhole = {
+      kind: 'needed',
+      blocks: newestBlocksNeeded(settings),
+      transactions: settings.duplicateWindow,
+      isForGateways: false,
+      settings,
+      ordererCount: consenters.length,
+    } as const;
+    if (!settings.hardened) return lastUpTo(firstNeeded) ?? needsWhole;
 
     const limit = Math.min(summaries.nextHeight - 1, store.durableHeight - 2 * settings.window);
-    const hasGateways = whole !== due.at(-1) && (await this.#hasGateways(firstNeeded));
-    const wanted = lastUpTo(hasGateways ? Math.min(firstNeeded, limit) : limit);
-    if (wanted === undefined)
-      return hasGateways
-        ? needsWhole
-        : { kind: 'needed', blocks: 2 * settings.window, transactions: 0 };
+    const settled = due.filter(({ number }) => number <= limit);
+    const wanted = await this.#gatewayBlocks.selectOldest(settled, firstNeeded, settings);
+    if (wanted === undefined) {
+      const isForGateways = settled.length > 0;
+      return { ...needsWhole, blocks: 2 * settings.window, transactions: 0, isForGateways };
+    }
     const findCovered = () => lastUpTo(Math.min(wanted, (summaries.current?.height ?? 0) - 1));
     summaries.want(wanted + 1);
-    if (!summaries.isRequired) return findCovered() ?? whole ?? needsWhole;
+    if (!summaries.isRequired)
+      return findCovered() ?? lastUpTo(Math.min(wanted, firstNeeded)) ?? needsWhole;
     const why = findCovered() === undefined ? await summaries.request(wanted + 1) : undefined;
     return findCovered() ?? { kind: 'unsigned', why: why ?? 'the config has changed' };
-  }
-
-  /** True if a block from this one on has a transaction of a gateway. It reads the other blocks only once. */
-  async #hasGateways(from: BlockNumber): Promise<boolean> {
-    const { store } = this.#dependencies;
-    this.#scannedHeight = Math.max(this.#scannedHeight, from, store.oldest);
-    for (const { height } = store; this.#scannedHeight < height; ) {
-      const blocks = await store.blocks(this.#scannedHeight, blocksPerRead, bytesPerRead);
-      const found = blocks.findIndex(isOfGateway);
-      // A damaged block is passed over.
-      this.#scannedHeight += found >= 0 ? found : Math.max(1, blocks.length);
-      if (found >= 0) return true;
-    }
-    return false;
   }
 
   #warnOnce(): void {
@@ -162,13 +151,13 @@ export class Pruner {
   }
 
   /** The pruning points before which all blocks are beyond a limit, ascending. */
-  async #findDuePoints(retention: Retention): Promise<BlockNumber[]> {
+  async #findDuePoints(retention: Retention): Promise<PruningPoint[]> {
     const { bytes: bytesMax = Number.POSITIVE_INFINITY, ageMs } = retention;
-    const due: BlockNumber[] = [];
+    const due: PruningPoint[] = [];
     for (const { number, bytes } of await this.#dependencies.store.pruningPoints()) {
       const isDue = bytes >= bytesMax || (await this.#isExpired(number - 1, ageMs));
       if (isDue === false) break;
-      if (isDue) due.push(number);
+      if (isDue) due.push({ number, bytes });
     }
     return due;
   }

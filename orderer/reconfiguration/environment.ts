@@ -47,7 +47,7 @@ export type Environment = Omit<
     /** True if a version before stored format 14 wrote the newest records of the journal. */
     readonly hasEarlierJournal?: boolean;
     /** True if this orderer need not keep the whole chain. */
-    readonly mayPrune?: boolean;
+    readonly mayPrune?: () => boolean;
     /** The private key for this orderer's entry in a config; undefined if there is none. */
     signer(own: Consenter): Signer | undefined;
     /** Lets a simulation run another protocol than the config selects. */

@@ -190,9 +190,13 @@ export class EpochManager {
    * is durable without the record `recovering` would say that no votes were lost.
    */
   #journalEpochStart({ configBlock, config, sequence }: Epoch, previous: Epoch): void {
-    const windows = [config, previous.config].map(({ settings }) => settings.window);
-    const horizon = sequence + Math.max(...windows);
+    const [next, last] = [config.settings, previous.config.settings];
     const { journal } = this.#environment;
+    // The earlier records would stay for one more window of the earlier size, although an operator waits for their space.
+    const freesSpace =
+      next.pruning === 'allowed' && (last.pruning === 'forbidden' || next.window < last.window);
+    if (freesSpace) journal.startOver();
+    const horizon = sequence + (freesSpace ? next.window : Math.max(next.window, last.window));
     journal.append(recordKinds.epochStart, horizon, 0, [configBlock]);
     // Write it now and not with the first vote. Otherwise a crash could restore the previous epoch,
     // in which votes may have been lost.

@@ -37,7 +37,7 @@ export type PrunedGapDependencies = Pick<Services, 'crypto' | 'configs' | 'store
     configs: readonly ChannelConfig[],
   ) => Promise<number>;
   /** False for an orderer that keeps the whole chain: it waits for a source that has it. */
-  readonly mayPrune?: boolean | undefined;
+  readonly mayPrune?: (() => boolean) | undefined;
 };
 
 /** A source claims to have the blocks from `chain.oldest` to `height`, exclusive. */
@@ -104,13 +104,14 @@ export class PrunedGap {
   }
 
   tick(offers: readonly Offer[]): void {
-    const { store, configs, mayPrune = false } = this.#dependencies;
+    const { store, configs } = this.#dependencies;
     const pruned = offers.filter(({ chain: { oldest = 0 } }) => oldest > store.height);
     for (const source of this.#gaps.keys())
       if (source.oldest! <= store.height) this.#gaps.delete(source);
     for (const gap of this.#gaps.values()) gap.ticks++;
     this.#isConfirmed = false;
     if (pruned.length === 0) return;
+    const mayPrune = this.#dependencies.mayPrune?.() ?? false;
     const needed = witnessCount(configs.at(store.height), this.#countOrderers(offers));
     this.#isConfirmed = mayPrune && this.#countOrderers(pruned) >= needed;
     const complete = offers.filter((offer) => offer.hasNext && !pruned.includes(offer));

@@ -121,6 +121,10 @@ export function loadConfig(sources: ConfigSources) {
   return config;
 }
 
+/** `ledger.keepGigabytes` in bytes; infinite if there is no limit. */
+export const limitBytesOf = ({ ledger }: OrdererConfig): number =>
+  ledger.keepGigabytes > 0 ? ledger.keepGigabytes * 1e9 : Number.POSITIVE_INFINITY;
+
 /**
  * The orderers that must run on this machine, since their addresses reach no other. Only this orderer and
  * the consenters count: settings also have addresses for orderers that may be added later.

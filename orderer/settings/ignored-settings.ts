@@ -19,6 +19,7 @@ const liveSettings = [
   'api.endpoints',
   'api.requestsPerSecond',
   'api.trustedProxies',
+  'ledger.keepGigabytes',
   'transport.addresses',
   'transport.fallback',
 ];
@@ -30,16 +31,20 @@ export function findIgnoredSettings(
   const ignored = new Map<string, string>();
   for (const [name, limit] of Object.entries(ledger)) {
     if (limit === 0 || isPruningAllowed) continue;
-    const remedy = 'run `verbatim network settings pruning=allowed`';
+    const command = name === 'keepGigabytes' ? `limit ${limit}` : 'settings pruning=allowed';
+    const remedy = `run \`verbatim network ${command}\``;
     ignored.set(`ledger.${name}`, `has no effect, because the channel forbids pruning: ${remedy}`);
   }
   const usesTcp = transport.provider === 'tcp' || Object.keys(transport.fallback).length > 0;
   if (transport.listen !== undefined && !usesTcp)
-    ignored.set('transport.listen', `has no effect with the provider ${transport.provider}`);
+    ignored.set(
+      'transport.listen',
+      `has no effect with the provider ${transport.provider}: remove it`,
+    );
   if (hasCertificateClients && tls.clientCaFile === undefined)
     ignored.set(
       'tls.clientCaFile',
-      'is not set, so the clients that have only a commonName are rejected',
+      'is not set, so the clients that have only a commonName are rejected: set it to the file of their CA',
     );
   return [...ignored].map(([name, why]) => ({ name, why }));
 }

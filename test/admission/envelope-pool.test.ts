@@ -20,3 +20,13 @@ t.test('envelope pool: a large envelope gets in beside small ones, and fills it'
   t.match([result?.item(0), result?.item(1)], [{ kind: 'admitted' }, { code: 'pool-full' }]);
   t.ok(pool.isFull(), 'so further requests are rejected before they are read');
 });
+
+t.test('envelope pool: only a single envelope exceeds the preferred size of a batch', async (t) => {
+  const { pool } = createAdmission({ batch: 1_000, batchBytesPreferred: 250 });
+  const rows = allocateColumns(5);
+  rows.length.set([100, 100, 100, 900, 1]);
+  t.strictSame(
+    [0, 2, 3].map((from) => pool.countFitting(rows, from, 5)),
+    [2, 1, 1],
+  );
+});

@@ -1,4 +1,5 @@
 import { fork } from 'node:child_process';
+import { readdirSync, statSync } from 'node:fs';
 import { cp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -9,6 +10,7 @@ import type { Journal, JournalState } from '../../orderer/journal/journal.ts';
 import type { JournalOptions } from '../../orderer/journal/journal-options.ts';
 import { fillerByte } from '../../orderer/journal/segment-files.ts';
 import { type JournalUnderTest, journalSuite } from '../conformance/journal.ts';
+import { until } from '../deployment/tools.ts';
 import { SeededRandom } from '../simulation/seeded-random.ts';
 import { VirtualDisk } from '../simulation/virtual-disk.ts';
 import { copyLiveFolder } from '../support/live-copy.ts';
@@ -358,6 +360,49 @@ t.test('journal: segments stay small while they fill slowly, and grow under load
   const reopened = await openJournal(options, () => count++);
   await reopened.journal.close();
   t.match([reopened.state, count], [{ kind: 'intact' }, sequence]);
+});
+
+/** A journal with records up to sequence 1,000 in large files, whose preferred size is then lowered. */
+async function lowerPreferredSize(t: Test) {
+  const folder = diskFolder(join(await makeTempFolder(t), 'journal'));
+  let preferred = 1 << 19;
+  const sizes = { segmentBytes: preferred, segmentBytesPreferred: () => preferred };
+  const options = { folder, orderer: 2, genesis, ...sizes, mode: 'sync' } as const;
+  await createJournal(options);
+  const { journal } = await openJournal(options, () => {});
+  const write = (sequence: number, bytes = 100): Promise<void> => {
+    journal.append(1, sequence, 0, [new Uint8Array(bytes)]);
+    return untilDurable(journal);
+  };
+  for (let left = 5; left > 0; left--) await write(1_000, 200_000);
+  preferred = 1 << 15;
+  const hasOnlySmallFiles = (): boolean =>
+    readdirSync(folder.path).every(
+      (name) =>
+        (statSync(join(folder.path, name), { throwIfNoEntry: false })?.size ?? 0) <= preferred,
+    );
+  return { journal, options, write, hasOnlySmallFiles };
+}
+
+t.test('disk journal: one write after starting over frees all earlier files', async (t) => {
+  const { journal, options, write, hasOnlySmallFiles } = await lowerPreferredSize(t);
+  journal.append(1, 999, 0, [new Uint8Array(1)]);
+  journal.startOver();
+  await write(7);
+  await until(hasOnlySmallFiles);
+  await journal.close();
+  t.strictSame(await readSequences(options), { state: { kind: 'intact' }, found: [7] });
+});
+
+t.test('disk journal: a file above a lowered size is left before it is full', async (t) => {
+  const { journal, options, write, hasOnlySmallFiles } = await lowerPreferredSize(t);
+  for (const sequence of [1_001, 1_002]) {
+    journal.trim(1_000);
+    await write(sequence);
+  }
+  await until(hasOnlySmallFiles);
+  await journal.close();
+  t.strictSame(await readSequences(options), { state: { kind: 'intact' }, found: [1_001, 1_002] });
 });
 
 t.test('disk journal: a segment is prepared once more after a shortage', async (t) => {

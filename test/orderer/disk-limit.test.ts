@@ -2,6 +2,7 @@
 import { mkdirSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
+import { defaultSettings } from '../../ledger/config/settings.ts';
 import { DiskLimit } from '../../orderer/host/rest/disk-limit.ts';
 import { DiskMeter } from '../../orderer/host/rest/disk-meter.ts';
 import type { PruningResult } from '../../orderer/pruning/pruner.ts';
@@ -20,7 +21,13 @@ type Channel = {
   obstacle?: 'forbidden' | 'damaged' | 'stopped' | 'failing' | undefined;
 };
 
-/** The limit is 100 MB. */
+const need = {
+  kind: 'needed',
+  ...{ blocks: 768, transactions: 1_000, isForGateways: false },
+  ...{ settings: defaultSettings, ordererCount: 4 },
+} as const;
+
+/** The limit is 100 MB, so pruning begins at 75 MB. */
 async function createLimit(t: Test, channels: readonly Channel[], freeBytes = 1e12) {
   const home = await makeTempFolder(t);
   const logged: unknown[] = [];
@@ -32,26 +39,27 @@ async function createLimit(t: Test, channels: readonly Channel[], freeBytes = 1e
         const { obstacle, size, needed = 0 } = channel;
         if (obstacle === 'forbidden' || obstacle === 'damaged') return { kind: obstacle };
         if (obstacle === 'failing') throw new Error('the disk fails');
-        if (size <= needed) return { kind: 'needed', blocks: 768, transactions: 1_000 };
+        if (size <= needed) return need;
         channel.size = Math.max(needed, size - Math.max(1, Math.floor(bytes / 1e6)));
         return { kind: 'pruned' };
       };
       const isRunning = channel.obstacle !== 'stopped';
       return { name: `c${index}`, folder, pruneOldest: isRunning ? pruneOldest : undefined };
     });
+  const setting = { bytes: 100e6 };
   const limit = new DiskLimit({
-    limitBytes: 100e6,
+    limitBytes: () => setting.bytes,
     channels: list,
     readFreeBytes: () => freeBytes,
     log: ({ why }) => void logged.push(why),
   });
   async function settle() {
     while (await limit.enforce());
-    const unmet = limit.metrics.find(({ name }) => name === 'verbatim_disk_limit_unmet')!;
-    const causes = unmet.values.map(({ labels }) => labels?.['cause']);
+    const unmet = limit.metrics.find(({ name }) => name === 'verbatim_disk_limit_unmet');
+    const causes = unmet?.values.map(({ labels }) => labels?.['cause']);
     return { sizes: channels.map(({ size }) => size), causes };
   }
-  return { limit, settle, logged };
+  return { limit, settle, logged, setting };
 }
 
 t.test('disk limit: the channels share it, and the largest one deletes blocks', async (t) => {
@@ -60,17 +68,25 @@ t.test('disk limit: the channels share it, and the largest one deletes blocks', 
     t.strictSame(causes, []);
     return sizes;
   };
-  t.strictSame(await sizesAfter({ size: 60 }, { size: 30 }), [60, 30]);
-  t.strictSame(await sizesAfter({ size: 10 }, { size: 900 }), [10, 80]);
-  t.strictSame(await sizesAfter({ size: 90 }, { size: 70 }, { size: 10 }), [40, 40, 10]);
-  t.strictSame(await sizesAfter({ size: 90, needed: 70 }, { size: 50 }), [70, 20]);
-  t.strictSame(await sizesAfter({ size: 70, obstacle: 'forbidden' }, { size: 50 }), [70, 20]);
+  t.strictSame(await sizesAfter({ size: 45 }, { size: 30 }), [45, 30]);
+  t.strictSame(await sizesAfter({ size: 10 }, { size: 900 }), [10, 65]);
+  t.strictSame(await sizesAfter({ size: 90 }, { size: 70 }, { size: 15 }), [30, 30, 15]);
+  t.strictSame(await sizesAfter({ size: 90, needed: 70 }, { size: 50 }), [70, 5]);
+  t.strictSame(await sizesAfter({ size: 70, obstacle: 'forbidden' }, { size: 50 }), [70, 5]);
 });
 
 t.test('disk limit: one step deletes the whole excess, so that a slow disk keeps up', async (t) => {
   const channel = { size: 190 };
   await (await createLimit(t, [channel])).limit.enforce();
-  t.equal(channel.size, 90);
+  t.equal(channel.size, 75);
+});
+
+t.test('disk limit: it follows its setting while the orderer runs', async (t) => {
+  const { settle, setting } = await createLimit(t, [{ size: 900 }]);
+  setting.bytes = Number.POSITIVE_INFINITY;
+  t.strictSame(await settle(), { sizes: [900], causes: undefined });
+  setting.bytes = 500e6;
+  t.strictSame(await settle(), { sizes: [450], causes: [] });
 });
 
 t.test('disk limit: no channel loses blocks for a larger one that is out of order', async (t) => {
@@ -84,7 +100,7 @@ t.test('disk limit: no channel loses blocks for a larger one that is out of orde
     const { settle } = await createLimit(t, [large, { size: 30 }]);
     t.strictSame(await settle(), { sizes: [200, 30], causes: [causes[obstacle]] });
     large.obstacle = undefined;
-    t.strictSame(await settle(), { sizes: [60, 30], causes: [] });
+    t.strictSame(await settle(), { sizes: [45, 30], causes: [] });
   }
 });
 

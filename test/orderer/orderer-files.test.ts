@@ -149,7 +149,7 @@ t.test('orderer files: settings without effect are reported, and logged once', a
   const { channel, save, status, lines } = await open(t, { 'orderer.json': pruning });
   const subjects = () => status().warnings.map(({ subject }) => subject);
   t.match(status().warnings, [
-    { code: 'setting-ignored', detail: /keepGigabytes.*pruning=allowed/ },
+    { code: 'setting-ignored', detail: /keepGigabytes.*network limit 5/ },
   ]);
   t.strictSame(subjects(), ['ledger.keepGigabytes']);
   t.equal(lines.filter(({ message }) => message === 'setting without effect').length, 1);

@@ -44,7 +44,7 @@ async function startFollower(
     crypto,
     configs,
     genesis: hash,
-    mayPrune,
+    mayPrune: () => mayPrune,
     summaries: { async keep() {}, want() {} },
     store,
     blockVerifier: inlineBlockVerifier(crypto),

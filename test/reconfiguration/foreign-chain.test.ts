@@ -83,7 +83,7 @@ for (const [title, [ownOptions, otherOptions]] of Object.entries(cases)) {
     };
     const sources = { 2: late('2'), 3: late('3'), 4: serve('4', other, 11) };
     const follower = new ChainFollower({
-      ...{ ...ledger, mayPrune: true, blockVerifier: inlineBlockVerifier(crypto) },
+      ...{ ...ledger, mayPrune: () => true, blockVerifier: inlineBlockVerifier(crypto) },
       summaries: { async keep() {}, want() {} },
       log: ({ message, from }) => {
         hasRefused ||= from === '4' && /not skipped/.test(message);

@@ -78,7 +78,7 @@ async function closeGap(
       crypto,
       configs,
       store,
-      mayPrune,
+      mayPrune: () => mayPrune,
       port,
       summaries,
       confirm: async (blocks) => blocks.filter(({ number }) => number < firstAbandoned).length,

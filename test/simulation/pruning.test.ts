@@ -3,7 +3,10 @@ import t from 'tap';
 import { decodeBlocksResponse, encodeBlocksResponse } from '../../orderer/catch-up/peer-source.ts';
 import type { WireMessage } from './byzantine/interceptor.ts';
 import { type AttackSetup, isFrame } from './byzantine/messages.ts';
+import { reconfigure } from './reconfigure.ts';
+import { quietProfile } from './run-profile.ts';
 import { Scenario } from './scenario.ts';
+import { simulate } from './simulate.ts';
 
 const settings = {
   pruning: 'allowed',
@@ -118,3 +121,39 @@ for (const hardened of [false, true]) {
     },
   );
 }
+
+/** `reconfigure` lowers this window to 8 if its dice are 0. */
+const largeWindow = { ...settings, window: 256, checkpointInterval: 64, batchEnvelopesMax: 5 };
+
+t.test('pruning: a lowered window frees the journal without further blocks', async (t) => {
+  const scenario = await Scenario.start({ profile: { settings: largeWindow } });
+  await order(scenario, 20);
+  const journalBytes = () => scenario.channelOf(1).services.journal.statistics().bytes;
+  const before = journalBytes();
+  reconfigure(scenario.cluster, 0);
+  await scenario.advance(1_000);
+  t.equal(scenario.channelOf(1).config.settings.window, 8);
+  t.ok(journalBytes() < before / 4, `${journalBytes()} of ${before} bytes`);
+  await scenario.recover();
+});
+
+t.test('pruning: no vote is lost if the power fails while journals start over', async (t) => {
+  let changedRuns = 0;
+  for (let afterMs = 20; afterMs < 260; afterMs += 30) {
+    const incident = { ordererId: 0, durationMs: 100, dice: 0 };
+    const { failures, eventCounts } = await simulate(BigInt(afterMs), {
+      profile: {
+        ...quietProfile,
+        settings: largeWindow,
+        byzantine: new Map([[3, 'B1']]),
+        incidents: [
+          { ...incident, atMs: 400, fault: 'reconfigure' },
+          { ...incident, atMs: 400 + afterMs, fault: 'powerCut' },
+        ],
+      },
+    });
+    t.strictSame(failures, [], `${afterMs} ms after the config update`);
+    if (eventCounts.has('config in force')) changedRuns++;
+  }
+  t.ok(changedRuns > 4);
+});

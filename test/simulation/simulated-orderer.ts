@@ -266,7 +266,7 @@ export class SimulatedOrderer {
       return part;
     };
     const environment: Environment = {
-      mayPrune: retentionBytes !== undefined,
+      mayPrune: () => retentionBytes !== undefined,
       isSelf: ({ id }) => id === this.id + 1,
       options: {
         incarnation,

@@ -26,7 +26,7 @@ import { type DiskFault, VirtualDisk } from './virtual-disk.ts';
 /** Small, so that a journal of some seconds has several segments. A large batch gets a larger one. */
 const segmentSizes = {
   segmentBytesMin: 2 ** 17,
-  segmentBytesPreferred: 2 ** 17,
+  segmentBytesPreferred: () => 2 ** 17,
   segmentBytes: 2 ** 25,
 };
 /** Room for a few blocks only, so that the ring wraps around. */
@@ -223,6 +223,7 @@ export class SimulatedStorage {
         });
       },
       trim: (sequence) => journal.trim(sequence),
+      startOver: () => journal.startOver(),
       discountPause: (ms) => journal.discountPause(ms),
       get waitMs() {
         return journal.waitMs;

@@ -31,6 +31,7 @@ export function envelope(nonce: string, data = 'data', channel = 'main', type = 
 export function createAdmission(
   options: {
     pool?: number;
+    batchBytesPreferred?: number;
     batch?: number;
     config?: string;
     signatureVerifiers?: SignatureVerifier;
@@ -46,6 +47,7 @@ export function createAdmission(
     {
       batchEnvelopesMax: options.batch ?? 4,
       batchBytesMax: 10_000,
+      batchBytesPreferred: options.batchBytesPreferred,
       poolBytesMax: () => options.pool ?? 100_000,
       poolEnvelopesMax: 100,
     },

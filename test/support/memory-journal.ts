@@ -50,12 +50,17 @@ function open(disk: Disk, options: MemoryJournalOptions): MemoryJournal {
   let writing: (() => void)[] | undefined;
   let state: 'open' | 'closed' | 'crashed' = 'open';
   let groups = 0;
+  /** Those of the last write that has begun. */
+  let writtenRecords: JournalRecord[] = [];
+  /** The records before the last call of `startOver`. */
+  let obsolete = new Set<JournalRecord>();
   disk.inMemory = mode === 'memory';
 
   /** Writes one group at a time. Later records go into the next group. */
   const write = (): void => {
     if (writing !== undefined || waiting.length === 0) return;
     const records = appended;
+    writtenRecords = records;
     const callbacks = waiting;
     appended = [];
     waiting = [];
@@ -64,6 +69,10 @@ function open(disk: Disk, options: MemoryJournalOptions): MemoryJournal {
       if (state === 'crashed') return;
       groups += 1;
       disk.records.push(...records);
+      if (obsolete.size > 0 && records.some((record) => !obsolete.has(record))) {
+        disk.records = disk.records.filter((record) => !obsolete.has(record));
+        obsolete.clear();
+      }
       if (records.length > 0) disk.hasLostJournal = false;
       for (const done of callbacks) done();
       writing = undefined;
@@ -86,6 +95,9 @@ function open(disk: Disk, options: MemoryJournalOptions): MemoryJournal {
     trim(sequence) {
       disk.records = disk.records.filter((record) => record.sequence > sequence);
       if (mode === 'memory') appended = appended.filter((record) => record.sequence > sequence);
+    },
+    startOver() {
+      if (mode === 'sync') obsolete = new Set([...disk.records, ...writtenRecords, ...appended]);
     },
     waitMs: 0,
     discountPause() {},

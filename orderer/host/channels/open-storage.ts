@@ -14,6 +14,7 @@ import { FileError } from '../../files/stored-file.ts';
 import { readStoredFormat } from '../../files/stored-format.ts';
 import { openJournal } from '../../journal/disk-journal.ts';
 import type { Log } from '../../observability/log.ts';
+import { blockFileBytes, journalFileBytes } from '../../pruning/disk-budget.ts';
 import { HeightMark, isOverwrittenFolder, markFolderName } from '../../recovery/height-mark.ts';
 import {
   isCopiedFolder,
@@ -34,7 +35,9 @@ export type StorageSettings = Pick<OrdererConfig, 'id' | 'home' | 'durability' |
   readonly genesis?: string;
   readonly segmentBytesMin?: number;
   /** By default, all blocks are kept. */
-  readonly ledger?: OrdererConfig['ledger'];
+  readonly ledger?: Pick<OrdererConfig['ledger'], 'keepDays'>;
+  /** The part of `ledger.keepGigabytes` that falls to this channel now, in bytes. By default, it is infinite. */
+  readonly diskShareBytes?: () => number;
   /** How often the channel checks that no other process has started in its folder. */
   readonly folderCheckMs?: number;
 };
@@ -47,23 +50,11 @@ export type StorageHost = {
   readonly onFatal: (error: Error) => void;
   readonly onProgress?: OnProgress | undefined;
   readonly onJournalWrite: (ms: number) => void;
+  /** The channel setting `window` that is in force. */
+  readonly window: () => number;
   /** Is given a function that closes it for each part that has been opened, also if a later one fails. */
   readonly onOpened: (close: () => unknown) => void;
 };
-
-/**
- * Selects smaller files under a small limit of the disk. Pruning deletes whole files of blocks, and a journal keeps
- * up to four files that are not in use, which should take at most an eighth of the limit.
- */
-function selectFileSizes({ ledger, segmentBytesMin }: StorageSettings) {
-  if (!ledger?.keepGigabytes) return { ledger: {}, journal: { segmentBytesMin } };
-  const fits = (bytes: number): boolean => 32 * bytes <= ledger.keepGigabytes * 1e9;
-  const preferred = [64 << 20, 16 << 20].find(fits) ?? oneOfMany.segmentBytesMin;
-  return {
-    ledger: { segmentBytesMin: 1 << 20 },
-    journal: { segmentBytesMin: segmentBytesMin ?? preferred, segmentBytesPreferred: preferred },
-  };
-}
 
 const copyCause =
   'the folder was copied, or restored from a copy, since the last start. If it is certainly the newest state, the setting copiedFolder=vote avoids this';
@@ -71,7 +62,7 @@ const copyCause =
 export async function openStorage(
   settings: StorageSettings,
   genesisBlock: Uint8Array,
-  { log, onFatal, onProgress, onJournalWrite, onOpened }: StorageHost,
+  { log, onFatal, onProgress, onJournalWrite, window, onOpened }: StorageHost,
 ) {
   const format = readStoredFormat(settings.home);
   const home = diskFolder(settings.home);
@@ -80,9 +71,10 @@ export async function openStorage(
   onOpened(() => heightMark?.close());
 
   const onNote = (note: string): void => log({ level: 'warn', message: 'ledger', note });
-  const sizes = selectFileSizes(settings);
+  const { diskShareBytes = () => Number.POSITIVE_INFINITY, segmentBytesMin } = settings;
   const store = await openStore({
-    ...sizes.ledger,
+    segmentBytesPreferred: () => blockFileBytes(diskShareBytes()),
+    window,
     recentBytes: recentBytesMax,
     home,
     crypto: fastestCrypto,
@@ -106,7 +98,8 @@ export async function openStorage(
       orderer: settings.id,
       genesis,
       mode: settings.durability,
-      ...sizes.journal,
+      segmentBytesMin,
+      segmentBytesPreferred: () => journalFileBytes(diskShareBytes()),
       lossCause: isCopy ? copyCause : undefined,
       mark: {
         folder: home.folder(markFolderName),

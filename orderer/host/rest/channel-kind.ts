@@ -17,7 +17,7 @@ import { unpackProposal } from '../../files/introduction.ts';
 import { checkFoldersWritable, explainStartError } from '../../files/start-error.ts';
 import { FileError, readStoredFile } from '../../files/stored-file.ts';
 import { hasForeignFiles } from '../../recovery/incarnation.ts';
-import type { OrdererConfig } from '../../settings/config.ts';
+import { limitBytesOf, type OrdererConfig } from '../../settings/config.ts';
 import { transportOpener } from '../../transport/open-transport.ts';
 import { genesisFile } from '../channels/channel-folders.ts';
 import type { RunContext } from '../channels/channel-run.ts';
@@ -28,7 +28,11 @@ import { otherOrderers } from './other-orderers.ts';
 import { openPeerCredentials, peerFetchOf } from './peer-fetch.ts';
 
 /** The settings at the start of the orderer, and as they are in its file now. */
-export type RestSetup = { readonly atStart: OrdererConfig; readonly current: OrdererConfig };
+export type RestSetup = {
+  readonly atStart: OrdererConfig;
+  readonly current: OrdererConfig;
+  readonly channelCount: number;
+};
 
 export type RestCalls = Awaited<ReturnType<typeof openRestChannel>>['calls'];
 
@@ -72,8 +76,9 @@ export async function openRestChannel(
       log,
     }),
   };
+  const diskShareBytes = (): number => limitBytesOf(current()) / setup().channelCount;
   const opened = await open(
-    { ...atStart, ...(!isFirstChannel && oneOfMany), genesis },
+    { ...atStart, ...(!isFirstChannel && oneOfMany), genesis, diskShareBytes },
     block,
     connections,
   );

@@ -55,10 +55,11 @@ export async function openRestChannels(options: RestChannelsOptions) {
     new URL('./channel-kind.js', import.meta.url),
     config.channelThreads,
   );
-  let lastSetup: RestSetup = { atStart: config, current: config };
+  let lastSetup: RestSetup = { atStart: config, current: config, channelCount: 1 };
   const setup = (): RestSetup => {
-    const current = host.settings.get();
-    if (current !== lastSetup.current) lastSetup = { atStart: config, current };
+    const [current, channelCount] = [host.settings.get(), Math.max(1, registry.size)];
+    if (current !== lastSetup.current || channelCount !== lastSetup.channelCount)
+      lastSetup = { atStart: config, current, channelCount };
     return lastSetup;
   };
   let firstRun: (ApiDependencies & { readonly incarnation: number }) | undefined;

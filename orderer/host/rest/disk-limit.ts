@@ -9,6 +9,7 @@ import type { WarningJson } from '../../../api/json-types.ts';
 import { gauge, type Metric } from '../../../base/metrics/metric.ts';
 import type { Log } from '../../observability/log.ts';
 import { describeError } from '../../observability/log-output.ts';
+import { headroomOf } from '../../pruning/disk-budget.ts';
 import type { PruningResult } from '../../pruning/pruner.ts';
 import { describeCauses, type LimitCause, type Obstacle } from './disk-limit-causes.ts';
 import { DiskMeter, type DiskUse } from './disk-meter.ts';
@@ -21,7 +22,8 @@ export type LimitedChannel = {
 };
 
 export type DiskLimitOptions = {
-  readonly limitBytes: number;
+  /** It may change. Infinite while there is no limit. */
+  readonly limitBytes: () => number;
   readonly channels: () => readonly LimitedChannel[];
   /** Undefined if it cannot be read. */
   readonly readFreeBytes: () => number | undefined;
@@ -30,8 +32,6 @@ export type DiskLimitOptions = {
 
 type MeasuredChannel = LimitedChannel & { readonly use: DiskUse };
 
-/** Pruning begins this far below the limit, which leaves room for what arrives meanwhile. */
-const headroom = { share: 0.1, bytesMax: 2e9 } as const;
 /** The most that one step deletes of the files of blocks, so that the channel's own writes get their turn. */
 const stepBytesMax = 256 << 20;
 /**
@@ -39,6 +39,8 @@ const stepBytesMax = 256 << 20;
  * is `perMeasuringMs` times as long as the last measurement took, but no longer than `max`.
  */
 const pauseMs = { changing: 100, still: 1_000, perMeasuringMs: 10, max: 5_000 } as const;
+/** Closer to the limit than this, a burst could pass it within the longer pause. */
+const nearBytes = 200e6;
 /** A cause that comes and goes is logged once in this time. */
 const logIntervalMs = 600_000;
 
@@ -47,6 +49,8 @@ export class DiskLimit {
   readonly #meter = new DiskMeter();
   readonly #stopping = new AbortController();
   readonly #loggedAtMs = new Map<LimitCause['kind'], number>();
+  /** As of the last measurement. */
+  #limitBytes: number;
   #usedBytes: number | undefined;
   #measuringMs = 0;
   /** Why the limit does not hold; empty if it does. */
@@ -54,6 +58,7 @@ export class DiskLimit {
 
   constructor(options: DiskLimitOptions) {
     this.#options = options;
+    this.#limitBytes = options.limitBytes();
   }
 
   /** Calls `enforce` until `stop` is called. */
@@ -62,7 +67,8 @@ export class DiskLimit {
     while (!signal.aborted) {
       const before = this.#usedBytes;
       if (await this.enforce()) continue;
-      const usualMs = this.#usedBytes === before ? pauseMs.still : pauseMs.changing;
+      const isNear = this.#limitBytes - (this.#usedBytes ?? Number.NEGATIVE_INFINITY) < nearBytes;
+      const usualMs = this.#usedBytes === before && !isNear ? pauseMs.still : pauseMs.changing;
       const ms = Math.max(usualMs, pauseMs.perMeasuringMs * this.#measuringMs);
       await sleep(Math.min(ms, pauseMs.max), undefined, { signal }).catch(() => {});
     }
@@ -74,7 +80,12 @@ export class DiskLimit {
 
   /** Measures, and prunes one channel if that is due. True if it has deleted blocks. */
   async enforce(): Promise<boolean> {
-    const { limitBytes } = this.#options;
+    const limitBytes = this.#options.limitBytes();
+    this.#limitBytes = limitBytes;
+    if (!Number.isFinite(limitBytes)) {
+      [this.#usedBytes, this.#causes] = [undefined, []];
+      return false;
+    }
     let channels: MeasuredChannel[];
     try {
       channels = await this.#measure();
@@ -86,8 +97,7 @@ export class DiskLimit {
     const usedBytes = channels.reduce((sum, { use }) => sum + use.total, 0);
     const freeBytes = this.#options.readFreeBytes() ?? Number.POSITIVE_INFINITY;
     this.#usedBytes = usedBytes;
-    const excess =
-      usedBytes - limitBytes + Math.min(headroom.share * limitBytes, headroom.bytesMax);
+    const excess = usedBytes - limitBytes + headroomOf(limitBytes);
     const obstacles = excess > 0 ? await pruneLargest(channels, excess) : [];
     const causes: LimitCause[] = [];
     if (usedBytes > limitBytes) {
@@ -127,18 +137,17 @@ export class DiskLimit {
 
   get warnings(): WarningJson[] {
     if (this.#causes.length === 0) return [];
-    const detail = describeCauses(this.#causes, this.#options.limitBytes, this.#usedBytes);
+    const channelCount = this.#options.channels().length;
+    const limit = { bytes: this.#limitBytes, channelCount };
+    const detail = describeCauses(this.#causes, limit, this.#usedBytes);
     return [{ code: 'disk-limit', subject: 'ledger.keepGigabytes', detail }];
   }
 
   get metrics(): Metric[] {
+    if (!Number.isFinite(this.#limitBytes)) return [];
     const kinds = new Set(this.#causes.map(({ kind }) => kind));
     return [
-      gauge(
-        'verbatim_disk_limit_bytes',
-        'The setting ledger.keepGigabytes.',
-        this.#options.limitBytes,
-      ),
+      gauge('verbatim_disk_limit_bytes', 'The setting ledger.keepGigabytes.', this.#limitBytes),
       gauge(
         'verbatim_disk_used_bytes',
         'What counts against that limit: ledgers, journals, evidence and log.',
@@ -182,7 +191,7 @@ async function pruneChannel(
   if (channel.pruneOldest === undefined) return { kind: 'channel-stopped', channel };
   try {
     const result = await channel.pruneOldest(bytes);
-    if (result.kind === 'needed') return { ...result, kind: 'blocks-needed', channel };
+    if (result.kind === 'needed') return { kind: 'blocks-needed', need: result, channel };
     if (result.kind === 'pruned') return undefined;
     if (result.kind === 'unsigned')
       return { kind: 'pruning-failed', channel, why: `it has no summary of them: ${result.why}` };

@@ -1,7 +1,7 @@
 /** The composition root of a REST orderer: its files, its channels, and its servers. */
 import { join } from 'node:path';
 import type { Log } from '../../observability/log.ts';
-import type { OrdererConfig } from '../../settings/config.ts';
+import { limitBytesOf, type OrdererConfig } from '../../settings/config.ts';
 import { findIgnoredSettings } from '../../settings/ignored-settings.ts';
 import { Host, readDiskSpace } from '../host.ts';
 import { certificateExpiryMetric, channelMetrics } from '../operations/host-metrics.ts';
@@ -68,7 +68,7 @@ export async function openOrderer(
     drain: () => host.drain(),
     reload: () => host.reload(),
     async close() {
-      diskLimit?.stop();
+      diskLimit.stop();
       await servers.close();
       await stopUpkeep();
       await registry.close();
@@ -76,16 +76,14 @@ export async function openOrderer(
   };
 }
 
-/** Undefined if the orderer has no such limit. */
 function startDiskLimit(
-  { ledger, home }: OrdererConfig,
+  { home }: OrdererConfig,
   { registry }: RestChannels,
   host: Host<OrdererConfig>,
   log: Log,
-): DiskLimit | undefined {
-  if (ledger.keepGigabytes === 0) return undefined;
+): DiskLimit {
   const limit = new DiskLimit({
-    limitBytes: ledger.keepGigabytes * 1e9,
+    limitBytes: () => limitBytesOf(host.settings.get()),
     channels: () =>
       registry.channels.map(({ hosted: { name, running }, folder }) => ({
         name,
@@ -116,7 +114,7 @@ export function openOrdererFiles(
     settings: config,
     readSettings: reloadConfig,
     findIgnored: () =>
-      findIgnoredSettings(config, {
+      findIgnoredSettings(withCurrentLimit(config, host.settings.get()), {
         isPruningAllowed: isPruningAllowed(),
         hasCertificateClients: host.clients?.hasCertificateClients === true,
       }),
@@ -131,3 +129,9 @@ export function openOrdererFiles(
   host.watchExpiry();
   return { host, getTls, peerFetch: peerFetchOf(host.settings, peerCredentials, log) };
 }
+
+/** The limit of the disk applies without a restart. */
+const withCurrentLimit = (atStart: OrdererConfig, { ledger }: OrdererConfig): OrdererConfig => ({
+  ...atStart,
+  ledger: { ...atStart.ledger, keepGigabytes: ledger.keepGigabytes },
+});

@@ -7,7 +7,7 @@ import type { Entry } from '../../../ledger/store/segment-entry.ts';
 import { makeChain } from '../../support/unsigned-chain.ts';
 
 /** A store with timers that never expire. It notes its writes in `written`. */
-function createStore(written: string[]): ChainStore {
+function createStore(written: string[], window = 256): ChainStore {
   const close = async (): Promise<void> => undefined;
   const none = (): void => undefined;
   return new ChainStore({
@@ -24,6 +24,7 @@ function createStore(written: string[]): ChainStore {
     },
     index: { close, height: 0, add: none, markDurable: none },
     setTimer: () => none,
+    window: () => window,
     recentBytes: () => 1 << 20,
   } as unknown as ChainStoreDependencies);
 }
@@ -44,4 +45,12 @@ t.test('chain store: many small blocks are written without waiting for the timer
   t.strictSame(written, ['blocks 96']);
   await store.close();
   t.strictSame(written, ['blocks 96', 'tip 96', 'blocks 4', 'tip 100']);
+});
+
+t.test('chain store: a small window does not wait for the timer either', async (t) => {
+  const written: string[] = [];
+  const store = createStore(written, 8);
+  for (const block of makeChain(4)) store.append(block);
+  t.strictSame(written, ['blocks 3']);
+  await store.close();
 });
