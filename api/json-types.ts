@@ -255,6 +255,7 @@ export const warning = object({
   code: enumOf(
     'file-rejected',
     'certificate-invalid',
+    'certificate-expiry',
     'setting-ignored',
     'disk-limit',
     'memory-limit',

@@ -19,7 +19,7 @@ import { LiveFiles } from '../files/live-files.ts';
 import type { Log } from '../observability/log.ts';
 import type { HostSettings } from '../settings/host-settings.ts';
 import { findChangedSettings, type IgnoredSetting } from '../settings/ignored-settings.ts';
-import { watchExpiry } from './certificate-expiry.ts';
+import { describeExpiry, expiryRemedy, watchExpiry } from './certificate-expiry.ts';
 import { memoryWarnings } from './channels/channel-memory.ts';
 import { accessPolicyOf, openClients } from './client-access.ts';
 import { deniedMetric, localMetrics, processMetrics } from './operations/host-metrics.ts';
@@ -253,6 +253,11 @@ function fileWarnings({ file: subject, rejection, certificate }: FileStatus): Wa
   if (certificate?.fault !== undefined) {
     const detail = `Clients may reject the certificate in use, from ${subject}: ${certificate.fault}.`;
     warnings.push({ code: 'certificate-invalid', subject, detail });
+  }
+  const expiry = certificate && describeExpiry(certificate);
+  if (expiry !== undefined) {
+    const detail = `The ${expiry} (${subject}). ${expiryRemedy}`;
+    warnings.push({ code: 'certificate-expiry', subject, detail });
   }
   return warnings;
 }
