@@ -2,7 +2,6 @@
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { type ChannelSettings, defaultSettings } from '../../ledger/config/settings.ts';
 import { faultModelNames } from '../../ledger/fault-model.ts';
-import type { ConfigChange } from '../../ledger/updates/update.ts';
 import {
   type Administration,
   accessTo,
@@ -11,7 +10,9 @@ import {
 } from '../channel/administration.ts';
 import {
   type ChannelAccess,
+  type CreateChange,
   changeConfig,
+  checkChange,
   fetchConfig,
   findAdministrator,
 } from '../channel/config-change.ts';
@@ -21,6 +22,7 @@ import {
   describeModelChange,
   describeNewCounters,
 } from '../channel/fault-model.ts';
+import { confirmFinalChanges, describeFinalChanges } from '../channel/final-changes.ts';
 import { counterSourceOf, nameCounters } from '../channel/rest-counters.ts';
 import { writersAfterAnyone } from '../channel/writers.ts';
 import { findResponders } from '../client/responders.ts';
@@ -45,10 +47,14 @@ const connectionTimeoutMs = 5_000;
 
 const manualHint = 'The table "Channel settings" in docs/settings.md explains each.';
 
+const limitHint =
+  '`verbatim network limit <gigabytes>` sets a limit for the disk, and fits these settings to it.';
+
 export const settingsCommand = channelCommand('settings')
   .description('show or change the settings of the channel, which are the same for all orderers')
   .argument('[name=value...]', 'settings to change')
   .addOption(countersOption())
+  .option('--yes', 'do not ask on a terminal before a change that cannot be undone')
   .addHelpText(
     'after',
     `\nWithout arguments, it lists all settings.\n${manualHint}\n\n${anyoneWarning}`,
@@ -66,7 +72,7 @@ export const settingsCommand = channelCommand('settings')
       throw new Failure('usage', '--counter needs faultModel=hybrid.');
     const change = async (administration: Administration) => {
       const access = accessTo(administration, flags.channel);
-      const changed = await changeSettings(access, requested, flags.counter);
+      const changed = await changeSettings(access, requested, flags);
       if (requested.faultModel !== undefined) await recordMembers(administration);
       return changed;
     };
@@ -76,6 +82,8 @@ export const settingsCommand = channelCommand('settings')
     printTable(Object.entries(config.settings).map(([name, value]) => ({ name, value })));
     if (before !== undefined && before.faultModel.name !== config.faultModel.name)
       console.log(`\n${describeModelChange(before.faultModel, config.faultModel)}`);
+    if (before?.settings.pruning === 'forbidden' && requested.pruning === 'allowed')
+      console.log(`\n${limitHint}`);
     for (const line of before ? describeNewCounters(before, config) : []) console.log(line);
     if (config.settings.writers === 'anyone') console.log(`\n${anyoneWarning}`);
     else if (writersNote !== undefined) {
@@ -109,7 +117,10 @@ type Changed = {
 async function changeSettings(
   access: Administration,
   requested: Partial<ChannelSettings>,
-  counters: NamedCounters | undefined,
+  {
+    counter: counters,
+    yes,
+  }: { readonly counter?: NamedCounters | undefined; readonly yes?: boolean },
 ): Promise<Changed> {
   const before = await fetchConfig(access.urls);
   const previous = before.settings;
@@ -121,7 +132,7 @@ async function changeSettings(
   if (faultModel !== 'byzantine' && previous.faultModel === 'byzantine')
     await requireSupport(access, 'faultModel');
   let writersNote: string | undefined;
-  await changeConfig(access, async (config): Promise<ConfigChange | undefined> => {
+  const createChange: CreateChange = async (config) => {
     const settings = withFittingBatches(requested, config.settings);
     const consenters =
       requested.faultModel === 'hybrid' && (await listCounters(access, config, counters));
@@ -135,7 +146,12 @@ async function changeSettings(
     const { writers, note } = writersAfterAnyone(config);
     writersNote = note;
     return { ...change, writers };
-  });
+  };
+  const finalChanges = describeFinalChanges(before.channel, previous, requested);
+  // Nobody is told of a change that would be refused.
+  if (finalChanges.length > 0) await checkChange(access, createChange);
+  await confirmFinalChanges(finalChanges, yes);
+  await changeConfig(access, createChange);
   return { before, writersNote };
 }
 

@@ -1,4 +1,6 @@
+import { spawnSync } from 'node:child_process';
 import t from 'tap';
+import { describeFinalChanges } from '../../cli/channel/final-changes.ts';
 import { parseSettings, withFittingBatches } from '../../cli/commands/settings.ts';
 import { defaultSettings } from '../../ledger/config/settings.ts';
 
@@ -29,3 +31,33 @@ t.test('network settings: batches shrink for small blocks and for listed writers
   t.equal(sizeAfter('writers=listed', 'batchEnvelopesMax=900'), 900);
   t.equal(sizeAfter('blockEnvelopesMax=3000'), undefined);
 });
+
+t.test('network settings: each change that cannot be undone is named', async (t) => {
+  const finalOf = (before: object, ...assignments: string[]) =>
+    describeFinalChanges('main', { ...defaultSettings, ...before }, parseSettings(assignments));
+  t.match(finalOf({ proofs: true }, 'proofs=false'), [/ends the transparency log .* for good/]);
+  t.match(finalOf({}, 'pruning=allowed', 'duplicateWindow=9'), [/Pruning/, /cannot be raised/]);
+  t.match(finalOf({ pruning: 'allowed' }, 'duplicateWindow=9'), [/cannot be raised/]);
+  t.strictSame(finalOf({}, 'proofs=false', 'duplicateWindow=9', 'window=8'), []);
+  t.strictSame(finalOf({ pruning: 'allowed' }, 'pruning=allowed', 'proofs=true'), []);
+});
+
+t.test(
+  'network settings: only a person at a terminal is asked before a final change',
+  async (t) => {
+    const module = new URL('../../cli/channel/final-changes.js', import.meta.url);
+    const confirm = (isTTY: boolean, input: string, isConfirmed = false) => {
+      const program = `process.stdin.isTTY = process.stdout.isTTY = ${isTTY};
+      const { confirmFinalChanges } = await import('${module}');
+      await confirmFinalChanges(['It is final.'], ${isConfirmed});`;
+      return spawnSync(process.execPath, ['--input-type=module', '-e', program], {
+        input,
+        encoding: 'utf8',
+      });
+    };
+    t.match(confirm(false, ''), { status: 0, stdout: /^$/, stderr: 'It is final.' });
+    t.match(confirm(true, '', true), { status: 0, stdout: /^$/ });
+    t.match(confirm(true, 'y\n'), { status: 0, stdout: 'Go on?' });
+    t.match(confirm(true, '\n'), { status: 1, stderr: 'Nothing was changed.' });
+  },
+);
