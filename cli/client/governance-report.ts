@@ -75,7 +75,9 @@ function describeRemoval(config: VerifiedConfig): string[] {
 async function compare(first: ChainSurvey, channel: ListedChannel): Promise<string[]> {
   const other = await surveyListed(first, channel).catch(() => undefined);
   if (other === undefined || other.doubt !== undefined)
-    return [`Too few orderers confirm the config of the channel ${channel.name}.`];
+    return [
+      `Too few orderers confirm the config of the channel ${channel.name}. \`verbatim status --channel ${channel.name}\` names the remedy.`,
+    ];
   const [ours, theirs] = [seatsOf(first.config), seatsOf(other.config)];
   const names = [...new Set([...ours.keys(), ...theirs.keys()])].filter(
     (name) => ours.get(name) !== theirs.get(name),

@@ -1,11 +1,15 @@
 /** The state of each orderer as it reports it itself, beside the config that the light client has found. */
 import type { ClusterJson, HealthJson, MemberJson } from '../../api/json-types.ts';
+import { attempt } from '../../base/attempt.ts';
 import { witnessedNumber, witnessesAmong } from '../../client/light/witnesses.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { expiryRemedy } from '../../orderer/host/certificate-expiry.ts';
 import { fetchCluster, fetchHealth, fetchJson, notReadyReasons } from '../network/health.ts';
-import { inChannelOf } from '../network/home.ts';
+import { apiUrl, findNetwork, inChannelOf, networkHome } from '../network/home.ts';
 import type { Providers } from '../supervisor/orderer-state.ts';
+import { Failure } from '../terminal/failure.ts';
 import { type ChainSurvey, surveyGiven, widenSurvey } from './chain-survey.ts';
+import { findExpiredCertificate } from './expired-certificates.ts';
 import { findResponders, type Responder, urlsOf } from './responders.ts';
 
 /** Readiness shown for a failed check of `/readyz`. The first failed one of this list counts. */
@@ -38,6 +42,7 @@ type ReachableOrderer = Pick<
   LocalState & {
     /** The failed checks, if it is not ready. */
     readonly why?: string;
+    readonly failedChecks?: readonly string[];
     readonly id: number;
     /** Of its program, and of the protocol between orderers. */
     readonly version: string;
@@ -56,7 +61,12 @@ type ReachableOrderer = Pick<
  */
 export type OrdererStatus =
   | (ReachableOrderer & { readonly lag: string })
-  | { readonly id: number; readonly readiness: 'unreachable' | 'not asked' };
+  | {
+      readonly id: number;
+      readonly readiness: 'unreachable' | 'not asked';
+      /** Set if an expired certificate is the cause. */
+      readonly why?: string;
+    };
 
 export type NetworkStatus = {
   readonly states: readonly OrdererStatus[];
@@ -74,7 +84,9 @@ export async function fetchNetworkStatus(
   urls: readonly string[],
   { withReasons = false } = {},
 ): Promise<NetworkStatus> {
-  await Promise.any(urls.map((url) => fetchCluster(url)));
+  await Promise.any(urls.map((url) => fetchCluster(url))).catch(async (error) => {
+    throw (await explainExpiries(urls)) ?? error;
+  });
   // The status is needed most when something is broken, so it does without a config if it must.
   const found = await surveyGiven(urls).then(widenSurvey, ({ message }: Error) => ({
     config: undefined,
@@ -103,7 +115,7 @@ export async function fetchNetworkStatus(
     reachable.map((state) => Number(state.height)),
     witnessCount - 1,
   );
-  const states = (config?.consenters ?? responders).map(({ id }, row): OrdererStatus => {
+  const toState = async ({ id }: { readonly id: number }, row: number): Promise<OrdererStatus> => {
     const orderer = reachable.find((state) => state.id === id);
     if (orderer) return { ...orderer, lag: String(Math.max(0, height - Number(orderer.height))) };
     if (responders.some((each) => each.id === id)) return { id, readiness: 'unreachable' };
@@ -112,9 +124,27 @@ export async function fetchNetworkStatus(
       const { connected, endpoint } = cluster.members.find((member) => member.id === id) ?? {};
       return connected && !(endpoint && asked.includes(inChannelOf(urls[0]!, endpoint)));
     });
-    return { id, readiness: elsewhere.length >= witnessCount ? 'not asked' : 'unreachable' };
-  });
+    if (elsewhere.length >= witnessCount) return { id, readiness: 'not asked' };
+    const why = withReasons && asked[0] && (await findExpiredCertificate(asked[0]));
+    return { id, readiness: 'unreachable', ...(why && { why }) };
+  };
+  const states = await Promise.all((config?.consenters ?? responders).map(toState));
   return { states, config, doubt, witnessCount, survey: found.config && found };
+}
+
+/** For the case that no orderer responds. Undefined if no certificate has expired. */
+async function explainExpiries(urls: readonly string[]): Promise<Failure | undefined> {
+  const network = attempt(() => findNetwork(networkHome()));
+  const describe = async (url: string): Promise<string[]> => {
+    const why = await findExpiredCertificate(url);
+    if (why === undefined) return [];
+    const id = network?.orderers.find((id) => inChannelOf(url, apiUrl(network, id)) === url);
+    return [`${id === undefined ? 'An orderer' : `Orderer ${id}`} cannot be asked: ${why}.`];
+  };
+  const lines = (await Promise.all(urls.map(describe))).flat();
+  return lines.length > 0
+    ? new Failure('unreachable', [...lines, expiryRemedy].join('\n'))
+    : undefined;
 }
 
 async function fetchOrdererStatus(
@@ -133,9 +163,12 @@ async function fetchOrdererStatus(
   const peers = members.filter((member) => member.connected && member.id !== id);
   const providers = Object.fromEntries(peers.map((peer) => [peer.id, peer.provider]));
   const why = withReasons && readiness !== 'ready' ? notReadyReasons(health) : '';
+  const failedChecks = Object.keys(health.checks).filter(
+    (name) => health.checks[name]!.status === 'fail',
+  );
   return {
     ...{ id, role, view, height, transactionsPerSecond, version, protocol, readiness, providers },
-    ...(why && { why }),
+    ...(why && { why, failedChecks }),
     ...(fastPath !== undefined && { fastPath }),
     ...(strictBlocks !== undefined && { strictBlocks }),
     ...(hardened !== undefined && { hardened }),

@@ -1,16 +1,21 @@
 /** The output of `verbatim status`: a table of the orderers, and sentences about what needs attention. */
 
 import { memberOf } from '../../ledger/config/consortium.ts';
+import { expiryRemedy, expiryWarningMs } from '../../orderer/host/certificate-expiry.ts';
 import { describeProviders } from '../supervisor/orderer-state.ts';
 import { describeFaultModel } from '../terminal/output.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
 import { describeSentToken } from './credentials.ts';
 import type { NetworkStatus, OrdererStatus } from './orderer-states.ts';
+import {
+  remedyForChecks,
+  remedyForLowDisk,
+  remedyForUnreachable,
+  remedyForWarning,
+} from './status-remedies.ts';
 
 type Reachable = Extract<OrdererStatus, { readonly role: unknown }>;
 
-const dayMs = 86_400_000;
-const expiryWarningDays = 14;
 const freeShareMin = 0.05;
 
 const isReachable = (state: OrdererStatus): state is Reachable => 'role' in state;
@@ -66,13 +71,19 @@ export function describeCounterUsers(
     return ids.length > 0 ? [`Counters ${text}: ${ids.join(', ')}.`] : [];
   };
   return [
-    ...describe(true, 'that run as the user of their orderer, and so do not protect against it'),
+    ...describe(
+      true,
+      'that run as the user of their orderer, and so do not protect against it',
+    ).map(
+      (note) =>
+        `${note} Give each a user of its own (docs/fault-models.md, "The trusted counter").`,
+    ),
     ...describe(false, 'that run as another user than their orderer'),
     ...describe(undefined, 'whose user is not known'),
   ];
 }
 
-/** Empty if there is no problem, or the table shows it already. */
+/** Each failure with its remedy. Empty if there is none. */
 export function statusNotes(status: NetworkStatus, nowMs: number): string[] {
   const { states, config, doubt } = status;
   const few = states.some(({ readiness }) => readiness === 'ready')
@@ -81,15 +92,20 @@ export function statusNotes(status: NetworkStatus, nowMs: number): string[] {
   const reachable = states.filter(isReachable);
   const notAsked = states.filter(({ readiness }) => readiness === 'not asked').map(({ id }) => id);
   const notes = [
-    ...(isOrdering(status) ? [] : [`Ordering has stopped: ${few}.`]),
-    ...reachable.flatMap((state) => notesOf(state, nowMs)),
+    ...(isOrdering(status) ? [] : [`Ordering has stopped: ${few}. See the remedies below.`]),
+    ...describeUnreachable(status),
+    ...reachable.flatMap((state) => notesOf(state, config, nowMs)),
     ...describeRefusedVersions(reachable, config),
     // The clients of a member are its own matter.
     ...(config?.consortium ? [] : describeClientLists(reachable)),
     ...(reachable.some(({ clientsDigest }) => clientsDigest)
       ? describeSentToken(config?.kind === 'fabric')
       : []),
-    ...(doubt ? [`The members and settings are not confirmed: ${doubt.replace(/\.$/, '')}.`] : []),
+    ...(doubt
+      ? [
+          `The members and settings are not confirmed: ${doubt.replace(/\.$/, '')}. Start the orderers that are down, and name all in VERBATIM_API.`,
+        ]
+      : []),
     ...(notAsked.length > 0
       ? [
           `The orderers ${notAsked.join(', ')} were not asked. Add their URLs to VERBATIM_API, separated by commas.`,
@@ -100,19 +116,38 @@ export function statusNotes(status: NetworkStatus, nowMs: number): string[] {
   return notes.map((note) => escapeForTerminal(Buffer.from(note)));
 }
 
-function notesOf(state: Reachable, nowMs: number): string[] {
-  const { id, why, warnings = [], disk, certificateExpires } = state;
-  const daysLeft = (Date.parse(certificateExpires ?? '') - nowMs) / dayMs;
+function describeUnreachable({ states, config }: NetworkStatus): string[] {
+  const unreachable = states.filter(({ readiness }) => readiness === 'unreachable');
+  // An orderer whose certificate has expired runs, and votes.
+  const expired = unreachable.flatMap(({ id, why }) =>
+    why === undefined ? [] : `Orderer ${id} cannot be asked: ${why}. ${expiryRemedy}`,
+  );
+  const ids = unreachable.flatMap(({ id, why }) => (why === undefined ? id : []));
+  if (ids.length === 0) return expired;
+  const hasQuorum = states.length - ids.length >= (config?.faultModel.quorum ?? 0);
+  const failure =
+    ids.length > 1
+      ? `The orderers ${ids.join(', ')} do not respond`
+      : `Orderer ${ids[0]} does not respond`;
+  return [...expired, `${failure}. ${remedyForUnreachable(ids, hasQuorum, config)}`];
+}
+
+function notesOf(state: Reachable, config: NetworkStatus['config'], nowMs: number): string[] {
+  const { id, why, failedChecks = [], warnings = [], disk, certificateExpires } = state;
+  // Earlier versions have no such warning.
+  const leftMs = warnings.some(({ code }) => code === 'certificate-expiry')
+    ? Number.POSITIVE_INFINITY
+    : Date.parse(certificateExpires ?? '') - nowMs;
   const isDiskLow =
     disk !== undefined && Number(disk.freeBytes) < freeShareMin * Number(disk.totalBytes);
   return [
-    why !== undefined && `Orderer ${id} is not ready: ${why}.`,
-    ...warnings.map(({ detail }) => `Orderer ${id}: ${detail}`),
-    daysLeft > 0 &&
-      daysLeft < expiryWarningDays &&
-      `Orderer ${id}: A certificate in the chain of its API expires at ${certificateExpires}.`,
+    state.readiness !== 'ready' &&
+      `Orderer ${id} is not ready: ${why ?? state.readiness}. ${remedyForChecks(failedChecks, config)}`,
+    ...warnings.map((each) => `Orderer ${id}: ${each.detail} ${remedyForWarning(each)}`.trimEnd()),
+    leftMs <= expiryWarningMs &&
+      `Orderer ${id}: One of its certificates ${leftMs > 0 ? 'expires' : 'expired'} at ${certificateExpires}. ${expiryRemedy}`,
     isDiskLow &&
-      `Orderer ${id}: Its disk has ${gigabytes(disk.freeBytes)} free, of ${gigabytes(disk.totalBytes)}.`,
+      `Orderer ${id}: Its disk has ${gigabytes(disk.freeBytes)} free, of ${gigabytes(disk.totalBytes)}. ${remedyForLowDisk(config)}`,
   ].filter((note) => note !== false);
 }
 

@@ -76,6 +76,7 @@ t.test(
       ['ready', 'not asked', 'not asked', 'unreachable'],
     );
     t.match(statusNotes({ states, witnessCount: 1 }, Date.now()), [
+      /^Orderer 4 does not respond/,
       /^The orderers 2, 3 were not asked.* VERBATIM_API/,
     ]);
   },

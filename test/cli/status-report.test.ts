@@ -30,7 +30,6 @@ t.test('status: says nothing more if all is well, also during an upgrade', async
   const states: OrdererStatus[] = [
     { id: 1, ...ready },
     { id: 2, ...earlier },
-    { id: 3, readiness: 'unreachable' },
   ];
   t.strictSame(statusNotes(statusOf(states), nowMs), []);
 });
@@ -86,7 +85,7 @@ t.test('status: names warnings, scarce space, a near expiry and different client
     { id: 3, ...ready, clientsDigest: 'b'.repeat(64) },
   ];
   t.match(statusNotes(statusOf(states), nowMs), [
-    /^Orderer 1: It is\\x1b\[2J bad\.$/,
+    /^Orderer 1: It is\\x1b\[2J bad\. Correct the file/,
     /^Orderer 1: Its disk has 1\.0 GB free, of 50\.0 GB/,
     /^Orderer 2: .* expires at 2030-01-06/,
     /different clients \(list aaaaaaaa at 1, 2; list bbbbbbbb at 3\)/,
@@ -114,7 +113,7 @@ t.test('status: fails, and says why, while no orderer is ready', async (t) => {
   t.match(await verbatim(['status'], environment), {
     code: 1,
     stdout:
-      /no quorum\n(.*\n)*\nOrdering has stopped.*\nOrderer 1 is not ready: .*no connection to 3/,
+      /no quorum\n(.*\n)*\nOrdering has stopped.*\n(.*\n)*Orderer 1 is not ready: .*no connection to 3.* Bring back/,
   });
   const { code, stdout } = await verbatim(['status', '--json'], environment);
   t.match([code, JSON.parse(stdout)[0]], [1, { readiness: 'no quorum', why: /no connection/ }]);
@@ -134,7 +133,7 @@ t.test('status: names the fault model of the config, and the users of the counte
   });
   t.match(notes, [
     /^Fault model: hybrid\. .* not against root/,
-    /do not protect against it: 2\.$/,
+    /do not protect against it: 2\. Give each a user/,
     /another user .*: 3\.$/,
     /not known: 1\.$/,
   ]);
