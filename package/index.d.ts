@@ -149,7 +149,7 @@ type MemberJson = {
 
 /** A fault of this orderer's files or settings. It does not affect readiness. */
 type WarningJson = {
-    readonly code: 'file-rejected' | 'certificate-invalid' | 'setting-ignored' | 'disk-limit' | 'memory-limit';
+    readonly code: 'file-rejected' | 'certificate-invalid' | 'certificate-expiry' | 'setting-ignored' | 'disk-limit' | 'memory-limit';
     /** The path of the file, the name of the setting, or `memory`. */
     readonly subject: string;
     /** Sentences with the cause and the remedy. */

@@ -6,7 +6,7 @@ import { fetchMembers } from '../channel/administration.ts';
 import { fetchInstallations } from '../client/installations.ts';
 import { fetchNetworkStatus } from '../client/orderer-states.ts';
 import { urlsOf } from '../client/responders.ts';
-import { faultModelNotes } from '../client/status-report.ts';
+import { faultModelNotes, statusNotes } from '../client/status-report.ts';
 import { requireHosts, withoutBrackets } from '../machine/addresses.ts';
 import { faultModelIn } from '../machine/network-file.ts';
 import { idsUpTo, orderersMax, requireOrdererCount } from '../machine/orderer-ids.ts';
@@ -48,6 +48,7 @@ import { accessCommands } from './access.ts';
 import { addressCommand, publishCommand } from './address.ts';
 import { administratorCommand } from './administrator.ts';
 import { channelsCommand } from './channels.ts';
+import { limitCommand } from './limit.ts';
 import { memberCommands } from './members.ts';
 import { refuseInConsortium } from './owner-commands.ts';
 import { type NetworkKind, processCommands } from './processes.ts';
@@ -253,10 +254,11 @@ async function fetchRows() {
 async function fetchNotes(): Promise<string[]> {
   const network = openNetwork(networkHome());
   const urls = network.orderers.map((id) => apiUrl(network, id));
-  const status = await fetchNetworkStatus(urls).catch(() => undefined);
+  const status = await fetchNetworkStatus(urls, { withReasons: true }).catch(() => undefined);
   if (status?.config === undefined) return [describeFaultModel(faultModelIn(network))];
   const { settings } = status.config;
   return [
+    ...statusNotes(status, Date.now()),
     ...(settings.hardened ? [] : [describeMissingSettings(settings, restRemedy())]),
     ...faultModelNotes(status),
   ];
@@ -324,6 +326,7 @@ for (const command of [
   channelsCommand,
   administratorCommand,
   settingsCommand,
+  limitCommand,
   writersCommand,
   allowCommand,
   addressCommand,

@@ -10,6 +10,7 @@ import { type Card, signCard } from '../../ledger/consortium/card.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { formatIntroduction, introductionFile } from '../../orderer/files/introduction.ts';
+import { writeLimit } from '../channel/disk-limit.ts';
 import { installOrderer, nextKeyFile, ownSettings, tlsFiles } from '../consortium/install.ts';
 import { hasKey, newOrdererFolder, provideCard, provideKey } from '../consortium/own-card.ts';
 import {
@@ -86,6 +87,8 @@ async function change(message: Message): Promise<void> {
       return start(folder);
     case 'address':
       return asOwner(folder, () => updateOverrides(folder, message.orderer, message.addresses));
+    case 'limit':
+      return writeLimit([folder], message.gigabytes);
     case 'use-next-key':
       await rename(nextKeyFile(folder), ordererKeyFile(folder));
       return syncEntry(folder);
@@ -103,7 +106,7 @@ function requireFittingMachine(message: Message, folder: string | undefined): vo
     );
   // A founder may still have the login, but the keys and clients here are now the member's.
   if (
-    ['card', 'install', 'files', 'start'].includes(message.kind) &&
+    ['card', 'install', 'files', 'start', 'limit'].includes(message.kind) &&
     findOwnCard(unitHome)?.memberKey
   )
     throw new Failure(

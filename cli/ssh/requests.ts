@@ -35,6 +35,8 @@ export type Request =
   | InstallRequest
   | { readonly kind: 'files' | 'start'; readonly files: SharedFiles }
   | { readonly kind: 'address'; readonly orderer: number; readonly addresses: TypedAddresses }
+  /** Sets `ledger.keepGigabytes`. */
+  | { readonly kind: 'limit'; readonly gigabytes: number }
   /** Answers with a card of the installed orderer that has this name. */
   | { readonly kind: 'identify'; readonly name: string; readonly addresses: Addresses }
   | { readonly kind: 'create-next-key' | 'use-next-key'; readonly id: number }

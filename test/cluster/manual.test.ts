@@ -238,8 +238,12 @@ t.test('manual: the steps for one owner work as pasted', { skip }, async (t) => 
   await requireOrdering(t, site, 'after the upgrade');
   t.match(await atAdministrator(site, 'verify chain'), { code: 0 });
   t.match(await atAdministrator(site, 'submit --channel trade < ca.crt'), { code: 0 });
-  t.match(await atAdministrator(site, 'network settings pruning=allowed'), { code: 0 });
-  await site.paste('Size a disk');
+  await site.paste('Pruning');
+  const limited = await atAdministrator(site, 'network limit 0.5');
+  t.match(limited, {
+    code: 0,
+    stdout: /Channel trade keeps.*\nEach orderer stores at most 0.5 GB/,
+  });
   await requireOrdering(t, site, 'with small windows');
   // `manual-by-hand.test.ts` has the settings of an upgraded network.
   const unused = site.unused.filter((name) => !/coordination|fast path|Strict|Hardened/.test(name));

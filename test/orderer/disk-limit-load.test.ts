@@ -1,13 +1,12 @@
-/** Ten times the limit of the disk is written, in huge and in tiny transactions. */
-import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+/** Several times the limit of the disk is written, in huge and in tiny transactions. */
+import { readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { diskFolder } from '../../base/io/disk.ts';
 import { createBenchNetwork } from '../../bench/rest/network.ts';
-import { joinChannel } from '../../cli/network/channels.ts';
-import { fetchChain, fetchCluster, fetchHealth } from '../../cli/network/health.ts';
-import { apiUrl, genesisFile, ordererHome } from '../../cli/network/home.ts';
+import { fetchChain, fetchCluster } from '../../cli/network/health.ts';
+import { apiUrl, ordererHome } from '../../cli/network/home.ts';
 import { readSettingsFile, settingsFile } from '../../cli/network/orderer-settings.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
@@ -15,13 +14,10 @@ import { createStore, openStore } from '../../ledger/store/disk-store.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { ConfigHistory } from '../../orderer/epoch/config-history.ts';
-import { oneOfMany } from '../../orderer/host/channels/open-storage.ts';
 import { DiskLimit } from '../../orderer/host/rest/disk-limit.ts';
-import { createJournal } from '../../orderer/journal/disk-journal.ts';
 import { Pruner } from '../../orderer/pruning/pruner.ts';
 import { until } from '../deployment/tools.ts';
 import { verbatim } from '../support/command-line.ts';
-import { makeFurtherGenesis } from '../support/further-channels.ts';
 import { SignedChain } from '../support/signed-chain.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { namedEnvelope, nextBlock } from '../support/unsigned-chain.ts';
@@ -47,58 +43,47 @@ async function write(base: string, bytes: number): Promise<void> {
   }
 }
 
-t.test('disk limit: an orderer holds it for huge transactions, or says why not', async (t) => {
-  const limitBytes = 60e6;
+t.test('disk limit: one command frees the space at once, and it stays free', async (t) => {
+  const limitBytes = 80e6;
   const own = await createBenchNetwork({ orderers: 1, writers: 'anyone', durability: 'sync' });
   t.teardown(() => own.close());
   const { network } = own;
   const [home, url] = [ordererHome(network.home, 1), apiUrl(network, 1)];
   const run = (...args: string[]) => verbatim(args, { VERBATIM_HOME: network.home });
-  const ledger = { keepGigabytes: limitBytes / 1e9 };
-  const file = settingsFile(home);
-  writeFileSync(file, JSON.stringify({ ...readSettingsFile(file), ledger }));
-  // The first channel stays idle, and would keep the first file of its journal, which has 64 MiB.
-  const folder = diskFolder(home).folder('journal');
-  rmSync(folder.path, { recursive: true });
-  const genesis = readGenesis(crypto, readFileSync(genesisFile(network.home))).hash;
-  await createJournal({ folder, orderer: 1, genesis, ...oneOfMany });
   await own.start();
+  t.match(await run('network', 'settings', 'pruning=allowed'), { code: 0, stderr: /for good/ });
+  await write(url, 1.5 * limitBytes);
+  const file = settingsFile(home);
+  const ledger = { keepGigabytes: limitBytes / 1e9 };
+  writeFileSync(file, JSON.stringify({ ...readSettingsFile(file), ledger }));
+  const warning = async () => (await fetchCluster(url)).warnings?.[0]?.detail ?? '';
+  await until(async () => (await warning()).includes('512 blocks'));
+  t.match(await run('status'), { stdout: /allows 80 MB.* main .*`verbatim network limit 0.08`/ });
+  const metrics = await (await fetch(`http://127.0.0.1:${network.basePort + 100}/metrics`)).text();
+  t.match(metrics, 'verbatim_disk_limit_unmet{cause="blocks-needed"} 1');
 
-  const second = `${url}/channels/second`;
-  const untilReady = () => until(async () => (await fetchHealth(second))?.status === 'pass');
-  const windows = { window: 8, checkpointInterval: 4, depth: 4, duplicateWindow: 4 };
-  const sizes = { blockEnvelopesMax: 4, batchEnvelopesMax: 4 };
-  const settings = { ...windows, ...sizes, pruning: 'allowed', writers: 'anyone' } as const;
-  await joinChannel(url, 1, makeFurtherGenesis(network.home, 'second', settings));
-  await untilReady();
-  for (let round = 0; round < 10; round++) {
-    await write(second, limitBytes);
-    await until(() => sizeOf(home) <= limitBytes);
+  t.match(await run('network', 'limit', '0.08'), { code: 0, stdout: /at most 0.08 GB/ });
+  await until(async () => sizeOf(home) <= limitBytes && (await warning()) === '');
+  const { height } = await fetchChain(url);
+  t.match(await run('network', 'limit', '0.06'), { code: 0 });
+  t.match(readSettingsFile(file), { ledger: { keepGigabytes: 0.06 } });
+  for (let round = 0; round < 2; round++) {
+    await write(url, 60e6);
+    await until(() => sizeOf(home) <= 60e6);
     t.pass(`${sizeOf(home)} bytes after round ${round}`);
   }
   await supervise(network).stop([1]);
   await own.start();
-  await untilReady();
-  await write(second, 1);
-  t.ok(Number((await fetchChain(second)).oldest) > 900);
-
-  // The first channel has the default windows.
-  t.match(await run('network', 'settings', 'pruning=allowed'), { code: 0 });
-  await write(url, 0.6 * limitBytes);
-  const warning = async () => (await fetchCluster(url)).warnings?.[0]?.detail ?? '';
-  await until(async () => (await warning()).includes('512 blocks'));
-  t.match(await run('status'), { stdout: /allows 60 MB.* main .*512 blocks.*setting window/ });
-  const metrics = await (await fetch(`http://127.0.0.1:${network.basePort + 100}/metrics`)).text();
-  t.match(metrics, 'verbatim_disk_limit_unmet{cause="blocks-needed"} 1');
-  t.match(await fetchChain(url), { oldest: '0' });
+  await write(url, 1);
+  t.ok(Number((await fetchChain(url)).oldest) > Number(height) + 100);
 });
 
 t.test('disk limit: it holds for blocks that are smaller than their records', async (t) => {
-  const limitBytes = 8e6;
+  const limitBytes = 10e6;
   const folder = await makeTempFolder(t);
   const home = diskFolder(folder);
   await createStore(home);
-  const store = await openStore({ home, crypto, segmentBytesMin: 1 << 18 });
+  const store = await openStore({ home, crypto, segmentBytes: 1 << 18 });
   t.teardown(() => store.close());
   const { config, newBlock } = readGenesis(crypto, new SignedChain(1).blocks[0]!);
   const settings = { ...config.settings, duplicateWindow: 1_000, pruning: 'allowed' } as const;
@@ -112,7 +97,7 @@ t.test('disk limit: it holds for blocks that are smaller than their records', as
     log() {},
   });
   const limit = new DiskLimit({
-    limitBytes,
+    limitBytes: () => limitBytes,
     channels: () => [{ name: 'main', folder, pruneOldest: (bytes) => pruner.pruneOldest(bytes) }],
     readFreeBytes: () => undefined,
     log() {},

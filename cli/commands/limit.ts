@@ -1,0 +1,127 @@
+/** `verbatim network limit`: sets one limit for the disk of each orderer. */
+import { InvalidArgumentError } from 'commander';
+import { attempt } from '../../base/attempt.ts';
+import { toHex } from '../../base/text.ts';
+import { configsUpTo } from '../../client/light/configs.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { accessTo, administer, type Survey, surveyNetwork } from '../channel/administration.ts';
+import { changeConfig, checkChange, fetchConfig } from '../channel/config-change.ts';
+import { type ChannelFit, fitChannels, writeLimit } from '../channel/disk-limit.ts';
+import { confirmFinalChanges, describeFinalChanges } from '../channel/final-changes.ts';
+import { fetchConfigs, fetchFurtherChannels } from '../channel/network-channels.ts';
+import { findInstalledFolders, listOrdererFolders } from '../machine/unit.ts';
+import { findNetwork } from '../network/home.ts';
+import { ask, onEach } from '../ssh/connection.ts';
+import { chainOf } from '../ssh/machines.ts';
+import { Failure } from '../terminal/failure.ts';
+import { exampleHelp } from '../terminal/output.ts';
+import { changeCommand } from './change-command.ts';
+
+const gigabytesMax = 1e6;
+
+function parseGigabytes(text: string): number {
+  const gigabytes = /^\d*\.?\d+$/.test(text) ? Number(text) : 0;
+  if (gigabytes > 0 && gigabytes <= gigabytesMax) return gigabytes;
+  throw new InvalidArgumentError(
+    `It must be a number above 0 and up to ${gigabytesMax}, such as 500 or 0.5.`,
+  );
+}
+
+export const limitCommand = changeCommand('limit')
+  .description(
+    'limit what each orderer stores, by deleting its oldest blocks; no restart is needed',
+  )
+  .argument('<gigabytes>', 'for all channels of an orderer together', parseGigabytes)
+  .option('--yes', 'do not ask on a terminal before pruning is allowed')
+  .addHelpText(
+    'after',
+    '\nIt allows pruning in all channels, which cannot be undone, and fits their windows to the limit.\nRun it again after adding a channel.',
+  )
+  .addHelpText('after', exampleHelp('verbatim network limit 500'))
+  .action((gigabytes, { key, yes }) =>
+    administer(key, async (administration) => {
+      const survey = await surveyNetwork(administration);
+      const configs = await fetchConfigs(survey, await fetchFurtherChannels(survey));
+      const fits = fitChannels(configs, gigabytes);
+      if (survey.config.consortium === undefined) await limitAll(survey, fits, gigabytes, yes);
+      else await limitOwnOrderer(survey, fits, gigabytes);
+    }),
+  );
+
+async function limitAll(
+  survey: Survey,
+  fits: readonly ChannelFit[],
+  gigabytes: number,
+  isConfirmed: boolean | undefined,
+): Promise<void> {
+  const changes = fits.map(({ config: { channel } }, index) => ({
+    access: accessTo(survey, index === 0 ? undefined : channel),
+    // From the config that is in force when it is submitted.
+    create(config: ChannelConfig) {
+      const settings = fitChannels([config], gigabytes / fits.length)[0]!.change;
+      return settings && { settings };
+    },
+  }));
+  for (const { access, create } of changes) await checkChange(access, create);
+  await confirmFinalChanges(
+    fits.flatMap(({ config, change = {} }) =>
+      describeFinalChanges(config.channel, config.settings, change),
+    ),
+    isConfirmed,
+  );
+  // The limit comes first, so that the files that the new configs begin are small.
+  const elsewhere = await limitOrderers(survey, gigabytes);
+  for (const { access, create } of changes) await changeConfig(access, create);
+  console.log(fits.flatMap(({ notes }) => notes).join('\n'));
+  console.log(
+    elsewhere.length === 0
+      ? `Each orderer stores at most ${gigabytes} GB.`
+      : `The settings of the orderers ${elsewhere.join(', ')} are on other machines. Unless they have it already, add "ledger": { "keepGigabytes": ${gigabytes} } to the orderer.json of each.`,
+  );
+}
+
+/** Returns the orderers whose settings this machine cannot change. */
+async function limitOrderers(
+  { home, local, config, urls }: Survey,
+  gigabytes: number,
+): Promise<number[]> {
+  const ids = config.consenters.map(({ id }) => id);
+  const network = local ?? findNetwork(home);
+  // With VERBATIM_API, the folders here may be those of another network.
+  if (network === undefined || (local === undefined && !(await isNetworkOf(home, urls))))
+    return ids;
+  // On several machines, these folders are the models for new orderers.
+  await writeLimit(listOrdererFolders(home), gigabytes);
+  if (network.hosts === undefined) return [];
+  const destinations = ids.flatMap((id) => network.ssh?.[id] ?? []);
+  await onEach(destinations, (each) => ask(each, chainOf(home), { kind: 'limit', gigabytes }));
+  return ids.filter((id) => network.ssh?.[id] === undefined);
+}
+
+const isNetworkOf = async (home: string, urls: readonly string[]): Promise<boolean> =>
+  attempt(() => chainOf(home)) === toHex(configsUpTo(await fetchConfig(urls))[0]!.hash);
+
+/** Each member has a limit of its own, and the members decide the channel settings together. */
+async function limitOwnOrderer({ home }: Survey, fits: readonly ChannelFit[], gigabytes: number) {
+  const folders = findInstalledFolders(home);
+  if (folders.length === 0)
+    throw new Failure(
+      'usage',
+      "Run this on a member's server: each member has a limit of its own.",
+    );
+  await writeLimit(folders, gigabytes);
+  // Another member may have a lower limit, so no window is raised.
+  const proposals = fits.flatMap(({ config: { channel, settings }, change }, index) => {
+    const needed = Object.entries(change ?? {}).filter(([name, value]) =>
+      name === 'pruning' ? settings.pruning !== value : Number(value) < settings[name as 'window'],
+    );
+    const assignments = needed.map(([name, value]) => `${name}=${value}`).join(' ');
+    const option = index === 0 ? '' : ` --channel ${channel}`;
+    return assignments ? `  verbatim propose settings${option} ${assignments}` : [];
+  });
+  if (proposals.length === 0) return console.log(`This orderer stores at most ${gigabytes} GB.`);
+  throw new Failure(
+    'unfinished',
+    `This orderer has a limit of ${gigabytes} GB. It holds once the members have approved:\n${proposals.join('\n')}`,
+  );
+}
