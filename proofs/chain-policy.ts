@@ -1,11 +1,17 @@
 /**
- * Derives the identity of a channel's log, and its policy, from the configs of the chain. Each consenter is
- * both a log and a witness: the one that serves a checkpoint signs it, and a quorum cosigns it. Every quorum
- * includes a correct orderer, which cosigns only what it has computed itself from certified blocks.
+ * Derives the identity of a channel's log, and its policy, from the configs of the chain. Each consenter is a
+ * witness, and a quorum of them cosigns a checkpoint. Every quorum includes a correct orderer, which cosigns only
+ * what it has computed itself from certified blocks.
+ *
+ * Other tools expect a log to have one key for ever, so all orderers also sign with a shared key. A faulty orderer
+ * has that key in any case, so nothing rests on it, and it needs no distribution: it is a hash of the payload that
+ * begins the log. Nobody can guess that payload from checkpoints, tiles and policies. So those who have only these,
+ * such as the readers of a public witness, cannot send that witness a false checkpoint.
  */
 import { toHex } from '../base/text.ts';
 import type { ChannelConfig } from '../ledger/config/config.ts';
 import type { Consenter } from '../ledger/config/membership.ts';
+import { publicKeyOfSeed } from '../ledger/ed25519-seed.ts';
 import { describeTolerance } from '../ledger/fault-model.ts';
 import { parsePublicKey } from '../ledger/public-key.ts';
 import type { BlockNumber } from '../ledger/types.ts';
@@ -19,6 +25,8 @@ export type LogIdentity = {
   readonly origin: string;
   readonly block: BlockNumber;
   readonly blockHash: Uint8Array;
+  /** Of the shared key. */
+  readonly seed: Uint8Array;
 };
 
 /**
@@ -27,6 +35,9 @@ export type LogIdentity = {
  */
 export const originPrefix = 'verbatim/log/';
 
+/** The name of a consenter as a witness is this prefix and its id. */
+export const ordererNamePrefix = 'verbatim/orderer/';
+
 export const proofsOffCause = 'the channel setting proofs is off';
 
 /** The log under the last of these configs, which are all of the chain up to it. Undefined if there is none. */
@@ -34,7 +45,15 @@ export function identifyLog(configs: readonly ChannelConfig[]): LogIdentity | un
   const first = configs[configs.findLastIndex(({ settings }) => !settings.proofs) + 1];
   if (first === undefined) return undefined;
   const origin = `${originPrefix}${first.channel}/${toHex(first.hash)}`;
-  return { origin, block: first.block, blockHash: first.hash };
+  return { origin, block: first.block, blockHash: first.hash, seed: first.logSeed! };
+}
+
+/** By seed. A derivation takes milliseconds, and a client formats the policy for each proof. */
+const sharedPublicKeys = new WeakMap<Uint8Array, Uint8Array>();
+
+export function sharedKey(sha256: Sha256, { origin, seed }: LogIdentity): NoteKey {
+  if (!sharedPublicKeys.has(seed)) sharedPublicKeys.set(seed, publicKeyOfSeed(seed));
+  return noteKey(sha256, origin, 'log', sharedPublicKeys.get(seed)!);
 }
 
 export function consenterKey(
@@ -43,7 +62,7 @@ export function consenterKey(
   { id, identity }: Consenter,
   role: KeyRole,
 ): NoteKey {
-  const name = role === 'log' ? origin : `verbatim/orderer/${id}`;
+  const name = role === 'log' ? origin : `${ordererNamePrefix}${id}`;
   return noteKey(sha256, name, role, parsePublicKey(identity)!.bytes);
 }
 
@@ -55,15 +74,16 @@ export function formatPolicy(
   const [log, config] = [identifyLog(configs), configs.at(-1)];
   if (log === undefined || config === undefined) return undefined;
   const { channel, block, consenters, faultModel } = config;
-  const keyOf = (consenter: Consenter, role: KeyRole): string =>
-    formatKey(consenterKey(sha256, log.origin, consenter, role));
+  const keyOf = (consenter: Consenter): string =>
+    formatKey(consenterKey(sha256, log.origin, consenter, 'witness'));
   const nameOf = ({ id }: Consenter): string => `orderer-${id}`;
   return [
     `# Channel ${channel} under the config of block ${block}, in the fault model ${faultModel.name}.`,
     `# ${describeTolerance(faultModel)}`,
     ...describeRestarts(config).map((line) => `# ${line}`),
-    ...consenters.map((consenter) => `log ${keyOf(consenter, 'log')}`),
-    ...consenters.map((consenter) => `witness ${nameOf(consenter)} ${keyOf(consenter, 'witness')}`),
+    '# Only the quorum proves a checkpoint. Each reader of the configs can sign with the next key.',
+    `log ${formatKey(sharedKey(sha256, log))}`,
+    ...consenters.map((consenter) => `witness ${nameOf(consenter)} ${keyOf(consenter)}`),
     `group orderers ${faultModel.quorum} ${consenters.map(nameOf).join(' ')}`,
     'quorum orderers\n',
   ].join('\n');

@@ -7,9 +7,10 @@ import type { Crypto } from '../ledger/crypto-interface.ts';
 import { concat, equalBytes, toUtf8 } from '../ledger/protobuf.ts';
 import { ed25519Pem } from '../ledger/public-key.ts';
 import { type Restarted, restartsOf } from '../ledger/verify/restarts.ts';
+import { ordererNamePrefix } from './chain-policy.ts';
 import { hashBytes } from './merkle.ts';
 import { hasQuorum, type Policy, parsePolicy } from './policy.ts';
-import { type Note, type NoteKey, parseNote } from './signed-note.ts';
+import { type Note, type NoteKey, noteKey, parseNote } from './signed-note.ts';
 import { InvalidText, parseBase64, parseDecimal, type Rejected, toVerdict } from './text-format.ts';
 
 export type Checkpoint = {
@@ -75,7 +76,8 @@ export function openCheckpoint(crypto: Crypto, text: string, policy: Policy): Co
   const logs = policy.logs.filter(({ name }) => name === checkpoint.origin);
   if (logs.length === 0)
     throw new InvalidText('the checkpoint belongs to another log than the policy');
-  const isSignedByLog = logs.filter((key) => hasSigned(crypto, note, key)).length > 0;
+  const logKeys = [...logs, ...findEarlierLogKeys(crypto, note, checkpoint.origin, policy)];
+  const isSignedByLog = logKeys.filter((key) => hasSigned(crypto, note, key)).length > 0;
   const cosigners = [...policy.witnesses]
     .filter(([, key]) => hasSigned(crypto, note, key))
     .map(([name]) => name);
@@ -108,4 +110,22 @@ function isValidSignature(crypto: Crypto, key: NoteKey, text: string, bytes: Uin
   if (bytes.length < timeBytes) return false;
   const seconds = new DataView(bytes.buffer, bytes.byteOffset).getBigInt64(0);
   return seconds >= 0 && publicKey.verify(cosignedBytes(text, seconds), bytes.subarray(timeBytes));
+}
+
+/**
+ * In version 0.4, only the orderer that served a checkpoint signed it as the log. Today's policy lists the shared key
+ * instead, which each orderer has. So under it, an orderer's own key is worth as much for such a checkpoint.
+ */
+function findEarlierLogKeys(
+  { sha256 }: Crypto,
+  { signatures }: Note,
+  origin: string,
+  { logs, witnesses }: Policy,
+): NoteKey[] {
+  if (signatures.filter(({ name }) => name === origin).length !== 1) return [];
+  const keys = [...witnesses.values()]
+    .filter(({ name }) => name.startsWith(ordererNamePrefix))
+    .map(({ publicKey }) => noteKey(sha256, origin, 'log', publicKey));
+  const isListed = (key: NoteKey) => logs.some((log) => equalBytes(log.publicKey, key.publicKey));
+  return keys.some(isListed) ? [] : keys;
 }

@@ -32,6 +32,7 @@ import {
   getMessage,
   getRepeatedBytes,
   getUint,
+  toUtf8,
 } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { layouts } from '../protobuf-layouts.ts';
@@ -55,6 +56,8 @@ export type ChannelConfig = NextConfig & {
   readonly hash: Uint8Array;
   /** True if Fabric's own orderers ordered that block, so that they may have ordered the next ones. */
   readonly isOrderedByFabric: boolean;
+  /** With the setting `proofs`: the private key of a log that begins with this block (`proofs/chain-policy.ts`). */
+  readonly logSeed?: Uint8Array;
 };
 
 /** A config whose block does not exist yet. */
@@ -138,12 +141,14 @@ export function channelConfig(crypto: Crypto, configBlockBytes: Uint8Array): Cha
   const [envelope = empty, ...others] = block?.data ?? [];
   if (!block || others.length > 0) throw new Error('not a config block');
   const { number } = block.header;
-  const config = readConfig(crypto, getBytes(envelope, proto.Envelope.payload), timeOfBlock(block));
+  const payload = getBytes(envelope, proto.Envelope.payload);
+  const config = readConfig(crypto, payload, timeOfBlock(block));
   return {
     ...config,
     block: number,
     hash: Uint8Array.from(headerHash(crypto.sha256, block.header)),
     isOrderedByFabric: number > 0 && isSignedByFabric(config, parseCertificate(block.metadata)),
+    ...(config.settings.proofs && { logSeed: crypto.sha256(toUtf8('verbatim/shared-key/1\n'), payload) }),
   };
 }
 

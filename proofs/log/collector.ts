@@ -2,8 +2,11 @@
  * Collects the cosignatures of a quorum for a checkpoint, and signs it as the log. It does so only when a reader
  * asks, and all readers share the result: one checkpoint proves all entries below its size.
  */
+import { signerFromPem } from '../../ledger/crypto/node.ts';
+import type { Signer } from '../../ledger/crypto-interface.ts';
+import { privateKeyPemOfSeed } from '../../ledger/ed25519-seed.ts';
 import { toUtf8 } from '../../ledger/protobuf.ts';
-import { consenterKey } from '../chain-policy.ts';
+import { consenterKey, sharedKey } from '../chain-policy.ts';
 import { cosignedBytes, encodeCosignature } from '../checkpoint.ts';
 import { isRefusal, type Refusal, unavailable } from '../log-reads.ts';
 import { formatNote, type KeyRole } from '../signed-note.ts';
@@ -31,6 +34,7 @@ export class Collector {
   readonly #parts: EpochParts;
   readonly #witness: Witness;
   readonly #reportedDissenters = new Set<number>();
+  #sharedSigner: Signer | undefined;
   #newest: SignedCheckpoint | undefined;
   #round: Round | undefined;
   #attempt: Promise<Refusal | undefined> | undefined;
@@ -112,9 +116,15 @@ export class Collector {
   #sign({ own: { height, size, root, text, seconds }, signatures }: Round): SignedCheckpoint {
     const { keeper, membership, services } = this.#parts;
     const { consenters, faultModel } = membership.config;
+    const { sha256 } = services.crypto;
     const keyOf = (peer: number, role: KeyRole) =>
-      consenterKey(services.crypto.sha256, keeper.log.origin, consenters[peer]!, role);
-    const ofLog = { ...keyOf(membership.self, 'log'), bytes: membership.signer.sign(toUtf8(text)) };
+      consenterKey(sha256, keeper.log.origin, consenters[peer]!, role);
+    this.#sharedSigner ??= signerFromPem(privateKeyPemOfSeed(keeper.log.seed));
+    const ofLog = [
+      { ...sharedKey(sha256, keeper.log), bytes: this.#sharedSigner.sign(toUtf8(text)) },
+      // Policies of version 0.4 list the orderers' own keys instead.
+      { ...keyOf(membership.self, 'log'), bytes: membership.signer.sign(toUtf8(text)) },
+    ];
     const cosignatures = [...signatures]
       .slice(0, faultModel.quorum)
       .sort(([a], [b]) => a - b)
@@ -122,6 +132,6 @@ export class Collector {
         ...keyOf(peer, 'witness'),
         bytes: encodeCosignature(seconds, bytes),
       }));
-    return { height, size, root, note: formatNote({ text, signatures: [ofLog, ...cosignatures] }) };
+    return { height, size, root, note: formatNote({ text, signatures: [...ofLog, ...cosignatures] }) };
   }
 }

@@ -4,6 +4,8 @@
  */
 import { parseBlock } from '../../ledger/block.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { formatPolicy, identifyLog } from '../../proofs/chain-policy.ts';
 import { verifyCheckpoint } from '../../proofs/checkpoint.ts';
 import { treeFolderName } from '../../proofs/log/tree-files.ts';
@@ -85,6 +87,12 @@ export class LogChecker {
     for (const answer of this.#answers) this.#checkAnswer(answer);
   }
 
+  /** The orderers' signatures are simulated, and that of the shared key is real. */
+  get #crypto(): Crypto {
+    const { keys } = this.#cluster;
+    return { ...nodeCrypto, publicKey: (pem) => keys.publicKey(pem) ?? nodeCrypto.publicKey(pem) };
+  }
+
   get #blocks(): Uint8Array[] {
     const { genesisBlock, checker } = this.#cluster;
     return [genesisBlock, ...checker.blocksByEpoch().flatMap(({ blocks }) => blocks)];
@@ -105,7 +113,7 @@ export class LogChecker {
     const policy = formatPolicy(keys.sha256, configs);
     if (policy === undefined) return undefined;
     if (isRefusal(proof)) return proof.why;
-    const verdict = verifyProof(keys, formatProof(proof, data.at(-1)!), policy);
+    const verdict = verifyProof(this.#crypto, formatProof(proof, data.at(-1)!), policy);
     if (!verdict.ok) return verdict.why;
     if (verdict.block !== block) this.#cluster.addFailure(`orderer ${id} proves another block`);
     this.#answers.push({ note: proof.checkpoint, configs });
@@ -118,7 +126,7 @@ export class LogChecker {
     const { keys } = cluster;
     for (let count = configs.length; count > 0; count--) {
       const inForce = configs.slice(0, count);
-      const verdict = verifyCheckpoint(keys, note, formatPolicy(keys.sha256, inForce) ?? '');
+      const verdict = verifyCheckpoint(this.#crypto, note, formatPolicy(keys.sha256, inForce) ?? '');
       if (!verdict.ok) continue;
       const entries = this.#blocks.slice(identifyLog(inForce)!.block).flatMap(entriesOf);
       if (
