@@ -15,6 +15,7 @@
  *        and tells its read index (`deliver/read-index.ts`)
  *    10  supports the channel setting `proofs`, and cosigns checkpoints of its log (`proofs/log/messages.ts`)
  *    11  supports the channel setting `hardened`
+ *    12  cosigns checkpoints with the current time (`proofs/log/witness.ts`)
  *
  * An orderer treats unknown bytes as an attack, so a change of the protocol follows three rules.
  * `test/cluster/upgrade.test.ts` upgrades a running network to a made-up version that follows them.
@@ -30,7 +31,7 @@ import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 import { recordKinds } from './record-kinds.ts';
 
-export const newestProtocol = 11;
+export const newestProtocol = 12;
 export const oldestProtocol = 1;
 
 /** The first protocol with the fast path and block signatures on demand. */
@@ -52,6 +53,9 @@ export const echoProtocolMin = 9;
 
 /** The first protocol with the frames `readIndexRequest` and `readIndexResponse`. */
 export const readIndexProtocolMin = 9;
+
+/** The first protocol with the log's messages `timed-request` and `timed-cosignature`. */
+export const timedCosignatureProtocolMin = 12;
 
 type GatedSettings = {
   readonly hardened: boolean;

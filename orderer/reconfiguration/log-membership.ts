@@ -1,6 +1,7 @@
 /** Connects the transparency log (`proofs/`) and the summaries (`pruning/`) to the channel of an epoch. */
 import type { Membership } from '../../proofs/log/services.ts';
 import type { Channel } from '../channel/channel.ts';
+import { timedCosignatureProtocolMin } from '../encoding/protocol-versions.ts';
 
 /** Undefined if this orderer is not a consenter. */
 export function membershipOf(channel: Channel, frameKind: number): Membership | undefined {
@@ -16,5 +17,6 @@ export function membershipOf(channel: Channel, frameKind: number): Membership | 
       transport.flush();
     },
     onHeight: (callback) => deliver.subscribe(callback),
+    isEarlierVersion: (peer) => transport.peerInfo(peer).protocol < timedCosignatureProtocolMin,
   };
 }

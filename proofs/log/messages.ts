@@ -1,6 +1,6 @@
 /**
  * What orderers send each other for the log. Each message is one frame of the control lane, and begins with its
- * kind u8. Heights and block numbers are big-endian u64.
+ * kind u8. Heights, block numbers and seconds since 1970 are big-endian u64.
  *
  *     1  cosignature-request  height
  *     2  cosignature          height · Ed25519 signature
@@ -8,8 +8,10 @@
  *     4  start                the state of a tree (`tree-state.ts`)
  *     5  proof-request        block number · block number of the signed start
  *     6  proven-start         length of the path u8 · path · the first entry after the start · the state of a tree
+ *     7  timed-request        height · the latest time that the cosignature may have
+ *     8  timed-cosignature    height · its time · Ed25519 signature
  *
- * The last two need the channel setting `hardened`.
+ * 5 and 6 need the channel setting `hardened`. 7 and 8 take the place of 1 and 2 between orderers with protocol 12.
  */
 import { concat } from '../../ledger/protobuf.ts';
 import { entryBytes } from '../entry.ts';
@@ -19,6 +21,7 @@ import { decodeState, encodeState, type TreeState } from './tree-state.ts';
 /** Each names a position in the chain: the number of blocks before it. */
 export type Request =
   | { readonly kind: 'cosignature-request' | 'start-request'; readonly height: number }
+  | { readonly kind: 'timed-request'; readonly height: number; readonly seconds: number }
   | { readonly kind: 'proof-request'; readonly height: number; readonly to: number };
 
 /** `path` leads from the entry to the root of the tree of the blocks before `to`. */
@@ -31,10 +34,13 @@ export type Offer =
       readonly path: readonly Uint8Array[];
     };
 
-export type Message =
-  | Request
-  | Offer
-  | { readonly kind: 'cosignature'; readonly height: number; readonly signature: Uint8Array };
+/** Without a time, it has the agreed time of the last block that it covers. */
+export type Cosignature = { readonly height: number; readonly signature: Uint8Array } & (
+  | { readonly kind: 'cosignature' }
+  | { readonly kind: 'timed-cosignature'; readonly seconds: number }
+);
+
+export type Message = Request | Offer | Cosignature;
 
 const kinds = [
   undefined,
@@ -44,6 +50,8 @@ const kinds = [
   'start',
   'proof-request',
   'proven-start',
+  'timed-request',
+  'timed-cosignature',
 ] as const;
 const signatureBytesMax = 64;
 
@@ -65,7 +73,8 @@ export function encodeMessage(message: Message): Uint8Array {
   if (message.kind === 'proven-start')
     parts.push(Uint8Array.of(message.path.length), ...message.path, message.entry);
   parts.push('start' in message ? encodeState(message.start) : encodeNumber(message.height));
-  if (message.kind === 'cosignature') parts.push(message.signature);
+  if ('seconds' in message) parts.push(encodeNumber(message.seconds));
+  if ('signature' in message) parts.push(message.signature);
   if (message.kind === 'proof-request') parts.push(encodeNumber(message.to));
   return concat(parts);
 }
@@ -91,7 +100,12 @@ export function decodeMessage(frame: Uint8Array): Message | undefined {
   if (kind === undefined || height === undefined) return undefined;
   if (kind === 'cosignature')
     return rest.length <= signatureBytesMax ? { kind, height, signature: rest } : undefined;
-  if (kind !== 'proof-request') return rest.length === 0 ? { kind, height } : undefined;
-  const to = decodeNumber(rest);
-  return to === undefined ? undefined : { kind, height, to };
+  if (kind === 'cosignature-request' || kind === 'start-request')
+    return rest.length === 0 ? { kind, height } : undefined;
+  const [number, signature] = [decodeNumber(rest.subarray(0, 8)), rest.subarray(8)];
+  const bytesMax = kind === 'timed-cosignature' ? signatureBytesMax : 0;
+  if (number === undefined || signature.length > bytesMax) return undefined;
+  if (kind === 'proof-request') return { kind, height, to: number };
+  if (kind === 'timed-request') return { kind, height, seconds: number };
+  return { kind, height, seconds: number, signature };
 }

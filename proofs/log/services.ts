@@ -21,6 +21,8 @@ export type LogServices = {
   /** The encoded start of the tree that a quorum has signed, if the channel has a summary of its old blocks. */
   readonly getSignedStart?: () => Uint8Array | undefined;
   readonly timers: Timers;
+  /** Ms since 1970. */
+  readonly clock: () => number;
   readonly log: (entry: {
     level: 'info' | 'warn';
     message: string;
@@ -39,4 +41,6 @@ export type Membership = {
   send(peer: number, frame: Uint8Array): void;
   /** Calls back after new blocks, whose certificates are then fetched without delay. Returns the unsubscribe function. */
   onHeight(callback: () => void): () => void;
+  /** True if the peer would take a `timed-request` for an attack. */
+  isEarlierVersion?(peer: number): boolean;
 };

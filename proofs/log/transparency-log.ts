@@ -98,8 +98,8 @@ export class TransparencyLog implements LogReads {
     if (message === undefined) return false;
     const consenter = this.#consenter;
     if ('start' in message) consenter?.startFetch.onOffer(peer, message);
-    else if (message.kind !== 'cosignature') consenter?.witness.onRequest(peer, message);
-    else consenter?.collector.onCosignature(peer, message.height, message.signature);
+    else if ('signature' in message) consenter?.collector.onCosignature(peer, message);
+    else consenter?.witness.onRequest(peer, message);
     return true;
   }
 

@@ -1,24 +1,28 @@
 /**
  * Cosigns the checkpoints that this orderer computes from its own tree, and answers the requests of other orderers.
- * A request names only a height. So a faulty orderer cannot have anything signed that is not true of the chain.
+ * A request names only a height and a limit for the time. So a faulty orderer cannot have anything signed that is
+ * not true of the chain.
  *
- * The time in a cosignature is the agreed time of the last block that it covers. At that time this was the
- * largest tree, as the format demands, even if the orderer is further on when it signs.
+ * A cosignature states that its tree was the largest one at its time. So the time is that of this orderer's clock
+ * while it has no further block, and otherwise the agreed time of the next block. The limit is the clock of the
+ * orderer that asks, which can therefore refuse every later time without needing the clocks to agree.
  */
 import { cosignedBytes, formatCheckpoint } from '../checkpoint.ts';
-import { isRefusal, type Refusal } from '../log-reads.ts';
+import { isRefusal, type Refusal, unavailable } from '../log-reads.ts';
 import { encodeMessage, type Message, type Offer, type Request } from './messages.ts';
 import type { LogServices, Membership } from './services.ts';
 import type { TreeKeeper } from './tree-keeper.ts';
 import type { Waits } from './waits.ts';
 
-/** A checkpoint with the cosignature of this orderer. `seconds`: the time in all of its cosignatures. */
+/** A checkpoint with the cosignature of this orderer. */
 export type OwnCheckpoint = {
   readonly height: number;
   readonly size: number;
   readonly root: Uint8Array;
   readonly text: string;
-  readonly seconds: bigint;
+  /** The agreed time of its last block. No cosignature has an earlier time. */
+  readonly blockSeconds: number;
+  readonly seconds: number;
   readonly signature: Uint8Array;
 };
 
@@ -26,6 +30,10 @@ export type OwnCheckpoint = {
 export const repeatMs = 100;
 /** The pause after each answer to a peer, for each orderer that may lie. It bounds the work that they can cause. */
 const pauseMs = 10;
+
+export const cannotSign = unavailable('The key of this orderer cannot sign now.');
+
+const toSeconds = (ms: number): number => Math.floor(ms / 1000);
 
 export type EpochParts = {
   readonly keeper: TreeKeeper;
@@ -44,18 +52,28 @@ export class Witness {
   }
 
   /** For a height that the ledger has reached. */
-  cosign(height: number): Promise<OwnCheckpoint | Refusal> {
-    const { keeper, membership } = this.#parts;
-    return keeper.read(height, async (tree): Promise<OwnCheckpoint | Refusal> => {
-      if (height <= tree.state.firstBlock)
-        return { refusal: 'pruned', why: `The hashes of block ${height - 1} are pruned.` };
-      const size = await tree.sizeBefore(height);
-      const root = await tree.atSize(size).root();
-      const seconds = BigInt(Math.floor((await tree.readEntry(size - 1)).timeMs / 1000));
-      const text = formatCheckpoint({ origin: keeper.log.origin, size, root });
-      const signature = membership.signer.sign(cosignedBytes(text, seconds));
-      return { height, size, root, text, seconds, signature };
-    });
+  async cosign(height: number, secondsMax: number): Promise<OwnCheckpoint | Refusal> {
+    const { keeper, membership, services } = this.#parts;
+    const [hasNextBlock, nowMs] = [services.store.height > height, services.clock()];
+    const unsigned = await keeper.read(
+      hasNextBlock ? height + 1 : height,
+      async (tree): Promise<Omit<OwnCheckpoint, 'signature'> | Refusal> => {
+        if (height <= tree.state.firstBlock)
+          return { refusal: 'pruned', why: `The hashes of block ${height - 1} are pruned.` };
+        const size = await tree.sizeBefore(height);
+        const root = await tree.atSize(size).root();
+        const blockSeconds = toSeconds((await tree.readEntry(size - 1)).timeMs);
+        const nextMs = hasNextBlock ? (await tree.readEntry(size)).timeMs : nowMs;
+        const lastSeconds = toSeconds(Math.min(nextMs, nowMs));
+        const seconds = Math.max(blockSeconds, Math.min(lastSeconds, secondsMax));
+        const text = formatCheckpoint({ origin: keeper.log.origin, size, root });
+        return { height, size, root, text, blockSeconds, seconds };
+      },
+    );
+    if (isRefusal(unsigned)) return unsigned;
+    const signed = cosignedBytes(unsigned.text, BigInt(unsigned.seconds));
+    const signature = await membership.signer.sign(signed);
+    return signature === undefined ? cannotSign : { ...unsigned, signature };
   }
 
   onRequest(peer: number, request: Request): void {
@@ -84,8 +102,13 @@ export class Witness {
     const to = request.kind === 'proof-request' ? Math.max(height, request.to) : height;
     if (!(await this.#waitForHeight(to))) return undefined;
     if (request.kind === 'cosignature-request') {
-      const own = await this.cosign(height);
+      const own = await this.cosign(height, 0);
       return isRefusal(own) ? undefined : { kind: 'cosignature', height, signature: own.signature };
+    }
+    if (request.kind === 'timed-request') {
+      const own = await this.cosign(height, request.seconds);
+      if (isRefusal(own)) return undefined;
+      return { kind: 'timed-cosignature', height, seconds: own.seconds, signature: own.signature };
     }
     const offer = await this.#parts.keeper.read(to, async (tree): Promise<Offer> => {
       const start = await tree.startAt(Math.max(height, tree.state.firstBlock));

@@ -6,7 +6,7 @@ export const falseProofs: readonly Mutant[] = [
     id: 'M329',
     bug: 'counts a cosignature that it has not verified',
     file: 'proofs/log/collector',
-    was: 'key.verify(cosignedBytes(round.own.text, round.own.seconds), signature)',
+    was: 'key.verify(cosignedBytes(own.text, BigInt(seconds)), signature)',
     becomes: 'true',
     tests: ['proofs/transparency-log'],
   },

@@ -60,6 +60,11 @@ export type Member = {
   readonly messages: string[];
   /** Replaces each frame that it sends. */
   tamper?: (frame: Uint8Array) => Uint8Array | undefined;
+  /** Its clock, in ms since 1970. */
+  clockMs: number;
+  /** The others take it for one. */
+  isEarlierVersion?: boolean;
+  signatureCount: number;
 };
 
 export class LogGroup {
@@ -69,6 +74,8 @@ export class LogGroup {
   signedStart: Uint8Array | undefined;
   /** Added to the clock of every member. */
   skippedMs = 0;
+  /** The clock of the timers, without `skippedMs`. */
+  nowMs = systemTimers.nowMs;
   readonly #chain: SignedChain;
   readonly #configs;
 
@@ -93,16 +100,28 @@ export class LogGroup {
       configs: { upTo: () => this.#configs },
       treeHasher: nativeHasher() ?? referenceHasher(crypto.sha256),
       getSignedStart: () => this.signedStart,
-      timers: { ...systemTimers, nowMs: () => systemTimers.nowMs() + this.skippedMs },
+      timers: { ...systemTimers, nowMs: () => this.nowMs() + this.skippedMs },
+      clock: () => member.clockMs,
       log: ({ message }) => messages.push(message),
     });
-    const member: Member = { store, home, log, messages };
+    const member: Member = { store, home, log, messages, clockMs: 1.8e12, signatureCount: 0 };
     const send = (peer: number, frame: Uint8Array): void => {
       const sent = member.tamper === undefined ? frame : member.tamper(frame);
       if (sent !== undefined) queueMicrotask(() => this.members[peer]?.log.onFrame(self, sent));
     };
     this.members[self] = member;
-    log.onEpoch(config, { config, self, signer: signers[self]!, send, onHeight: () => () => {} });
+    const sign = (message: Uint8Array): Uint8Array => {
+      member.signatureCount++;
+      return signers[self]!.sign(message);
+    };
+    log.onEpoch(config, {
+      config,
+      self,
+      signer: { ...signers[self]!, sign },
+      send,
+      onHeight: () => () => {},
+      isEarlierVersion: (peer) => this.members[peer]?.isEarlierVersion === true,
+    });
     return member;
   }
 

@@ -1,13 +1,15 @@
 /**
  * Reads the transparency log during a run and after it. Each checkpoint that a quorum has cosigned must have the
- * root of the one chain, and in the end each correct consenter must prove the newest envelope, whatever the liars do.
+ * root of the one chain, and times from its last block to the present. In the end each correct consenter must prove
+ * the newest envelope, whatever the liars do.
  */
 import { parseBlock } from '../../ledger/block.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { formatPolicy, identifyLog } from '../../proofs/chain-policy.ts';
-import { verifyCheckpoint } from '../../proofs/checkpoint.ts';
+import { parseCheckpoint, verifyCheckpoint } from '../../proofs/checkpoint.ts';
+import { parseEntry } from '../../proofs/entry.ts';
 import { treeFolderName } from '../../proofs/log/tree-files.ts';
 import { isRefusal } from '../../proofs/log-reads.ts';
 import { formatProof, verifyProof } from '../../proofs/proof.ts';
@@ -15,8 +17,12 @@ import { entriesOf, rootOf } from '../proofs/model-log.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedOrderer } from './simulated-orderer.ts';
 
-/** `configs`: those of its orderer when it answered. */
-type Answer = { readonly note: string; readonly configs: readonly ChannelConfig[] };
+/** `configs` and `clockMs`: those of its orderer when it answered. */
+type Answer = {
+  readonly note: string;
+  readonly configs: readonly ChannelConfig[];
+  readonly clockMs: number;
+};
 
 type Which = 'newest' | 'oldest';
 
@@ -50,10 +56,15 @@ export class LogChecker {
     eventQueue.schedule(200, read);
   }
 
-  async #readCheckpoint({ epochs, isCorrect }: SimulatedOrderer): Promise<void> {
+  async #readCheckpoint({ id, epochs, isCorrect }: SimulatedOrderer): Promise<void> {
     const note = await epochs?.transparencyLog.readCheckpoint();
     if (typeof note === 'string' && epochs !== undefined && isCorrect)
-      this.#answers.push({ note, configs: epochs.configs.upTo(Number.POSITIVE_INFINITY) });
+      this.#addAnswer(id, note, epochs.configs.upTo(Number.POSITIVE_INFINITY));
+  }
+
+  #addAnswer(id: number, note: string, configs: readonly ChannelConfig[]): void {
+    const { trueTimeMs, profile } = this.#cluster;
+    this.#answers.push({ note, configs, clockMs: Math.ceil(trueTimeMs + (profile.clocks[id] ?? 0)) });
   }
 
   /**
@@ -116,12 +127,12 @@ export class LogChecker {
     const verdict = verifyProof(this.#crypto, formatProof(proof, data.at(-1)!), policy);
     if (!verdict.ok) return verdict.why;
     if (verdict.block !== block) this.#cluster.addFailure(`orderer ${id} proves another block`);
-    this.#answers.push({ note: proof.checkpoint, configs });
+    this.#addAnswer(id, proof.checkpoint, configs);
     this.#cluster.countEvent('proof verified');
     return undefined;
   }
 
-  #checkAnswer({ note, configs }: Answer): void {
+  #checkAnswer({ note, configs, clockMs }: Answer): void {
     const cluster = this.#cluster;
     const { keys } = cluster;
     for (let count = configs.length; count > 0; count--) {
@@ -134,9 +145,20 @@ export class LogChecker {
         !rootOf(entries.slice(0, verdict.size)).equals(verdict.root)
       )
         cluster.addFailure(`a quorum has cosigned a false checkpoint:\n${note}`);
+      else if (!hasTimesBetween(note, parseEntry(entries[verdict.size - 1]!).timeMs, clockMs))
+        cluster.addFailure(`a correct orderer has served a cosignature with a false time:\n${note}`);
       cluster.countEvent('checkpoint verified');
       return;
     }
     cluster.addFailure(`a correct orderer has served an invalid checkpoint:\n${note}`);
   }
+}
+
+/** A clock may be behind the agreed time of the block. */
+function hasTimesBetween(text: string, blockMs: number, clockMs: number): boolean {
+  const { origin, note } = parseCheckpoint(text);
+  return note.signatures
+    .filter(({ name }) => name !== origin)
+    .map(({ bytes }) => 1000 * Number(Buffer.from(bytes).readBigUInt64BE()))
+    .every((ms) => ms > blockMs - 1000 && ms <= Math.max(blockMs, clockMs));
 }

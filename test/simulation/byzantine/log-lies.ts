@@ -9,9 +9,13 @@ const frameOf = (message: Message): WireMessage => ({
   bytes: encodeMessage(message),
 });
 
+const pickTime = (random: AttackSetup['random']): number =>
+  random.pick([0, 1, 2 ** 31, Number.MAX_SAFE_INTEGER]);
+
 /** All liars falsify a start in the same way, so that their answers agree. */
 function falsify(message: Message, { signer, random }: AttackSetup): Message {
-  if (message.kind === 'cosignature')
+  if ('seconds' in message && random.chance(0.5)) return { ...message, seconds: pickTime(random) };
+  if ('signature' in message)
     return { ...message, signature: signer.sign(Buffer.from('cosignature/v1\nanother text\n')) };
   if (!('start' in message)) return { ...message, height: random.below(2 * message.height) };
   const { start } = message;
@@ -33,9 +37,11 @@ export function lieAboutLog(setup: AttackSetup): AttackHooks {
     },
     tick() {
       if (manner !== 'asking' || !random.chance(0.3)) return;
-      const kind = random.pick(['cosignature-request', 'start-request'] as const);
+      const kind = random.pick(['cosignature-request', 'timed-request', 'start-request'] as const);
       const height = random.pick([0, 1, random.below(100), Number.MAX_SAFE_INTEGER]);
-      broadcast(setup, frameOf({ kind, height }));
+      const request: Message =
+        kind === 'timed-request' ? { kind, height, seconds: pickTime(random) } : { kind, height };
+      broadcast(setup, frameOf(request));
     },
   };
 }
