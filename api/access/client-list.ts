@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto';
 import { attempt } from '../../base/attempt.ts';
 import { locateJsonFault } from '../../base/json-fault.ts';
-import { type Client, type Role, roles } from './roles.ts';
+import { type Client, type Role, roles, withIncludedRoles } from './roles.ts';
 
 export type ClientEntry = {
   readonly roles: readonly Role[];
@@ -53,7 +53,7 @@ export class ClientList {
       const { requestsPerSecond } = entry ?? {};
       return {
         name,
-        roles: new Set<Role>(own.length === 0 ? [] : ['reader', ...own]),
+        roles: withIncludedRoles(own),
         ...(requestsPerSecond !== undefined && { requestsPerSecond }),
       };
     };
@@ -92,8 +92,13 @@ function digestOf(entries: ClientEntries): string {
   return createHash('sha256').update(lines.sort().join('\n')).digest('hex');
 }
 
+/** It names the role `auditor` only where no other role includes it, because version 0.4 rejects a file with it. */
 export function formatClients(entries: ClientEntries): string {
-  return `${JSON.stringify(Object.fromEntries(entries), null, 2)}\n`;
+  const listed = [...entries].map(([name, entry]) => {
+    const others = entry.roles.filter((role) => role !== 'auditor');
+    return [name, others.length > 0 ? { ...entry, roles: others } : entry];
+  });
+  return `${JSON.stringify(Object.fromEntries(listed), null, 2)}\n`;
 }
 
 /** Returns the reason as a text if the content is invalid. */

@@ -5,10 +5,10 @@
 import type { Socket } from 'node:net';
 import { type ProvedKey, provedKeyOf } from '../http/key-handshakes.ts';
 import type { ChannelPort } from '../port.ts';
-import type { Client } from './roles.ts';
+import { type Client, withIncludedRoles } from './roles.ts';
 
 /** A rate limit would slow down copying the chain. */
-const reader = { roles: new Set(['reader'] as const), requestsPerSecond: 0, isGuest: true };
+const reader = { roles: withIncludedRoles(['reader']), requestsPerSecond: 0, isGuest: true };
 const orderer: Client = { ...reader, name: 'another orderer', isOrderer: true };
 const newcomer: Client = { ...reader, name: 'a new orderer' };
 

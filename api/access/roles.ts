@@ -2,12 +2,16 @@
 import { type Problem, problem } from '../http/errors.ts';
 
 /**
- * `reader`: reads the chain and the state of the orderers. `writer`: also submits data that the
- * orderer signs. `operator`: reads, and uses the operations port. `administrator`: reads, and adds and
- * removes channels.
+ * `auditor`: reads the transparency log and the configs, and no other transaction. `reader`: reads the
+ * chain and the state of the orderers. `writer`: also submits data that the orderer signs. `operator`:
+ * reads, and uses the operations port. `administrator`: reads, and adds and removes channels.
  */
-export const roles = ['reader', 'writer', 'operator', 'administrator'] as const;
+export const roles = ['reader', 'writer', 'operator', 'administrator', 'auditor'] as const;
 export type Role = (typeof roles)[number];
+
+/** Each role includes `auditor`, and each other one also includes `reader`. */
+export const withIncludedRoles = (listed: readonly Role[]): ReadonlySet<Role> =>
+  new Set(listed.flatMap((role): Role[] => (role === 'auditor' ? [role] : ['auditor', 'reader', role])));
 
 /** The sender of a request. */
 export type Client = {
@@ -26,6 +30,8 @@ export type Client = {
 export const unrestrictedClient: Client = { name: undefined, roles: new Set(roles) };
 
 const missingRoleCodes = {
+  // Version 0.4 gave this code for the same routes.
+  auditor: 'not-a-reader',
   reader: 'not-a-reader',
   writer: 'not-a-writer',
   operator: 'not-an-operator',

@@ -47,6 +47,8 @@ declare module 'fastify' {
   interface FastifyContextConfig {
     /** The role that a client needs. Default: `reader`. */
     readonly role?: Role | 'none';
+    /** The role that suffices for these parameters of the path, if that is another one. */
+    readonly roleFor?: (parameters: Readonly<Record<string, unknown>>) => Role | undefined;
     /** True for the routes below `/v1` and `/v1/channels/{channel}` that serve a channel. */
     readonly isOfChannel?: true;
     /** True if a response may have megabytes. Few of them are built at a time. */

@@ -97,7 +97,7 @@ function checkAccess(
   const rateLimitHeaders = {};
   const client = authorise(
     access,
-    config.role ?? 'reader',
+    config.roleFor?.(request.params as Record<string, unknown>) ?? config.role ?? 'reader',
     channel,
     request.raw,
     rateLimitHeaders,

@@ -4,9 +4,10 @@ import { Agent, type IncomingMessage, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import t from 'tap';
-import { ClientList, formatClients, parseClients } from '../../api/access/client-list.ts';
+import { ClientList, formatClients, hashToken, parseClients } from '../../api/access/client-list.ts';
 import { createAddressList, findClientAddress } from '../../api/access/rate-limits.ts';
 import { RequestCounter } from '../../api/access/request-counter.ts';
+import { type Role, roles } from '../../api/access/roles.ts';
 import type { OpenApiDocument } from '../../api/dashboard/reference/document.ts';
 import { Client } from '../../client/client.ts';
 import { NodeConnection } from '../../client/node-connection.ts';
@@ -45,7 +46,7 @@ async function post(
   };
 }
 
-t.test('access: every read of a channel needs the role reader', async (t) => {
+t.test('access: every read of a channel needs a role', async (t) => {
   const { url } = await startGuardedApi(t);
   const { paths } = (await (await fetch(`${url}/openapi.json`)).json()) as OpenApiDocument;
   const reads = Object.keys(paths).filter((path) => path.startsWith('/v1') && paths[path]?.['get']);
@@ -76,6 +77,28 @@ t.test('access: every read of a channel needs the role reader', async (t) => {
   const wrong = await fetch(`${url}/v1/chain`, { headers: { authorization: 'bearer  secret' } });
   t.match(wrong.headers.get('www-authenticate'), 'error="invalid_token"');
   t.notMatch(await wrong.text(), 'secret');
+});
+
+t.test('access: an auditor reads the log and the configs, and nothing else', async (t) => {
+  const { url, state } = await startGuardedApi(t);
+  state.policy = policyOf({ audit: { roles: ['auditor'], tokenSha256: hashToken('audit') } });
+  const isAllowed = async (path: string) =>
+    !/^40[13]/.test(await outcome(url + path, { headers: bearer('audit') }));
+  const { paths } = (await (await fetch(`${url}/openapi.json`)).json()) as OpenApiDocument;
+  const allowed = new Set<string>();
+  for (const path of Object.keys(paths).filter((path) => path.startsWith('/v1'))) {
+    const target = path.replace('{channel}', 'main').replaceAll(/\{[^}]+\}/g, '1');
+    if (paths[path]?.['get'] && (await isAllowed(target)))
+      allowed.add(target.replace(/^\/v1(\/channels\/main(?=\/))?/, ''));
+  }
+  t.strictSame(
+    [...allowed].sort(),
+    ['/chain', '/claim', '/configs', '/log/checkpoint', '/log/policy', '/log/tile/1'],
+  );
+  t.equal(await outcome(`${url}/v1/blocks/0`, { headers: bearer('audit') }), '200');
+  for (const block of ['latest', 'oldest', '00', '0'.repeat(64), '1?block=0', '0/transactions'])
+    t.notOk(await isAllowed(`/v1/blocks/${block}`), block);
+  t.equal((await post(url, 'text/plain', 'a', bearer('audit'))).result, '403 not-a-writer');
 });
 
 t.test('access: probes and documents need no role, and only readers see the checks', async (t) => {
@@ -286,6 +309,13 @@ t.test(
     await t.resolves(connection.submit(writer.envelope('c')));
   },
 );
+
+t.test('clients.json: it names the role auditor only if a client has no other', async (t) => {
+  const rolesOf = (listed: readonly Role[]) =>
+    JSON.parse(formatClients(new Map([['anyone', { roles: listed }]]))).anyone.roles;
+  t.strictSame(rolesOf(roles), ['reader', 'writer', 'operator', 'administrator']);
+  t.strictSame(rolesOf(['auditor']), ['auditor']);
+});
 
 t.test('clients.json: a mistake is named', async (t) => {
   const hash = testClients['reader']?.tokenSha256;

@@ -58,6 +58,15 @@ for (const getTls of [undefined, () => tls]) {
   );
 }
 
+t.test('key connection: an orderer reads blocks although anyone is only an auditor', async (t) => {
+  const { url, port, state } = await startGuardedApi(t, {}, { getKeys });
+  state.policy = policyOf({ anyone: { roles: ['auditor'] } });
+  const [identity, stranger] = [createRandomIdentity(), createRandomIdentity()];
+  port.main.ordererKeys = [identity.id];
+  t.equal(await ask(createKeyFetch({ identity }), url, '/v1/blocks'), 200);
+  t.equal(await ask(createKeyFetch({ identity: stranger }), url, '/v1/blocks'), 401);
+});
+
 t.test('key connection: the proposal of a newcomer counts until the config changes', async (t) => {
   const { url, port } = await startGuardedApi(t, {}, { getKeys });
   const { privateKeyPem, signer } = generateSigner('ed25519');

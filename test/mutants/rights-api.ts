@@ -110,8 +110,8 @@ export const apiRights: readonly Mutant[] = [
     id: 'M1042',
     bug: 'gives other orderers the role writer',
     file: 'api/access/orderer-clients',
-    was: "new Set(['reader'])",
-    becomes: "new Set(['reader', 'writer'])",
+    was: "withIncludedRoles(['reader'])",
+    becomes: "withIncludedRoles(['writer'])",
     tests: ['api/key-connections'],
   },
   {

@@ -57,7 +57,11 @@ export async function blockRoutes(app: App): Promise<void> {
       querystring: query({ transactions: detailParameter }),
       response: responses({ [jsonType]: schemaRef('Block'), [octetStreamType]: binary }),
     },
-    config: { isLarge: true, readsNewest: ({ block }) => block === 'latest' },
+    config: {
+      roleFor: ({ block }) => (block === '0' ? 'auditor' : undefined),
+      isLarge: true,
+      readsNewest: ({ block }) => block === 'latest',
+    },
     async handler({ channel: { port, blockCache }, client, params, query, accept }) {
       const number = await resolveBlock(port, params.block);
       if (typeof number === 'object') return number;

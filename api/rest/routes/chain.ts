@@ -19,6 +19,7 @@ export async function chainRoutes(app: App): Promise<void> {
       summary: 'Height, newest block hash, genesis hash and time of the chain',
       response: returnsJson('Chain'),
     },
+    config: { role: 'auditor' },
     handler({ channel }) {
       const { isCatchingUp } = channel.port;
       const { height, oldest, lastConfigBlock, time, ...rest } = channel.port.chain();
@@ -45,6 +46,7 @@ export async function chainRoutes(app: App): Promise<void> {
       querystring: query({ nonce: parameter('32 random bytes in hex', digest, '0'.repeat(64)) }),
       response: returnsJson('Claim'),
     },
+    config: { role: 'auditor' },
     async handler({ channel, query }) {
       await waitForTurn();
       const claim = await channel.port.claim(query.nonce);

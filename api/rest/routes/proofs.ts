@@ -59,6 +59,7 @@ export async function proofRoutes(app: App): Promise<void> {
       }),
       response: responses({ [textType]: text }),
     },
+    config: { role: 'auditor' },
     async handler({ channel: { port }, query: { covers }, getSignal }) {
       // A reader could take an outdated checkpoint for a chain that has lost its end.
       if (covers === 'all' && !(await confirmNewestBlocks(port, getSignal())))
@@ -80,6 +81,7 @@ export async function proofRoutes(app: App): Promise<void> {
       }),
       response: responses({ [octetStreamType]: binary }),
     },
+    config: { role: 'auditor' },
     async handler({ channel, params }) {
       const tile = parseTilePath(params['*']);
       if (tile === undefined)

@@ -54,7 +54,7 @@ export async function storedBlockRoutes(app: App): Promise<void> {
       querystring: query({ after: parameter('The list begins after this block', uint64Text, '0') }),
       response: responses({ [blocksType]: binary }),
     },
-    config: { isLarge: true },
+    config: { role: 'auditor', isLarge: true },
     async handler({ channel, query }) {
       const blocks = await channel.port.configBlocks(Number(query.after), partBytes);
       return httpResponse(blocksType, encodeList(blocks), noStore);
