@@ -1,4 +1,5 @@
-/** Routes of the transparency log: the proof of a transaction, and the resources of c2sp.org/tlog-tiles. */
+/** Routes of the transparency log: the proof of a transaction, the policy, and the resources of c2sp.org/tlog-tiles. */
+import { formatPolicy, proofsOffCause } from '../../../proofs/chain-policy.ts';
 import { isRefusal, type Refusal } from '../../../proofs/log-reads.ts';
 import { formatProof } from '../../../proofs/proof.ts';
 import { parseTilePath } from '../../../proofs/tiles.ts';
@@ -10,7 +11,8 @@ import { confirmNewestBlocks } from '../../waits.ts';
 import type { App } from '../context.ts';
 import { unconfirmedProblem } from '../read-waits.ts';
 import { responses } from '../schemas/operations.ts';
-import { enumParameter, named, query } from '../schemas/parameters.ts';
+import { enumParameter, named, parameter, query, uint64Text } from '../schemas/parameters.ts';
+import { readVerifiedConfigs } from '../verified-configs.ts';
 import { findCertified, idParams } from './transactions.ts';
 
 const problemCodes = {
@@ -66,6 +68,30 @@ export async function proofRoutes(app: App): Promise<void> {
         return unconfirmedProblem(port);
       const checkpoint = await port.transparencyLog.readCheckpoint();
       return isRefusal(checkpoint) ? problemOf(checkpoint) : textResponse(checkpoint);
+    },
+  });
+
+  app.get('/log/policy', {
+    schema: {
+      operationId: 'getPolicy',
+      summary:
+        'The keys and the quorum that verify proofs (c2sp.org/tlog-policy). Whoever does not trust this orderer derives them from block 0',
+      querystring: query({
+        block: parameter('The policy that was in force after this block', uint64Text, undefined),
+      }),
+      response: responses({ [textType]: text }),
+    },
+    config: { role: 'auditor', isLarge: true, readsNewest: () => true },
+    async handler({ channel, query: { block = Number.POSITIVE_INFINITY } }) {
+      const { crypto } = app.api;
+      const configs = await readVerifiedConfigs(crypto, channel);
+      if (isProblem(configs)) return configs;
+      const policy = formatPolicy(
+        crypto.sha256,
+        configs.filter((config) => config.block <= Number(block)),
+      );
+      if (policy !== undefined) return textResponse(policy);
+      return problem('not-logged', `There is no log, because ${proofsOffCause}.`);
     },
   });
 
