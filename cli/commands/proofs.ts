@@ -1,11 +1,12 @@
 /** `verbatim get proof | checkpoint | policy`, and their counterparts under `verbatim verify`. */
 import { Command } from 'commander';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { empty } from '../../ledger/protobuf.ts';
 import { ed25519Pem } from '../../ledger/public-key.ts';
 import { restartsOf } from '../../ledger/verify/restarts.ts';
 import { decodeText } from '../../orderer/files/text-file.ts';
 import { parsePolicy, policyBytesMax } from '../../proofs/policy.ts';
-import { proofBytesMax, verifyProof } from '../../proofs/proof.ts';
+import { formatProof, parseProof, proofBytesMax, verifyProof } from '../../proofs/proof.ts';
 import { noteBytesMax } from '../../proofs/signed-note.ts';
 import { verificationFailure } from '../client/block-source.ts';
 import { warnUnconfirmed } from '../client/chain-survey.ts';
@@ -31,9 +32,12 @@ const clientFor = async (file: string | undefined) =>
 export const getProof = getCommand('proof')
   .description('print the proof of one transaction, which discloses no other one')
   .argument('<id>')
+  .option('--without-envelope', 'include only its hash, for parsers whose lines end at 64 KiB')
   .addHelpText('after', exampleHelp('verbatim get proof 5f0c… > event.tlog-proof'))
-  .action(async (id, { genesis }) => {
-    process.stdout.write(await (await clientFor(genesis)).proof(id));
+  .action(async (id, { genesis, withoutEnvelope }) => {
+    // Only the envelope shows that the proof is for this ID, so it is fetched in any case.
+    const proof = await (await clientFor(genesis)).proof(id);
+    process.stdout.write(withoutEnvelope ? formatProof(parseProof(proof), empty) : proof);
   });
 
 export const getCheckpoint = getCommand('checkpoint')

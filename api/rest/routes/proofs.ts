@@ -1,4 +1,5 @@
 /** Routes of the transparency log: the proof of a transaction, the policy, and the resources of c2sp.org/tlog-tiles. */
+import { empty } from '../../../ledger/protobuf.ts';
 import { formatPolicy, proofsOffCause } from '../../../proofs/chain-policy.ts';
 import { isRefusal, type Refusal } from '../../../proofs/log-reads.ts';
 import { formatProof } from '../../../proofs/proof.ts';
@@ -34,14 +35,21 @@ export async function proofRoutes(app: App): Promise<void> {
       summary:
         'Proof of this transaction alone, verifiable offline (c2sp.org/tlog-proof); 404 until certified',
       params: idParams,
+      querystring: query({
+        envelope: enumParameter(
+          '`false`: the proof has only the hash of the envelope, for parsers whose lines end at 64 KiB',
+          ['true', 'false'],
+          'true',
+        ),
+      }),
       response: responses({ [textType]: text }),
     },
-    async handler({ channel, params: { id } }) {
+    async handler({ channel, params: { id }, query }) {
       const transaction = await findCertified(channel, id);
       if (isProblem(transaction)) return transaction;
       const place = { block: transaction.block.head.number, index: transaction.index };
       // A copy, so that the block is not kept in memory while the cosignatures are collected.
-      const envelope = Uint8Array.from(transaction.envelope);
+      const envelope = query.envelope === 'true' ? Uint8Array.from(transaction.envelope) : empty;
       const proof = await channel.port.transparencyLog.proveEntry(place);
       return isRefusal(proof) ? problemOf(proof) : textResponse(formatProof(proof, envelope));
     },
