@@ -42,6 +42,7 @@ import {
 import type { TransactionQuery } from './transaction-pages.ts';
 import { checkReceipt, PlaceCheck } from './verified-reads.ts';
 import { VerifiedRequests } from './verified-requests.ts';
+import { makeWitnessRequest } from './witness-request.ts';
 
 export type SubmitOptions = {
   readonly wait?: TransactionStage;
@@ -156,6 +157,14 @@ export class Client {
    */
   policy(block?: number): Promise<string> {
     return this.#log.readPolicy(block);
+  }
+
+  /**
+   * A verified checkpoint, as the body of `add-checkpoint` for a witness (c2sp.org/tlog-witness). It needs `trust`.
+   * `oldSize`: that of the last checkpoint that the witness has cosigned, or 0.
+   */
+  witnessRequest(oldSize: number): Promise<string> {
+    return makeWitnessRequest(this.#log, oldSize);
   }
 
   /** The anchor of the config in force, for the next `trust`, and the restarts on which all verified answers rest. */

@@ -6,10 +6,11 @@ import { hasFormerKey, isForgeable } from '../ledger/verify/anchor.ts';
 import { formatPolicy, proofsOffCause } from '../proofs/chain-policy.ts';
 import { type Checkpoint, parseCheckpoint, verifyCheckpoint } from '../proofs/checkpoint.ts';
 import { type Consistency, checkConsistency } from '../proofs/consistency.ts';
+import { type Inclusion, rootOfInclusion } from '../proofs/merkle.ts';
 import { parseProof, proofBytesMax, verifyProof } from '../proofs/proof.ts';
 import { noteBytesMax } from '../proofs/signed-note.ts';
 import { type Rejected, toVerdict } from '../proofs/text-format.ts';
-import { formatTilePath, servedBytesOf, type Tile } from '../proofs/tiles.ts';
+import { formatTilePath, servedBytesOf, type Tile, TiledTree } from '../proofs/tiles.ts';
 import { askAll } from './ask-all.ts';
 import type { Trust } from './chain-verifier.ts';
 import type { CurrentChain } from './current-chain.ts';
@@ -100,6 +101,21 @@ export class LogReader {
   async readCheckpoint(): Promise<string> {
     const { witnessCount } = this.#requester.ranking;
     return (await this.selectLargest(await this.readCheckpoints(2 * witnessCount - 1))).text;
+  }
+
+  /** The path of an entry of a verified checkpoint, from the tiles of any orderer. */
+  readInclusion(index: number, { size, root }: Checkpoint): Promise<Inclusion> {
+    const { sha256 } = this.trust.crypto;
+    return this.askOne(async (orderer, signal) => {
+      const falseTiles = new ResponseError('the tiles do not belong to the checkpoint');
+      const tree = new TiledTree(sha256, size, async (tile) => {
+        const hashes = await this.#fetchTile(orderer, tile, signal);
+        return hashes.length === servedBytesOf(tile) ? hashes : Promise.reject(falseTiles);
+      });
+      const inclusion = await tree.inclusion(index);
+      if (equalBytes(rootOfInclusion(sha256, inclusion)!, root)) return inclusion;
+      throw falseTiles;
+    });
   }
 
   /**

@@ -72,3 +72,17 @@ export function rootOfInclusion(
   }
   return hash;
 }
+
+/**
+ * The consistency proof of RFC 6962 §2.1.2, from the tree that ends with this leaf to the larger one that has this
+ * path. It has the root of the largest subtree that ends with the leaf, and then the path of that subtree. The root
+ * is left out if it is that of the whole earlier tree.
+ */
+export function consistencyProofOf(
+  sha256: Sha256,
+  { index, size, leaf, path }: Inclusion,
+): Uint8Array[] {
+  const leftCount = siblingsOf(index, size).findIndex(({ start }) => start > index);
+  const root = path.slice(0, leftCount).reduce((hash, left) => nodeHash(sha256, left, hash), leaf);
+  return [...(index + 1 === 2 ** leftCount ? [] : [root]), ...path.slice(leftCount)];
+}

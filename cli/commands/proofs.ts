@@ -44,12 +44,24 @@ export const getCheckpoint = getCommand('checkpoint')
   .description(
     'print the size and root of the log, cosigned by a quorum; later chains must extend it',
   )
+  .option(
+    '--for-witness <size>',
+    'print it as a request to an outside witness, whose last checkpoint has this size',
+    integerParser(0, Number.MAX_SAFE_INTEGER),
+  )
   .addHelpText(
     'after',
     exampleHelp('verbatim get checkpoint > monday', 'verbatim verify chain --since monday'),
   )
-  .action(async ({ genesis }) => {
-    process.stdout.write(await (await clientFor(genesis)).checkpoint());
+  .action(async ({ genesis, forWitness }) => {
+    if (forWitness === undefined)
+      return void process.stdout.write(await (await clientFor(genesis)).checkpoint());
+    // A witness keeps a false checkpoint for ever, so the orderers must not choose block 0.
+    const client = await openClient(readTrustedGenesis(genesis));
+    const request = await client.witnessRequest(forWitness).catch((error) => {
+      throw error instanceof RangeError ? verificationFailure(error.message) : error;
+    });
+    process.stdout.write(request);
   });
 
 export const getPolicy = getCommand('policy')
