@@ -3,7 +3,7 @@ import { toHex } from '../base/text.ts';
 import { computeEnvelopeId } from '../ledger/envelope.ts';
 import { equalBytes, fromUtf8 } from '../ledger/protobuf.ts';
 import { hasFormerKey, isForgeable } from '../ledger/verify/anchor.ts';
-import { formatPolicy, proofsOffCause } from '../proofs/chain-policy.ts';
+import { addSharedSignature, formatPolicy, identifyLog, proofsOffCause } from '../proofs/chain-policy.ts';
 import { type Checkpoint, parseCheckpoint, verifyCheckpoint } from '../proofs/checkpoint.ts';
 import { type Consistency, checkConsistency } from '../proofs/consistency.ts';
 import { type Inclusion, rootOfInclusion } from '../proofs/merkle.ts';
@@ -77,9 +77,10 @@ export class LogReader {
   readProof(id: string): Promise<string> {
     return this.askOne(async (orderer, signal) => {
       const url = `${orderer}/transactions/${id}/proof`;
-      const proof = fromUtf8(await this.#fetch(url, 'text/plain', proofBytesMax, signal));
-      const { envelope, checkpoint } = requireValid(toVerdict(() => parseProof(proof)));
+      const served = fromUtf8(await this.#fetch(url, 'text/plain', proofBytesMax, signal));
+      const { envelope, checkpoint } = requireValid(toVerdict(() => parseProof(served)));
       requireValid(toVerdict(() => parseCheckpoint(checkpoint)));
+      const proof = served.slice(0, -checkpoint.length) + (await this.#complete(checkpoint));
       const trust = this.#requester.chain?.trust;
       if (trust === undefined) return proof;
       if (toHex(computeEnvelopeId(trust.crypto.sha256, envelope)) !== id)
@@ -181,11 +182,19 @@ export class LogReader {
 
   /** With `trust`, the checkpoint is verified. */
   async #fetchCheckpoint(url: string, signal: AbortSignal) {
-    const text = fromUtf8(await this.#fetch(url, 'text/plain', noteBytesMax, signal));
-    const { origin, size, root } = requireValid(toVerdict(() => parseCheckpoint(text)));
+    const served = fromUtf8(await this.#fetch(url, 'text/plain', noteBytesMax, signal));
+    const { origin, size, root } = requireValid(toVerdict(() => parseCheckpoint(served)));
+    const text = await this.#complete(served);
     const trust = this.#requester.chain?.trust;
     if (trust) await this.#verify((policy) => verifyCheckpoint(trust.crypto, text, policy));
     return { origin, size, root, text };
+  }
+
+  /** Other tools need the signature of the shared key. Version 0.4 has none, and a faulty orderer can leave it out. */
+  async #complete(checkpoint: string): Promise<string> {
+    const known = await this.#requester.chain?.withConfigs(async (each) => each);
+    const log = known && identifyLog(known.configs);
+    return log ? addSharedSignature(this.trust.crypto.sha256, log, checkpoint) : checkpoint;
   }
 
   /** The tile is not verified. */

@@ -1,5 +1,5 @@
-/** Derives the keys of Ed25519 from a seed of 32 bytes (RFC 8032 §5.1.5), also in a browser. */
-import { Point } from '@noble/ed25519';
+/** Ed25519 with a seed of 32 bytes as the private key (RFC 8032 §5.1.5), also in a browser. */
+import { hashes, Point, sign } from '@noble/ed25519';
 import { toBase64, toHex } from '../base/text.ts';
 import { hashWith } from './portable-hashes.ts';
 
@@ -10,6 +10,12 @@ export function publicKeyOfSeed(seed: Uint8Array): Uint8Array {
   const scalar = BigInt(`0x${toHex(bytes.reverse())}`) % Point.CURVE().n;
   // For the base point itself, noble would first build a table, which takes ten times as long.
   return Point.BASE.negate().multiply(scalar).negate().toBytes();
+}
+
+/** It takes milliseconds. Orderers sign with Node and `privateKeyPemOfSeed` instead. */
+export function signWithSeed(seed: Uint8Array, message: Uint8Array): Uint8Array {
+  hashes.sha512 ??= (bytes) => Uint8Array.from(hashWith('sha512', bytes));
+  return sign(message, seed);
 }
 
 /** The PKCS #8 encoding begins with 16 fixed bytes. */

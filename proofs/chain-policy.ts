@@ -11,14 +11,15 @@
 import { toHex } from '../base/text.ts';
 import type { ChannelConfig } from '../ledger/config/config.ts';
 import type { Consenter } from '../ledger/config/membership.ts';
-import { publicKeyOfSeed } from '../ledger/ed25519-seed.ts';
+import { publicKeyOfSeed, signWithSeed } from '../ledger/ed25519-seed.ts';
 import { describeTolerance } from '../ledger/fault-model.ts';
+import { equalBytes, toUtf8 } from '../ledger/protobuf.ts';
 import { parsePublicKey } from '../ledger/public-key.ts';
 import type { BlockNumber } from '../ledger/types.ts';
 import type { AuditedConfig } from '../ledger/verify/audit.ts';
 import { describeRestarts } from '../ledger/verify/restarts.ts';
 import type { Sha256 } from './merkle.ts';
-import { formatKey, type KeyRole, type NoteKey, noteKey } from './signed-note.ts';
+import { formatKey, formatNote, type KeyRole, type NoteKey, noteKey, parseNote } from './signed-note.ts';
 
 /** The log begins with the config block that has switched the setting `proofs` on, and is named after its hash. */
 export type LogIdentity = {
@@ -54,6 +55,16 @@ const sharedPublicKeys = new WeakMap<Uint8Array, Uint8Array>();
 export function sharedKey(sha256: Sha256, { origin, seed }: LogIdentity): NoteKey {
   if (!sharedPublicKeys.has(seed)) sharedPublicKeys.set(seed, publicKeyOfSeed(seed));
   return noteKey(sha256, origin, 'log', sharedPublicKeys.get(seed)!);
+}
+
+/** Adds the signature of the shared key to a checkpoint of this log that lacks it. Verifies nothing. */
+export function addSharedSignature(sha256: Sha256, log: LogIdentity, checkpoint: string): string {
+  const { text, signatures } = parseNote('the checkpoint', checkpoint);
+  const key = sharedKey(sha256, log);
+  const isSigned = signatures.some(({ name, id }) => name === key.name && equalBytes(id, key.id));
+  if (isSigned || !text.startsWith(`${log.origin}\n`)) return checkpoint;
+  const bytes = signWithSeed(log.seed, toUtf8(text));
+  return formatNote({ text, signatures: [{ ...key, bytes }, ...signatures] });
 }
 
 export function consenterKey(

@@ -7,6 +7,7 @@ import { identifyLog } from '../../proofs/chain-policy.ts';
 import { formatNote } from '../../proofs/signed-note.ts';
 import { formatCheckpoint, parseCheckpoint } from '../../proofs/checkpoint.ts';
 import { isRefusal, type LogReads } from '../../proofs/log-reads.ts';
+import { whenAvailable } from '../proofs/log-group.ts';
 import { entriesOf, rootOf } from '../proofs/model-log.ts';
 import { serveLog } from '../proofs/served-log.ts';
 import { members } from '../support/model-chain.ts';
@@ -107,4 +108,20 @@ t.test('witness request: a liar gets no false checkpoint or hash into it', async
     };
     checkRequest(t, await clientOf(chain, urls).witnessRequest(7), 7, chain);
   }
+});
+
+t.test('client: it adds the signature of the shared key that an orderer has left out', async (t) => {
+  const chain = createChain(1);
+  const { urls, orderers, ids } = await serveLog(t, chain);
+  const { main, log } = orderers[0]!;
+  const parts = await whenAvailable(() => log.proveEntry({ block: 1, index: 0 }));
+  const checkpoint = parts.checkpoint.replace(/— .*\n/, '');
+  main.transparencyLog = {
+    readCheckpoint: async () => checkpoint,
+    proveEntry: async () => ({ ...parts, checkpoint }),
+    readTile: (tile) => log.readTile(tile),
+  };
+  const client = clientOf(chain, urls.slice(0, 1));
+  t.equal(await client.checkpoint(), parts.checkpoint);
+  t.ok((await client.proof(ids[1]![0]!)).endsWith(`\n\n${parts.checkpoint}`));
 });
