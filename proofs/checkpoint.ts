@@ -76,8 +76,7 @@ export function openCheckpoint(crypto: Crypto, text: string, policy: Policy): Co
   const logs = policy.logs.filter(({ name }) => name === checkpoint.origin);
   if (logs.length === 0)
     throw new InvalidText('the checkpoint belongs to another log than the policy');
-  const logKeys = [...logs, ...findEarlierLogKeys(crypto, note, checkpoint.origin, policy)];
-  const isSignedByLog = logKeys.filter((key) => hasSigned(crypto, note, key)).length > 0;
+  const isSignedByLog = hasLogSignature(crypto, note, logs, policy);
   const cosigners = [...policy.witnesses]
     .filter(([, key]) => hasSigned(crypto, note, key))
     .map(([name]) => name);
@@ -113,19 +112,25 @@ function isValidSignature(crypto: Crypto, key: NoteKey, text: string, bytes: Uin
 }
 
 /**
- * In version 0.4, only the orderer that served a checkpoint signed it as the log. Today's policy lists the shared key
- * instead, which each orderer has. So under it, an orderer's own key is worth as much for such a checkpoint.
+ * `logs`: the policy's keys for the origin. The orderer that serves a checkpoint also signs it with its own key, and in
+ * version 0.4 that was the only signature of the log. It counts under a policy that lists the shared key instead, because
+ * each orderer has that key.
  */
-function findEarlierLogKeys(
-  { sha256 }: Crypto,
-  { signatures }: Note,
-  origin: string,
-  { logs, witnesses }: Policy,
-): NoteKey[] {
-  if (signatures.filter(({ name }) => name === origin).length !== 1) return [];
-  const keys = [...witnesses.values()]
+function hasLogSignature(
+  crypto: Crypto,
+  note: Note,
+  logs: readonly NoteKey[],
+  { witnesses }: Policy,
+): boolean {
+  const origin = logs[0]!.name;
+  const countSigners = (keys: readonly NoteKey[]): number =>
+    keys.filter((key) => hasSigned(crypto, note, key)).length;
+  const ownKeys = [...witnesses.values()]
     .filter(({ name }) => name.startsWith(ordererNamePrefix))
-    .map(({ publicKey }) => noteKey(sha256, origin, 'log', publicKey));
+    .map(({ publicKey }) => noteKey(crypto.sha256, origin, 'log', publicKey));
   const isListed = (key: NoteKey) => logs.some((log) => equalBytes(log.publicKey, key.publicKey));
-  return keys.some(isListed) ? [] : keys;
+  const listedCount = countSigners(logs);
+  const ownCount = ownKeys.some(isListed) ? 0 : countSigners(ownKeys);
+  const isEarlierNote = note.signatures.filter(({ name }) => name === origin).length === 1;
+  return listedCount > 0 || (isEarlierNote && ownCount > 0);
 }

@@ -51,7 +51,14 @@ t.test('proof: no changed character and no missing end goes unnoticed', async (t
     if ([changed, proof.slice(0, at)].some((text) => verifyProof(crypto, text, policy).ok))
       accepted.push(at);
   }
-  t.strictSame(accepted, []);
+  // Each of the log's two signatures suffices, and one with another name or ID is ignored.
+  const names = [...proof.matchAll(/(?<=— )verbatim\/log\S+ .{6}/g)];
+  const isInName = (at: number) =>
+    names.some(({ index, 0: name }) => at >= index && at < index + name.length);
+  t.strictSame(
+    accepted.filter((at) => !isInName(at)),
+    [],
+  );
 });
 
 t.test('proof: an error names the cause', async (t) => {
@@ -75,7 +82,7 @@ t.test('proof: an error names the cause', async (t) => {
     ],
     [withCheckpoint(withoutLast), /2 witnesses .* no quorum/],
     [withCheckpoint(`${withoutLast}${remaining}\n`), /2 witnesses .* no quorum/],
-    [withCheckpoint(checkpoint.replace(/— verbatim\/log.*\n/, '')), /no log key/],
+    [withCheckpoint(checkpoint.replace(/— verbatim\/log.*\n/g, '')), /no log key/],
     [withCheckpoint(checkpoint.replace('\n6\n', '\n7\n')), /signature 1 .* is invalid/],
     [withCheckpoint(checkpoint + `${cosignature}\n`.repeat(100)), /more than 100 signatures/],
   ] as const)
