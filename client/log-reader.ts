@@ -3,7 +3,12 @@ import { toHex } from '../base/text.ts';
 import { computeEnvelopeId } from '../ledger/envelope.ts';
 import { equalBytes, fromUtf8 } from '../ledger/protobuf.ts';
 import { hasFormerKey, isForgeable } from '../ledger/verify/anchor.ts';
-import { addSharedSignature, formatPolicy, identifyLog, proofsOffCause } from '../proofs/chain-policy.ts';
+import {
+  addSharedSignature,
+  formatPolicy,
+  identifyLog,
+  proofsOffCause,
+} from '../proofs/chain-policy.ts';
 import { type Checkpoint, parseCheckpoint, verifyCheckpoint } from '../proofs/checkpoint.ts';
 import { type Consistency, checkConsistency } from '../proofs/consistency.ts';
 import { type Inclusion, rootOfInclusion } from '../proofs/merkle.ts';

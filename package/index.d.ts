@@ -464,6 +464,8 @@ type ChannelConfig = NextConfig & {
     readonly hash: Uint8Array;
     /** True if Fabric's own orderers ordered that block, so that they may have ordered the next ones. */
     readonly isOrderedByFabric: boolean;
+    /** With the setting `proofs`: the private key of a log that begins with this block (`proofs/chain-policy.ts`). */
+    readonly logSeed?: Uint8Array;
 };
 
 /** A config whose block does not exist yet. */
@@ -750,6 +752,11 @@ declare class Client {
      * derived from block 0 and the config blocks. With `block`, it is the policy that was in force after that block.
      */
     policy(block?: number): Promise<string>;
+    /**
+     * A verified checkpoint, as the body of `add-checkpoint` for a witness (c2sp.org/tlog-witness). It needs `trust`.
+     * `oldSize`: that of the last checkpoint that the witness has cosigned, or 0.
+     */
+    witnessRequest(oldSize: number): Promise<string>;
     /** The anchor of the config in force, for the next `trust`, and the restarts on which all verified answers rest. */
     anchor(): Promise<Restarted & {
         readonly anchor: Uint8Array;

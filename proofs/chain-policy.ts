@@ -19,7 +19,14 @@ import type { BlockNumber } from '../ledger/types.ts';
 import type { AuditedConfig } from '../ledger/verify/audit.ts';
 import { describeRestarts } from '../ledger/verify/restarts.ts';
 import type { Sha256 } from './merkle.ts';
-import { formatKey, formatNote, type KeyRole, type NoteKey, noteKey, parseNote } from './signed-note.ts';
+import {
+  formatKey,
+  formatNote,
+  type KeyRole,
+  type NoteKey,
+  noteKey,
+  parseNote,
+} from './signed-note.ts';
 
 /** The log begins with the config block that has switched the setting `proofs` on, and is named after its hash. */
 export type LogIdentity = {

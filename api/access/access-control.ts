@@ -106,7 +106,9 @@ export class AccessControl {
     const guest = key && channel && findOrdererClient(key, channel);
     // Its connections are not kept, so that a faulty orderer cannot take those of the clients.
     if (guest)
-      return isProblem(client) || !client.roles.has('reader') ? guest : { ...guest, roles: client.roles };
+      return isProblem(client) || !client.roles.has('reader')
+        ? guest
+        : { ...guest, roles: client.roles };
     // Where clients need no credentials, each of them has roles.
     if (!isProblem(client) && client.roles.size > 0) keepConnection(request.socket);
     return client;

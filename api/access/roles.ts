@@ -11,7 +11,9 @@ export type Role = (typeof roles)[number];
 
 /** Each role includes `auditor`, and each other one also includes `reader`. */
 export const withIncludedRoles = (listed: readonly Role[]): ReadonlySet<Role> =>
-  new Set(listed.flatMap((role): Role[] => (role === 'auditor' ? [role] : ['auditor', 'reader', role])));
+  new Set(
+    listed.flatMap((role): Role[] => (role === 'auditor' ? [role] : ['auditor', 'reader', role])),
+  );
 
 /** The sender of a request. */
 export type Client = {

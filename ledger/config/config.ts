@@ -148,7 +148,9 @@ export function channelConfig(crypto: Crypto, configBlockBytes: Uint8Array): Cha
     block: number,
     hash: Uint8Array.from(headerHash(crypto.sha256, block.header)),
     isOrderedByFabric: number > 0 && isSignedByFabric(config, parseCertificate(block.metadata)),
-    ...(config.settings.proofs && { logSeed: crypto.sha256(toUtf8('verbatim/shared-key/1\n'), payload) }),
+    ...(config.settings.proofs && {
+      logSeed: crypto.sha256(toUtf8('verbatim/shared-key/1\n'), payload),
+    }),
   };
 }
 

@@ -12,7 +12,13 @@ import { cosignedBytes, encodeCosignature } from '../checkpoint.ts';
 import { isRefusal, type Refusal, unavailable } from '../log-reads.ts';
 import { formatNote, type KeyRole } from '../signed-note.ts';
 import { type Cosignature, encodeMessage, type Request } from './messages.ts';
-import { cannotSign, type EpochParts, type OwnCheckpoint, repeatMs, type Witness } from './witness.ts';
+import {
+  cannotSign,
+  type EpochParts,
+  type OwnCheckpoint,
+  repeatMs,
+  type Witness,
+} from './witness.ts';
 
 export type SignedCheckpoint = Pick<OwnCheckpoint, 'height' | 'size' | 'root'> & {
   readonly note: string;

@@ -4,7 +4,12 @@ import { Agent, type IncomingMessage, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import t from 'tap';
-import { ClientList, formatClients, hashToken, parseClients } from '../../api/access/client-list.ts';
+import {
+  ClientList,
+  formatClients,
+  hashToken,
+  parseClients,
+} from '../../api/access/client-list.ts';
 import { createAddressList, findClientAddress } from '../../api/access/rate-limits.ts';
 import { RequestCounter } from '../../api/access/request-counter.ts';
 import { type Role, roles } from '../../api/access/roles.ts';
@@ -91,10 +96,14 @@ t.test('access: an auditor reads the log and the configs, and nothing else', asy
     if (paths[path]?.['get'] && (await isAllowed(target)))
       allowed.add(target.replace(/^\/v1(\/channels\/main(?=\/))?/, ''));
   }
-  t.strictSame(
-    [...allowed].sort(),
-    ['/chain', '/claim', '/configs', '/log/checkpoint', '/log/policy', '/log/tile/1'],
-  );
+  t.strictSame([...allowed].sort(), [
+    '/chain',
+    '/claim',
+    '/configs',
+    '/log/checkpoint',
+    '/log/policy',
+    '/log/tile/1',
+  ]);
   t.equal(await outcome(`${url}/v1/blocks/0`, { headers: bearer('audit') }), '200');
   for (const block of ['latest', 'oldest', '00', '0'.repeat(64), '1?block=0', '0/transactions'])
     t.notOk(await isAllowed(`/v1/blocks/${block}`), block);

@@ -4,9 +4,9 @@ import { Client } from '../../client/client.ts';
 import { nodeCrypto as crypto, signerFromPem } from '../../ledger/crypto/node.ts';
 import { privateKeyPemOfSeed } from '../../ledger/ed25519-seed.ts';
 import { identifyLog } from '../../proofs/chain-policy.ts';
-import { formatNote } from '../../proofs/signed-note.ts';
 import { formatCheckpoint, parseCheckpoint } from '../../proofs/checkpoint.ts';
 import { isRefusal, type LogReads } from '../../proofs/log-reads.ts';
+import { formatNote } from '../../proofs/signed-note.ts';
 import { whenAvailable } from '../proofs/log-group.ts';
 import { entriesOf, rootOf } from '../proofs/model-log.ts';
 import { serveLog } from '../proofs/served-log.ts';
@@ -23,24 +23,34 @@ function createChain(count: number): SignedChain {
   return chain;
 }
 
-t.test('policy route: it gives what a client derives, also for an earlier block and after a restart', async (t) => {
-  const chain = new TwinChain().extend().reconfigure({ settings: { proofs: true } }).extend();
-  const { blocks, config } = chain.restart({ consenters: members.slice(1, 5) }).extend();
-  const signers = config.consenters.map(({ id }) => members[id - 1]!.signer);
-  const served = Object.assign(new SignedChain(1), { blocks, config, signers });
-  const { urls, orderers } = await serveLog(t, served);
-  const get = (query = '', url = urls[0]) => fetch(`${url}/v1/log/policy${query}`);
-  const client = clientOf(chain, urls);
-  const policy = await client.policy();
-  t.match(policy, /rests on the restart/);
-  for (const response of await Promise.all([get(), get(), get('?block=99')]))
-    t.equal(await response.text(), policy);
-  t.equal(await (await get('?block=3')).text(), await client.policy(3));
-  t.match(await (await get('?block=1')).json(), { status: 404, code: 'not-logged' });
+t.test(
+  'policy route: it gives what a client derives, also for an earlier block and after a restart',
+  async (t) => {
+    const chain = new TwinChain()
+      .extend()
+      .reconfigure({ settings: { proofs: true } })
+      .extend();
+    const { blocks, config } = chain.restart({ consenters: members.slice(1, 5) }).extend();
+    const signers = config.consenters.map(({ id }) => members[id - 1]!.signer);
+    const served = Object.assign(new SignedChain(1), { blocks, config, signers });
+    const { urls, orderers } = await serveLog(t, served);
+    const get = (query = '', url = urls[0]) => fetch(`${url}/v1/log/policy${query}`);
+    const client = clientOf(chain, urls);
+    const policy = await client.policy();
+    t.match(policy, /rests on the restart/);
+    for (const response of await Promise.all([get(), get(), get('?block=99')]))
+      t.equal(await response.text(), policy);
+    t.equal(await (await get('?block=3')).text(), await client.policy(3));
+    t.match(await (await get('?block=1')).json(), { status: 404, code: 'not-logged' });
 
-  orderers[1]!.main.blockOverrides.set(config.block, { kind: 'damaged' });
-  t.match(await (await get('', urls[1])).json(), { code: 'log-unavailable' }, 'no outdated policy');
-});
+    orderers[1]!.main.blockOverrides.set(config.block, { kind: 'damaged', why: 'a bad checksum' });
+    t.match(
+      await (await get('', urls[1])).json(),
+      { code: 'log-unavailable' },
+      'no outdated policy',
+    );
+  },
+);
 
 t.test('proof route: without the envelope, the line extra has only the entry', async (t) => {
   const chain = new SignedChain(1, 1.7e12, { proofs: true });
@@ -97,7 +107,10 @@ t.test('witness request: a liar gets no false checkpoint or hash into it', async
     { readCheckpoint: async () => formatNote({ text, signatures }) },
     { readCheckpoint: async () => genuine.replace(/— .*\n/, '') },
     { readTile: async () => new Uint8Array(1) },
-    { readTile: (tile) => log.readTile(tile).then((each) => (isRefusal(each) ? each : each.map((byte) => byte ^ 1))) },
+    {
+      readTile: (tile) =>
+        log.readTile(tile).then((each) => (isRefusal(each) ? each : each.map((byte) => byte ^ 1))),
+    },
   ];
   for (const lie of lies) {
     main.transparencyLog = {
@@ -110,18 +123,21 @@ t.test('witness request: a liar gets no false checkpoint or hash into it', async
   }
 });
 
-t.test('client: it adds the signature of the shared key that an orderer has left out', async (t) => {
-  const chain = createChain(1);
-  const { urls, orderers, ids } = await serveLog(t, chain);
-  const { main, log } = orderers[0]!;
-  const parts = await whenAvailable(() => log.proveEntry({ block: 1, index: 0 }));
-  const checkpoint = parts.checkpoint.replace(/— .*\n/, '');
-  main.transparencyLog = {
-    readCheckpoint: async () => checkpoint,
-    proveEntry: async () => ({ ...parts, checkpoint }),
-    readTile: (tile) => log.readTile(tile),
-  };
-  const client = clientOf(chain, urls.slice(0, 1));
-  t.equal(await client.checkpoint(), parts.checkpoint);
-  t.ok((await client.proof(ids[1]![0]!)).endsWith(`\n\n${parts.checkpoint}`));
-});
+t.test(
+  'client: it adds the signature of the shared key that an orderer has left out',
+  async (t) => {
+    const chain = createChain(1);
+    const { urls, orderers, ids } = await serveLog(t, chain);
+    const { main, log } = orderers[0]!;
+    const parts = await whenAvailable(() => log.proveEntry({ block: 1, index: 0 }));
+    const checkpoint = parts.checkpoint.replace(/— .*\n/, '');
+    main.transparencyLog = {
+      readCheckpoint: async () => checkpoint,
+      proveEntry: async () => ({ ...parts, checkpoint }),
+      readTile: (tile) => log.readTile(tile),
+    };
+    const client = clientOf(chain, urls.slice(0, 1));
+    t.equal(await client.checkpoint(), parts.checkpoint);
+    t.ok((await client.proof(ids[1]![0]!)).endsWith(`\n\n${parts.checkpoint}`));
+  },
+);

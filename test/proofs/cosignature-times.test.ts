@@ -53,32 +53,40 @@ t.test('cosignatures: a new and an idle log have the current time', async (t) =>
 t.test('cosignatures: any number of readers causes one round in a second', async (t) => {
   const { members, pass, readTimes } = startGroup(t, 'first');
   for (let second = 1; second <= 3; second++) {
-    for (let burst = 0; burst < 3; burst++) await Promise.all(Array.from({ length: 10 }, readTimes));
+    for (let burst = 0; burst < 3; burst++)
+      await Promise.all(Array.from({ length: 10 }, readTimes));
     t.equal(members[0].signatureCount, 2 * second, 'one as a witness, and one as the log');
     pass(1);
   }
 });
 
-t.test('cosignatures: without a quorum, the last checkpoint is served with its own time', async (t) => {
-  const { members, pass, readTimes } = startGroup(t, 'first');
-  await readTimes();
-  for (const member of members.slice(2)) member.tamper = () => undefined;
-  pass(100);
-  t.strictSame(await readTimes(), thrice(now));
-  const { signatureCount } = members[0];
-  pass(2);
-  await readTimes();
-  t.equal(members[0].signatureCount, signatureCount, 'the next reader starts no round');
-  for (const member of members) delete member.tamper;
-  pass(100);
-  t.strictSame(await readTimes(), thrice(now + 202));
-});
+t.test(
+  'cosignatures: without a quorum, the last checkpoint is served with its own time',
+  async (t) => {
+    const { members, pass, readTimes } = startGroup(t, 'first');
+    await readTimes();
+    for (const member of members.slice(2)) member.tamper = () => undefined;
+    pass(100);
+    t.strictSame(await readTimes(), thrice(now));
+    const { signatureCount } = members[0];
+    pass(2);
+    await readTimes();
+    t.equal(members[0].signatureCount, signatureCount, 'the next reader starts no round');
+    for (const member of members) delete member.tamper;
+    pass(100);
+    t.strictSame(await readTimes(), thrice(now + 202));
+  },
+);
 
 t.test('cosignatures: a liar that answers first cannot choose the time', async (t) => {
   for (const seconds of [0, blockSeconds, now + 1, Number.MAX_SAFE_INTEGER]) {
     const { chain, group, members, readTimes } = startGroup(t, 'first');
     const origin = /^log ([^+]+)/m.exec(group.policy)![1]!;
-    const text = formatCheckpoint({ origin, size: 2, root: rootOf(chain.blocks.flatMap(entriesOf)) });
+    const text = formatCheckpoint({
+      origin,
+      size: 2,
+      root: rootOf(chain.blocks.flatMap(entriesOf)),
+    });
     const signature = chain.signers[1]!.sign(cosignedBytes(text, BigInt(seconds)));
     members[1].tamper = () =>
       encodeMessage({ kind: 'timed-cosignature', height: 2, seconds, signature });
@@ -90,34 +98,40 @@ t.test('cosignatures: a liar that answers first cannot choose the time', async (
   }
 });
 
-t.test('cosignatures: each time is true for its orderer, and none is after that of the reader', async (t) => {
-  const { chain, members, pass, readTimes } = startGroup(t, 'first');
-  members[3].tamper = () => undefined;
-  members[1].clockMs += 3_600_000;
-  members[2].clockMs -= 10_000;
-  t.strictSame(await readTimes(), [now, now, now - 10]);
+t.test(
+  'cosignatures: each time is true for its orderer, and none is after that of the reader',
+  async (t) => {
+    const { chain, members, pass, readTimes } = startGroup(t, 'first');
+    members[3].tamper = () => undefined;
+    members[1].clockMs += 3_600_000;
+    members[2].clockMs -= 10_000;
+    t.strictSame(await readTimes(), [now, now, now - 10]);
 
-  const longer = chain.fork();
-  longer.extend('second');
-  members[2].store.list = longer.blocks;
-  pass(10);
-  t.strictSame(await readTimes(), [now + 10, now + 10, blockSeconds], 'it has a later block');
-});
+    const longer = chain.fork();
+    longer.extend('second');
+    members[2].store.list = longer.blocks;
+    pass(10);
+    t.strictSame(await readTimes(), [now + 10, now + 10, blockSeconds], 'it has a later block');
+  },
+);
 
-t.test('cosignatures: an orderer of an earlier version gets and sends only its own messages', async (t) => {
-  const { members, pass, readTimes } = startGroup(t, 'first');
-  members[1].isEarlierVersion = true;
-  const kinds = new Set<string>();
-  members[1].tamper = (frame) => {
-    kinds.add(decodeMessage(frame)!.kind);
-    return frame;
-  };
-  t.strictSame(await readTimes(), thrice(now));
-  members[3].tamper = () => undefined;
-  pass(10);
-  t.strictSame(await readTimes(), [now + 10, blockSeconds, now + 10], 'the quorum needs it');
-  t.strictSame([...kinds], ['cosignature']);
-});
+t.test(
+  'cosignatures: an orderer of an earlier version gets and sends only its own messages',
+  async (t) => {
+    const { members, pass, readTimes } = startGroup(t, 'first');
+    members[1].isEarlierVersion = true;
+    const kinds = new Set<string>();
+    members[1].tamper = (frame) => {
+      kinds.add(decodeMessage(frame)!.kind);
+      return frame;
+    };
+    t.strictSame(await readTimes(), thrice(now));
+    members[3].tamper = () => undefined;
+    pass(10);
+    t.strictSame(await readTimes(), [now + 10, blockSeconds, now + 10], 'the quorum needs it');
+    t.strictSame([...kinds], ['cosignature']);
+  },
+);
 
 t.test('messages: those with a time have one encoding', async (t) => {
   const random = new SeededRandom(1n, 'timed messages');
@@ -129,7 +143,11 @@ t.test('messages: those with a time have one encoding', async (t) => {
     const frame = encodeMessage(message);
     t.strictSame(decodeMessage(frame), message);
     const tooLate = frame.with(9, 1);
-    for (const invalid of [frame.subarray(0, random.below(17)), Uint8Array.of(...frame, 0), tooLate])
+    for (const invalid of [
+      frame.subarray(0, random.below(17)),
+      Uint8Array.of(...frame, 0),
+      tooLate,
+    ])
       t.equal(decodeMessage(invalid), undefined);
   }
 });

@@ -45,19 +45,22 @@ const { origin, seed } = identifyLog([chain.config])!;
 const { policy, checkpoints } = await readLog(chain);
 const [sharedKey = ''] = logKeysOf(policy);
 
-t.test('shared key: it is the only one of the log, at each orderer and with other members', async (t) => {
-  const changed = chain.fork();
-  changed.reconfigure(7);
-  const later = await readLog(changed);
-  t.strictSame([logKeysOf(policy), logKeysOf(later.policy)], [[sharedKey], [sharedKey]]);
-  for (const checkpoint of [...checkpoints, ...later.checkpoints])
-    t.ok(isSignedBy(sharedKey, checkpoint));
+t.test(
+  'shared key: it is the only one of the log, at each orderer and with other members',
+  async (t) => {
+    const changed = chain.fork();
+    changed.reconfigure(7);
+    const later = await readLog(changed);
+    t.strictSame([logKeysOf(policy), logKeysOf(later.policy)], [[sharedKey], [sharedKey]]);
+    for (const checkpoint of [...checkpoints, ...later.checkpoints])
+      t.ok(isSignedBy(sharedKey, checkpoint));
 
-  changed.reconfigure(4, { proofs: false });
-  changed.reconfigure(4, { proofs: true });
-  const [next = ''] = logKeysOf((await readLog(changed)).policy);
-  t.not(next.slice(-40), sharedKey.slice(-40), 'a new log has a new key');
-});
+    changed.reconfigure(4, { proofs: false });
+    changed.reconfigure(4, { proofs: true });
+    const [next = ''] = logKeysOf((await readLog(changed)).policy);
+    t.not(next.slice(-40), sharedKey.slice(-40), 'a new log has a new key');
+  },
+);
 
 t.test('shared key: policies and checkpoints of version 0.4 mix with new ones', async (t) => {
   const ownKeys = chain.config.consenters.map(
@@ -72,7 +75,10 @@ t.test('shared key: policies and checkpoints of version 0.4 mix with new ones', 
       t.ok(isValid(note, policy) && isValid(note, withLogs(ownKeys)));
   }
   const [first = ''] = checkpoints;
-  t.notOk(isValid(earlierOf(first), withLogs(ownKeys.slice(1))), 'an earlier policy means the same');
+  t.notOk(
+    isValid(earlierOf(first), withLogs(ownKeys.slice(1))),
+    'an earlier policy means the same',
+  );
   const other = noteKey(crypto.sha256, origin, 'log', publicKeyOfSeed(randomBytes(32)));
   t.notOk(isValid(first, withLogs([`log ${formatKey(other)}`])), 'a policy with another key');
   t.notOk(isValid(earlierOf(earlierOf(first)), policy), 'no signature of the log');
@@ -87,11 +93,14 @@ t.test('shared key: it proves nothing without the quorum', async (t) => {
   t.notOk(verifyCheckpoint(crypto, forged, policy).ok);
 });
 
-t.test('shared key: it is derived for ever in the same way, from the payload of the first config', async (t) => {
-  const payload = getBytes(parseBlock(chain.blocks[0]!)!.data[0]!, proto.Envelope.payload);
-  const key = publicKeyOfSeed(crypto.sha256(Buffer.from('verbatim/shared-key/1\n'), payload));
-  t.equal(sharedKey, formatKey(noteKey(crypto.sha256, origin, 'log', key)));
-});
+t.test(
+  'shared key: it is derived for ever in the same way, from the payload of the first config',
+  async (t) => {
+    const payload = getBytes(parseBlock(chain.blocks[0]!)!.data[0]!, proto.Envelope.payload);
+    const key = publicKeyOfSeed(crypto.sha256(Buffer.from('verbatim/shared-key/1\n'), payload));
+    t.equal(sharedKey, formatKey(noteKey(crypto.sha256, origin, 'log', key)));
+  },
+);
 
 t.test('shared key: a seed has the public key that OpenSSL derives', async (t) => {
   for (let number = 0; number < 20; number++) {

@@ -64,7 +64,11 @@ export class LogChecker {
 
   #addAnswer(id: number, note: string, configs: readonly ChannelConfig[]): void {
     const { trueTimeMs, profile } = this.#cluster;
-    this.#answers.push({ note, configs, clockMs: Math.ceil(trueTimeMs + (profile.clocks[id] ?? 0)) });
+    this.#answers.push({
+      note,
+      configs,
+      clockMs: Math.ceil(trueTimeMs + (profile.clocks[id] ?? 0)),
+    });
   }
 
   /**
@@ -137,7 +141,11 @@ export class LogChecker {
     const { keys } = cluster;
     for (let count = configs.length; count > 0; count--) {
       const inForce = configs.slice(0, count);
-      const verdict = verifyCheckpoint(this.#crypto, note, formatPolicy(keys.sha256, inForce) ?? '');
+      const verdict = verifyCheckpoint(
+        this.#crypto,
+        note,
+        formatPolicy(keys.sha256, inForce) ?? '',
+      );
       if (!verdict.ok) continue;
       const entries = this.#blocks.slice(identifyLog(inForce)!.block).flatMap(entriesOf);
       if (
@@ -146,7 +154,9 @@ export class LogChecker {
       )
         cluster.addFailure(`a quorum has cosigned a false checkpoint:\n${note}`);
       else if (!hasTimesBetween(note, parseEntry(entries[verdict.size - 1]!).timeMs, clockMs))
-        cluster.addFailure(`a correct orderer has served a cosignature with a false time:\n${note}`);
+        cluster.addFailure(
+          `a correct orderer has served a cosignature with a false time:\n${note}`,
+        );
       cluster.countEvent('checkpoint verified');
       return;
     }
