@@ -3,13 +3,19 @@ import { toHex } from '../base/text.ts';
 import { computeEnvelopeId } from '../ledger/envelope.ts';
 import { equalBytes, fromUtf8 } from '../ledger/protobuf.ts';
 import { hasFormerKey, isForgeable } from '../ledger/verify/anchor.ts';
-import { formatPolicy, proofsOffCause } from '../proofs/chain-policy.ts';
+import {
+  addSharedSignature,
+  formatPolicy,
+  identifyLog,
+  proofsOffCause,
+} from '../proofs/chain-policy.ts';
 import { type Checkpoint, parseCheckpoint, verifyCheckpoint } from '../proofs/checkpoint.ts';
 import { type Consistency, checkConsistency } from '../proofs/consistency.ts';
+import { type Inclusion, rootOfInclusion } from '../proofs/merkle.ts';
 import { parseProof, proofBytesMax, verifyProof } from '../proofs/proof.ts';
 import { noteBytesMax } from '../proofs/signed-note.ts';
 import { type Rejected, toVerdict } from '../proofs/text-format.ts';
-import { formatTilePath, servedBytesOf, type Tile } from '../proofs/tiles.ts';
+import { formatTilePath, servedBytesOf, type Tile, TiledTree } from '../proofs/tiles.ts';
 import { askAll } from './ask-all.ts';
 import type { Trust } from './chain-verifier.ts';
 import type { CurrentChain } from './current-chain.ts';
@@ -76,9 +82,10 @@ export class LogReader {
   readProof(id: string): Promise<string> {
     return this.askOne(async (orderer, signal) => {
       const url = `${orderer}/transactions/${id}/proof`;
-      const proof = fromUtf8(await this.#fetch(url, 'text/plain', proofBytesMax, signal));
-      const { envelope, checkpoint } = requireValid(toVerdict(() => parseProof(proof)));
+      const served = fromUtf8(await this.#fetch(url, 'text/plain', proofBytesMax, signal));
+      const { envelope, checkpoint } = requireValid(toVerdict(() => parseProof(served)));
       requireValid(toVerdict(() => parseCheckpoint(checkpoint)));
+      const proof = served.slice(0, -checkpoint.length) + (await this.#complete(checkpoint));
       const trust = this.#requester.chain?.trust;
       if (trust === undefined) return proof;
       if (toHex(computeEnvelopeId(trust.crypto.sha256, envelope)) !== id)
@@ -100,6 +107,21 @@ export class LogReader {
   async readCheckpoint(): Promise<string> {
     const { witnessCount } = this.#requester.ranking;
     return (await this.selectLargest(await this.readCheckpoints(2 * witnessCount - 1))).text;
+  }
+
+  /** The path of an entry of a verified checkpoint, from the tiles of any orderer. */
+  readInclusion(index: number, { size, root }: Checkpoint): Promise<Inclusion> {
+    const { sha256 } = this.trust.crypto;
+    return this.askOne(async (orderer, signal) => {
+      const falseTiles = new ResponseError('the tiles do not belong to the checkpoint');
+      const tree = new TiledTree(sha256, size, async (tile) => {
+        const hashes = await this.#fetchTile(orderer, tile, signal);
+        return hashes.length === servedBytesOf(tile) ? hashes : Promise.reject(falseTiles);
+      });
+      const inclusion = await tree.inclusion(index);
+      if (equalBytes(rootOfInclusion(sha256, inclusion)!, root)) return inclusion;
+      throw falseTiles;
+    });
   }
 
   /**
@@ -165,11 +187,19 @@ export class LogReader {
 
   /** With `trust`, the checkpoint is verified. */
   async #fetchCheckpoint(url: string, signal: AbortSignal) {
-    const text = fromUtf8(await this.#fetch(url, 'text/plain', noteBytesMax, signal));
-    const { origin, size, root } = requireValid(toVerdict(() => parseCheckpoint(text)));
+    const served = fromUtf8(await this.#fetch(url, 'text/plain', noteBytesMax, signal));
+    const { origin, size, root } = requireValid(toVerdict(() => parseCheckpoint(served)));
+    const text = await this.#complete(served);
     const trust = this.#requester.chain?.trust;
     if (trust) await this.#verify((policy) => verifyCheckpoint(trust.crypto, text, policy));
     return { origin, size, root, text };
+  }
+
+  /** Other tools need the signature of the shared key. Version 0.4 has none, and a faulty orderer can leave it out. */
+  async #complete(checkpoint: string): Promise<string> {
+    const known = await this.#requester.chain?.withConfigs(async (each) => each);
+    const log = known && identifyLog(known.configs);
+    return log ? addSharedSignature(this.trust.crypto.sha256, log, checkpoint) : checkpoint;
   }
 
   /** The tile is not verified. */

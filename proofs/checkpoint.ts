@@ -7,9 +7,10 @@ import type { Crypto } from '../ledger/crypto-interface.ts';
 import { concat, equalBytes, toUtf8 } from '../ledger/protobuf.ts';
 import { ed25519Pem } from '../ledger/public-key.ts';
 import { type Restarted, restartsOf } from '../ledger/verify/restarts.ts';
+import { ordererNamePrefix } from './chain-policy.ts';
 import { hashBytes } from './merkle.ts';
 import { hasQuorum, type Policy, parsePolicy } from './policy.ts';
-import { type Note, type NoteKey, parseNote } from './signed-note.ts';
+import { type Note, type NoteKey, noteKey, parseNote } from './signed-note.ts';
 import { InvalidText, parseBase64, parseDecimal, type Rejected, toVerdict } from './text-format.ts';
 
 export type Checkpoint = {
@@ -75,7 +76,7 @@ export function openCheckpoint(crypto: Crypto, text: string, policy: Policy): Co
   const logs = policy.logs.filter(({ name }) => name === checkpoint.origin);
   if (logs.length === 0)
     throw new InvalidText('the checkpoint belongs to another log than the policy');
-  const isSignedByLog = logs.filter((key) => hasSigned(crypto, note, key)).length > 0;
+  const isSignedByLog = hasLogSignature(crypto, note, logs, policy);
   const cosigners = [...policy.witnesses]
     .filter(([, key]) => hasSigned(crypto, note, key))
     .map(([name]) => name);
@@ -108,4 +109,28 @@ function isValidSignature(crypto: Crypto, key: NoteKey, text: string, bytes: Uin
   if (bytes.length < timeBytes) return false;
   const seconds = new DataView(bytes.buffer, bytes.byteOffset).getBigInt64(0);
   return seconds >= 0 && publicKey.verify(cosignedBytes(text, seconds), bytes.subarray(timeBytes));
+}
+
+/**
+ * `logs`: the policy's keys for the origin. The orderer that serves a checkpoint also signs it with its own key, and in
+ * version 0.4 that was the only signature of the log. It counts under a policy that lists the shared key instead, because
+ * each orderer has that key.
+ */
+function hasLogSignature(
+  crypto: Crypto,
+  note: Note,
+  logs: readonly NoteKey[],
+  { witnesses }: Policy,
+): boolean {
+  const origin = logs[0]!.name;
+  const countSigners = (keys: readonly NoteKey[]): number =>
+    keys.filter((key) => hasSigned(crypto, note, key)).length;
+  const ownKeys = [...witnesses.values()]
+    .filter(({ name }) => name.startsWith(ordererNamePrefix))
+    .map(({ publicKey }) => noteKey(crypto.sha256, origin, 'log', publicKey));
+  const isListed = (key: NoteKey) => logs.some((log) => equalBytes(log.publicKey, key.publicKey));
+  const listedCount = countSigners(logs);
+  const ownCount = ownKeys.some(isListed) ? 0 : countSigners(ownKeys);
+  const isEarlierNote = note.signatures.filter(({ name }) => name === origin).length === 1;
+  return listedCount > 0 || (isEarlierNote && ownCount > 0);
 }

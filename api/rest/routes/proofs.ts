@@ -1,4 +1,6 @@
-/** Routes of the transparency log: the proof of a transaction, and the resources of c2sp.org/tlog-tiles. */
+/** Routes of the transparency log: the proof of a transaction, the policy, and the resources of c2sp.org/tlog-tiles. */
+import { empty } from '../../../ledger/protobuf.ts';
+import { formatPolicy, proofsOffCause } from '../../../proofs/chain-policy.ts';
 import { isRefusal, type Refusal } from '../../../proofs/log-reads.ts';
 import { formatProof } from '../../../proofs/proof.ts';
 import { parseTilePath } from '../../../proofs/tiles.ts';
@@ -10,7 +12,8 @@ import { confirmNewestBlocks } from '../../waits.ts';
 import type { App } from '../context.ts';
 import { unconfirmedProblem } from '../read-waits.ts';
 import { responses } from '../schemas/operations.ts';
-import { enumParameter, named, query } from '../schemas/parameters.ts';
+import { enumParameter, named, parameter, query, uint64Text } from '../schemas/parameters.ts';
+import { readVerifiedConfigs } from '../verified-configs.ts';
 import { findCertified, idParams } from './transactions.ts';
 
 const problemCodes = {
@@ -32,14 +35,21 @@ export async function proofRoutes(app: App): Promise<void> {
       summary:
         'Proof of this transaction alone, verifiable offline (c2sp.org/tlog-proof); 404 until certified',
       params: idParams,
+      querystring: query({
+        envelope: enumParameter(
+          '`false`: the proof has only the hash of the envelope, for parsers whose lines end at 64 KiB',
+          ['true', 'false'],
+          'true',
+        ),
+      }),
       response: responses({ [textType]: text }),
     },
-    async handler({ channel, params: { id } }) {
+    async handler({ channel, params: { id }, query }) {
       const transaction = await findCertified(channel, id);
       if (isProblem(transaction)) return transaction;
       const place = { block: transaction.block.head.number, index: transaction.index };
       // A copy, so that the block is not kept in memory while the cosignatures are collected.
-      const envelope = Uint8Array.from(transaction.envelope);
+      const envelope = query.envelope === 'true' ? Uint8Array.from(transaction.envelope) : empty;
       const proof = await channel.port.transparencyLog.proveEntry(place);
       return isRefusal(proof) ? problemOf(proof) : textResponse(formatProof(proof, envelope));
     },
@@ -59,12 +69,37 @@ export async function proofRoutes(app: App): Promise<void> {
       }),
       response: responses({ [textType]: text }),
     },
+    config: { role: 'auditor' },
     async handler({ channel: { port }, query: { covers }, getSignal }) {
       // A reader could take an outdated checkpoint for a chain that has lost its end.
       if (covers === 'all' && !(await confirmNewestBlocks(port, getSignal())))
         return unconfirmedProblem(port);
       const checkpoint = await port.transparencyLog.readCheckpoint();
       return isRefusal(checkpoint) ? problemOf(checkpoint) : textResponse(checkpoint);
+    },
+  });
+
+  app.get('/log/policy', {
+    schema: {
+      operationId: 'getPolicy',
+      summary:
+        'The keys and the quorum that verify proofs (c2sp.org/tlog-policy). Whoever does not trust this orderer derives them from block 0',
+      querystring: query({
+        block: parameter('The policy that was in force after this block', uint64Text, undefined),
+      }),
+      response: responses({ [textType]: text }),
+    },
+    config: { role: 'auditor', isLarge: true, readsNewest: () => true },
+    async handler({ channel, query: { block = Number.POSITIVE_INFINITY } }) {
+      const { crypto } = app.api;
+      const configs = await readVerifiedConfigs(crypto, channel);
+      if (isProblem(configs)) return configs;
+      const policy = formatPolicy(
+        crypto.sha256,
+        configs.filter((config) => config.block <= Number(block)),
+      );
+      if (policy !== undefined) return textResponse(policy);
+      return problem('not-logged', `There is no log, because ${proofsOffCause}.`);
     },
   });
 
@@ -80,6 +115,7 @@ export async function proofRoutes(app: App): Promise<void> {
       }),
       response: responses({ [octetStreamType]: binary }),
     },
+    config: { role: 'auditor' },
     async handler({ channel, params }) {
       const tile = parseTilePath(params['*']);
       if (tile === undefined)
