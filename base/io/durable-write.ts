@@ -1,6 +1,8 @@
 /** Writes a small file so that a power failure leaves its old content or its new one. */
-import { open, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { link, open, readdir, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
 import { syncEntry, syncFile } from './durable-folder.ts';
 
 export type Owner = { readonly uid: number; readonly gid: number };
@@ -22,28 +24,72 @@ export async function writeFileDurably(
   { isNew = false, mode = 0o666, findOwner }: WriteOptions = {},
 ): Promise<void> {
   if (isNew) {
-    await writeNewFile(path, content, mode, findOwner?.(dirname(path)));
+    await createFile(path, content, mode, findOwner?.(dirname(path)));
     return syncEntry(dirname(path));
   }
   // A symbolic link stays, and its target is replaced.
   const target = await realpath(path).catch(() => path);
   const previous = await stat(target).catch(() => undefined);
-  await rm(`${target}.new`, { force: true });
+  const unfinished = `${target}.new`;
+  await rm(unfinished, { force: true });
   const owner = (process.geteuid?.() === 0 && previous) || findOwner?.(dirname(target));
-  await replaceFile(target, `${target}.new`, content, (previous?.mode ?? mode) & 0o777, owner);
+  await writeNewFile(unfinished, content, (previous?.mode ?? mode) & 0o777, owner);
+  await rename(unfinished, target).finally(() => rm(unfinished, { force: true }));
+  await syncEntry(dirname(target));
 }
 
-/** The file has the path `unfinished`, which must not exist, until it is complete. */
+/**
+ * Replaces a file that other processes may write at the same time. Until it is complete, it has the path
+ * `unfinished`, which is `path`, a dot and a UUID, with or without the ending `.unfinished`.
+ */
 export async function replaceFile(
   path: string,
   unfinished: string,
   content: Content,
   mode: number,
-  owner?: Owner,
 ): Promise<void> {
-  await writeNewFile(unfinished, content, mode, owner);
-  await rename(unfinished, path).finally(() => rm(unfinished, { force: true }));
+  await writeNewFile(unfinished, content, mode);
+  try {
+    await rename(unfinished, path);
+  } catch (error) {
+    // Another process has finished first, and has removed this copy. Its write counts as the later one.
+    const isOvertaken = (error as NodeJS.ErrnoException).code === 'ENOENT' && existsSync(path);
+    if (!isOvertaken) throw error;
+  } finally {
+    await rm(unfinished, { force: true });
+  }
+  await removeUnfinished(path);
   await syncEntry(dirname(path));
+}
+
+/** A name for the file until it is complete, which no other process uses. */
+export const nameUnfinished = (path: string): string =>
+  `${path}.${randomBytes(6).toString('hex')}.unfinished`;
+
+const unfinishedEnding = /^\.([\da-f-]+\.unfinished|[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12})$/;
+
+/** Removes the incomplete copies of this file that killed processes have left, as far as this user may. */
+export async function removeUnfinished(path: string): Promise<void> {
+  const [folder, name] = [dirname(path), basename(path)];
+  for (const each of await readdir(folder).catch(() => [])) {
+    if (each.startsWith(name) && unfinishedEnding.test(each.slice(name.length)))
+      await rm(join(folder, each)).catch(() => {});
+  }
+}
+
+/** The file gets its name when it is complete. Unlike a rename, a link never replaces another file. */
+async function createFile(path: string, content: Content, mode: number, owner?: Owner) {
+  const unfinished = nameUnfinished(path);
+  try {
+    await writeNewFile(unfinished, content, mode, owner);
+    await link(unfinished, path);
+  } catch {
+    // This succeeds on a file system without links. Otherwise it fails too, with the cause and the right path.
+    await writeNewFile(path, content, mode, owner);
+  } finally {
+    await rm(unfinished).catch(() => {});
+    await removeUnfinished(path);
+  }
 }
 
 async function writeNewFile(path: string, content: Content, mode: number, owner?: Owner) {

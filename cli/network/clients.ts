@@ -95,7 +95,6 @@ export async function createOwnClients(
       await mkdir(dirname(file), { recursive: true, mode: 0o700 });
       await writeDurably(file, `${createToken(isKeyToken && name === commandLineName)}\n`, {
         mode: 0o600,
-        isNew: true,
       });
     }
     const credentials = credentialsOfToken(readToken(file));

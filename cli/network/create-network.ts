@@ -237,6 +237,6 @@ export async function createOrdererFolder(
 export async function makeKey(file: string): Promise<string> {
   const { signer, privateKeyPem } = generateSigner('ed25519');
   await mkdir(join(file, '..'), { recursive: true, mode: 0o700 });
-  await writeDurably(file, privateKeyPem, { mode: 0o600, isNew: true });
+  await writeDurably(file, privateKeyPem, { mode: 0o600 });
   return signer.publicKeyPem;
 }

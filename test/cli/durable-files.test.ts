@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import fs, {
   lstatSync,
   readdirSync,
@@ -9,6 +10,7 @@ import fs, {
 import { syncBuiltinESMExports } from 'node:module';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
+import { replaceFile } from '../../base/io/durable-write.ts';
 import { writeDurably } from '../../cli/machine/durable-files.ts';
 import { initNetwork } from '../../cli/network/create-network.ts';
 import { changeEndpoints } from '../../cli/network/orderer-settings.ts';
@@ -72,3 +74,30 @@ t.test(
     t.equal(readFileSync(file, 'utf8'), 'new');
   },
 );
+
+t.test('durable files: of several writers that create a file, one succeeds', async (t) => {
+  const folder = await makeTempFolder(t);
+  const file = join(folder, 'key.pem');
+  const results = await Promise.allSettled(
+    ['0', '1', '2', '3'].map((content) => writeDurably(file, content, { isNew: true })),
+  );
+  const codes = results.map((each) => (each.status === 'rejected' ? each.reason.code : 'created'));
+  t.strictSame(codes.toSorted(), ['EEXIST', 'EEXIST', 'EEXIST', 'created']);
+  t.equal(readFileSync(file, 'utf8'), String(codes.indexOf('created')));
+  t.strictSame(readdirSync(folder), ['key.pem']);
+});
+
+t.test('durable files: writers of one file all succeed, and remove abandoned copies', async (t) => {
+  const folder = await makeTempFolder(t);
+  const file = join(folder, 'main.anchor');
+  const others = ['main.anchor.2027-01-04', 'main.anchor.old'];
+  for (const name of [...others, `main.anchor.${randomUUID()}`])
+    writeFileSync(join(folder, name), '');
+  await Promise.all(
+    [1, 1000, 1_000_000].map((length) =>
+      replaceFile(file, `${file}.${randomUUID()}`, 'x'.repeat(length), 0o644),
+    ),
+  );
+  t.ok([1, 1000, 1_000_000].includes(statSync(file).size));
+  t.strictSame(readdirSync(folder).sort(), ['main.anchor', ...others]);
+});
