@@ -8,13 +8,7 @@ import { packageFolder } from '../../base/version.ts';
 import { createCounter, hasCounter, readCounter } from '../../counter/process/folder.ts';
 import type { CounterEntry } from '../../ledger/counters.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import {
-  adoptProgram,
-  exitReasonIn,
-  launchProgram,
-  pidFileIn,
-  stopTimeoutMs,
-} from '../machine/launch.ts';
+import { exitReasonIn, launchProgram, pidFileIn, stopTimeoutMs } from '../machine/launch.ts';
 import { environmentOf, findLedgerProcess, findOtherOwner } from '../machine/orderer-folder.ts';
 import { findRunningPid, stopProcess } from '../machine/processes.ts';
 import { unitHome, unitName, unitOrdererOf } from '../machine/unit.ts';
@@ -95,11 +89,7 @@ async function startService(folder: string): Promise<void> {
   run('systemctl', 'enable', '--now', unitName(unitOrdererOf(folder)!));
 }
 
-async function stopLaunched(folder: string): Promise<void> {
-  const pid = findLedgerProcess(folder);
-  if (pid !== undefined) adoptProgram(folder, pid);
-  await stopProcess(pidFileIn(folder), stopTimeoutMs);
-}
+const stopLaunched = (folder: string) => stopProcess(pidFileIn(folder), stopTimeoutMs);
 
 /** A service does not start with the machine afterwards. */
 export async function stopOrderer(folder: string): Promise<void> {

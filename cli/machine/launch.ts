@@ -6,16 +6,14 @@ import {
   constants,
   fstatSync,
   openSync,
-  readlinkSync,
   readSync,
-  realpathSync,
   renameSync,
   statfsSync,
   statSync,
   writeSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { attempt } from '../../base/attempt.ts';
+import type { Writable } from 'node:stream';
 import { errorCode, Failure } from '../terminal/failure.ts';
 import { writePidFile } from './processes.ts';
 
@@ -42,6 +40,20 @@ const exitReasonBytesMax = 1 << 20;
 const freeBytesMin = 1 << 20;
 /** Time for an orderer to close its streams and flush its data after SIGTERM. Then it is killed. */
 export const stopTimeoutMs = 10_000;
+
+// Each script becomes the program by `exec`, so both have one pid. Descriptor 3 is a pipe from this command, and
+// `read` fails when the command is killed.
+/** The program runs only after the command has written its pid file. */
+const startAfterLine = 'read -r line <&3 && exec "$@" 3<&-';
+/** The program is killed with the command, even if it hangs. A line says that it has ended by itself. */
+const killWithCommand = `(trap '' HUP TERM; read -r line <&3 || kill -KILL $$) >/dev/null 2>&1 & exec "$@" 3<&-`;
+
+function spawnWith(script: string, command: readonly string[], options: SpawnOptions) {
+  const child = spawn('/bin/sh', ['-c', script, 'sh', ...command], options);
+  const pipe = child.stdio?.[3] as Writable | undefined;
+  pipe?.on('error', () => {}); // The script may have been killed.
+  return { child, sendLine: () => pipe?.write('\n', () => pipe.destroy()) };
+}
 
 export const pidFileIn = (folder: string): string => join(folder, 'pid');
 export const logFileIn = (folder: string): string => join(folder, 'log');
@@ -81,11 +93,12 @@ export function launchProgram({
   const entry = { time: new Date().toISOString(), level: 'info', message: 'launched' };
   writeSync(output, `${JSON.stringify(entry)}\n`);
   const options = executable === undefined ? [...nodeOptions, ...moreNodeOptions] : [];
-  const child = spawn(executable ?? process.execPath, [...options, ...args], {
+  const command = [executable ?? process.execPath, ...options, ...args];
+  const { child, sendLine } = spawnWith(startAfterLine, command, {
     cwd: executable && folder,
     detached,
     env: environment,
-    stdio: ['ignore', output, output],
+    stdio: ['ignore', output, output, 'pipe'],
   });
   closeSync(output);
   child.on('error', (error) => console.error(`${name} could not be started: ${error.message}`));
@@ -100,30 +113,26 @@ export function launchProgram({
     child.kill('SIGKILL');
     throw error;
   }
+  sendLine();
   child.unref();
 }
 
 /**
- * Writes the pid file of a program that `launchProgram` has started, if the command was killed before it could do so.
- * Only such a process has the log of the folder as its output.
+ * Runs a JavaScript file with this command's terminal and signals, and takes over its exit code. SIGKILL ends both,
+ * because a process manager knows only the pid of the command.
  */
-export function adoptProgram(folder: string, pid: number): void {
-  const output = attempt(() => readlinkSync(`/proc/${pid}/fd/1`));
-  if (output !== undefined && output === attempt(() => realpathSync(logFileIn(folder))))
-    writePidFile(pidFileIn(folder), pid);
-}
-
-/** Runs a JavaScript file with this command's terminal and signals, and takes over its exit code. */
 export async function runInForeground(
   args: readonly string[],
   options: Pick<SpawnOptions, 'env' | 'uid' | 'gid'>,
 ): Promise<void> {
-  const child = spawn(process.execPath, [...nodeOptions, ...args], {
-    stdio: 'inherit',
+  const command = [process.execPath, ...nodeOptions, ...args];
+  const { child, sendLine } = spawnWith(killWithCommand, command, {
+    stdio: ['inherit', 'inherit', 'inherit', 'pipe'],
     ...options,
   });
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
     process.on(signal, () => child.kill(signal));
+  child.on('exit', sendLine);
   process.exitCode = await new Promise<number>((onExit) =>
     child.on('close', (code) => onExit(code ?? 1)),
   );

@@ -32,8 +32,7 @@ t.test('interruptions: join replaces a member', async (t) => {
 
 t.test('interruptions: restart, approve, apply and join continue the chains', async (t) => {
   writeFileSync(anchor, await alpha.require(['get', 'anchor']));
-  // The commands that have started these two were killed before they had written a pid file.
-  for (const server of [movedBeta, epsilon]) await server.require(['stop']);
+  for (const server of [movedBeta, epsilon]) await interrupt(server, 'stop');
   const lost = await addServer('epsilon', epsilon.key);
   const file = join(folder, 'restart');
   const without = ['--without', '2'];

@@ -4,8 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Test } from 'tap';
 import { addressesAt, provideCard, provideKey } from '../../cli/consortium/own-card.ts';
-import { adoptProgram, pidFileIn } from '../../cli/machine/launch.ts';
-import { findLedgerProcess } from '../../cli/machine/orderer-folder.ts';
+import { pidFileIn } from '../../cli/machine/launch.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { stopProcess } from '../../cli/machine/processes.ts';
 import { listOrdererFolders } from '../../cli/machine/unit.ts';
@@ -87,12 +86,7 @@ export function commandsIn(home: string): Pick<Server, 'run' | 'require' | 'kill
       );
     },
     async kill() {
-      for (const each of listOrdererFolders(home)) {
-        // A command that a test has killed may have left no pid file.
-        const pid = findLedgerProcess(each);
-        if (pid !== undefined) adoptProgram(each, pid);
-        await stopProcess(pidFileIn(each), 0, 'SIGKILL');
-      }
+      for (const each of listOrdererFolders(home)) await stopProcess(pidFileIn(each), 0, 'SIGKILL');
     },
   };
 }
