@@ -15,6 +15,7 @@ import type { SurveyOptions } from '../client/chain-survey.ts';
 import { channelInUrls, readTrustedGenesis } from '../client/connection.ts';
 import type { Responder } from '../client/responders.ts';
 import { writeDurably } from '../machine/durable-files.ts';
+import { runRepeatably } from '../machine/unfinished-command.ts';
 import { joinChannel, listChannels } from '../network/channels.ts';
 import { grantAdministratorRole } from '../network/clients.ts';
 import { createGenesisBlock, type Writers } from '../network/create-network.ts';
@@ -135,59 +136,71 @@ export function readChannelFile(home: string, name: string): Uint8Array {
 /**
  * Creates block 0 unless it exists, joins the orderers, and waits until they are ready. Returns the
  * ids of the ready ones, and a Failure for each of the others. `onCreated` is called when a quorum has
- * joined a new channel, with the base URLs of the channel.
+ * joined a new channel, with the base URLs of the channel, and again if the command was interrupted.
  */
-export async function addChannel(
+export function addChannel(
   survey: Survey,
   name: string,
   options: ChannelOptions,
   onCreated: (config: ChannelConfig, joined: readonly Responder[]) => Promise<void>,
 ) {
-  const { home, config, responders } = survey;
-  if (name === config.channel) throw new Failure('failed', `"${name}" is the first channel.`);
-  requireOwner(config);
-  const lists = await fetchChannelLists(survey);
-  const isNew = !findFurtherChannels(survey, lists).includes(name);
-  const genesis = isNew
-    ? await createGenesis(survey, lists, name, options)
-    : readChannelFile(home, name);
-  const created = channelConfig(nodeCrypto, genesis);
-  const { settings, faultModel } = created;
-  for (const [setting, flag] of [
-    ['writers', '--writers'],
-    ['fastPath', '--fast-path'],
-    ['faultModel', '--fault-model'],
-  ] as const) {
-    if ((options[setting] ?? settings[setting]) === settings[setting]) continue;
-    throw new Failure(
-      'failed',
-      `Channel "${name}" was created with ${flag} ${settings[setting]}. \`verbatim network settings --channel ${name} ${setting}=${options[setting]}\` changes that.`,
-    );
-  }
-  await grantAdministratorRole(home);
-  await mkdir(dirname(channelFile(home, name)), { recursive: true });
-  if (isNew) await writeDurably(channelFile(home, name), genesis);
-  const failures = findSilent(survey, 'Run the same command again when it is back.');
-  const succeeding = async (
-    orderers: readonly Responder[],
-    work: (orderer: Responder) => Promise<void>,
-  ) => {
-    const record = (id: number) => (error: Failure) => failures.set(id, error);
-    await Promise.all(orderers.map((orderer) => work(orderer).catch(record(orderer.id))));
-    return orderers.filter(({ id }) => !failures.has(id));
-  };
-  const joined = await succeeding(responders, ({ url, id }) => joinChannel(url, id, genesis));
-  const isRejected = responders.every(
-    ({ id }) => failures.get(id)?.exitCode === exitCodes.rejected,
+  return runRepeatably(
+    survey.home,
+    `channels add ${name}`,
+    async (wasInterrupted: true | undefined, begin) => {
+      const { home, config, responders } = survey;
+      if (name === config.channel) throw new Failure('failed', `"${name}" is the first channel.`);
+      requireOwner(config);
+      const lists = await fetchChannelLists(survey);
+      const isNew = !findFurtherChannels(survey, lists).includes(name);
+      const genesis = isNew
+        ? await createGenesis(survey, lists, name, options)
+        : readChannelFile(home, name);
+      const created = channelConfig(nodeCrypto, genesis);
+      const { settings, faultModel } = created;
+      for (const [setting, flag] of [
+        ['writers', '--writers'],
+        ['fastPath', '--fast-path'],
+        ['faultModel', '--fault-model'],
+      ] as const) {
+        if ((options[setting] ?? settings[setting]) === settings[setting]) continue;
+        throw new Failure(
+          'failed',
+          `Channel "${name}" was created with ${flag} ${settings[setting]}. \`verbatim network settings --channel ${name} ${setting}=${options[setting]}\` changes that.`,
+        );
+      }
+      await grantAdministratorRole(home);
+      await mkdir(dirname(channelFile(home, name)), { recursive: true });
+      if (isNew) {
+        await begin(true);
+        await writeDurably(channelFile(home, name), genesis);
+      }
+      const failures = findSilent(survey, 'Run the same command again when it is back.');
+      const succeeding = async (
+        orderers: readonly Responder[],
+        work: (orderer: Responder) => Promise<void>,
+      ) => {
+        const record = (id: number) => (error: Failure) => failures.set(id, error);
+        await Promise.all(orderers.map((orderer) => work(orderer).catch(record(orderer.id))));
+        return orderers.filter(({ id }) => !failures.has(id));
+      };
+      const joined = await succeeding(responders, ({ url, id }) => joinChannel(url, id, genesis));
+      const isRejected = responders.every(
+        ({ id }) => failures.get(id)?.exitCode === exitCodes.rejected,
+      );
+      if (isNew && isRejected) await rm(channelFile(home, name));
+      if (joined.length < faultModel.quorum) return { ready: [], failures };
+      const inChannel = joined.map((orderer) => ({
+        ...orderer,
+        url: channelUrl(orderer.url, name),
+      }));
+      if (isNew || wasInterrupted) await onCreated(created, inChannel);
+      const ready = await succeeding(inChannel, ({ url, id }) =>
+        waitForState(id, () => fetchChannelState(url, id)),
+      );
+      return { ready: ready.map(({ id }) => id), failures };
+    },
   );
-  if (isNew && isRejected) await rm(channelFile(home, name));
-  if (joined.length < faultModel.quorum) return { ready: [], failures };
-  const inChannel = joined.map((orderer) => ({ ...orderer, url: channelUrl(orderer.url, name) }));
-  if (isNew) await onCreated(created, inChannel);
-  const ready = await succeeding(inChannel, ({ url, id }) =>
-    waitForState(id, () => fetchChannelState(url, id)),
-  );
-  return { ready: ready.map(({ id }) => id), failures };
 }
 
 /** With the members, the administrators and by default the fault model that the first channel has. */

@@ -1,12 +1,13 @@
 /** `clients list | add | remove` of both kinds of network: the clients, with their tokens and roles. */
 import { existsSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { basename, dirname, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { anyoneName, type ClientEntry, keyNamePrefix } from '../../api/access/client-list.ts';
 import { type Role, roles } from '../../api/access/roles.ts';
 import { liveFilesAgeMaxMs } from '../../orderer/files/live-files.ts';
 import { withLock } from '../machine/processes.ts';
+import { runRepeatably } from '../machine/unfinished-command.ts';
 import type { AccessRow } from '../network/access-and-tls.ts';
 import {
   createToken,
@@ -98,6 +99,17 @@ async function changeClients(
   }
 }
 
+/** The record is beside the list, because `--file` needs no network. */
+function changeRepeatably(
+  kind: AccessKind,
+  flags: FileFlag,
+  words: string,
+  run: Parameters<typeof runRepeatably<true, void>>[2],
+): Promise<void> {
+  const file = findFile(kind, flags);
+  return runRepeatably(dirname(file), `clients ${words} in ${basename(file)}`, run);
+}
+
 /** A new token is still printed, because the machines that were reached accept it. */
 function reportAndContinue(error: Error): void {
   console.error(error.message);
@@ -141,26 +153,30 @@ const addCommand = (kind: AccessKind) =>
         `${kind.command} clients add anyone --role reader`,
       ),
     )
-    .action(async (name, flags) => {
-      const { role, commonName, requestsPerSecond, replace } = flags;
-      const token =
-        name === anyoneName || commonName !== undefined ? undefined : createToken(flags.keyToken);
-      await changeClients(kind, flags, (entries) => {
-        if (entries.has(name) && !replace)
-          throw new Failure('failed', `Client "${name}" exists. --replace replaces it.`);
-        entries.set(name, {
-          roles: role,
-          ...(token !== undefined && credentialsOfToken(token)),
-          ...(commonName !== undefined && { commonName }),
-          ...(requestsPerSecond !== undefined && { requestsPerSecond }),
+    .action((name, flags) =>
+      changeRepeatably(kind, flags, `add ${name}`, async (wasInterrupted, begin) => {
+        const { role, commonName, requestsPerSecond, replace } = flags;
+        const token =
+          name === anyoneName || commonName !== undefined ? undefined : createToken(flags.keyToken);
+        await changeClients(kind, flags, async (entries) => {
+          // An interrupted command has not printed the token of its entry.
+          if (entries.has(name) && !replace && !wasInterrupted)
+            throw new Failure('failed', `Client "${name}" exists. --replace replaces it.`);
+          await begin(true);
+          entries.set(name, {
+            roles: role,
+            ...(token !== undefined && credentialsOfToken(token)),
+            ...(commonName !== undefined && { commonName }),
+            ...(requestsPerSecond !== undefined && { requestsPerSecond }),
+          });
         });
-      });
-      if (token !== undefined) console.log(token);
-      const note = token === undefined ? '' : ' Its token is not shown again.';
-      console.error(`Client "${name}" has the role ${role.join(' and ')}.${note}`);
-      const keyName = token && credentialsOfToken(token).commonName;
-      if (keyName) console.error(`Other parties can let it in with --common-name ${keyName}`);
-    });
+        if (token !== undefined) console.log(token);
+        const note = token === undefined ? '' : ' Its token is not shown again.';
+        console.error(`Client "${name}" has the role ${role.join(' and ')}.${note}`);
+        const keyName = token && credentialsOfToken(token).commonName;
+        if (keyName) console.error(`Other parties can let it in with --common-name ${keyName}`);
+      }),
+    );
 
 const removeCommand = (kind: AccessKind) =>
   new Command('remove')
@@ -169,21 +185,23 @@ const removeCommand = (kind: AccessKind) =>
     .addOption(sshOption(kind))
     .option(...fileOption)
     .addHelpText('after', exampleHelp(`${kind.command} clients remove billing`))
-    .action(async (name, flags) => {
-      await changeClients(kind, flags, (entries) => {
-        if (entries.delete(name)) return;
-        const names = [...entries.keys()].join(', ') || 'none';
-        throw new Failure(
-          'failed',
-          `There is no client ${JSON.stringify(name)}. Clients: ${names}.`,
-        );
-      });
-      console.log(`Client "${name}" was removed.`);
-      if (flags.file === undefined && !hasOrderersEntry(kind.open().home))
-        console.error(
-          "The orderers cannot read each other's API now. docs/access.md shows how to replace their token.",
-        );
-    });
+    .action((name, flags) =>
+      changeRepeatably(kind, flags, `remove ${name}`, async (wasInterrupted, begin) => {
+        await changeClients(kind, flags, async (entries) => {
+          if (entries.delete(name) || wasInterrupted) return begin(true);
+          const names = [...entries.keys()].join(', ') || 'none';
+          throw new Failure(
+            'failed',
+            `There is no client ${JSON.stringify(name)}. Clients: ${names}.`,
+          );
+        });
+        console.log(`Client "${name}" was removed.`);
+        if (flags.file === undefined && !hasOrderersEntry(kind.open().home))
+          console.error(
+            "The orderers cannot read each other's API now. docs/access.md shows how to replace their token.",
+          );
+      }),
+    );
 
 const renewCommand = (kind: AccessKind) =>
   new Command('renew')

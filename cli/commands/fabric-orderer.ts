@@ -197,7 +197,6 @@ const remove = changeCommand('remove')
   .action((id, flags) =>
     runChange(flags, {
       local: async (network) => {
-        requireMember(network, id);
         await removeOrderer(network, id);
         return `Orderer ${id} was removed. Its folder has the ending .old now.`;
       },

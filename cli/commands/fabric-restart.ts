@@ -23,6 +23,7 @@ import { provideRestartCounters, recordRestartCounters } from '../fabric/restart
 import { normaliseAddress } from '../machine/addresses.ts';
 import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
 import { withLock } from '../machine/processes.ts';
+import { runRepeatably } from '../machine/unfinished-command.ts';
 import { requireChannelName } from '../network/channels.ts';
 import { acceptLossOption, toAcceptedLosses } from '../restart/losses.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
@@ -73,10 +74,18 @@ const command = new Command('restart')
   );
 
 export const restart = command.action((flags) =>
-  withLock(`change ${fabricHome()}`, () => restartChannels(flags)),
+  withLock(`change ${fabricHome()}`, () =>
+    runRepeatably(fabricHome(), `fabric network restart ${flags.channel ?? ''}`, (earlier, begin) =>
+      restartChannels(flags, earlier === true, () => begin(true)),
+    ),
+  ),
 );
 
-async function restartChannels(flags: Flags): Promise<void> {
+async function restartChannels(
+  flags: Flags,
+  wasInterrupted: boolean,
+  begin: () => Promise<void>,
+): Promise<void> {
   if (flags.channel !== undefined) requireChannelName(flags.channel);
   else if (flags.block !== undefined) throw new Failure('usage', '--block needs --channel.');
   const access = flags.orderer ? accessFromFlags(flags) : await accessToOwnNetwork(flags);
@@ -92,7 +101,8 @@ async function restartChannels(flags: Flags): Promise<void> {
     try {
       const provided = (await access.provideCounters?.(channel)) ?? [];
       const counters = new Map([...provided, ...(flags.counter ?? [])]);
-      const own = { channel, orderers, blockFile: flags.block, counters, confirm };
+      const onSigned = (config: Uint8Array) => begin().then(() => access.onSigned?.(config));
+      const own = { channel, orderers, blockFile: flags.block, counters, confirm, onSigned };
       const consent = {
         isWithoutPeers: flags.withoutPeers === true || flags.acceptLoss === true,
         acceptedLosses: toAcceptedLosses(flags.acceptLoss),
@@ -108,7 +118,7 @@ async function restartChannels(flags: Flags): Promise<void> {
     }
   }
   throwFailures(failures);
-  if (!isNeeded) throw new Failure('failed', 'There is nothing to restart.');
+  if (!isNeeded && !wasInterrupted) throw new Failure('failed', 'There is nothing to restart.');
 }
 
 function accessFromFlags(flags: Flags): Access {

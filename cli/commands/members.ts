@@ -2,10 +2,11 @@
 import { Option } from 'commander';
 import { type Administration, administer, surveyNetwork } from '../channel/administration.ts';
 import { requireMember } from '../machine/orderer-ids.ts';
+import { runRepeatably } from '../machine/unfinished-command.ts';
 import { joinOrderer, removeOrderer } from '../members/members.ts';
 import { rekeyOrderer } from '../members/rekey.ts';
 import { readReplacements, replaceByCard } from '../members/seeded-orderers.ts';
-import { findNetwork, type Network } from '../network/home.ts';
+import { findNetwork, type Network, networkHome } from '../network/home.ts';
 import { acceptLossOption, toAcceptedLosses } from '../restart/losses.ts';
 import { restartNetwork } from '../restart/rest-network.ts';
 import { attachMachines } from '../ssh/attach.ts';
@@ -86,10 +87,14 @@ const remove = changeCommand('remove')
   .argument('<orderer>', 'number of the orderer', parseOrdererId)
   .addHelpText('after', exampleHelp('verbatim network remove 2'))
   .action((id, flags) =>
-    runChange(flags, [id], async (orderers) => {
-      const survey = await surveyNetwork(orderers);
-      return machineOf(orderers, id) ? removeBySsh(survey, id) : removeOrderer(survey, id);
-    }),
+    runRepeatably(networkHome(), `network remove ${id}`, (wasInterrupted, begin) =>
+      // An interrupted command may have taken the orderer out of network.json, and left it running.
+      runChange(flags, wasInterrupted ? [] : [id], async (orderers) => {
+        const survey = await surveyNetwork(orderers);
+        await begin(true);
+        return machineOf(orderers, id) ? removeBySsh(survey, id) : removeOrderer(survey, id);
+      }),
+    ),
   );
 
 const replace = joiningCommand('replace')

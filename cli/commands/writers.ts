@@ -1,7 +1,9 @@
 /** `verbatim network writers [add | remove]` and `allow`: the keys that may submit transactions. */
 import { createPublicKey } from 'node:crypto';
 import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { removeUnfinished } from '../../base/io/durable-write.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../ledger/envelope.ts';
@@ -19,7 +21,8 @@ import {
 } from '../channel/writers.ts';
 import { channelOption } from '../client/connection.ts';
 import { writeDurably } from '../machine/durable-files.ts';
-import { clientMsp } from '../network/home.ts';
+import { runRepeatably } from '../machine/unfinished-command.ts';
+import { clientMsp, networkHome } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, type FlagsOf, printJson, printTable } from '../terminal/output.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
@@ -88,15 +91,30 @@ const addingCommand = (name: string) => channelCommand(name).addOption(mspOption
 
 type AddFlags = FlagsOf<typeof addingCommand> & { readonly new?: true };
 
-async function addWriter(file: string, flags: AddFlags): Promise<void> {
-  if (flags.new && existsSync(file)) {
+function addWriter(file: string, flags: AddFlags): Promise<void> {
+  return runRepeatably(networkHome(), `writers add ${resolve(file)}`, (wasInterrupted, begin) =>
+    listWriter(file, flags, wasInterrupted === true, () => begin(true)),
+  );
+}
+
+/** `wasInterrupted`: an earlier run with `--new` has begun, so a key in the file is the one that it created. */
+async function listWriter(
+  file: string,
+  flags: AddFlags,
+  wasInterrupted: boolean,
+  onCreate: () => Promise<void>,
+): Promise<void> {
+  if (wasInterrupted) await removeUnfinished(file);
+  else if (flags.new && existsSync(file)) {
     throw new Failure(
       'configuration',
       `${file} already exists and was not overwritten. Without --new, its key is added.`,
     );
   }
-  const created = flags.new ? generateSigner('ed25519') : undefined;
-  const pem = created?.signer.publicKeyPem ?? readPublicKey(file);
+  const created = flags.new && !existsSync(file) ? generateSigner('ed25519') : undefined;
+  const pem = flags.new
+    ? (created?.signer ?? loadIdentity(file)).publicKeyPem
+    : readPublicKey(file);
   const writer = serializedIdentity(flags.msp, pem);
   let isAdded = false;
   const createChange = (config: ChannelConfig) => {
@@ -108,15 +126,16 @@ async function addWriter(file: string, flags: AddFlags): Promise<void> {
     if (created !== undefined) {
       // The order matters: a new key is created only if the change can succeed, and is on disk before a config lists it.
       await checkChange(access, createChange);
+      await onCreate();
       await writeDurably(file, created.privateKeyPem, { mode: 0o600, isNew: true });
-      console.log(`The new private key is in ${file}.`);
     }
+    if (flags.new) console.log(`The new private key is in ${file}.`);
     await changeConfig(access, createChange);
   });
   console.log(`Writer ${fingerprintOf(pem)} ${isAdded ? 'was added' : 'is listed already'}.`);
   const mspFlag = flags.msp === clientMsp ? '' : ` --msp ${flags.msp}`;
   const channelFlag = flags.channel === undefined ? '' : ` --channel ${flags.channel}`;
-  const keyName = created === undefined ? '<its private key>' : file;
+  const keyName = flags.new ? file : '<its private key>';
   console.log(
     isCertificate(pem)
       ? `The client can submit transactions whose creator is ${flags.msp} with exactly this certificate.`
@@ -152,11 +171,19 @@ const remove = channelCommand('remove')
   .action(async (name, _, command) => {
     const flags = command.optsWithGlobals();
     const prefix = readFingerprint(name);
-    await withAccess(flags, async (access) => {
-      const fingerprint = findFingerprint(await fetchConfig(access.urls), prefix);
-      await changeConfig(access, (config) => withoutKey(config, fingerprint, flags.force === true));
-      console.log(`Writer ${fingerprint} was removed: its transactions are rejected from now on.`);
-    });
+    const words = `writers remove ${prefix} --channel ${flags.channel ?? ''}`;
+    await runRepeatably<string>(networkHome(), words, (earlier, begin) =>
+      withAccess(flags, async (access) => {
+        const fingerprint = earlier ?? findFingerprint(await fetchConfig(access.urls), prefix);
+        await begin(fingerprint);
+        await changeConfig(access, (config) =>
+          withoutKey(config, fingerprint, flags.force === true),
+        );
+        console.log(
+          `Writer ${fingerprint} was removed: its transactions are rejected from now on.`,
+        );
+      }),
+    );
   });
 
 export const writersCommand = new Command('writers')

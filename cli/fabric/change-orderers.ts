@@ -6,7 +6,6 @@ import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
-import { makeDurable } from '../../base/io/durable-folder.ts';
 import { toHex } from '../../base/text.ts';
 import { witnessedNumber, witnessesAmong } from '../../client/light/witnesses.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
@@ -14,7 +13,8 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
-import { idsUpTo, orderersMax } from '../machine/orderer-ids.ts';
+import { idsUpTo, orderersMax, requireMember } from '../machine/orderer-ids.ts';
+import { runRepeatably } from '../machine/unfinished-command.ts';
 import {
   admitOrderer,
   changeEntry,
@@ -66,14 +66,23 @@ type Channel = MemberChannel<FabricConsenter> & {
 };
 
 /** Creates another orderer and adds it to the channels. Returns its number. */
-export async function addOrderer(network: FabricNetwork, host?: string): Promise<number> {
-  const { id, extended } = nextOrderer(network, host);
-  // The folder is created first, so that the operator can copy it to its machine even while no orderer is ready.
-  await prepareOrderer(extended, id);
-  if (network.faultModel === 'hybrid')
-    await prepareCounter(counterFolder(network.home, id), network.channel, network);
-  await admit(extended, id, await openChannels(extended, id));
-  return id;
+export function addOrderer(network: FabricNetwork, host?: string): Promise<number> {
+  const words = `fabric orderer add ${host ?? ''}`;
+  return runRepeatably<number, number>(network.home, words, async (earlier, begin) => {
+    // An interrupted command may have put its orderer into the file of the network already.
+    const { id, extended } =
+      earlier !== undefined && network.orderers.includes(earlier)
+        ? { id: earlier, extended: network }
+        : nextOrderer(network, host);
+    // The folder is created first, so that the operator can copy it to its machine even while no orderer is ready.
+    await prepareOrderer(extended, id);
+    if (network.faultModel === 'hybrid')
+      await prepareCounter(counterFolder(network.home, id), network.channel, network);
+    const channels = await openChannels(extended, id);
+    await begin(id);
+    await admit(extended, id, channels);
+    return id;
+  });
 }
 
 /** The number of the next orderer, and the network with its machine. */
@@ -105,12 +114,17 @@ function nextOrderer(
 }
 
 /** Removes an orderer from the channels and stops it. Its folder is kept as `.old`. */
-export async function removeOrderer(network: FabricNetwork, id: number): Promise<void> {
-  requireOthers(network, 'removed');
-  const channels = await openChannels(network, id);
-  await changeEntry(channels, undefined);
-  await save({ ...network, orderers: network.orderers.filter((other) => other !== id) });
-  await retire(network, id);
+export function removeOrderer(network: FabricNetwork, id: number): Promise<void> {
+  return runRepeatably(network.home, `fabric orderer remove ${id}`, async (earlier, begin) => {
+    if (earlier === undefined || network.orderers.includes(id)) {
+      requireMember(network, id);
+      requireOthers(network, 'removed');
+      await changeEntry(await openChannels(network, id), undefined);
+      await begin(true);
+      await save({ ...network, orderers: network.orderers.filter((other) => other !== id) });
+    }
+    await retire(network, id);
+  });
 }
 
 /**
@@ -121,18 +135,27 @@ export async function replaceOrderer(network: FabricNetwork, id: number): Promis
   requireOthers(network, 'replaced');
   const channels = await openChannels(network, id);
   const listed = findConsenterOf(network, id, await fetchConfig(channels.at(-1)!.access));
-  // After an interruption, the folder has certificates that the channel does not list yet.
-  const isNew =
-    existsSync(settingsFile(network.home, id)) &&
-    readOrderer(network.home, network, id).identity !== listed?.identity;
-  if (!isNew) {
-    await inEach(channels, async ({ access }) => {
-      const config = await fetchConfig(access);
-      await requireFabricQuorum(network, config, config, id);
-    });
-    await retire(network, id);
-  }
-  await admit(network, id, channels);
+  await runRepeatably(
+    network.home,
+    `fabric orderer replace ${id}`,
+    async (wasInterrupted, begin) => {
+      // After a failure, the folder has certificates that the channel does not list yet.
+      const isNew =
+        existsSync(settingsFile(network.home, id)) &&
+        readOrderer(network.home, network, id).identity !== listed?.identity;
+      if (wasInterrupted)
+        console.error(`This command finishes an earlier replacement of orderer ${id}.`);
+      else if (!isNew) {
+        await inEach(channels, async ({ access }) => {
+          const config = await fetchConfig(access);
+          await requireFabricQuorum(network, config, config, id);
+        });
+        await retire(network, id);
+      }
+      await begin(true);
+      await admit(network, id, channels);
+    },
+  );
 }
 
 /** Switches a setting in the channels that have all orderers of the network. */
@@ -352,7 +375,5 @@ async function prepareOrderer(network: FabricNetwork, id: number): Promise<Fabri
     if (isIP(host) ? certificate.checkIP(host) : certificate.checkHost(host)) return consenter;
   }
   await retire(network, id);
-  const consenter = await createOrderer(network.home, network, id);
-  await makeDurable(ordererFolder(network.home, id));
-  return consenter;
+  return createOrderer(network.home, network, id);
 }

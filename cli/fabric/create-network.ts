@@ -2,8 +2,9 @@
 
 import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { rename, rm, writeFile } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { makeDurable, syncEntry } from '../../base/io/durable-folder.ts';
 import { readMspFolder, readPemFiles } from '../../fabric/settings/msp-folder.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
@@ -136,7 +137,10 @@ function readOrganisation(
   }
 }
 
-/** Creates the folder of an orderer, with its certificates. Returns its entry for the config. */
+/**
+ * Creates the folder of an orderer, with its certificates. It is complete or does not exist. Returns its entry for
+ * the config.
+ */
 export async function createOrderer(
   home: string,
   network: YamlOptions,
@@ -144,9 +148,14 @@ export async function createOrderer(
 ): Promise<FabricConsenter> {
   const host = ordererHost(network, id);
   const hosts = network.hosts === undefined ? ['localhost', host] : [host];
-  const name = ordererName(id);
-  await createIdentity(certificatesFolder(home), ordererOrganisation, 'orderer', name, hosts);
-  await writeFile(settingsFile(home, id), ordererYaml(network, id), { flag: 'wx' });
+  const [root, folder] = [certificatesFolder(home), ordererFolder(home, id)];
+  const unfinished = `${folder}.new`;
+  await rm(unfinished, { recursive: true, force: true });
+  await createIdentity(root, ordererOrganisation, 'orderer', ordererName(id), hosts, unfinished);
+  await writeFile(join(unfinished, basename(settingsFile(home, id))), ordererYaml(network, id));
+  await makeDurable(unfinished);
+  await rename(unfinished, folder);
+  await syncEntry(dirname(folder));
   return readOrderer(home, network, id);
 }
 

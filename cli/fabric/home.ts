@@ -63,7 +63,6 @@ export const ordererName = (id: number): string => `orderer${id}`;
 /** An orderer's identity, settings and ledger. It can be moved to another machine as a whole. */
 export const ordererFolder = (home: string, id: number): string =>
   identityFolder(certificatesFolder(home), ordererOrganisation, 'orderer', ordererName(id));
-/** Written last when an orderer is created. */
 export const settingsFile = (home: string, id: number): string =>
   join(ordererFolder(home, id), 'orderer.yaml');
 /** Where an orderer keeps a channel, with the settings that it was created with. */

@@ -79,6 +79,7 @@ export async function createIdentity(
   role: NodeRole,
   name: string,
   hosts: readonly string[] = [],
+  folder = identityFolder(root, organisation, role, name),
 ): Promise<void> {
   const { domain } = organisation;
   const { issueCertificate } = await import('./certificate.ts');
@@ -89,7 +90,6 @@ export async function createIdentity(
   const tlsHosts = isUser(role) ? [] : [...new Set([subject.commonName, name, ...hosts])];
   const tls = await issueCertificate(tlsca, subject, { kind: 'tls', hosts: tlsHosts });
   const side = isUser(role) ? 'client' : 'server';
-  const folder = identityFolder(root, organisation, role, name);
   await writeFiles(folder, {
     'msp/keystore/priv_sk': identity.privateKey,
     [`msp/signcerts/${subject.commonName}-cert.pem`]: identity.certificate,

@@ -2,7 +2,7 @@
  * Replaces the administrator's key, and lists a spare one, in all channels. A key is on disk before a config
  * lists it, and stays there until none does, so an interruption locks nobody out.
  */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { mkdir, rename } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { syncEntry } from '../../base/io/durable-folder.ts';
@@ -60,11 +60,19 @@ export async function replaceAdministrator(survey: Survey, target: string | unde
   await change();
   if (target !== undefined) return { file };
   // The configs in earlier backups list the former key, and a restart after their restore needs it.
-  const former = existsSync(own) ? `${own}.${Date.now()}.old` : undefined;
+  const former = existsSync(own) ? nameFormerKey(own, file) : undefined;
   if (former !== undefined) await writeDurably(former, readFileSync(own), { mode: 0o600 });
   await rename(file, own);
   await syncEntry(dirname(own));
   return { file: own, former };
+}
+
+/** The name has the time of the successor, so that a repeated command keeps no second copy. */
+function nameFormerKey(own: string, successor: string): string {
+  for (let timeMs = Math.floor(statSync(successor).mtimeMs); ; timeMs++) {
+    const file = `${own}.${timeMs}.old`;
+    if (!existsSync(file) || readFileSync(file).equals(readFileSync(own))) return file;
+  }
 }
 
 /** Lists this public key as the spare one, in the place of an earlier one. Undefined lists none. */

@@ -151,6 +151,9 @@ export function findUnfinished(
     );
   const isOfCommand = (orderer: JoiningOrderer): boolean => {
     const { command, member } = orderer;
+    // Earlier versions name no command, and end the joining when a local network has the member in its file.
+    if (replacedId === undefined && local?.orderers.includes(member.id) && command !== 'add')
+      return false;
     if (isListed(config, member)) {
       const own = replacedId === undefined ? 'add' : 'replace';
       return (command ?? own) === own && isAsTyped(orderer);
@@ -158,9 +161,7 @@ export function findUnfinished(
     if (replacedId !== undefined) return command !== 'add';
     return (command ?? 'add') === 'add' && !config.consenters.some(({ id }) => id === member.id);
   };
-  // The members of a local network are in its file once they were added.
-  const added = findOrdererFolders(home).filter((id) => !local?.orderers.includes(id));
-  const ids = replacedId === undefined ? added : [replacedId];
+  const ids = replacedId === undefined ? findOrdererFolders(home) : [replacedId];
   const found = ids.flatMap((id) => readJoining(ordererHome(home, id), id) ?? []).find(isOfCommand);
   if (found === undefined || isAsTyped(found)) return found;
   const command = replacedId === undefined ? 'add' : `replace ${replacedId}`;

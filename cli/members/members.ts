@@ -59,6 +59,7 @@ export async function joinOrderer(
   const counter = await chooseCounter(survey, configs, id, typedCounter);
   const supervisor = local && supervise(local);
   const command = replacedId === undefined ? 'add' : 'replace';
+  let listed: JoiningOrderer | undefined;
   const admitted = await admitOrderer<JoiningOrderer>({
     id,
     channels: memberChannels(survey, further, id, true),
@@ -99,11 +100,16 @@ export async function joinOrderer(
       if (orderer.hasNewAddress !== false) await recordAddresses(home, id, orderer.addresses);
       await recordMembers(survey);
       await (installer ? installer.record() : recordMachine(home, id));
-      // Once the orderer counts as joined, the same command creates another one. For `add` on other machines,
-      // that must wait until it is ready.
-      if (local || command === 'replace') endJoining(orderer);
+      listed = orderer;
     },
+  }).catch((error) => {
+    // A listed orderer that does not become ready counts as joined, so that the same command can create another one.
+    // For `add` on other machines, the command is repeated until the orderer is ready.
+    if (listed !== undefined && (local || command === 'replace')) endJoining(listed);
+    throw error;
   });
+  if (unfinished !== undefined && local)
+    console.error(`An earlier command had created orderer ${id}, so no further one was created.`);
   endJoining(admitted);
   if (local && command === 'add') return `Orderer ${id} was added.`;
   if (local)

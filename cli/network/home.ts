@@ -102,7 +102,7 @@ export const sharedFiles = (home: string): string[] => [
 export const ordererHome = (home: string, id: number): string => join(home, `orderer${id}`);
 /** The default of the setting `counter.socket` leads into this folder. */
 export const counterHome = (home: string, id: number): string => join(home, `counter${id}`);
-/** Exists in the folder of an orderer until the configs of all channels list the orderer. */
+/** Exists in the folder of an orderer until the configs of all channels list the orderer, and it is ready. */
 export const joiningFile = (folder: string): string => join(folder, 'joining');
 /** Ids of the orderers with a folder, in ascending order. They need not be members of the channel. */
 export const findOrdererFolders = (home: string): number[] =>

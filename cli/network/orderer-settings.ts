@@ -172,7 +172,8 @@ export async function changeEndpoints(
   const moved = { ...network, basePort };
   // All of them first: if one cannot be read, nothing is changed.
   const current = moved.orderers.map((id) => readSettings(network, id));
-  for (const [index, id] of moved.orderers.entries()) {
+  // The first orderer is last, because its settings tell a repeated command which provider the network has.
+  for (const [index, id] of [...moved.orderers.entries()].reverse()) {
     const settings = createSettings({ ...current[index]!, transport: { provider } }, moved, id);
     await writeJson(settingsFile(ordererHome(moved.home, id)), settings);
   }

@@ -9,13 +9,15 @@ import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { haveSameConfig } from '../../ledger/config/operator-restart.ts';
 import type { Card } from '../../ledger/consortium/card.ts';
 import { dissentersMax, refusalsMax } from '../../orderer/restart/restart-plan.ts';
-import type { Administration, Survey } from '../channel/administration.ts';
+import { type Administration, accessTo, type Survey } from '../channel/administration.ts';
+import { fetchConfig } from '../channel/config-change.ts';
 import { isHybrid, type NamedCounters } from '../channel/counters.ts';
 import { fetchFurtherChannels } from '../channel/network-channels.ts';
 import { nameCounters } from '../channel/rest-counters.ts';
 import { describeMissingKey, fetchInstallations, holdsKey } from '../client/installations.ts';
 import { findResponders } from '../client/responders.ts';
 import { writeDurably } from '../machine/durable-files.ts';
+import { runRepeatably } from '../machine/unfinished-command.ts';
 import { unitHome, unitName } from '../machine/unit.ts';
 import { recordAddresses, recordMachine, recordMembers } from '../members/addresses.ts';
 import { isListed, memberChannels } from '../members/consenter-change.ts';
@@ -77,9 +79,24 @@ type StoppedNetwork = {
   readonly named: NamedCounters | undefined;
 };
 
-export async function restartNetwork(
+export function restartNetwork(
   administration: Administration,
   options: RestartOptions,
+): Promise<string> {
+  const words = `network restart ${options.lost.join(' ')}${options.isDryRun ? ' --dry-run' : ''}`;
+  return runRepeatably<LostKeys, string>(administration.home, words, (interrupted, begin) =>
+    restartChannels(administration, options, interrupted, begin),
+  );
+}
+
+/** The keys that the lost orderers had when the command began. */
+type LostKeys = readonly string[];
+
+async function restartChannels(
+  administration: Administration,
+  options: RestartOptions,
+  interrupted: LostKeys | undefined,
+  begin: (lostKeys: LostKeys) => Promise<void>,
 ): Promise<string> {
   const { lost, counters, acceptedLosses } = options;
   const first = await findSurvivors(administration, options);
@@ -111,7 +128,7 @@ export async function restartNetwork(
   );
   if (counters !== undefined && named === undefined && options.cards === undefined)
     throw new Failure('usage', '--counter is for the fault model hybrid, which no channel has.');
-  if (channels.length === 0) throw nothingToRestart();
+  if (channels.length === 0) return finishInterrupted(earlier, further, options, interrupted);
   requireKeys(earlier, options);
   const risks = describeLostOrderers(earlier, lost, named);
   const prepared = await prepareChannels(
@@ -122,20 +139,42 @@ export async function restartNetwork(
   const stopped = prepared.flatMap(({ chain, ...rest }, index) =>
     typeof chain === 'object' ? { ...rest, chain, name: channels[index]!.name } : [],
   );
-  if (stopped.length === 0) throw nothingToRestart();
+  if (stopped.length === 0) return finishInterrupted(earlier, further, options, interrupted);
   // A kept block may have changed the members.
   const survey = await surveyUnder(
     left,
     stopped.find(({ name }) => !name)?.chain.config ?? first.config,
   );
+  const replaced = survey.config.consenters.filter(({ id }) => lost.includes(id));
+  await begin(interrupted ?? replaced.map(({ identity }) => identity));
   return appendRestartBlocks({ survey, further, stopped, named }, options);
 }
 
-const nothingToRestart = () =>
-  new Failure(
-    'failed',
-    'A quorum of the orderers is voting: there is nothing to restart. `verbatim network replace` replaces an orderer.',
-  );
+/** All channels are ordering. That is an error, unless an interrupted command has stored their restart blocks. */
+async function finishInterrupted(
+  survey: Survey,
+  further: readonly string[],
+  { lost, ownKeys, cards }: RestartOptions,
+  lostKeys: LostKeys | undefined,
+): Promise<string> {
+  const { home, config } = survey;
+  if (
+    lostKeys === undefined ||
+    config.consenters.some(({ identity }) => lostKeys.includes(identity))
+  )
+    throw new Failure(
+      'failed',
+      'A quorum of the orderers is voting: there is nothing to restart. `verbatim network replace` replaces an orderer.',
+    );
+  for (const name of [undefined, ...further]) {
+    const record = new SignedRestart(home, name);
+    if (record.read() !== undefined)
+      await record.forgetIfIn(await fetchConfig(accessTo(survey, name).urls));
+  }
+  const joining = (cards ? [] : lost).flatMap((id) => readJoining(ordererHome(home, id), id) ?? []);
+  const result = 'Ordering continues with the restart block of an interrupted command';
+  return startMembers({ survey, further, stopped: [] }, { lost, ownKeys }, joining, result);
+}
 
 /** As `surveyNetwork`, but under a config that a single survivor may have. */
 async function surveyUnder(left: Administration, config: ChannelConfig): Promise<Survey> {
@@ -189,7 +228,6 @@ async function appendRestartBlocks(
   { survey, further, stopped, named }: StoppedNetwork,
   { lost, counters, ownKeys, cards }: RestartOptions,
 ): Promise<string> {
-  const { home, local } = survey;
   // A restore may have undone changes of the members, or of the fault model.
   await recordMembers(survey);
   const joining: JoiningOrderer[] = [];
@@ -220,6 +258,21 @@ async function appendRestartBlocks(
     blocks.push(name ? `block ${number} of channel "${name}"` : `block ${number}`);
   });
   const result = `Ordering continues with ${blocks.join(', ')}`;
+  return startMembers({ survey, further, stopped }, { lost, ownKeys }, joining, result, steps);
+}
+
+/** What is left when the restart blocks are stored. Returns `result`, with the steps for other machines. */
+async function startMembers(
+  { survey, further, stopped }: Omit<StoppedNetwork, 'named'>,
+  {
+    lost,
+    ownKeys,
+  }: { readonly lost: readonly number[]; readonly ownKeys: RestartOptions['ownKeys'] },
+  joining: readonly JoiningOrderer[],
+  result: string,
+  steps: string[] = [],
+): Promise<string> {
+  const { home, local } = survey;
   if (local !== undefined) {
     joining.forEach(endJoining);
     await runMembers(survey, local);

@@ -6,14 +6,15 @@ import { existsSync, readFileSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { toHex } from '../../base/text.ts';
-import { type Block, hashData, parseBlock } from '../../ledger/block.ts';
+import { configsUpTo, type VerifiedConfig } from '../../client/light/configs.ts';
+import { type Block, hashData, headerHash, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { Failure } from '../terminal/failure.ts';
 
 /** The simulator keeps the record in memory. */
-export type SignedRecord = Omit<SignedRestart, 'read'>;
+export type SignedRecord = Omit<SignedRestart, 'read' | 'forgetIfIn'>;
 
 export class SignedRestart {
   readonly #home: string;
@@ -46,6 +47,14 @@ export class SignedRestart {
   async remember(block: Uint8Array): Promise<void> {
     await mkdir(this.#home, { recursive: true, mode: 0o700 });
     await writeDurably(this.file, block);
+  }
+
+  /** For a command that was interrupted after the orderers had stored the block. `config`: the one in force. */
+  async forgetIfIn(config: VerifiedConfig): Promise<void> {
+    const bytes = this.read();
+    const signed = bytes && headerHash(nodeCrypto.sha256, parseBlock(bytes)!.header);
+    if (signed && configsUpTo(config).some(({ hash }) => equalBytes(hash, signed)))
+      await this.forget();
   }
 
   async forget(): Promise<void> {
