@@ -1,6 +1,7 @@
 /** `verbatim counter …`: creates, runs and inspects the trusted counter of one orderer. */
 import { statSync } from 'node:fs';
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { attempt } from '../../base/attempt.ts';
 import { askCounter } from '../../counter/client.ts';
 import type { CounterMember } from '../../counter/interface.ts';
 import { isChannelName } from '../../counter/messages.ts';
@@ -56,7 +57,13 @@ const create = new Command('create')
   .addOption(homeOption().makeOptionMandatory())
   .addHelpText('after', exampleHelp('verbatim counter create --home /var/lib/verbatim-counter/1'))
   .action(async ({ home }) => {
-    printMember(await explaining('configuration', () => createCounter(home)));
+    const member = await explaining('configuration', () => createCounter(home)).catch((error) => {
+      // The shell has emptied the file of the entry, if the command is repeated.
+      const existing = attempt(() => readCounter(home));
+      if (existing !== undefined) printMember(existing);
+      throw error;
+    });
+    printMember(member);
   });
 
 const run = new Command('run')

@@ -3,8 +3,9 @@
  * only a record outside of the volume shows whether the counter has had another one. The first volume gets
  * the instance that block 0 lists. Each later one gets a new instance, because the votes of the first are lost.
  */
-import { mkdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { attempt } from '../../base/attempt.ts';
+import { syncEntry } from '../../base/io/durable-folder.ts';
 import { toHex } from '../../base/text.ts';
 import {
   createCounter,
@@ -19,6 +20,7 @@ import { readTextFile } from '../../orderer/files/text-file.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { Failure } from '../terminal/failure.ts';
 import type { SeedOptions, SeedResult } from './seed.ts';
+import { addRecordFor, seedIdFile } from './seed-records.ts';
 
 export type CounterSeedOptions = Pick<SeedOptions, 'home' | 'addRecord' | 'onWarning'> & {
   /** The files with its private key, and with the line that `verbatim counter show` has printed. */
@@ -41,8 +43,9 @@ export async function seedCounter(options: CounterSeedOptions): Promise<SeedResu
   const record = `verbatim-counter-${key.slice(0, 24)}`;
   if (!hasCounter(home)) {
     mkdirSync(home, { recursive: true, mode: 0o700 });
-    const isFirst = await addRecord(record);
+    const isFirst = await addRecordFor(home, addRecord, record);
     await createCounter(home, { privateKey, ...(isFirst && { instance: toHex(entry.instance) }) });
+    await removeSeedId(home);
     return isFirst ? 'first' : 'again';
   }
   if (readCounterKey(home) !== key) {
@@ -51,8 +54,16 @@ export async function seedCounter(options: CounterSeedOptions): Promise<SeedResu
       `The counter in ${home} has another key than ${options.key}. Check that this is the right key and the right volume. A new counter needs an empty volume: keep this one until no channel lists its key.`,
     );
   }
+  await removeSeedId(home);
   await addRecord(record).catch(({ message }: Error) => onWarning(message));
   return 'kept';
+}
+
+/** It must be gone before the counter runs: with it, a folder that has lost its key would get the first instance again. */
+async function removeSeedId(home: string): Promise<void> {
+  if (!existsSync(seedIdFile(home))) return;
+  rmSync(seedIdFile(home));
+  await syncEntry(home);
 }
 
 /** Makes the key in the volume, so no record is needed. `entry` gets the line for the orderer's card. */

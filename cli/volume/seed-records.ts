@@ -1,5 +1,6 @@
 /** Records that an orderer or a counter has had a folder (`seed.ts`). They are kept outside of its volume. */
-import { readFileSync } from 'node:fs';
+import { randomUUID } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -7,8 +8,21 @@ import { attempt } from '../../base/attempt.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { errorCode, Failure } from '../terminal/failure.ts';
 
-/** True if this call has created the record. Of all calls with one name, at most one does. */
-export type AddRecord = (name: string) => Promise<boolean>;
+/**
+ * True if this call has created the record. Of all calls with one name, at most one does. If records can be read,
+ * it is also true for a repetition of that call, which has the same `seedId`.
+ */
+export type AddRecord = (name: string, seedId?: string) => Promise<boolean>;
+
+/** Exists in a new folder until it is complete, and so only while its orderer or counter has never run. */
+export const seedIdFile = (folder: string): string => join(folder, '.unfinished.seed');
+
+/** Adds the record for a new folder. A repeated command recognises the record that it has made for this very folder. */
+export async function addRecordFor(folder: string, addRecord: AddRecord, name: string) {
+  const file = seedIdFile(folder);
+  if (!existsSync(file)) await writeDurably(file, randomUUID());
+  return addRecord(name, readFileSync(file, 'utf8'));
+}
 
 /** `place`: a folder, or `kubernetes`. */
 export function recordsAt(place: string | undefined): AddRecord {
@@ -19,12 +33,14 @@ export function recordsAt(place: string | undefined): AddRecord {
 
 /** Files in a folder. It must exist: a missing one may be a volume that is not mounted. */
 export function folderRecords(folder: string): AddRecord {
-  return async (name) => {
+  return async (name, seedId) => {
+    const [file, ending] = [join(folder, name), seedId ? ` ${seedId}\n` : '\n'];
     try {
-      await writeDurably(join(folder, name), `${new Date().toISOString()}\n`, { isNew: true });
+      await writeDurably(file, `${new Date().toISOString()}${ending}`, { isNew: true });
       return true;
     } catch (error) {
-      if (errorCode(error) === 'EEXIST') return false;
+      if (errorCode(error) === 'EEXIST')
+        return !!seedId && attempt(() => readFileSync(file, 'utf8').endsWith(ending)) === true;
       if (errorCode(error) !== 'ENOENT') throw error;
       throw new Failure('configuration', `The folder of the records, ${folder}, is missing.`);
     }

@@ -22,7 +22,7 @@ import { writeDurably } from '../machine/durable-files.ts';
 import { readFolderConfig } from '../machine/orderer-folder.ts';
 import { createOrdererFolder } from '../network/create-network.ts';
 import { settingsFile } from '../network/orderer-settings.ts';
-import type { AddRecord } from './seed-records.ts';
+import { type AddRecord, addRecordFor, seedIdFile } from './seed-records.ts';
 
 export type SeedOptions = {
   readonly home: string;
@@ -63,8 +63,11 @@ export async function seedOrderer(options: SeedOptions): Promise<SeedResult> {
     // A missing record is only a warning here: the folder may have been moved from elsewhere, and starts without one.
     await addRecord(record).catch(({ message }: Error) => onWarning(message));
   } else {
-    kind = await createFolder(config, genesis, settings, () => addRecord(record));
+    kind = await createFolder(config, genesis, settings, (folder) =>
+      addRecordFor(folder, addRecord, record),
+    );
   }
+  if (existsSync(seedIdFile(home))) await rm(seedIdFile(home));
   await linkSettings(home, settings);
   if (keys !== undefined) await writeKeys(config.key, keys);
   if (hasNewKey && !existsSync(config.key)) await writeKeys(config.key, readKeys(newKeyFile(home)));
@@ -81,26 +84,30 @@ function nameRecord(genesis: Uint8Array, id: number, newKey: Signer | undefined)
   return keyId === undefined || isListed ? name : `${name}-${keyId.slice(-24)}`;
 }
 
-/** The record is durable before the folder has its name. A crash in between counts as a loss. */
+/** The record is durable before the folder has its name. In Kubernetes, a crash in between counts as a loss. */
 async function createFolder(
   { home, id, api, transport }: OrdererConfig,
   genesis: Uint8Array,
   settings: string,
-  addRecord: () => Promise<boolean>,
+  addRecord: (folder: string) => Promise<boolean>,
 ): Promise<'first' | 'again'> {
   const unfinished = `${home}.unfinished`;
-  await rm(unfinished, { recursive: true, force: true });
   try {
-    await mkdir(unfinished, { mode: 0o700 });
+    if (!existsSync(unfinished)) await mkdir(unfinished, { mode: 0o700 });
+    for (const path of readdirSync(unfinished).map((name) => join(unfinished, name)))
+      if (path !== seedIdFile(unfinished)) await rm(path, { recursive: true });
     await createOrdererFolder(unfinished, genesis, {
       id,
       api: { access: api.access },
       transport: { provider: transport.provider },
     });
     await linkSettings(unfinished, settings);
-    const isFirst = await addRecord();
-    if (!isFirst) await rm(join(unfinished, 'journal'), { recursive: true });
     await makeDurable(unfinished);
+    const isFirst = await addRecord(unfinished);
+    if (!isFirst) {
+      await rm(join(unfinished, 'journal'), { recursive: true });
+      await syncEntry(unfinished);
+    }
     await rename(unfinished, home);
     await syncEntry(dirname(home));
     return isFirst ? 'first' : 'again';

@@ -26,10 +26,10 @@ export async function lockFolder(folder: string): Promise<() => void> {
   try {
     renameSync(join(folder, `new-${name}`), join(folder, name));
     for (const other of readdirSync(folder)) {
-      if (!other.startsWith(prefix) || other === name) continue;
-      if (await isListening(join(folder, other)))
-        throw new Error(`another process uses the counter in ${folder}`);
-      rmSync(join(folder, other), { force: true });
+      const isLock = other.startsWith(prefix);
+      if (other === name || !(isLock || other.startsWith(`new-${prefix}`))) continue;
+      if (!(await isListening(join(folder, other)))) rmSync(join(folder, other), { force: true });
+      else if (isLock) throw new Error(`another process uses the counter in ${folder}`);
     }
     return unlock;
   } catch (error) {
