@@ -1,39 +1,38 @@
 /**
  * `verbatim restore`: rebuilds the ledgers of stopped orderers from a backup. They get no journal, so
  * they do not vote before a new epoch (protocol.md §9). Nothing is changed until the whole backup has
- * been verified, and nothing is deleted.
+ * been verified, and nothing is deleted. A restore that was interrupted is finished by repeating it.
  */
 import { existsSync, readFileSync } from 'node:fs';
-import { cp, mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { cp, mkdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { diskFolder } from '../../base/io/disk.ts';
-import { makeDurable, syncEntry } from '../../base/io/durable-folder.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import { createStore, openStore } from '../../ledger/store/disk-store.ts';
 import { lockLedger } from '../../ledger/store/ledger-lock.ts';
-import { readDurableHeight } from '../../ledger/store/ledger-reader.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';
 import { writeSummaryFile } from '../../orderer/pruning/summary-file.ts';
-import { isAnchorFile } from '../client/anchors.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { pidFileIn } from '../machine/launch.ts';
 import { findRunningPid } from '../machine/processes.ts';
+import { unfinishedPrefix } from '../machine/unfinished-command.ts';
 import { channelFile } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
 import { Progress } from '../terminal/progress.ts';
 import type { ArchiveReader, ChannelEntry, Contents } from './archive.ts';
 import { checkChain } from './chain-check.ts';
 import { restoreKeptKeys } from './kept-keys.ts';
-import { listNames } from './location.ts';
 import { LogCheck, restoreLogStart } from './log-start.ts';
-import { writeMissingFiles } from './small-files.ts';
+import { planReplacement, type Replacement, replaceLedger } from './replace-ledger.ts';
+import { findWritingStage, writeMissingFiles } from './small-files.ts';
 import { readSummary, SummaryCheck } from './summary.ts';
 import {
   type ChannelSelection,
   channelFolderOf,
   type RestorePlan,
   type RestoreTarget,
+  restoreRecordIn,
   selectChannels,
 } from './targets.ts';
 import { type Gap, TreeCheck } from './tree-check.ts';
@@ -43,13 +42,11 @@ export type RestoreResult = ChannelSelection & {
   /** Settings and keys that were missing. */
   readonly files: readonly string[];
   /** The ledgers that were there before: where each is now, and its blocks beyond the backup. */
-  readonly replaced: readonly { readonly folder: string; readonly laterBlocks: number }[];
+  readonly replaced: readonly Replacement[];
 };
 
 /** A Fabric orderer deletes a folder with such a name at its start. */
-const scratchName = '.unfinished.restore';
-/** In this order: once the journal is gone, the orderer does not vote, whatever else it finds. */
-const replacedNames = ['journal', 'restart.block', 'mark', 'tip', 'ledger', 'join.block'];
+const scratchName = `${unfinishedPrefix}.restore`;
 const waitingBytesMax = 32 << 20;
 
 export async function readSmallFiles(archive: ArchiveReader, { files }: Contents) {
@@ -94,10 +91,19 @@ export async function restore(
 ): Promise<RestoreResult> {
   const files = await readSmallFiles(archive, contents);
   const selection = selectChannels(plan, contents, names);
+  const recordFolder = plan.networkHome ?? plan.targets[0]!.dataFolder;
+  const record = restoreRecordIn(recordFolder);
+  const earlier = record.read();
+  const isLostNetwork = plan.isLostNetwork === true;
   const cleanups: (() => Promise<void>)[] = [];
   /** The folders that this command has created, which it removes again if it fails. */
   let created: string[] = [];
+  let keepsRecord = earlier !== undefined;
   try {
+    const home = await mkdir(recordFolder, { recursive: true, mode: 0o700 });
+    if (home !== undefined) created.push(home);
+    // Without it, a repetition would take the folders of the orderers for another kind of place.
+    if (isLostNetwork && earlier === undefined) await record.write({ isLostNetwork });
     for (const target of plan.targets) {
       const first = await mkdir(target.dataFolder, { recursive: true, mode: 0o700 });
       if (first !== undefined) created.push(first);
@@ -113,16 +119,36 @@ export async function restore(
     }
     await archive.finish();
     for (const other of others) await cp(first!, other, { recursive: true });
-    const written = [];
-    for (const bases of plan.bases) written.push(...(await writeMissingFiles(files, bases)));
+    const moves = [];
+    for (const target of plan.targets) {
+      for (const { name, height } of selection.restored) {
+        const folder = channelFolderOf(target, contents, name);
+        const planned = earlier?.replacements?.find((each) => each.folder === folder);
+        moves.push({ target, name, replacement: await planReplacement(folder, height, planned) });
+      }
+    }
+    const replacements = moves.map(({ replacement }) => replacement);
+    await record.write({ isLostNetwork, time: contents.time, replacements });
+    [created, keepsRecord] = [[], true];
+    const written: string[] = [];
+    const writeFiles = async (stage: ReturnType<typeof findWritingStage>): Promise<void> => {
+      const chosen = files.filter((file) => findWritingStage(file) === stage);
+      for (const bases of plan.bases) written.push(...(await writeMissingFiles(chosen, bases)));
+    };
+    await writeFiles('keys');
     for (const target of plan.targets)
       written.push(...(await restoreKeptKeys(files, plan, target)));
     written.push(...(await writeChannelFiles(plan, contents, selection, first!)));
-    created = [];
-    const replaced = [];
-    for (const target of plan.targets)
-      for (const channel of selection.restored)
-        replaced.push(...(await install(target, contents, channel)));
+    for (const { target, name, replacement } of moves)
+      await replaceLedger(
+        replacement,
+        join(scratchOf(target), 'channels', name),
+        target.dataFolder,
+      );
+    await writeFiles('settings');
+    await writeFiles('network');
+    keepsRecord = false;
+    const replaced = replacements.filter(({ previous }) => previous.length > 0);
     return { ...selection, gaps, files: written, replaced };
   } catch (error) {
     if (!isDiskFull(error)) throw error;
@@ -133,7 +159,8 @@ export async function restore(
     );
   } finally {
     for (const cleanup of cleanups) await cleanup();
-    for (const folder of created) await rm(folder, { recursive: true, force: true });
+    for (const folder of created.reverse()) await rm(folder, { recursive: true, force: true });
+    if (!keepsRecord) record.remove();
   }
 }
 
@@ -212,39 +239,4 @@ async function buildLedger(
   await restoreLogStart(folder, channel);
   if (summary !== undefined) await writeSummaryFile(home, summary);
   return gaps;
-}
-
-/** Moves a ledger that was built into its place, and the files that were there into a folder beside it. */
-async function install(
-  target: RestoreTarget,
-  contents: Contents,
-  { name, height }: ChannelEntry,
-): Promise<RestoreResult['replaced']> {
-  const [built, folder] = [
-    join(scratchOf(target), 'channels', name),
-    channelFolderOf(target, contents, name),
-  ];
-  await makeDurable(built);
-  if (!existsSync(folder)) {
-    await mkdir(dirname(folder), { recursive: true, mode: 0o700 });
-    await rename(built, folder);
-    await Promise.all([dirname(folder), target.dataFolder].map(syncEntry));
-    return [];
-  }
-  const laterBlocks = Math.max(0, ((await readDurableHeight(folder)) ?? 0) - height);
-  const present = replacedNames.filter((file) => existsSync(join(folder, file)));
-  const numbers = listNames(folder).map((file) => Number(/^replaced-(\d+)$/.exec(file)?.[1] ?? 0));
-  const aside = join(folder, `replaced-${Math.max(0, ...numbers) + 1}`);
-  if (present.length > 0) await mkdir(aside, { mode: 0o700 });
-  for (const file of present) {
-    await rename(join(folder, file), join(aside, file));
-    await Promise.all([aside, folder].map(syncEntry));
-  }
-  // Block 0 of the first channel of a REST orderer is where its settings say. An anchor stays in its place, so that the
-  // orderer refuses a backup whose chain is abandoned or forged.
-  const keepsRoot = folder === target.dataFolder || isAnchorFile(join(folder, 'genesis.block'));
-  for (const file of ['ledger', 'tip', ...(keepsRoot ? [] : ['genesis.block'])])
-    await rename(join(built, file), join(folder, file));
-  await syncEntry(folder);
-  return present.length > 0 ? [{ folder: aside, laterBlocks }] : [];
 }

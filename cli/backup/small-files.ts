@@ -4,13 +4,13 @@
  */
 import { existsSync, lstatSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { makeDurable } from '../../base/io/durable-folder.ts';
 import { introductionFile } from '../../orderer/files/introduction.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { ownCardFile } from '../network/home.ts';
 import { type Contents, type FileEntry, serverFolders } from './archive.ts';
-import { type LocalNetwork, listNames, type OrdererLocation } from './location.ts';
+import { type LocalNetwork, listNames, type OrdererLocation, settingsNames } from './location.ts';
 
 /** The folder of each base; undefined if the files of that base are not wanted. */
 export type Bases = Readonly<Partial<Record<FileEntry['base'], string | undefined>>> & {
@@ -68,6 +68,15 @@ function listBelow(folder: string, path: string): string[] {
   if (!entry.isDirectory()) return entry.isFile() && entry.size <= fileBytesMax ? [path] : [];
   const names = listNames(join(folder, path)).filter((name) => !state.test(name));
   return names.flatMap((name) => listBelow(folder, `${path}/${name}`));
+}
+
+/**
+ * When a restore writes this file. The settings of an orderer follow its keys and ledgers, and the file of a network
+ * follows all orderers. So nothing can be started, or looks complete to a repeated restore, before it is.
+ */
+export function findWritingStage({ base, path }: FileEntry): 'keys' | 'settings' | 'network' {
+  if (base === 'network' && /^(fabric-)?network\.json$/.test(path)) return 'network';
+  return Object.values<string>(settingsNames).includes(basename(path)) ? 'settings' : 'keys';
 }
 
 /**

@@ -6,7 +6,9 @@ import { toHex } from '../../base/text.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { readAnchor } from '../../ledger/verify/anchor.ts';
+import { volumeEntry } from '../machine/create-home.ts';
 import { readFolderConfig } from '../machine/orderer-folder.ts';
+import { UnfinishedCommand, unfinishedPrefix } from '../machine/unfinished-command.ts';
 import { unitHome } from '../machine/unit.ts';
 import { channelFile, serverHome } from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
@@ -25,6 +27,7 @@ import {
   readLedgerFolder,
   settingsNames,
 } from './location.ts';
+import type { Replacement } from './replace-ledger.ts';
 import { type Bases, basesOf } from './small-files.ts';
 
 export type RestoreTarget = OrdererLocation & {
@@ -38,7 +41,20 @@ export type RestorePlan = {
   readonly bases: readonly Bases[];
   /** The folder of the local network to which the targets belong. */
   readonly networkHome?: string;
+  /** True if the whole network is restored, because its folder is lost. */
+  readonly isLostNetwork?: true;
 };
+
+type RestoreNote = {
+  readonly isLostNetwork: boolean;
+  /** The time of the backup, and the planned moves. Both are undefined until the backup has been verified. */
+  readonly time?: string;
+  readonly replacements?: readonly Replacement[];
+};
+
+/** `folder`: that of the local network, or else the data folder of the orderer. */
+export const restoreRecordIn = (folder: string) =>
+  new UnfinishedCommand<RestoreNote>(folder, 'restore');
 
 /** The first channel of a REST orderer is in the orderer's own folder. */
 export function channelFolderOf(
@@ -50,7 +66,7 @@ export function channelFolderOf(
   return channel === channels[0]!.name ? dataFolder : join(furtherChannelsIn(dataFolder), channel);
 }
 
-/** `ids`: orderers of a local network. By default, the one that the backup was made of. */
+/** `ids`: orderers of a local network. By default, the one that the backup was made of. A lost network gets all. */
 export function planRestore(
   contents: Contents,
   given: string | undefined,
@@ -66,16 +82,25 @@ export function planRestore(
   const isOfServer = files.some(({ base, path }) => base === 'parent' && path === 'card');
   const home = findHome(given, [kind], isOfServer ? serverHome() : fallback);
   const network = findLocalNetwork(home);
+  if (hasNetwork && isBeingRestored(home)) return planLostNetwork(contents, home, ids);
   if (network !== undefined) return planInNetwork(contents, network, ids);
-  if (ids !== undefined)
-    throw new Failure('usage', `--orderer is for a local network, and ${home} has none.`);
   const isOrderer = findOrderer(home) !== undefined || /^orderer\d*(\.|$)/.test(basename(home));
+  if (ids !== undefined) {
+    if (hasNetwork && !isOrderer) return planLostNetwork(contents, home, ids);
+    throw new Failure('usage', `--orderer is for a local network, and ${home} has none.`);
+  }
   const isParent =
     home === unitHome || listNames(home).some(isNumbered) || (isOfServer && !isOrderer);
   if (isParent && isNumbered(orderer)) return planForOrderer(contents, join(home, orderer));
   return hasNetwork && !isOrderer
-    ? planLostNetwork(contents, home)
+    ? planLostNetwork(contents, home, ids)
     : planForOrderer(contents, home);
+}
+
+/** True if the restore of a lost network was interrupted here, and none of its orderers has run since. */
+function isBeingRestored(home: string): boolean {
+  const { isLostNetwork = false, replacements = [] } = restoreRecordIn(home).read() ?? {};
+  return isLostNetwork && !replacements.some(({ folder }) => existsSync(join(folder, 'journal')));
 }
 
 function planInNetwork(
@@ -111,20 +136,37 @@ function planInNetwork(
   };
 }
 
-/** Every orderer gets the chain: one without a ledger would join with an empty journal, and vote. */
-function planLostNetwork(contents: Contents, home: string): RestorePlan {
+/** Every orderer gets the chain, whichever `ids` name: one without a ledger would join with an empty journal, and vote. */
+function planLostNetwork(
+  contents: Contents,
+  home: string,
+  ids: readonly number[] = [],
+): RestorePlan {
+  const earlier = restoreRecordIn(home).read();
   // `coordination` may exist: a gateway that still runs creates the folder of its snapshots again.
-  if (listNames(home).some((name) => name !== 'coordination'))
+  const isOwn = (name: string): boolean =>
+    ['coordination', volumeEntry].includes(name) || name.startsWith(unfinishedPrefix);
+  if (!earlier?.isLostNetwork && !listNames(home).every(isOwn))
     throw new Failure(
       'configuration',
       `${home} has no network and is not empty. Name an empty folder with --home.`,
+    );
+  // Its keys would stay, and might not fit the chain of this backup.
+  if (earlier?.time !== undefined && earlier.time !== contents.time)
+    throw new Failure(
+      'configuration',
+      `${home} has an unfinished restore of the backup of ${earlier.time}. Repeat that command, or name an empty folder with --home.`,
     );
   const targets = contents.files
     .filter(
       ({ base, path }) => base === 'network' && basename(path) === settingsNames[contents.kind],
     )
     .map(({ path }) => targetAt(contents, join(home, dirname(path))));
-  return { targets, bases: [{ network: home }], networkHome: home };
+  const orderers = new Map(
+    targets.map(({ home }) => [Number(/\d+/.exec(basename(home))?.[0]), home]),
+  );
+  for (const id of ids) folderIn({ kind: contents.kind, home, orderers }, id);
+  return { targets, bases: [{ network: home }], networkHome: home, isLostNetwork: true };
 }
 
 function planForOrderer(contents: Contents, home: string): RestorePlan {

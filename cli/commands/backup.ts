@@ -1,9 +1,10 @@
 /** `verbatim backup` and `verbatim restore`: the files that they take, and what they print. */
 import { createReadStream, existsSync, rmSync, statSync } from 'node:fs';
 import { open, realpath, rename } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { syncEntry, syncFile } from '../../base/io/durable-folder.ts';
+import { nameUnfinished, removeUnfinished } from '../../base/io/durable-write.ts';
 import { introductionFile } from '../../orderer/files/introduction.ts';
 import { ArchiveReader, type Contents, magic, type Output } from '../backup/archive.ts';
 import { findSource, formatBytes, writeBackup } from '../backup/backup.ts';
@@ -50,7 +51,7 @@ const backup = new Command('backup')
     const write = (output: Output) => writeBackup(source, output, flags.withoutKeys);
     const { contents, bytes, gaps, withheld } = await (file === '-'
       ? write(openStdout())
-      : toFile(file, write));
+      : withLock(`backup ${resolve(file)}`, () => toFile(file, write)));
     const hasKeys =
       !flags.withoutKeys && contents.files.some(({ path }) => /(key\.pem|\.key|_sk)$/.test(path));
     const keys = source.network ? 'all keys of the network' : 'the keys of the orderer';
@@ -88,7 +89,9 @@ async function toFile<T>(name: string, write: (output: Output) => Promise<T>): P
       'usage',
       `${name} exists and is not a backup. Name another file, or - for standard output.`,
     );
-  const unfinished = `${file}.${process.pid}.unfinished`;
+  // A killed command has left its copy, which has keys, and may take the room for this one.
+  await removeUnfinished(file);
+  const unfinished = nameUnfinished(file);
   const output = await open(unfinished, 'wx', 0o600).catch((error: NodeJS.ErrnoException) => {
     throw Object.assign(error, { path: name });
   });
@@ -117,7 +120,7 @@ const restoreCommand = new Command('restore')
   .addOption(homeOption())
   .option(
     '--orderer <numbers...>',
-    'of a local network (default: the one that was backed up)',
+    'of a local network (default: the one that was backed up; if the network is lost, always all)',
     (text, ids: number[] = []) => [...ids, parseOrdererId(text)],
   )
   .option('--channel <names...>', 'only these channels (default: all in the backup)')
@@ -152,7 +155,7 @@ const restoreCommand = new Command('restore')
     }
     const plan = planRestore(contents, home, orderer);
     const { dataFolder } = plan.targets[0]!;
-    const result = await withLock(`restore ${dataFolder}`, () =>
+    const result = await withLock(`restore ${plan.networkHome ?? dataFolder}`, () =>
       asOwner(dataFolder, () => restore(archive, contents, plan, channels)),
     );
     const names = plan.targets.map((target) => basename(target.home)).join(', ');
@@ -176,12 +179,12 @@ function describeFiles({ files, replaced }: RestoreResult): string[] {
     ...(hasClients
       ? ['clients.json is that of the backup: replace it if clients have changed since.']
       : []),
-    ...replaced.map(({ folder, laterBlocks }) =>
+    ...replaced.map(({ aside, laterBlocks }) =>
       laterBlocks > 0
-        ? `The previous ledger goes on for ${laterBlocks} ${laterBlocks === 1 ? 'block' : 'blocks'} after the backup. It is kept in ${folder}.`
-        : `The previous ledger is kept in ${folder}. It may have blocks that the backup lacks, such as pruned ones.`,
+        ? `The previous ledger goes on for ${laterBlocks} ${laterBlocks === 1 ? 'block' : 'blocks'} after the backup. It is kept in ${aside}.`
+        : `The previous ledger is kept in ${aside}. It may have blocks that the backup lacks, such as pruned ones.`,
     ),
-    ...(replaced.some(({ folder }) => existsSync(join(folder, 'journal')))
+    ...(replaced.some(({ previous }) => previous.includes('journal'))
       ? [
           'The previous journal is there, too. It may have answered transactions that no ledger has, and a restart does not read it. If no other orderer is intact, move the previous files back before the start.',
         ]

@@ -6,6 +6,7 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -14,6 +15,8 @@ import { join } from 'node:path';
 import t from 'tap';
 import { diskFolder } from '../../base/io/disk.ts';
 import { toHex } from '../../base/text.ts';
+import { planReplacement } from '../../cli/backup/replace-ledger.ts';
+import { restoreRecordIn } from '../../cli/backup/targets.ts';
 import { headerHash, parseBlock } from '../../ledger/block.ts';
 import { makeGenesis } from '../../ledger/config/genesis.ts';
 import { generateSigner, nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -219,6 +222,42 @@ t.test(
     t.ok(existsSync(join(lost, 'network.json')));
   },
 );
+
+t.test('restore: a lost network takes no other numbers, and no second backup midway', async (t) => {
+  const [home, lost] = [await makeTempFolder(t), await makeTempFolder(t)];
+  await unpackReleased('format-6', home);
+  const [file, other] = [join(home, 'backup'), join(home, 'other')];
+  for (const each of [file, other]) await verbatim(['backup', each], { VERBATIM_HOME: home });
+  const run = (...args: string[]) => verbatim(['restore', ...args], { VERBATIM_HOME: lost });
+  t.match(await run(file, '--orderer', '1', '9'), { code: 2, stderr: /--orderer 9: the orderers/ });
+  writeFileSync(join(home, 'cut'), readFileSync(file).subarray(0, -40));
+  t.match(await run(join(home, 'cut')), { code: 6 });
+  t.strictSame(readdirSync(lost), []);
+
+  // The restore fails at its last file.
+  await restoreRecordIn(lost).write({ isLostNetwork: true });
+  mkdirSync(join(lost, 'network.json.new'));
+  t.not((await run(file)).code, 0);
+  rmSync(join(lost, 'network.json.new'), { recursive: true });
+  t.match(await run(other), { code: 3, stderr: /has an unfinished restore of the backup of/ });
+  t.match(await run(file), { code: 0, stdout: /into orderer1, orderer2, .*orderer5:/ });
+});
+
+t.test('restore: keeps a ledger that has been used since an interrupted restore', async (t) => {
+  const folder = await makeTempFolder(t);
+  for (const name of ['journal', 'ledger']) mkdirSync(join(folder, name));
+  const earlier = await planReplacement(folder, 1, undefined);
+  mkdirSync(earlier.aside);
+  t.equal((await planReplacement(folder, 1, earlier)).aside, earlier.aside, 'it is still empty');
+  for (const name of earlier.previous) renameSync(join(folder, name), join(earlier.aside, name));
+  mkdirSync(join(folder, 'ledger'));
+  t.equal(await planReplacement(folder, 1, earlier), earlier);
+  mkdirSync(join(folder, 'journal'));
+  t.match(await planReplacement(folder, 1, earlier), {
+    previous: ['journal', 'ledger'],
+    aside: join(folder, 'replaced-2'),
+  });
+});
 
 /** A new channel "second" with block 0. */
 async function addChannel(folder: string): Promise<void> {
