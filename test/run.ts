@@ -65,6 +65,7 @@ const longTests = [
   'cluster/hosts',
   'cluster/hybrid',
   'cluster/interrupted-changes',
+  'cluster/killed-commands',
   'cluster/lost-orderers',
   'cluster/manual',
   'cluster/manual-by-hand',

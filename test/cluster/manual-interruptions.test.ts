@@ -15,11 +15,12 @@ import {
 const variables =
   'NODE_OPTIONS=--import=/opt/verbatim/out/test/support/kill-at-new-step.js VERBATIM_TEST_STEPS=/root/steps';
 
-t.test('manual: init and add by ssh survive interruptions', { skip: skipReason() }, async (t) => {
+t.test('manual: commands by ssh survive interruptions', { skip: skipReason() }, async (t) => {
   const site = await Site.create(t, { pages: ['docs/operations.md'], checkouts });
   const { administrator } = site;
   await installVerbatim(administrator);
   await administrator.run('export VERBATIM_HOME=~/ledger');
+  const spare = site.orderer(4);
   site.orderers.delete(4);
   for (const machine of site.orderers.values()) await prepareMachine(site, machine);
   const interrupt = (command: string) =>
@@ -32,4 +33,13 @@ t.test('manual: init and add by ssh survive interruptions', { skip: skipReason()
   site.orderers.set(4, await prepareMachine(site, await site.boot(5)));
   await interrupt('add --ssh root@h5');
   await requireOrdering(t, site, 'with exactly one further orderer');
+  site.orderers.set(4, await prepareMachine(site, spare));
+  for (const command of [
+    'move 4 --ssh root@h4',
+    'attach --ssh root@h1',
+    'clients copy --ssh root@h1',
+    'publish',
+  ])
+    await interrupt(command);
+  await requireOrdering(t, site, 'after an interrupted move');
 });
