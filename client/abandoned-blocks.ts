@@ -5,7 +5,7 @@
  */
 
 import type { HeaderJson } from '../api/json-types.ts';
-import type { KnownBlock } from '../api/positions.ts';
+import { type KnownBlock, parsePosition } from '../api/positions.ts';
 import { anySignal } from '../base/signals.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
 import { type Fetch, fetchSmallJson, ProblemError, ResponseError } from './request.ts';
@@ -13,7 +13,8 @@ import { type Fetch, fetchSmallJson, ProblemError, ResponseError } from './reque
 /** A stream has ended, because the orderers' chain lacks the last block that it has yielded. */
 export class AbandonedBlockError extends Error {
   override readonly name = 'AbandonedBlockError';
-  /** The number of that block. Earlier ones may be lost, too. */
+  /** The number of that block. Earlier ones may be lost, too: `Client.isInChain` says which. */
+
   readonly block: number;
 
   constructor(block: number) {
@@ -21,6 +22,22 @@ export class AbandonedBlockError extends Error {
       `the chain of the orderers lacks block ${block} that was received here: history was replaced, because they were restored from a backup or the channel was created again, or else a faulty one has sent that block`,
     );
     this.block = block;
+  }
+}
+
+/** True if the chain has the block of this position, and so all before it. `readHeader` verifies what it returns. */
+export async function isInChain(
+  position: string,
+  readHeader: (number: number) => Promise<HeaderJson>,
+): Promise<boolean> {
+  const known = typeof position === 'string' ? parsePosition(position)?.known : undefined;
+  if (known === undefined)
+    throw new TypeError('`position` must be that of a transaction, such as 7:2@<hash of block 7>');
+  try {
+    return (await readHeader(known.number)).hash === known.hash;
+  } catch (error) {
+    if (error instanceof ProblemError && error.code === 'no-such-block') return false;
+    throw error;
   }
 }
 

@@ -19,16 +19,17 @@ import { describeCreator } from '../ledger/creator.ts';
 import type { Crypto } from '../ledger/crypto-interface.ts';
 import { computeEnvelopeId } from '../ledger/envelope.ts';
 import { equalBytes } from '../ledger/protobuf.ts';
+import { type Anchor, configFor, readAnchor } from '../ledger/verify/anchor.ts';
+import type { ChainHead } from '../ledger/verify/audit.ts';
 import {
-  type Anchor,
-  checkUnlinked,
-  configFor,
-  keepToAnchor,
-  readAnchor,
-} from '../ledger/verify/anchor.ts';
-import { auditBlock, auditHeader, type ChainHead } from '../ledger/verify/audit.ts';
+  requireBlock,
+  requireHeader,
+  requireLink,
+  requireProved,
+  type SignedHeader as Signed,
+} from '../ledger/verify/block-rejection.ts';
+import { type Rejected, Rejection, toRejected } from '../ledger/verify/rejection.ts';
 import { type Restarted, restartsOf } from '../ledger/verify/restarts.ts';
-import { requireValid } from './light/source.ts';
 
 /** `genesis`: block 0 in stored form, or the file of an anchor, from a source that the application trusts. */
 export type Trust = { readonly crypto: Crypto; readonly genesis: Uint8Array };
@@ -60,11 +61,7 @@ export type VerifiedBlock = VerifiedHeader & {
   readonly transactions: readonly VerifiedTransaction[];
 };
 
-export type ChainVerdict<Verified> =
-  | ({ readonly ok: true } & Verified)
-  | { readonly ok: false; readonly why: string };
-
-type Signed = Pick<Block, 'header' | 'metadata'>;
+export type ChainVerdict<Verified> = ({ readonly ok: true } & Verified) | Rejected;
 
 /**
  * Takes blocks or headers in ascending order. Blocks may be left out, except config blocks after the anchor, which
@@ -111,14 +108,16 @@ export class ChainVerifier {
       let head: ChainHead;
       if (json.kind === 'config' || json.configBlock !== undefined) {
         const bytes = decode(fromBase64, json.configBlock, 'configBlock');
-        const [block, after] = this.#auditBlock(bytes);
-        if (!equalBytes(bytes, encodeBlock({ ...signed, data: block.data })))
-          throw new Error(`the header of block ${json.number} is not that of its configBlock`);
-        head = after;
+        const data = parseBlock(bytes)?.data;
+        if (data && !equalBytes(bytes, encodeBlock({ ...signed, data })))
+          throw new Rejection(
+            'forged',
+            `the header of block ${json.number} is not that of its configBlock`,
+          );
+        [, head] = this.#auditBlock(bytes);
       } else {
-        this.#checkSuccession(signed);
-        head = this.#requireAnchored(
-          requireValid(auditHeader(this.#trust.crypto, this.#configFor(signed), signed)),
+        head = this.#follow(signed, (config) =>
+          requireHeader(this.#trust.crypto, this.#anchor, config, signed),
         );
       }
       const header = this.#describe(signed, head, json);
@@ -133,12 +132,11 @@ export class ChainVerifier {
     if (block === undefined) throw new Error('the block is not canonically encoded');
     if (block.header.number === 0 && this.#head.height === 1) {
       if (!equalBytes(bytes, readAnchor(crypto, genesis).genesis.bytes))
-        throw new Error('block 0 is not the trusted one');
+        throw new Rejection('other-chain', 'block 0 is not the trusted one');
       return [block, this.#head];
     }
-    this.#checkSuccession(block);
-    const { head } = requireValid(auditBlock(crypto, this.#configFor(block), bytes));
-    return [block, this.#requireAnchored(head)];
+    const audit = (config: ChannelConfig) => requireBlock(crypto, this.#anchor, config, bytes);
+    return [block, this.#follow(block, audit)];
   }
 
   #configFor({ header }: Pick<Signed, 'header'>): ChannelConfig {
@@ -146,17 +144,15 @@ export class ChainVerifier {
     return this.#anchor ? configFor(this.#anchor, config, header.number) : config;
   }
 
-  #requireAnchored(head: ChainHead): ChainHead {
-    const anchor = this.#anchor;
-    if (anchor === undefined) return head;
-    return requireValid(checkUnlinked(anchor, head.height - 1) ?? keepToAnchor(anchor, head));
-  }
-
-  #checkSuccession({ header: { number, previousHash } }: Signed): void {
-    const { height, tip } = this.#head;
-    if (number < height) throw new Error(`block ${number} does not come after block ${height - 1}`);
-    if (number === height && !equalBytes(previousHash, tip))
-      throw new Error(`block ${number} has a wrong previous hash`);
+  /** Returns the chain that ends with this block. The link comes after the audit, because only then it shows a second history. */
+  #follow(signed: Signed, audit: (config: ChannelConfig) => ChainHead): ChainHead {
+    const [{ number }, { height }] = [signed.header, this.#head];
+    if (number < height)
+      throw new Rejection('unproven', `block ${number} does not come after block ${height - 1}`);
+    const head = audit(this.#configFor(signed));
+    if (number === height) requireLink(this.#head, signed.header);
+    if (this.#anchor) requireProved(this.#anchor, number);
+    return head;
   }
 
   /** Describes a valid block, after which the chain is `head`. Throws if its JSON says something else. */
@@ -210,7 +206,7 @@ function compareContents(
 function compare({ number }: HeaderJson, part: unknown, verified: object): void {
   for (const [name, value] of Object.entries(verified)) {
     if (Object(part)[name] !== value)
-      throw new Error(`the member ${name} in the JSON of block ${number} is false`);
+      throw new Rejection('forged', `the member ${name} in the JSON of block ${number} is false`);
   }
 }
 
@@ -258,6 +254,6 @@ function toVerdict<Verified>(verify: () => Verified): ChainVerdict<Verified> {
   try {
     return { ok: true, ...verify() };
   } catch (error) {
-    return { ok: false, why: (error as Error).message };
+    return toRejected(error);
   }
 }

@@ -19,6 +19,7 @@ import { encodeAnchor } from '../ledger/verify/anchor.ts';
 import type { Evidence } from '../ledger/verify/evidence.ts';
 import type { Receipt } from '../ledger/verify/receipt.ts';
 import { type Restarted, restartsOf } from '../ledger/verify/restarts.ts';
+import { isInChain } from './abandoned-blocks.ts';
 import { type BlockName, encodeBlockName, requireBytes } from './arguments.ts';
 import { askAll } from './ask-all.ts';
 import type { StreamOptions } from './block-stream.ts';
@@ -27,7 +28,7 @@ import { submitToOne } from './data-submission.ts';
 import { type Submission, submitEnvelope, submitEnvelopes } from './envelope-submission.ts';
 import { mergeEvidence, readEvidence } from './evidence-lists.ts';
 import { type Attempt, hedgedRequest, slowResponseMsMax } from './hedged-request.ts';
-import { checkHistory, type HistoryVerdict } from './history-check.ts';
+import { checkHistory, findPolicy, type HistoryVerdict } from './history-check.ts';
 import { LogReader } from './log-reader.ts';
 import type { ClientOptions } from './options.ts';
 import { parseJson, type ResponseContent, ResponseError } from './request.ts';
@@ -164,9 +165,25 @@ export class Client {
     return { anchor: encodeAnchor(config), ...restartsOf(config) };
   }
 
-  /** Checks that today's chain extends an earlier result of `checkpoint`. It needs `trust`. */
-  verifySince(checkpoint: string): Promise<HistoryVerdict> {
-    return checkHistory(this.#log, checkpoint);
+  /**
+   * Checks that today's chain extends an earlier result of `checkpoint`, or still has the transaction of a `proof`. It
+   * needs `trust`. The `policy` that was kept with the file shows that it is genuine, if a restore has lost its keys.
+   */
+  verifySince(checkpointOrProof: string, policy?: string): Promise<HistoryVerdict> {
+    return checkHistory(this.#log, checkpointOrProof, policy);
+  }
+
+  /** The policy of this chain under which a file is valid. It needs `trust`. If there is none, the error has a `reason`. */
+  policyFor(checkpointOrProof: string): Promise<string> {
+    return findPolicy(this.#log, checkpointOrProof);
+  }
+
+  /**
+   * True if the chain still has the block of this `position` of a transaction. After an AbandonedBlockError, a follower
+   * undoes its transactions back to the newest one for which that holds. With `trust`, the answer is verified.
+   */
+  isInChain(position: string): Promise<boolean> {
+    return isInChain(position, (number) => this.header(number));
   }
 
   /**

@@ -1,22 +1,28 @@
 /**
- * Checks that today's chain extends a checkpoint that the application has kept. It reads config blocks and a few
- * tiles, and no other transaction.
+ * Checks that today's chain extends a checkpoint that the application has kept, or still has the transaction of a
+ * proof. It reads config blocks and a few tiles, and no other transaction.
  *
  * After a restore, a faulty orderer can go on showing the history that was lost, with valid signatures. So the
  * checkpoints of 2b+1 orderers are compared, and b+1 must agree.
  */
 
+import type { Place } from '../ledger/types.ts';
+import { type Reason, type Rejected, Rejection } from '../ledger/verify/rejection.ts';
 import { type Restarted, restartsOf } from '../ledger/verify/restarts.ts';
-import { formatPolicy, identifyLog } from '../proofs/chain-policy.ts';
-import { type Checkpoint, parseCheckpoint, verifyCheckpoint } from '../proofs/checkpoint.ts';
+import { identifyLog, originPrefix } from '../proofs/chain-policy.ts';
+import { verifyCheckpoint } from '../proofs/checkpoint.ts';
 import { toVerdict } from '../proofs/text-format.ts';
+import { findSigners, type Kept, readKept, type Signers } from './kept-checkpoint.ts';
 import type { VerifiedConfig } from './light/configs.ts';
 import { type LogReader, throwNotLogged } from './log-reader.ts';
 import { ResponseError, totalFailure } from './request.ts';
 
 /**
- * `checkpoint` is today's, which can take the place of the earlier one. The sizes are numbers of transactions.
- * `isReplaced` is false if the given checkpoint is invalid, or belongs to a log that was switched off.
+ * `checkpoint` is today's, which can take the place of the earlier one. The sizes are numbers of transactions. Only the
+ * verdict on a proof has a `place`.
+ *
+ * `isReplaced` is true if the chain lacks what the file states, and the file may be genuine. Only `reason` says whether it
+ * is. `restartBlocks` are the restarts that may have abandoned its history.
  */
 export type HistoryVerdict =
   | (Restarted & {
@@ -24,19 +30,72 @@ export type HistoryVerdict =
       readonly checkpoint: string;
       readonly size: number;
       readonly earlierSize: number;
+      readonly place?: Place;
     })
-  | { readonly ok: false; readonly isReplaced: boolean; readonly why: string };
+  | (Rejected & { readonly isReplaced: boolean; readonly restartBlocks?: readonly number[] });
 
-const invalid = (why: string): HistoryVerdict => ({ ok: false, isReplaced: false, why });
+/** `isTrusted`: the file is valid under a policy that the application has kept with it. */
+type Subject = Kept & Signers & { readonly isTrusted: boolean };
 
-export async function checkHistory(reader: LogReader, text: string): Promise<HistoryVerdict> {
-  const earlier = toVerdict(() => parseCheckpoint(text));
-  if (!earlier.ok) return invalid(earlier.why);
+/** How the chain differs from the file. It does so in this block, or in an earlier one. */
+type Difference = { readonly what: string; readonly block?: number | undefined };
+
+const invalid = (reason: Reason, why: string): HistoryVerdict => ({
+  ok: false,
+  reason,
+  why,
+  isReplaced: false,
+});
+
+/** `policy` vouches for the signers of the file, whose config a restart may have abandoned, too. */
+export async function checkHistory(
+  reader: LogReader,
+  file: string,
+  policy?: string,
+): Promise<HistoryVerdict> {
+  const { trust } = reader;
+  const kept = toVerdict(() => readKept(trust.crypto, file));
+  if (!kept.ok) return invalid(kept.reason, kept.why);
+  const own = policy === undefined ? undefined : verifyCheckpoint(trust.crypto, kept.text, policy);
+  if (own?.ok === false) return invalid(own.reason, own.why);
   const configs = await reader.readConfigs();
-  const fault = checkSigners(reader, configs, text, earlier);
-  if (fault !== undefined) return fault;
+  const signers = toVerdict(() => findSigners(trust, configs, kept));
+  if (!signers.ok) return invalid(signers.reason, signers.why);
+  const subject = { ...kept, ...signers, isTrusted: own !== undefined };
+  if (identifyLog(configs)?.origin !== kept.origin) return rejectOtherLog(subject, configs);
+  const isValid = subject.isTrusted || subject.validUnder !== undefined;
+  if (!isValid && !configs.some(({ isRestart }) => isRestart)) return rejectSigners(subject, false);
 
-  const neededCount = reader.witnessCount(configs.at(-1)!);
+  const compared = await compareWithChain(reader, kept, configs.at(-1)!);
+  if ('what' in compared) return rejectHistory(subject, compared, configs);
+  if (!isValid) return rejectSigners(subject, true);
+  const { text: checkpoint, size } = compared;
+  const earlier = { earlierSize: kept.size, ...(kept.place && { place: kept.place }) };
+  return { ok: true, checkpoint, size, ...earlier, ...restartsOf(configs.at(-1)!) };
+}
+
+/** The policy of the newest config under which a proof or a checkpoint is valid. Throws a `Rejection` if there is none. */
+export async function findPolicy(reader: LogReader, file: string): Promise<string> {
+  const kept = readKept(reader.trust.crypto, file);
+  const { validUnder } = findSigners(reader.trust, await reader.readConfigs(), kept);
+  if (validUnder !== undefined) return reader.readPolicy(validUnder.block);
+  const verdict = await checkHistory(reader, file);
+  if (verdict.ok) throw new Rejection('unproven', 'the config has changed meanwhile: try again');
+  throw new Rejection(verdict.reason, verdict.why);
+}
+
+/** Returns the largest checkpoint of today that extends the kept one, or else the difference. */
+async function compareWithChain(
+  reader: LogReader,
+  earlier: Kept,
+  config: VerifiedConfig,
+): Promise<Difference | { readonly text: string; readonly size: number }> {
+  const { kind, place } = earlier;
+  const lacking = place && {
+    what: `the chain lacks the transaction of the proof, in block ${place.block} at index ${place.index}`,
+    block: place.block,
+  };
+  const neededCount = reader.witnessCount(config);
   const checkpoints = await reader.readCheckpoints(2 * neededCount - 1, earlier.size);
   const longer = checkpoints.filter(({ size }) => size >= earlier.size);
   const results = await Promise.allSettled(longer.map((later) => reader.compare(earlier, later)));
@@ -49,68 +108,93 @@ export async function checkHistory(reader: LogReader, text: string): Promise<His
   const [difference] = differences.sort((x, y) => y.block - x.block);
   if (difference !== undefined && differences.length + shorter.length >= neededCount) {
     const { block } = difference;
-    return replaced(
-      `the chain differs from the checkpoint in block ${block} or before`,
-      configs,
-      block,
-    );
+    const what = `the chain differs from the checkpoint in block ${block} or before`;
+    return lacking ?? { what, block };
   }
   const extending = longer.filter((_, row) => compared[row] && compared[row].kind !== 'replaced');
   if (shorter.length >= neededCount) {
     const size = Math.max(...shorter.map((each) => each.size));
-    return replaced(
-      `the chain has ${size} transactions, and the checkpoint had ${earlier.size}`,
-      configs,
-    );
+    const what = `the chain has ${size} transactions, and the checkpoint had ${earlier.size}`;
+    return lacking ?? { what };
   }
   if (extending.length < neededCount) {
-    const why = `${extending.length} orderers show that the chain extends the checkpoint, and ${neededCount} must`;
+    const why = `${extending.length} orderers show that the chain extends the ${kind}, and ${neededCount} must`;
     const errors = results.flatMap((result) => (result.status === 'rejected' ? result.reason : []));
     throw errors[0] ?? totalFailure('the history cannot be checked', [new ResponseError(why)]);
   }
-  const { text: checkpoint, size } = await reader.selectLargest(extending);
-  return { ok: true, checkpoint, size, earlierSize: earlier.size, ...restartsOf(configs.at(-1)!) };
+  return reader.selectLargest(extending);
 }
 
-/** Undefined if the checkpoint is one of today's log, and the consenters of one of its configs have signed it. */
-function checkSigners(
-  { trust: { crypto } }: LogReader,
-  configs: readonly VerifiedConfig[],
-  text: string,
-  { origin }: Checkpoint,
-): HistoryVerdict | undefined {
-  const log = identifyLog(configs);
-  if (log?.origin !== origin) {
-    const upTo = configs.map((_, row) => configs.slice(0, row + 1));
-    if (upTo.some((each) => identifyLog(each)?.origin === origin))
-      return invalid(
-        'the log of the checkpoint has ended, because the setting proofs was switched off',
-      );
-    if (log === undefined) throwNotLogged();
-    return replaced('the checkpoint is of another log, which this chain has never had', configs);
-  }
-  let firstReason: string | undefined;
-  for (let count = configs.length; count > 0 && configs[count - 1]!.block >= log.block; count--) {
-    const verdict = verifyCheckpoint(
-      crypto,
-      text,
-      formatPolicy(crypto.sha256, configs.slice(0, count))!,
+const isGenuine = ({ isTrusted, genuineUnder }: Subject): boolean =>
+  isTrusted || genuineUnder.size > 0;
+
+function rejectOtherLog(subject: Subject, configs: readonly VerifiedConfig[]): HistoryVerdict {
+  const { kind, origin } = subject;
+  const { channel } = configs[0]!;
+  if (configs.some((_, row) => identifyLog(configs.slice(0, row + 1))?.origin === origin))
+    return invalid(
+      'unproven',
+      `the log of the ${kind} has ended, because the setting proofs was switched off`,
     );
-    if (verdict.ok) return undefined;
-    firstReason ??= verdict.why;
-  }
-  return invalid(`the checkpoint is valid under no config of the chain: ${firstReason}`);
+  if (!origin.startsWith(`${originPrefix}${channel}/`))
+    return invalid('other-chain', `the ${kind} names another log than that of channel ${channel}`);
+  const what = `the ${kind} names another log, which this chain has never had`;
+  // A restore may have lost the config that began the log.
+  if (subject.genuineUnder.size > 0) return rejectHistory(subject, { what }, configs);
+  if (identifyLog(configs) === undefined) throwNotLogged();
+  const why = `${what}: it is of another network, or the channel was created again`;
+  return { ok: false, reason: 'other-chain', why, isReplaced: true };
 }
 
-/** After a restore from a backup, the first block that differs is the restart block. */
-function replaced(
-  what: string,
+/** The file is valid under no config. `isInChain`: the chain has had a restart, and has what the file states. */
+function rejectSigners(subject: Subject, isInChain: boolean): HistoryVerdict {
+  const { kind, hasStranger } = subject;
+  const what = `the ${kind} is valid under no config of the chain`;
+  if (!hasStranger)
+    return isGenuine(subject)
+      ? invalid('incomplete', `${what}, because some of its signatures are missing`)
+      : invalid('unproven', `${what}: it has too few signatures, and is cut off or forged`);
+  if (!isInChain)
+    return invalid('forged', `${what}: it is signed with keys that the chain has never had`);
+  return invalid(
+    isGenuine(subject) ? 'other-members' : 'unproven',
+    `${what}: a restart may have abandoned the config with its keys. The chain has what it states, so get a new ${kind}`,
+  );
+}
+
+/** The chain lacks what the file states. */
+function rejectHistory(
+  subject: Subject,
+  { what, block = Number.POSITIVE_INFINITY }: Difference,
   configs: readonly VerifiedConfig[],
-  blockMax = Number.POSITIVE_INFINITY,
 ): HistoryVerdict {
-  const restart = configs.findLast(({ isRestart, block }) => isRestart && block <= blockMax);
-  const cause =
-    restart &&
-    `. The ${restart.consortium ? 'members' : 'administrators'} restarted the network at block ${restart.block}, as after a restore`;
-  return { ok: false, isReplaced: true, why: `history was replaced: ${what}${cause ?? ''}` };
+  const { kind, isTrusted, genuineUnder, validUnder, hasStranger } = subject;
+  // The first block that differs is the restart block, or one of the two windows that a restart takes from journals.
+  const possible = configs.filter(
+    (each) => each.isRestart && each.block - 2 * each.previous!.settings.window <= block,
+  );
+  // An abandoned history goes on from the config before the restart. Keys that were retired by then show nothing.
+  const shown = possible.filter(({ previous }) => isTrusted || genuineUnder.has(previous));
+  const lost = (reason: Reason, why: string, restarts: readonly VerifiedConfig[]) => {
+    const earlier = restarts.filter((each) => each.block <= block);
+    const restartBlocks = (earlier.length > 0 ? earlier : restarts).map((each) => each.block);
+    const signers = restarts[0]?.consortium ? 'members' : 'administrators';
+    const cause = `. The ${signers} restarted the network at block ${restartBlocks.join(', and at block ')}, as after a restore`;
+    const named = restarts.length > 0 && { why: why + cause, restartBlocks };
+    return { ok: false, reason, why, isReplaced: true, ...named } as const;
+  };
+  if (shown.length > 0) return lost('abandoned', `history was replaced: ${what}`, shown);
+  const isSigned = validUnder !== undefined;
+  if (possible.length > 0 && (isSigned || hasStranger)) {
+    const doubt = `Too few orderers that the chain knows have signed it, so only the policy that was kept with it can show which`;
+    const why = `history was replaced, or the ${kind} is forged: ${what}. ${doubt}`;
+    return lost('unproven', why, possible);
+  }
+  if (isGenuine(subject)) return lost('replaced', `history was replaced: ${what}`, []);
+  if (!isSigned) return rejectSigners(subject, false);
+  return lost(
+    'unproven',
+    `history was replaced, or former keys have forged the ${kind}: ${what}`,
+    [],
+  );
 }

@@ -279,7 +279,7 @@ type TransactionStage = 'admitted' | 'decided' | 'certified';
 /** A stream has ended, because the orderers' chain lacks the last block that it has yielded. */
 declare class AbandonedBlockError extends Error {
     readonly name = "AbandonedBlockError";
-    /** The number of that block. Earlier ones may be lost, too. */
+    /** The number of that block. Earlier ones may be lost, too: `Client.isInChain` says which. */
     readonly block: number;
     constructor(block: number);
 }
@@ -310,13 +310,6 @@ type StreamOptions = {
      */
     readonly retryMs?: number;
     readonly signal?: AbortSignal;
-};
-
-type ChainVerdict<Verified> = ({
-    readonly ok: true;
-} & Verified) | {
-    readonly ok: false;
-    readonly why: string;
 };
 
 /** `genesis`: block 0 in stored form, or the file of an anchor, from a source that the application trusts. */
@@ -754,8 +747,18 @@ declare class Client {
     anchor(): Promise<Restarted & {
         readonly anchor: Uint8Array;
     }>;
-    /** Checks that today's chain extends an earlier result of `checkpoint`. It needs `trust`. */
-    verifySince(checkpoint: string): Promise<HistoryVerdict>;
+    /**
+     * Checks that today's chain extends an earlier result of `checkpoint`, or still has the transaction of a `proof`. It
+     * needs `trust`. The `policy` that was kept with the file shows that it is genuine, if a restore has lost its keys.
+     */
+    verifySince(checkpointOrProof: string, policy?: string): Promise<HistoryVerdict>;
+    /** The policy of this chain under which a file is valid. It needs `trust`. If there is none, the error has a `reason`. */
+    policyFor(checkpointOrProof: string): Promise<string>;
+    /**
+     * True if the chain still has the block of this `position` of a transaction. After an AbandonedBlockError, a follower
+     * undoes its transactions back to the newest one for which that holds. With `trust`, the answer is verified.
+     */
+    isInChain(position: string): Promise<boolean>;
     /**
      * Proof of orderers that signed contradictory messages, from all orderers that respond. A faulty
      * one can add false items: check each with `verbatim verify evidence`.
@@ -891,21 +894,6 @@ type Receipt = {
 
 /** A SHA-256 value as 64 lowercase hex digits: compares with `===`, keys a Map, prints well. */
 type Digest = string;
-
-/**
- * `checkpoint` is today's, which can take the place of the earlier one. The sizes are numbers of transactions.
- * `isReplaced` is false if the given checkpoint is invalid, or belongs to a log that was switched off.
- */
-type HistoryVerdict = (Restarted & {
-    readonly ok: true;
-    readonly checkpoint: string;
-    readonly size: number;
-    readonly earlierSize: number;
-}) | {
-    readonly ok: false;
-    readonly isReplaced: boolean;
-    readonly why: string;
-};
 
 /** Evidence as JSON. Bytes are in base64. */
 type Evidence = {
@@ -1278,10 +1266,29 @@ type ReceiptVerdict = (Restarted & {
     readonly timeMs: number;
     /** The keys of the orderers, in PEM. If one is the creator, it has signed for a client. */
     readonly ordererKeys: readonly string[];
-}) | {
+}) | Rejected;
+
+/** `reason` is for programs, and `why` for people. */
+type Rejected = {
     readonly ok: false;
+    readonly reason: Reason;
     readonly why: string;
 };
+
+/**
+ * These four say that the file is genuine:
+ * - `other-members`: it is signed under another config than the one that the verifier was given.
+ * - `incomplete`: it lacks signatures that the policy demands, or its envelope.
+ * - `abandoned`: a restart has replaced the history that it belongs to.
+ * - `replaced`: the chain has another history, and no restart explains that.
+ *
+ * With these four, anybody may have written it:
+ * - `forged`: it is well-formed, but a signature or a hash is false.
+ * - `damaged`: it cannot be read, or the policy or anchor cannot.
+ * - `other-chain`: it names another network, channel or log.
+ * - `unproven`: the verifier lacks the evidence for any other reason, as when it does not know the signers.
+ */
+type Reason = 'other-members' | 'incomplete' | 'abandoned' | 'replaced' | 'forged' | 'damaged' | 'other-chain' | 'unproven';
 
 /**
  * Verifies a receipt against a trusted block 0 or anchor. `receipt` may be any JSON value: invalid input
@@ -1306,18 +1313,18 @@ type CosignedCheckpoint = Checkpoint & Restarted & {
     readonly cosigners: readonly string[];
 };
 
-type Rejected = {
-    readonly ok: false;
-    readonly why: string;
-};
-
-/** Verifies a checkpoint against the text of a trusted policy. Invalid input returns a reason, and never throws. */
+/**
+ * Verifies a checkpoint against the text of a trusted policy. Both may have been mailed or pasted. Invalid input
+ * returns a reason, and never throws.
+ */
 declare function verifyCheckpoint(crypto: Crypto, checkpoint: string, policy: string): CheckpointVerdict;
 
 type ProofVerdict = (Place & Restarted & {
     readonly ok: true;
     readonly id: Digest;
     readonly envelope: Uint8Array;
+    /** The bytes that were submitted in the envelope. */
+    readonly data: Uint8Array;
     /** The agreed time of the block, in ms since 1970. */
     readonly timeMs: number;
     readonly checkpoint: CosignedCheckpoint;
@@ -1329,8 +1336,11 @@ type Place = {
     readonly index: number;
 };
 
-/** Verifies a proof against the text of a trusted policy. Invalid input returns a reason, and never throws. */
-declare function verifyProof(crypto: Crypto, proof: string, policy: string): ProofVerdict;
+/**
+ * Verifies a proof against the text of a trusted policy. Both may have been mailed or pasted. A proof that was made
+ * without its envelope needs the argument `envelope`. Invalid input returns a reason, and never throws.
+ */
+declare function verifyProof(crypto: Crypto, proof: string, policy: string, envelope?: Uint8Array): ProofVerdict;
 
 export type { BlockJson, ChainJson, ClusterJson, FaultModelJson, HeaderEventJson, HeaderJson, ItemJson, ListedTransactionJson, ProblemJson, TransactionJson };
 export { AbandonedBlockError };
@@ -1359,6 +1369,7 @@ export type { Crypto, PublicKey, Signer };
 export type { FaultModel };
 export type { Receipt, ReceiptVerdict };
 export { verifyReceipt };
+export type { Reason, Rejected };
 export type { OperatorRestart };
 export type { Checkpoint, CheckpointVerdict, CosignedCheckpoint };
 export { verifyCheckpoint };

@@ -60,6 +60,7 @@ export type { Crypto, PublicKey, Signer } from '../ledger/crypto-interface.ts';
 export type { FaultModel } from '../ledger/fault-model.ts';
 export type { Receipt, ReceiptVerdict } from '../ledger/verify/receipt.ts';
 export { verifyReceipt } from '../ledger/verify/receipt.ts';
+export type { Reason, Rejected } from '../ledger/verify/rejection.ts';
 export type { OperatorRestart } from '../ledger/verify/restarts.ts';
 export type { Checkpoint, CheckpointVerdict, CosignedCheckpoint } from '../proofs/checkpoint.ts';
 export { verifyCheckpoint } from '../proofs/checkpoint.ts';

@@ -6,10 +6,12 @@ import { toBase64 } from '../base/text.ts';
 import type { Crypto } from '../ledger/crypto-interface.ts';
 import { concat, equalBytes, toUtf8 } from '../ledger/protobuf.ts';
 import { ed25519Pem } from '../ledger/public-key.ts';
+import { Rejection } from '../ledger/verify/rejection.ts';
 import { type Restarted, restartsOf } from '../ledger/verify/restarts.ts';
 import { hashBytes } from './merkle.ts';
 import { hasQuorum, type Policy, parsePolicy } from './policy.ts';
-import { type Note, type NoteKey, parseNote } from './signed-note.ts';
+import { namePrefix, restoreText } from './saved-text.ts';
+import { type Note, type NoteKey, noteBytesMax, parseNote } from './signed-note.ts';
 import { InvalidText, parseBase64, parseDecimal, type Rejected, toVerdict } from './text-format.ts';
 
 export type Checkpoint = {
@@ -29,6 +31,7 @@ export type CosignedCheckpoint = Checkpoint &
 export type CheckpointVerdict = (CosignedCheckpoint & { readonly ok: true }) | Rejected;
 
 const timeBytes = 8;
+const signatureBytes = 64;
 
 /** The text that the log signs. */
 export const formatCheckpoint = ({ origin, size, root }: Checkpoint): string =>
@@ -60,42 +63,97 @@ export function parseCheckpoint(text: string): Checkpoint & { readonly note: Not
   };
 }
 
-/** Verifies a checkpoint against the text of a trusted policy. Invalid input returns a reason, and never throws. */
+/** The checkpoint as it was before it was mailed or pasted. Throws an `InvalidText`. */
+export const restoreCheckpoint = (text: string): string =>
+  restoreText('checkpoint', text, noteBytesMax, parseCheckpoint);
+
+/**
+ * Verifies a checkpoint against the text of a trusted policy. Both may have been mailed or pasted. Invalid input
+ * returns a reason, and never throws.
+ */
 export function verifyCheckpoint(
   crypto: Crypto,
   checkpoint: string,
   policy: string,
 ): CheckpointVerdict {
-  return toVerdict(() => openCheckpoint(crypto, checkpoint, parsePolicy(crypto.sha256, policy)));
+  return toVerdict(() => {
+    const trusted = parsePolicy(crypto.sha256, policy);
+    return openCheckpoint(crypto, restoreCheckpoint(checkpoint), trusted);
+  });
 }
 
-/** As `verifyCheckpoint`, but throws an `InvalidText`. Signatures of unknown keys are ignored. */
+/** As `verifyCheckpoint`, but for the exact text, and throws a `Rejection`. Signatures of unknown keys are ignored. */
 export function openCheckpoint(crypto: Crypto, text: string, policy: Policy): CosignedCheckpoint {
   const { note, ...checkpoint } = parseCheckpoint(text);
   const logs = policy.logs.filter(({ name }) => name === checkpoint.origin);
   if (logs.length === 0)
-    throw new InvalidText('the checkpoint belongs to another log than the policy');
+    throw new Rejection('other-chain', 'the checkpoint names another log than the policy');
   const isSignedByLog = logs.filter((key) => hasSigned(crypto, note, key)).length > 0;
   const cosigners = [...policy.witnesses]
     .filter(([, key]) => hasSigned(crypto, note, key))
     .map(([name]) => name);
-  const hint = 'It is forged or incomplete, or the policy is for other members';
-  if (!isSignedByLog)
-    throw new InvalidText(`no log key of the policy has signed the checkpoint. ${hint}`);
-  if (!hasQuorum(policy, cosigners))
-    throw new InvalidText(
-      `${cosigners.length} witnesses of the policy have cosigned the checkpoint, which is no quorum. ${hint}`,
-    );
+  if (!hasQuorum(policy, cosigners)) {
+    const what = `${cosigners.length} witnesses of the policy have cosigned the checkpoint, which is no quorum`;
+    throw rejectSigners(what, note, policy, cosigners);
+  }
+  if (!isSignedByLog) {
+    const what = 'no log key of the policy has signed the checkpoint';
+    throw rejectSigners(what, note, policy, cosigners);
+  }
   return { ...checkpoint, cosigners, ...restartsOf(policy) };
 }
 
-/** Throws if the note has an invalid signature in the name of this key. */
-function hasSigned(crypto: Crypto, { text, signatures }: Note, key: NoteKey): boolean {
+/**
+ * True if a correct orderer is among the cosigners. A policy assumes that its correct witnesses are a quorum, so one has
+ * cosigned if the others are none. A policy that demands more than ours allows too few liars by that rule, so the
+ * cosigners must also be a third of the orderers. Outside witnesses cosign without knowing the chain, and do not count.
+ */
+function hasCorrectCosigner(policy: Policy, cosigners: readonly string[]): boolean {
+  const { witnesses, unsupported } = policy;
+  const isOrderer = (name: string): boolean => witnesses.get(name)!.name.startsWith(namePrefix);
+  const [names, counted] = [[...witnesses.keys()], cosigners.filter(isOrderer)];
+  const others = [...names.filter((name) => !counted.includes(name)), ...unsupported];
+  const countMin = Math.max(2, names.filter(isOrderer).length / 3);
+  return counted.length >= countMin && !hasQuorum(policy, others);
+}
+
+function rejectSigners(what: string, note: Note, policy: Policy, cosigners: readonly string[]) {
+  const { witnesses, unsupported } = policy;
+  if (!hasQuorum(policy, witnesses.keys()))
+    return new Rejection(
+      'unproven',
+      `the quorum of the policy needs witnesses whose type of key this verifier does not know: ${[...unsupported].join(', ')}`,
+    );
+  const remedy = '`verbatim get policy --for <file>` prints the policy that fits, if there is one';
+  if (!hasCorrectCosigner(policy, cosigners)) {
+    const causes = 'It is for other members, or cut off, or forged';
+    return new Rejection('unproven', `${what}. ${causes}. ${remedy}`);
+  }
+  if (hasOtherOrderer(note, [...witnesses.values()]))
+    return new Rejection('other-members', `${what}. The policy is for other members. ${remedy}`);
+  const causes = 'Signatures were cut off, or the policy is for other members, and needs more';
+  return new Rejection('incomplete', `${what}. ${causes}. ${remedy}`);
+}
+
+/** True if the note has a cosignature in the name of an orderer, which is by none of these keys. */
+export const hasOtherOrderer = ({ text, signatures }: Note, keys: readonly NoteKey[]): boolean =>
+  signatures.some(
+    ({ name, id }) =>
+      name.startsWith(namePrefix) &&
+      !text.startsWith(`${name}\n`) &&
+      !keys.some((key) => key.name === name && equalBytes(key.id, id)),
+  );
+
+/** Throws a `Rejection` if the note has an invalid signature in the name of this key. */
+export function hasSigned(crypto: Crypto, { text, signatures }: Note, key: NoteKey): boolean {
   let isSigned = false;
   for (const [row, { name, id, bytes }] of signatures.entries()) {
     if (name !== key.name || !equalBytes(id, key.id)) continue;
+    const what = `signature ${row + 1} of the checkpoint`;
+    if (bytes.length < signatureBytes + (key.role === 'log' ? 0 : timeBytes))
+      throw new InvalidText(`${what} is cut off`);
     if (!isValidSignature(crypto, key, text, bytes))
-      throw new InvalidText(`signature ${row + 1} of the checkpoint is invalid`);
+      throw new Rejection('forged', `${what} is invalid`);
     isSigned = true;
   }
   return isSigned;
@@ -105,7 +163,6 @@ function isValidSignature(crypto: Crypto, key: NoteKey, text: string, bytes: Uin
   const publicKey = crypto.publicKey(ed25519Pem(key.publicKey));
   if (publicKey === undefined) return false;
   if (key.role === 'log') return publicKey.verify(toUtf8(text), bytes);
-  if (bytes.length < timeBytes) return false;
   const seconds = new DataView(bytes.buffer, bytes.byteOffset).getBigInt64(0);
   return seconds >= 0 && publicKey.verify(cosignedBytes(text, seconds), bytes.subarray(timeBytes));
 }

@@ -43,12 +43,21 @@ export function formatKey({ name, role, id, publicKey }: NoteKey): string {
   return `${name}+${toHex(id)}+${toBase64(typed)}`;
 }
 
-/** `what`: where the key stands, for errors. */
-export function parseKey(sha256: Sha256, what: string, text: string, role: KeyRole): NoteKey {
+/**
+ * Undefined for a key of a type that this version does not know, such as ML-DSA. `what`: where the key stands, for
+ * errors.
+ */
+export function parseKey(
+  sha256: Sha256,
+  what: string,
+  text: string,
+  role: KeyRole,
+): NoteKey | undefined {
   const [, name, id, encoded] = /^([^\s+]+)\+([0-9a-f]{8})\+(.+)$/.exec(text) ?? [];
   if (name === undefined || encoded === undefined)
     throw new InvalidText(`${what} does not have the form name+ID+key`);
   const typed = parseBase64(what, encoded);
+  if (!Object.values(signatureTypes).some((type) => type === typed[0])) return undefined;
   if (typed[0] !== signatureTypes[role] || typed.length !== 1 + keyBytes)
     throw new InvalidText(`${what} is not an Ed25519 key of the type ${signatureTypes[role]}`);
   const key = noteKey(sha256, name, role, typed.subarray(1));

@@ -1,28 +1,38 @@
 /** What the parsers of proofs, checkpoints and policies share. Each value has one accepted spelling. */
 import { fromBase64, toBase64 } from '../base/text.ts';
+import { type Rejected, Rejection, toRejected } from '../ledger/verify/rejection.ts';
 
-/** The text is malformed, or does not prove what it states. The message is a phrase that names the cause. */
-export class InvalidText extends Error {}
+export type { Rejected };
 
-export type Rejected = { readonly ok: false; readonly why: string };
+/** The text is malformed. The message is a phrase that names the cause. */
+export class InvalidText extends Rejection {
+  constructor(why: string) {
+    super('damaged', why);
+  }
+}
 
-/** Runs a verifier, and turns its `InvalidText` into a verdict. */
+/** Runs a verifier, and turns its `Rejection` into a verdict. */
 export function toVerdict<Result>(
   verify: () => Result,
 ): (Result & { readonly ok: true }) | Rejected {
   try {
     return { ok: true, ...verify() };
   } catch (error) {
-    if (error instanceof InvalidText) return { ok: false, why: error.message };
+    if (error instanceof Rejection) return toRejected(error);
     throw error;
   }
 }
 
-/** Throws unless the value is a text of whole lines. `what`: such as "the proof". */
-export function requireLines(what: string, text: unknown, lengthMax: number): void {
+/** Throws unless the value is a text. `what`: such as "the proof". */
+export function requireText(what: string, text: unknown, lengthMax: number): void {
   if (typeof text !== 'string') throw new InvalidText(`${what} is not a string`);
-  if (text === '') throw new InvalidText(`${what} is empty`);
   if (text.length > lengthMax) throw new InvalidText(`${what} is longer than ${lengthMax} bytes`);
+  if (text.trim() === '') throw new InvalidText(`${what} is empty`);
+}
+
+/** As `requireText`, for a text of whole lines. */
+export function requireLines(what: string, text: string, lengthMax: number): void {
+  requireText(what, text, lengthMax);
   if (!text.endsWith('\n')) throw new InvalidText(`${what} ends in the middle of a line`);
 }
 

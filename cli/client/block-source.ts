@@ -2,16 +2,20 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { toHex } from '../../base/text.ts';
-import { configAt, descendsFrom } from '../../client/light/configs.ts';
+import { configAt, configsUpTo, descendsFrom } from '../../client/light/configs.ts';
 import { isPruned } from '../../client/light/source.ts';
 import { reasonOf } from '../../client/request.ts';
-import { parseBlock } from '../../ledger/block.ts';
+import { parseRawDataBlock } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import { checkUnlinked, keepToAnchor, readAnchor } from '../../ledger/verify/anchor.ts';
-import { auditNextBlock, type ChainHead, readGenesis } from '../../ledger/verify/audit.ts';
+import { readAnchor } from '../../ledger/verify/anchor.ts';
+import { type ChainHead, readGenesis } from '../../ledger/verify/audit.ts';
+import { requireBlock, requireLink, requireProved } from '../../ledger/verify/block-rejection.ts';
+import { type Rejected, Rejection } from '../../ledger/verify/rejection.ts';
 import { type Restarted, restartsOf } from '../../ledger/verify/restarts.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
+import { utf16Encoding } from '../../orderer/files/text-file.ts';
+import { toVerdict } from '../../proofs/text-format.ts';
 import { Failure } from '../terminal/failure.ts';
 import { type ChainSurvey, surveyChain, warnUnconfirmed, widenSurvey } from './chain-survey.ts';
 import { ordererUrls, parseUrl } from './connection.ts';
@@ -25,7 +29,7 @@ const skipsMax = 10;
 
 /**
  * `source`: a folder with one block per file, or an orderer's address. Default: the local network.
- * Calls `onBlock` with each valid block after block 0. Returns the errors as a string.
+ * Calls `onBlock` with each valid block after block 0. Returns the errors as a string, which ends with their reason.
  */
 export async function verifyChain(
   source: string | undefined,
@@ -33,7 +37,10 @@ export async function verifyChain(
   onBlock: OnBlock,
 ): Promise<Audit | string> {
   const stats = source === undefined ? undefined : statSync(source, { throwIfNoEntry: false });
-  if (stats?.isDirectory()) return auditFolder(source!, genesis, onBlock);
+  if (stats?.isDirectory()) {
+    const verdict = toVerdict(() => ({ audit: auditFolder(source!, genesis, onBlock) }));
+    return verdict.ok ? verdict.audit : describeRejected(verdict);
+  }
   if (stats)
     throw new Failure(
       'usage',
@@ -43,30 +50,51 @@ export async function verifyChain(
   return auditOrderers(urls, genesis, onBlock);
 }
 
-function auditFolder(folder: string, genesis: Uint8Array, onBlock: OnBlock): Audit | string {
+/** Throws a `Rejection`. */
+function auditFolder(folder: string, genesis: Uint8Array, onBlock: OnBlock): Audit {
   const anchor = readAnchor(nodeCrypto, genesis);
   let { head } = readGenesis(nodeCrypto, anchor.genesis.bytes);
-  for (const bytes of readFolder(folder)) {
-    if (head.height === 1 && equalBytes(bytes, anchor.genesis.bytes)) continue;
-    const audited = auditNextBlock(nodeCrypto, head, bytes);
-    const next = typeof audited === 'string' ? audited : keepToAnchor(anchor, audited.head);
-    if (typeof next === 'string') return next;
+  let previous = anchor.genesis.bytes;
+  for (const file of listBlockFiles(folder)) {
+    const bytes = readStoredFile(file);
+    if (equalBytes(bytes, previous)) continue;
+    const { header } = parseSavedBlock(file, bytes);
+    if (header.number === 0) throw new Rejection('other-chain', 'block 0 is not the trusted one');
+    if (header.number !== head.height)
+      throw new Rejection('damaged', `expected block ${head.height}, got block ${header.number}`);
+    const next = requireBlock(nodeCrypto, anchor, head.config, bytes);
+    requireLink(head, header);
     onBlock(bytes, head.height);
-    head = next;
+    [head, previous] = [next, bytes];
   }
-  return checkUnlinked(anchor, head.height - 1) ?? { head, oldest: 0, ...restartsOf(head.config) };
+  requireProved(anchor, head.height - 1);
+  return { head, oldest: 0, ...restartsOf(head.config) };
 }
 
-function* readFolder(folder: string): Generator<Uint8Array> {
-  const files = readdirSync(folder, { withFileTypes: true })
-    .filter((entry) => entry.isFile())
-    .map(({ name }) => {
-      const block = parseBlock(readStoredFile(join(folder, name)));
-      if (block) return { name, number: block.header.number };
-      throw new Failure('unverified', `${join(folder, name)} is not a block.`);
-    });
-  files.sort((a, b) => a.number - b.number);
-  for (const { name } of files) yield readStoredFile(join(folder, name));
+/** The files that macOS and Windows add to a folder. */
+const systemFile = /^(\.DS_Store|\._.*|Thumbs\.db|desktop\.ini)$/;
+
+/** In the order of their blocks. */
+function listBlockFiles(folder: string): string[] {
+  return readdirSync(folder, { withFileTypes: true })
+    .filter((entry) => entry.isFile() && !systemFile.test(entry.name))
+    .map(({ name }) => join(folder, name))
+    .map((file) => ({ file, number: parseSavedBlock(file, readStoredFile(file)).header.number }))
+    .sort((a, b) => a.number - b.number)
+    .map(({ file }) => file);
+}
+
+/** Throws a `Rejection` that names what has happened to the file. */
+export function parseSavedBlock(name: string, bytes: Buffer) {
+  const block = parseRawDataBlock(bytes);
+  if (block !== undefined) return block;
+  // A block begins with the byte of a line feed.
+  const isConverted =
+    utf16Encoding(bytes) || bytes.includes('\ufffd') || bytes.subarray(0, 2).includes('\r\n');
+  const cause = isConverted
+    ? 'It was saved or sent as text, as by `>` in PowerShell, and must be copied as a binary file'
+    : 'It is cut off, or another kind of file. `verbatim get block <number> --raw` prints one';
+  throw new Rejection('damaged', `${name} is not a block in stored form. ${cause}`);
 }
 
 /** Continues at the other orderers after an invalid block of one, and names that one at the end. */
@@ -111,7 +139,7 @@ async function auditOrderers(
       const isGone = isPruned(error) || later.length === starts.length;
       if (isGone && oldest > 0 && skips < skipsMax) continue;
       if (light.faults.size === 0) throw error;
-      return listFaults().join('; ');
+      return describeRejected({ reason: 'unproven', why: listFaults().join('; ') });
     }
   }
 }
@@ -125,7 +153,21 @@ async function compareWithMembers(
   if (wide.doubt !== undefined) warnUnconfirmed(wide.doubt);
   if (wide.doubt !== undefined || wide === audited) return undefined;
   const last = height - 1;
-  const abandoned = `block ${last} is not in the chain that the other orderers have`;
+  // A restart that only the audited orderer has may be made up, so only one of the others explains the difference.
+  const isRestarted = configsUpTo(wide.config).some(
+    (each) =>
+      each.isRestart &&
+      each.block <= last &&
+      descendsFrom(audited.config, each.previous!) &&
+      !descendsFrom(audited.config, each),
+  );
+  const hasOwnRestart = configsUpTo(audited.config).some(
+    (each) => each.isRestart && !descendsFrom(wide.config, each),
+  );
+  const abandoned = describeRejected({
+    reason: isRestarted && !hasOwnRestart ? 'abandoned' : 'unproven',
+    why: `block ${last} is not in the chain that the other orderers have`,
+  });
   if (!descendsFrom(audited.config, configAt(wide.config, height))) return abandoned;
   const hash = await wide.light.hashAt(wide, last).catch(() => undefined);
   if (hash === undefined) warnUnconfirmed(`too few orderers confirm block ${last}`);
@@ -138,7 +180,8 @@ async function compareWithMembers(
 async function surveyForAudit(urls: readonly string[], genesis: Uint8Array): Promise<ChainSurvey> {
   const chain = await surveyChain(urls, genesis);
   const { answers, config, light } = chain;
-  if (chain.undisputed === undefined) throw verificationFailure(chain.doubt!);
+  if (chain.undisputed === undefined)
+    throw verificationFailure(describeRejected({ reason: 'unproven', why: chain.doubt! }));
   if (chain.doubt === undefined && answers.length > 2 * config.faultModel.b) return chain;
   for (const { height, config } of answers.toSorted((a, b) => b.height - a.height)) {
     const longer = { ...chain, height, ...(chain.doubt && { config }) };
@@ -147,6 +190,10 @@ async function surveyForAudit(urls: readonly string[], genesis: Uint8Array): Pro
   }
   return chain;
 }
+
+/** Scripts read the reason from the parentheses at the end, as they do with the codes of orderers. */
+export const describeRejected = ({ reason, why }: Omit<Rejected, 'ok'>): string =>
+  `${why} (${reason})`;
 
 export const verificationFailure = (why: string): Failure =>
   new Failure('unverified', `Verification failed: ${why}.`);

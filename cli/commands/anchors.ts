@@ -1,12 +1,16 @@
 /** `verbatim get anchor` and `verbatim verify anchor`. */
 import { Command } from 'commander';
+import { armoredBytesMax } from '../../base/armor.ts';
 import { configAt, configsUpTo, rootOf, type VerifiedConfig } from '../../client/light/configs.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { anchorId, encodeAnchor, followConfigs } from '../../ledger/verify/anchor.ts';
-import { findOwnAnchor, readAnchorFile } from '../client/anchors.ts';
-import { verificationFailure } from '../client/block-source.ts';
+import { anchorBytesMax, anchorId, encodeAnchor, readAnchor } from '../../ledger/verify/anchor.ts';
+import { requireConfigs } from '../../ledger/verify/block-rejection.ts';
+import { Rejection, toRejected } from '../../ledger/verify/rejection.ts';
+import { readBoundedFile } from '../../orderer/files/stored-file.ts';
+import { findOwnAnchor, readAnchorFile, trustedBytes } from '../client/anchors.ts';
 import { confirmChain } from '../client/chain-survey.ts';
 import { genesisOption, ordererUrls, readTrustedGenesis } from '../client/connection.ts';
+import { reportingRejection } from '../client/saved-files.ts';
 import { exampleHelp, integerParser, printRestarts } from '../terminal/output.ts';
 
 function describeAnchor(config: VerifiedConfig): string {
@@ -36,19 +40,34 @@ export const verifyAnchor = new Command('anchor')
   .argument('<file>')
   .addOption(genesisOption())
   .addHelpText('after', exampleHelp('verbatim verify anchor main.anchor --genesis genesis.block'))
-  .action((file, { genesis }) => {
-    const anchor = readAnchorFile(file);
-    const root = genesis === undefined ? findOwnAnchor(anchor.channel) : readAnchorFile(genesis);
-    const blocks = configsUpTo(anchor).map(({ bytes }) => bytes);
-    const config = followConfigs(nodeCrypto, root ?? rootOf(nodeCrypto, blocks[0]!), blocks);
-    if (typeof config === 'string') throw verificationFailure(config);
-    if (root !== undefined && config.block < root.block)
-      throw verificationFailure(`the anchor is outdated: the trusted one has block ${root.block}`);
-    console.log(describeAnchor(config));
-    printRestarts(config);
-    console.log(
-      root === undefined
-        ? 'This machine trusts no block of that chain. Compare the id with a source that you trust.'
-        : `It descends from the trusted block ${root.block}. Former keys could forge that, so compare the id, too.`,
-    );
-  });
+  .action((file, { genesis }) =>
+    reportingRejection(false, async () => {
+      const anchor = readGivenAnchor(file);
+      const root = genesis === undefined ? findOwnAnchor(anchor.channel) : readAnchorFile(genesis);
+      const blocks = configsUpTo(anchor).map(({ bytes }) => bytes);
+      const trusted = readAnchor(nodeCrypto, root ? trustedBytes(root) : blocks[0]!);
+      const config = requireConfigs(nodeCrypto, trusted, blocks);
+      if (root !== undefined && config.block < root.block)
+        throw new Rejection(
+          'other-members',
+          `the anchor is outdated: the trusted one has block ${root.block}`,
+        );
+      console.log(describeAnchor(config));
+      printRestarts(config);
+      console.log(
+        root === undefined
+          ? 'This machine trusts no block of that chain. Compare the id with a source that you trust.'
+          : `It descends from the trusted block ${root.block}. Former keys could forge that, so compare the id, too.`,
+      );
+    }),
+  );
+
+function readGivenAnchor(file: string): VerifiedConfig {
+  const bytes = readBoundedFile(file, armoredBytesMax(anchorBytesMax));
+  try {
+    return rootOf(nodeCrypto, bytes);
+  } catch (error) {
+    const { reason, why } = toRejected(error);
+    throw new Rejection(reason, `${file} cannot be used: ${why}`);
+  }
+}

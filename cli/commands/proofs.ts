@@ -1,27 +1,13 @@
-/** `verbatim get proof | checkpoint | policy`, and their counterparts under `verbatim verify`. */
-import { Command } from 'commander';
+/** `verbatim get proof | checkpoint | policy`. `verify-log.ts` has their counterparts under `verbatim verify`. */
+import { Command, Option } from 'commander';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { ed25519Pem } from '../../ledger/public-key.ts';
-import { restartsOf } from '../../ledger/verify/restarts.ts';
-import { decodeText } from '../../orderer/files/text-file.ts';
-import { parsePolicy, policyBytesMax } from '../../proofs/policy.ts';
-import { proofBytesMax, verifyProof } from '../../proofs/proof.ts';
-import { noteBytesMax } from '../../proofs/signed-note.ts';
-import { verificationFailure } from '../client/block-source.ts';
-import { warnUnconfirmed } from '../client/chain-survey.ts';
-import {
-  createClient,
-  genesisOption,
-  ordererUrls,
-  parseUrl,
-  readTrustedGenesis,
-} from '../client/connection.ts';
-import { openInput } from '../client/envelopes.ts';
-import { provenTransactionJson, provenTransactionLines } from '../client/proven-transaction.ts';
+import { Rejection } from '../../ledger/verify/rejection.ts';
+import { parsePolicy } from '../../proofs/policy.ts';
+import { proofBytesMax } from '../../proofs/proof.ts';
+import { genesisOption, readTrustedGenesis } from '../client/connection.ts';
 import { openClient, openProvingClient } from '../client/readers.ts';
-import { Failure } from '../terminal/failure.ts';
-import { exampleHelp, integerParser, printJson, printRestarts } from '../terminal/output.ts';
-import { escapeForTerminal } from '../terminal/terminal-text.ts';
+import { readSavedText, reportingRejection } from '../client/saved-files.ts';
+import { exampleHelp, integerParser, printRestarts } from '../terminal/output.ts';
 
 const getCommand = (name: string) => new Command(name).addOption(genesisOption());
 
@@ -57,80 +43,23 @@ export const getPolicy = getCommand('policy')
     'the policy after this block, for a proof from before a change of members',
     integerParser(0, Number.MAX_SAFE_INTEGER),
   )
+  .addOption(
+    new Option(
+      '--for <file>',
+      'the policy under which this proof or checkpoint is valid',
+    ).conflicts('block'),
+  )
   .addHelpText('after', exampleHelp('verbatim get policy > policy'))
-  .action(async ({ genesis, block }) => {
-    const client = await openClient(readTrustedGenesis(genesis));
-    const policy = await client.policy(block).catch((error) => {
-      throw error instanceof RangeError ? verificationFailure(error.message) : error;
-    });
-    process.stdout.write(policy);
-    printRestarts(parsePolicy(nodeCrypto.sha256, policy), console.error);
-  });
-
-export const verifyProofCommand = new Command('proof')
-  .description('verify a proof offline, and print the transaction that it proves')
-  .argument('[file]', 'the proof (default: standard input)')
-  .requiredOption('--policy <file>', 'the trusted keys and quorum, from `verbatim get policy`')
-  .option('--json', 'print JSON')
-  .addHelpText('after', exampleHelp('verbatim verify proof event.tlog-proof --policy policy'))
-  .action(async (file, flags) => {
-    const policy = await readLines('policy', flags.policy, policyBytesMax);
-    const verdict = verifyProof(nodeCrypto, await readLines('proof', file, proofBytesMax), policy);
-    if (!verdict.ok) throw verificationFailure(verdict.why);
-    const { witnesses } = parsePolicy(nodeCrypto.sha256, policy);
-    const ordererKeys = [...witnesses.values()].map(({ publicKey }) => ed25519Pem(publicKey));
-    const proven = { ...verdict, writers: undefined, ordererKeys };
-    const { origin, size, cosigners } = verdict.checkpoint;
-    if (flags.json)
-      return printJson({
-        ...provenTransactionJson(proven),
-        origin,
-        size,
-        cosigners,
-        ...restartsOf(verdict),
+  .action(({ genesis, block, for: file }) =>
+    reportingRejection(false, async () => {
+      const text =
+        file === undefined ? undefined : await readSavedText('proof', file, proofBytesMax);
+      const client = await openClient(readTrustedGenesis(genesis));
+      const reading = text === undefined ? client.policy(block) : client.policyFor(text);
+      const policy = await reading.catch((error) => {
+        throw error instanceof RangeError ? new Rejection('unproven', error.message) : error;
       });
-    const signed = `${cosigners.length} of ${witnesses.size} cosignatures valid`;
-    console.log(`block ${verdict.block}, index ${verdict.index}: ${signed}`);
-    printRestarts(verdict);
-    console.log(`log:      ${escapeForTerminal(Buffer.from(origin))}`);
-    console.log(provenTransactionLines(proven).join('\n'));
-  });
-
-/** `verbatim verify chain --since`. `from`: the address of the only orderer to ask. */
-export async function verifySince(file: string, genesis: Uint8Array, from: string | undefined) {
-  const checkpoint = await readLines('checkpoint', file, noteBytesMax);
-  const client =
-    from === undefined
-      ? await openClient(genesis)
-      : createClient(ordererUrls([parseUrl(from)]), genesis);
-  const verdict = await client.verifySince(checkpoint);
-  if (!verdict.ok) throw verificationFailure(verdict.why);
-  if (from !== undefined) warnUnconfirmed('no other orderer was asked');
-  const { earlierSize, size } = verdict;
-  console.log(
-    `The chain extends the checkpoint: it had ${earlierSize} transactions, and has ${size}.`,
+      process.stdout.write(policy);
+      printRestarts(parsePolicy(nodeCrypto.sha256, policy), console.error);
+    }),
   );
-  printRestarts(verdict);
-}
-
-/**
- * Reads a text as it was before an editor, a mail program or a shell changed its encoding and its line ends. Those
- * changes cannot forge anything, because signatures are verified for the result.
- */
-async function readLines(
-  what: string,
-  file: string | undefined,
-  bytesMax: number,
-): Promise<string> {
-  const chunks: Buffer[] = [];
-  let length = 0;
-  for await (const chunk of openInput(file)) {
-    length += chunk.length;
-    // UTF-16 takes twice the room.
-    if (length > 2 * bytesMax)
-      throw new Failure('unverified', `${file ?? 'The input'} is too large for a ${what}.`);
-    chunks.push(chunk);
-  }
-  const text = decodeText(Buffer.concat(chunks)).replaceAll('\r\n', '\n').trimEnd();
-  return text === '' ? '' : `${text}\n`;
-}

@@ -1,30 +1,39 @@
 /**
  * `verbatim verify …`: verifies receipts, evidence, blocks and chains offline, trusting only block
- * 0 or an anchor. `proofs.ts` has the commands of the transparency log.
+ * 0 or an anchor. `verify-log.ts` has the commands of the transparency log.
  */
-import { buffer } from 'node:stream/consumers';
 import { Command } from 'commander';
 import { toHex } from '../../base/text.ts';
-import { parseRawDataBlock } from '../../ledger/block.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { faultModelOf } from '../../ledger/fault-model.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import { checkUnlinked, configFor, keepToAnchor, readAnchor } from '../../ledger/verify/anchor.ts';
-import { auditBlock, readGenesis } from '../../ledger/verify/audit.ts';
+import { configFor, isShutOut, readAnchor } from '../../ledger/verify/anchor.ts';
+import { readGenesis } from '../../ledger/verify/audit.ts';
+import { requireBlock, requireProved } from '../../ledger/verify/block-rejection.ts';
 import { verifyEvidence } from '../../ledger/verify/evidence.ts';
 import { type Receipt, verifyReceipt } from '../../ledger/verify/receipt.ts';
+import { type Rejected, Rejection } from '../../ledger/verify/rejection.ts';
 import { restartsOf } from '../../ledger/verify/restarts.ts';
-import { decodeText } from '../../orderer/files/text-file.ts';
-import { verificationFailure, verifyChain } from '../client/block-source.ts';
+import { parseSavedBlock, verificationFailure, verifyChain } from '../client/block-source.ts';
 import { channelOption, genesisOption, readTrustedGenesis } from '../client/connection.ts';
-import { openInput } from '../client/envelopes.ts';
 import { provenTransactionJson, provenTransactionLines } from '../client/proven-transaction.ts';
+import {
+  parseSavedJson,
+  readSavedBytes,
+  readSavedText,
+  receiptBytesMax,
+  reportingRejection,
+  requireOk,
+} from '../client/saved-files.ts';
 import { Failure } from '../terminal/failure.ts';
 import { describeFaultModel, exampleHelp, printJson, printRestarts } from '../terminal/output.ts';
 import { verifyAnchor } from './anchors.ts';
-import { verifyProofCommand, verifySince } from './proofs.ts';
+import { verifyProofCommand, verifySince } from './verify-log.ts';
+
+/** A block of Fabric may be as large as a message of protobuf. */
+const blockBytesMax = 2 ** 31;
 
 function verifyCommand(name: string) {
   return new Command(name).addOption(genesisOption()).addOption(channelOption());
@@ -44,58 +53,56 @@ const receipt = verifyCommand('receipt')
   .argument('[file]', 'receipt in JSON (default: standard input)')
   .option('--json', 'print JSON')
   .addHelpText('after', exampleHelp('verbatim get receipt 5f0c… | verbatim verify receipt'))
-  .action(async (file, { genesis, json }) => {
-    const input = await readJson(file);
-    const verdict = verifyReceipt(nodeCrypto, input, readTrustedGenesis(genesis));
-    if (!verdict.ok) throw verificationFailure(verdict.why);
-    const { signatures, n, block, index, faultModel } = verdict;
-    const proven = { ...verdict, envelope: Buffer.from((input as Receipt).envelope, 'base64') };
-    if (json)
-      return printJson({
-        ...provenTransactionJson(proven),
-        signatures,
-        faultModel,
-        ...restartsOf(verdict),
-      });
-    console.log(`block ${block}, index ${index}: ${signatures} of ${n} signatures valid`);
-    printRestarts(verdict);
-    console.log(describeFaultModel(faultModel));
-    console.log(provenTransactionLines(proven).join('\n'));
-  });
+  .action((file, { genesis, json }) =>
+    reportingRejection(json, async () => {
+      const input = await readJson('receipt', file);
+      const verdict = requireOk(verifyReceipt(nodeCrypto, input, readTrustedGenesis(genesis)));
+      const { signatures, n, block, index, faultModel } = verdict;
+      const proven = { ...verdict, envelope: Buffer.from((input as Receipt).envelope, 'base64') };
+      if (json)
+        return printJson({
+          ...provenTransactionJson(proven),
+          signatures,
+          faultModel,
+          ...restartsOf(verdict),
+        });
+      console.log(`block ${block}, index ${index}: ${signatures} of ${n} signatures valid`);
+      printRestarts(verdict);
+      console.log(describeFaultModel(faultModel));
+      console.log(provenTransactionLines(proven).join('\n'));
+    }),
+  );
 
-async function readJson(file: string | undefined): Promise<unknown> {
-  const json = decodeText(await buffer(openInput(file)));
-  try {
-    return JSON.parse(json);
-  } catch {
-    throw verificationFailure('the input is not JSON');
-  }
-}
+const readJson = async (what: string, file: string | undefined): Promise<unknown> =>
+  parseSavedJson(await readSavedText(what, file, receiptBytesMax));
 
 const evidence = verifyCommand('evidence')
   .description('verify evidence: an orderer or a counter signed contradictory messages')
   .argument('[file]', 'one item or a list, in JSON (default: standard input)')
   .addHelpText('after', exampleHelp('verbatim get evidence | verbatim verify evidence'))
-  .action(async (file, { genesis }) => {
-    const items = [await readJson(file)].flat();
-    let firstError: string | undefined;
-    for (const item of items) {
-      const verdict = verifyEvidence(nodeCrypto, item, readTrustedGenesis(genesis));
-      if (!verdict.ok) {
-        firstError ??= verdict.why;
-        continue;
+  .action((file, { genesis }) =>
+    reportingRejection(false, async () => {
+      const items = [await readJson('list of evidence', file)].flat();
+      let rejected: Rejected | undefined;
+      for (const item of items) {
+        const verdict = verifyEvidence(nodeCrypto, item, readTrustedGenesis(genesis));
+        if (!verdict.ok) {
+          // An item that is only damaged must not hide a forged one.
+          if (rejected === undefined || verdict.reason === 'forged') rejected = verdict;
+          continue;
+        }
+        const { consenter, member, kind } = verdict;
+        console.log(
+          kind === 'report'
+            ? `the counter of consenter ${consenter} signed two contradictory votes: it was copied, rolled back or subverted`
+            : `consenter ${consenter}${member ? ` of the member ${member}` : ''} signed two contradictory messages (${kind})`,
+        );
+        printRestarts(verdict);
       }
-      const { consenter, member, kind } = verdict;
-      console.log(
-        kind === 'report'
-          ? `the counter of consenter ${consenter} signed two contradictory votes: it was copied, rolled back or subverted`
-          : `consenter ${consenter}${member ? ` of the member ${member}` : ''} signed two contradictory messages (${kind})`,
-      );
-      printRestarts(verdict);
-    }
-    if (firstError !== undefined) throw verificationFailure(firstError);
-    if (items.length === 0) console.log('no evidence');
-  });
+      if (rejected !== undefined) requireOk(rejected);
+      if (items.length === 0) console.log('no evidence');
+    }),
+  );
 
 const block = verifyCommand('block')
   .description('verify that a quorum signed a block; does not check the link to the previous block')
@@ -104,40 +111,43 @@ const block = verifyCommand('block')
     'common.Block in stored form (default: standard input), preceded by the config blocks since block 0 or the anchor, in order',
   )
   .addHelpText('after', exampleHelp('verbatim get block 1 --raw | verbatim verify block'))
-  .action(async (files, { genesis }) => {
-    const anchor = readAnchor(nodeCrypto, readTrustedGenesis(genesis));
-    let { head } = readGenesis(nodeCrypto, anchor.genesis.bytes);
-    // A block from before the anchor may be proved only by the links of those that follow it.
-    let unproved: string | undefined;
-    const lines: string[] = [];
-    let described = '';
-    for (const file of files.length > 0 ? files : [undefined]) {
-      const bytes = await buffer(openInput(file));
-      const storedBlock = parseRawDataBlock(bytes);
-      if (!storedBlock) {
-        throw new Failure(
-          'unverified',
-          'The input is not a block in stored form. `verbatim get block <number> --raw` prints one.',
+  .action((files, { genesis }) =>
+    reportingRejection(false, async () => {
+      const anchor = readAnchor(nodeCrypto, readTrustedGenesis(genesis));
+      let { head } = readGenesis(nodeCrypto, anchor.genesis.bytes);
+      // A block from before the anchor may be proved only by the links of those that follow it.
+      let isUnproved = false;
+      const lines: string[] = [];
+      let described = '';
+      for (const file of files.length > 0 ? files : [undefined]) {
+        const bytes = await readSavedBytes('block', file, blockBytesMax);
+        const storedBlock = parseSavedBlock(file ?? 'the input', bytes);
+        const { number, previousHash } = storedBlock.header;
+        if (isUnproved && !equalBytes(previousHash, head.tip)) break;
+        if (number === 0) {
+          // No signature proves block 0, so it must be the trusted one.
+          if (!equalBytes(bytes, anchor.genesis.bytes))
+            throw new Rejection('other-chain', 'block 0 is not the trusted one');
+          console.log('block 0: it is the trusted one');
+          continue;
+        }
+        const config = configFor(anchor, head.config, number);
+        const next = requireBlock(nodeCrypto, anchor, config, bytes);
+        const signatures = parseCertificate(storedBlock.metadata)?.signatures.length;
+        lines.push(
+          `block ${number}: ${signatures} of ${config.consenters.length} signatures valid`,
         );
+        const model = describeModel(config, next.config);
+        if (model !== described) lines.push(model);
+        described = model;
+        head = next;
+        isUnproved = isShutOut(anchor.configs, number);
+        if (!isUnproved) console.log(lines.splice(0).join('\n'));
       }
-      const { number, previousHash } = storedBlock.header;
-      if (unproved && !equalBytes(previousHash, head.tip)) break;
-      const config = configFor(anchor, head.config, number);
-      const audited = auditBlock(nodeCrypto, config, bytes);
-      const next = typeof audited === 'string' ? audited : keepToAnchor(anchor, audited.head);
-      if (typeof next === 'string') throw verificationFailure(next);
-      const signatures = parseCertificate(storedBlock.metadata)?.signatures.length;
-      lines.push(`block ${number}: ${signatures} of ${config.consenters.length} signatures valid`);
-      const model = describeModel(config, next.config);
-      if (model !== described) lines.push(model);
-      described = model;
-      head = next;
-      unproved = checkUnlinked(anchor, number);
-      if (unproved === undefined) console.log(lines.splice(0).join('\n'));
-    }
-    if (unproved !== undefined) throw verificationFailure(unproved);
-    printRestarts(head.config);
-  });
+      requireProved(anchor, head.height - 1);
+      printRestarts(head.config);
+    }),
+  );
 
 const chain = verifyCommand('chain')
   .description('verify every hash, link and certificate from block 0 on')
@@ -147,7 +157,11 @@ const chain = verifyCommand('chain')
   )
   .option(
     '--since <file>',
-    'instead, verify that the chain extends this checkpoint; reads only configs and hashes',
+    'instead, verify that the chain still has this checkpoint, proof or receipt; reads only configs and hashes',
+  )
+  .option(
+    '--policy <file>',
+    'with --since: the policy that was kept with the file, in case a restore has lost its keys',
   )
   .addHelpText(
     'after',
@@ -156,24 +170,29 @@ const chain = verifyCommand('chain')
       'verbatim verify chain --since monday',
     ),
   )
-  .action(async ({ genesis, from, since }) => {
-    if (since !== undefined) return verifySince(since, readTrustedGenesis(genesis), from);
-    const verified = await verifyChain(from, readTrustedGenesis(genesis), (_, number) => {
-      if (process.stderr.isTTY && number % 1_000 === 0) process.stderr.write(`\r${number} blocks `);
-    });
-    if (typeof verified === 'string') throw verificationFailure(verified);
-    const { head, oldest } = verified;
-    const { height, tip, config } = head;
-    if (oldest > 0 && config.settings.pruning !== 'allowed') {
-      const why = `the blocks below ${oldest} are missing, and the channel forbids pruning`;
-      throw verificationFailure(why);
-    }
-    console.log(`${height - oldest} blocks valid; hash of the newest: ${toHex(tip)}`);
-    if (oldest > 0)
-      console.log(`The blocks below ${oldest} were pruned. Only their configs were verified.`);
-    printRestarts(verified);
-    console.log(describeModel(config, config));
-  });
+  .action(({ genesis, from, since, policy }) =>
+    reportingRejection(false, async () => {
+      if (since !== undefined)
+        return verifySince(since, readTrustedGenesis(genesis), { from, policy });
+      if (policy !== undefined) throw new Failure('usage', '--policy needs --since.');
+      const verified = await verifyChain(from, readTrustedGenesis(genesis), (_, number) => {
+        if (process.stderr.isTTY && number % 1_000 === 0)
+          process.stderr.write(`\r${number} blocks `);
+      });
+      if (typeof verified === 'string') throw verificationFailure(verified);
+      const { head, oldest } = verified;
+      const { height, tip, config } = head;
+      if (oldest > 0 && config.settings.pruning !== 'allowed') {
+        const why = `the blocks below ${oldest} are missing, and the channel forbids pruning`;
+        throw new Rejection('unproven', why);
+      }
+      console.log(`${height - oldest} blocks valid; hash of the newest: ${toHex(tip)}`);
+      if (oldest > 0)
+        console.log(`The blocks below ${oldest} were pruned. Only their configs were verified.`);
+      printRestarts(verified);
+      console.log(describeModel(config, config));
+    }),
+  );
 
 export const commands = [
   new Command('verify')

@@ -10,6 +10,7 @@ import type { ChannelConfig } from '../config/config.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { concat, equalBytes, FieldReader, messageField, toUtf8, uintField } from '../protobuf.ts';
 import { type AuditedConfig, auditBlock, type ChainHead, readGenesis } from './audit.ts';
+import { Rejection } from './rejection.ts';
 
 /** A config of an anchor, or one that descends from it. */
 export type VerifiedConfig = AuditedConfig & {
@@ -76,7 +77,8 @@ function decode(file: Uint8Array): Uint8Array[] {
     throw new Error('the file has several different anchors');
   const reader = new FieldReader(content);
   const found = reader.uint(fields.version);
-  if (found > version) throw new Error(`the anchor has format ${found}, of a later version`);
+  if (found > version)
+    throw new Rejection('unproven', `the anchor has format ${found}, of a later version`);
   const blocks = reader.items(fields.blocks, configsMax);
   if (found === version && reader.isFinished && blocks.length > 0) return blocks;
   throw new Error('the anchor is malformed');
@@ -90,7 +92,7 @@ function linkConfigs(crypto: Crypto, [first, ...later]: readonly Uint8Array[]): 
   ];
   for (const bytes of later) {
     const next = verifyConfig(crypto, read.at(-1)!, bytes);
-    if (typeof next === 'string') throw new Error(`the anchor is invalid: ${next}`);
+    if (typeof next === 'string') throw new Rejection('forged', `the anchor is invalid: ${next}`);
     read.push(next);
   }
   const configs: VerifiedConfig[] = [];

@@ -23,8 +23,10 @@ import { empty, equalBytes, FieldReader, hasBytesAt, toUtf8, wireTypes } from '.
 import { proto } from '../protobuf-fields.ts';
 import { ed25519Pem } from '../public-key.ts';
 import type { BlockNumber } from '../types.ts';
-import { followConfigs, hasFormerKey, readAnchor } from './anchor.ts';
+import { hasFormerKey, readAnchor } from './anchor.ts';
+import { requireConfigs } from './block-rejection.ts';
 import { areOfEpoch } from './evidence-scope.ts';
+import { type Rejected, Rejection, toRejected } from './rejection.ts';
 import { type Restarted, restartsOf } from './restarts.ts';
 
 /** Signed bytes, and the signature of an orderer or its counter. */
@@ -208,7 +210,7 @@ export type EvidenceVerdict =
       readonly member?: string;
       readonly kind: StatementKind;
     })
-  | { readonly ok: false; readonly why: string };
+  | Rejected;
 
 /**
  * Verifies evidence against a trusted block 0 or anchor. `evidence` may be any JSON value: invalid input
@@ -222,27 +224,30 @@ export function verifyEvidence(
   try {
     const { consenter, statements, members } = evidence as Partial<Evidence>;
     const configBlocks = [...(members?.blocks ?? [])].map(decodeBytes);
-    const root = readAnchor(crypto, trusted).config;
-    const config = followConfigs(crypto, root, configBlocks);
-    if (typeof config === 'string') throw new Error(config);
-    const signer = config.consenters.find(({ id }) => id === consenter);
-    if (signer === undefined)
-      throw new Error(`consenter ${consenter} is not in the channel config`);
+    const anchor = readAnchor(crypto, trusted);
+    const [root, config] = [anchor.config, requireConfigs(crypto, anchor, configBlocks)];
     const [first, second, ...others] = (statements ?? []).map(({ signed, signature }) => {
       const bytes = decodeBytes(signed);
       const statement = parseStatement(bytes);
-      const key = statement?.kind === 'report' ? counterKeyOf(crypto, signer) : signer.key;
-      if (!key?.verify(bytes, decodeBytes(signature))) throw new Error('invalid signature');
-      return statement;
+      return statement && { ...statement, bytes, signature: decodeBytes(signature) };
     });
     if (!first || !second || others.length > 0) throw new Error('expected two valid statements');
-    const isContradiction = first.subject === second.subject && first.content !== second.content;
-    if (!isContradiction) throw new Error('the two statements do not contradict each other');
-    if (!areOfEpoch(crypto, config.bytes, [first, second]))
-      throw new Error('the statements were signed under another config');
+    const isOfEpoch = areOfEpoch(crypto, config.bytes, [first, second]);
+    // The keys of another epoch, or of another network, are not known here.
+    const reject = (why: string) => new Rejection(isOfEpoch ? 'forged' : 'unproven', why);
+    const signer = config.consenters.find(({ id }) => id === consenter);
+    if (signer === undefined) throw reject(`consenter ${consenter} is not in the channel config`);
+    for (const { kind, bytes, signature } of [first, second]) {
+      const key = kind === 'report' ? counterKeyOf(crypto, signer) : signer.key;
+      if (!key?.verify(bytes, signature)) throw reject('invalid signature');
+    }
+    if (first.subject !== second.subject || first.content === second.content)
+      throw new Rejection('forged', 'the two statements do not contradict each other');
+    if (!isOfEpoch) throw reject('the statements were signed under another config');
     const member = memberOf(config, signer.id)?.name;
     if (config.block < root.block && hasFormerKey({ consenters: [signer] }, root))
-      throw new Error(
+      throw new Rejection(
+        'unproven',
         `a former key of ${member ?? `consenter ${signer.id}`} has signed both statements, and may have been in other hands by then. An earlier anchor accepts them`,
       );
     return {
@@ -253,7 +258,10 @@ export function verifyEvidence(
       ...restartsOf(config),
     };
   } catch (error) {
-    return { ok: false, why: (error as Error).message };
+    const rejected = toRejected(error);
+    // Such a reason concerns a config block of the evidence, and says nothing about its statements.
+    const isOfConfig = rejected.reason === 'abandoned' || rejected.reason === 'other-members';
+    return isOfConfig ? { ...rejected, reason: 'unproven' } : rejected;
   }
 }
 

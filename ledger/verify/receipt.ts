@@ -14,8 +14,14 @@ import { type FaultModel, faultModelOf } from '../fault-model.ts';
 import { getBytes, getUint } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import type { BlockNumber, ChannelId, Digest } from '../types.ts';
-import { checkUnlinked, followConfigs, keepToAnchor, readAnchor } from './anchor.ts';
-import { auditBlock } from './audit.ts';
+import { type Anchor, readAnchor } from './anchor.ts';
+import {
+  hasCorrectSigner,
+  requireBlock,
+  requireConfigs,
+  requireProved,
+} from './block-rejection.ts';
+import { type Rejected, Rejection, toRejected } from './rejection.ts';
 import { type Restarted, restartsOf } from './restarts.ts';
 
 /**
@@ -122,7 +128,7 @@ export type ReceiptVerdict =
       /** The keys of the orderers, in PEM. If one is the creator, it has signed for a client. */
       readonly ordererKeys: readonly string[];
     })
-  | { readonly ok: false; readonly why: string };
+  | Rejected;
 
 /**
  * Verifies a receipt against a trusted block 0 or anchor. `receipt` may be any JSON value: invalid input
@@ -135,27 +141,24 @@ export function verifyReceipt(
 ): ReceiptVerdict {
   try {
     const anchor = readAnchor(crypto, trusted);
+    requireKnownForm(receipt);
     const index = property(receipt, 'index');
     const blockBytes = rebuildBlock(receipt);
     const configBlocks = arrayProperty(property(receipt, 'members'), 'blocks').map(decodeBytes);
-    const before = followConfigs(crypto, anchor.config, configBlocks);
-    if (typeof before === 'string') throw new Error(before);
-    const audited = auditBlock(crypto, before, blockBytes);
-    const after = typeof audited === 'string' ? audited : keepToAnchor(anchor, audited.head);
-    if (typeof after === 'string') throw new Error(after);
-    const unproved = checkUnlinked(anchor, after.height - 1);
-    if (unproved !== undefined) throw new Error(unproved);
+    const { before, after } = auditReceipt(crypto, anchor, receipt, configBlocks, blockBytes);
     // The block is valid. All other members of the receipt must match it.
     const expected = makeReceipt(crypto, {
       channel: anchor.genesis.channel,
       genesisHash: toHex(anchor.genesis.hash),
       blockBytes,
       configBlocks,
-      index: typeof index === 'number' ? index : -1,
+      index: typeof index === 'number' ? index : malformed('index'),
     });
-    if (expected === undefined) throw new Error('the block has no envelope at this index');
+    if (expected === undefined)
+      throw new Rejection('forged', 'the block has no envelope at this index');
     const mismatch = findDifference(expected, receipt, 'receipt');
-    if (mismatch !== undefined) throw new Error(`${mismatch} does not match the block`);
+    if (mismatch !== undefined)
+      throw new Rejection('forged', `${mismatch} does not match the block`);
     const { n, quorum } = before.faultModel;
     // Fabric's Raft orderers tolerate only crashes, whatever the model of later blocks is.
     const isRaftBlock = after.config.acceptsRaftBlocks === true;
@@ -178,7 +181,44 @@ export function verifyReceipt(
       ...restartsOf(after.config),
     };
   } catch (error) {
-    return { ok: false, why: (error as Error).message };
+    return toRejected(error);
+  }
+}
+
+function requireKnownForm(receipt: unknown): void {
+  if (typeof receipt === 'string' || ArrayBuffer.isView(receipt))
+    throw new Error('the receipt is not an object: parse its JSON first');
+  const version = property(receipt, 'version');
+  if (typeof version === 'number' && version > 1)
+    throw new Rejection('unproven', `the receipt has format ${version}, of a later version`);
+}
+
+/** Returns the config under which the block is signed, and the chain that ends with it. */
+function auditReceipt(
+  crypto: Crypto,
+  anchor: Anchor,
+  receipt: unknown,
+  configBlocks: readonly Uint8Array[],
+  blockBytes: Uint8Array,
+) {
+  try {
+    const before = requireConfigs(crypto, anchor, configBlocks);
+    const after = requireBlock(crypto, anchor, before, blockBytes);
+    requireProved(anchor, after.height - 1);
+    return { before, after };
+  } catch (error) {
+    const { reason, why } = toRejected(error);
+    const named = property(receipt, 'genesisHash');
+    if (reason !== 'forged' && typeof named === 'string' && named !== toHex(anchor.genesis.hash))
+      throw new Rejection('other-chain', `the receipt names another block 0, and ${why}`);
+    if (reason !== 'abandoned' && reason !== 'other-members') throw error;
+    // One genuine block in the receipt must not make the rest of it look genuine, too.
+    if (reason === 'abandoned') {
+      const whole = verifyReceipt(crypto, receipt, anchor.genesis.bytes);
+      if (!whole.ok) throw new Rejection(whole.reason, whole.why);
+      if (hasCorrectSigner(anchor.config, parseBlock(blockBytes)!)) throw error;
+    }
+    throw new Rejection('unproven', why);
   }
 }
 
@@ -230,13 +270,13 @@ function malformed(field: string): never {
   throw new Error(`the receipt is malformed: ${field}`);
 }
 
-/** The path of the first member in which `actual` differs from `expected`. */
+/** The path of the first member in which `actual` differs from `expected`. Throws if one is missing, or of another type. */
 function findDifference(expected: unknown, actual: unknown, path: string): string | undefined {
+  if (typeof actual !== typeof expected) malformed(path);
   if (typeof expected !== 'object' || expected === null)
     return expected === actual ? undefined : path;
-  if (typeof actual !== 'object' || actual === null) return path;
+  if (actual === null) return path;
   const names = Object.keys(expected);
-  if (Object.keys(actual).length !== names.length) return path;
   for (const name of names) {
     const mismatch = findDifference(
       property(expected, name),
@@ -245,5 +285,5 @@ function findDifference(expected: unknown, actual: unknown, path: string): strin
     );
     if (mismatch !== undefined) return mismatch;
   }
-  return undefined;
+  return Object.keys(actual as object).length === names.length ? undefined : path;
 }

@@ -177,7 +177,7 @@ t.test(
     const client = clientOf(again, (await serveLog(t, again)).urls);
     t.match(await client.verifySince(monday), { isReplaced: true, why: /another log/ });
     const forged = (await client.checkpoint()).replace('\n301\n', '\n300\n');
-    t.match(await client.verifySince(forged), { isReplaced: false, why: /valid under no config/ });
+    t.match(await client.verifySince(forged), { isReplaced: false, reason: 'forged' });
     t.match(await client.verifySince('monday\n'), { isReplaced: false, why: /has no signatures/ });
     await t.rejects(new Client({ orderers: [liar!] }).policy(), /needs the option trust/);
   },

@@ -1,0 +1,55 @@
+/** Reads the files that people give to `verbatim verify`, and reports why one is rejected. */
+import { attempt } from '../../base/attempt.ts';
+import { findJson } from '../../base/mailed-text.ts';
+import { type Rejected, Rejection, toRejected } from '../../ledger/verify/rejection.ts';
+import { decodeText } from '../../orderer/files/text-file.ts';
+import { printJson } from '../terminal/output.ts';
+import { escapeForTerminal } from '../terminal/terminal-text.ts';
+import { describeRejected, verificationFailure } from './block-source.ts';
+import { openInput } from './envelopes.ts';
+
+/** A receipt has a whole block and all configs. Twice this many bytes still fit into a string. */
+export const receiptBytesMax = 250 << 20;
+
+/** Reads a file, or standard input. `what`: such as "proof". */
+export async function readSavedBytes(what: string, file: string | undefined, bytesMax: number) {
+  const chunks: Buffer[] = [];
+  let length = 0;
+  for await (const chunk of openInput(file)) {
+    length += chunk.length;
+    if (length > bytesMax)
+      throw new Rejection('damaged', `${file ?? 'the input'} is too large for a ${what}`);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks);
+}
+
+/** UTF-16 takes twice the room. The verifiers undo all other changes of editors and mail programs. */
+export const readSavedText = async (what: string, file: string | undefined, lengthMax: number) =>
+  decodeText(await readSavedBytes(what, file, 2 * lengthMax));
+
+/** The JSON of a receipt or of evidence, which may have been mailed. */
+export function parseSavedJson(text: string): unknown {
+  const value = attempt(() => JSON.parse(text)) ?? attempt(() => JSON.parse(findJson(text)!));
+  if (value !== undefined) return value;
+  const causes = 'it is cut off, or was edited, or has several files in it';
+  throw new Rejection('damaged', `the input is not JSON: ${text.trim() ? causes : 'it is empty'}`);
+}
+
+export function requireOk<Verdict extends { readonly ok: true } | Rejected>(verdict: Verdict) {
+  if (!verdict.ok) throw new Rejection(verdict.reason, verdict.why);
+  return verdict as Exclude<Verdict, Rejected>;
+}
+
+/** Runs a command, and turns its `Rejection` into a Failure that ends with the reason. `isJson`: also print the verdict. */
+export async function reportingRejection(isJson: boolean | undefined, run: () => Promise<void>) {
+  try {
+    await run();
+  } catch (error) {
+    if (!(error instanceof Rejection)) throw error;
+    if (isJson) printJson(toRejected(error));
+    // The message may quote the file, which anybody may have written.
+    const why = escapeForTerminal(Buffer.from(error.message));
+    throw verificationFailure(describeRejected({ reason: error.reason, why }));
+  }
+}
