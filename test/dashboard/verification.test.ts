@@ -12,7 +12,7 @@ import { raftChain } from '../support/raft-chain.ts';
 import { SignedChain } from '../support/signed-chain.ts';
 import { startTestApi } from '../support/test-api.ts';
 import { TwinChain } from '../support/twin-chain.ts';
-import { createTabOpener, see, skipReason, verify } from './browser.ts';
+import { createTabOpener, findBarriers, see, skipReason, verify } from './browser.ts';
 import { serveChain } from './served-chain.ts';
 
 const openTab = createTabOpener(t);
@@ -257,7 +257,7 @@ t.test(
     const { orderers, ids, group } = await serveLog(t, logged);
     const { url, hashes, main, log } = orderers[0]!;
     const id = ids[1]![1]!;
-    const { page, errors } = await openTab(t);
+    const { page, errors } = await openTab(t, { viewport: { width: 380, height: 800 } });
     const check = async (expected: string): Promise<void> => {
       await page.getByRole('button', { name: 'Check proof' }).click();
       await see(page, expected, '#proof');
@@ -269,8 +269,21 @@ t.test(
     };
     await page.goto(`${url}/#/transactions/${id}`);
     await check('consistent, but not proven');
-    await verify(page, hashes[0]!);
-    await check('The proof is valid.');
+    const field = page.getByLabel('Genesis hash from');
+    for (const [pasted, expected] of [
+      ['abc', 'Not checked.'],
+      ['-----BEGIN VERBATIM ANCHOR----- AAAA', '(damaged)'],
+      [otherHash, '(other-chain)'],
+      [hashes[0]!, 'The proof is valid.'],
+    ] as const) {
+      await field.fill(pasted);
+      await page.locator('#proof .notice').waitFor({ state: 'detached' });
+      await check(expected);
+    }
+    t.strictSame(await findBarriers(page), []);
+    const overflow =
+      "(({ scrollWidth: s, clientWidth: c }) => s - c)(document.querySelector('#proof .actions'))";
+    t.equal(await page.evaluate(overflow), 0, 'the buttons fit into their card');
     await see(page, 'Only this orderer says', '#proof');
     t.equal(await download('Download policy'), group.policy);
     t.match(verifyProof(nodeCrypto, await download('Download proof'), group.policy), {

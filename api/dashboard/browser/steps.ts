@@ -23,3 +23,6 @@ export type StepResult = {
   readonly state: 'running' | 'passed' | 'unproven' | 'failed' | 'interrupted';
   readonly text: string;
 };
+
+/** What the user has pasted cannot be read. That says nothing about the orderer. */
+export class PasteError extends Error {}

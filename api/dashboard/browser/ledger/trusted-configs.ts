@@ -7,10 +7,12 @@ import { toUtf8 } from '../../../../ledger/protobuf.ts';
 import { type Anchor, readAnchor } from '../../../../ledger/verify/anchor.ts';
 import { readGenesis } from '../../../../ledger/verify/audit.ts';
 import { listHistory, listMembers } from '../../../../ledger/verify/governance.ts';
+import { Rejection, toRejected } from '../../../../ledger/verify/rejection.ts';
 import { describeRestarts, type Restarted } from '../../../../ledger/verify/restarts.ts';
 import type { ChainJson } from '../../../json-types.ts';
 import { getJson } from '../api.ts';
 import { isBlockNumber, isDigest } from '../format.ts';
+import { PasteError } from '../steps.ts';
 import { getBlockBytes, ownOrderer } from './block-details.ts';
 
 export type Trust = {
@@ -19,15 +21,27 @@ export type Trust = {
   readonly isPasted: boolean;
 };
 
-/** Throws an Error if the orderer has another block 0. */
+function readPastedAnchor(text: string): Anchor {
+  try {
+    return readAnchor(crypto, toUtf8(text));
+  } catch (error) {
+    const { reason, why } = toRejected(error);
+    throw new PasteError(`the pasted text cannot be used: ${why} (${reason})`);
+  }
+}
+
+/** Throws a `Rejection` if the orderer has another block 0. */
 export async function readTrusted({ text, isPasted }: Trust, signal: AbortSignal): Promise<Anchor> {
-  const pasted = isPasted && !isDigest(text) ? readAnchor(crypto, toUtf8(text)) : undefined;
+  const pasted = isPasted && !isDigest(text) ? readPastedAnchor(text) : undefined;
   const bytes = await getBlockBytes(0, signal);
   const hash = toHex(readGenesis(crypto, bytes).hash);
   if (hash === (pasted ? toHex(pasted.genesis.hash) : text))
     return pasted ?? readAnchor(crypto, bytes);
   const source = isPasted ? 'that you pasted' : 'that the orderer names';
-  throw new Error(`block 0 of this orderer has the hash ${hash}, and not the one ${source}`);
+  throw new Rejection(
+    'other-chain',
+    `block 0 of this orderer has the hash ${hash}, and not the one ${source}`,
+  );
 }
 
 /** The configs that were verified in this tab. */

@@ -5,7 +5,6 @@
 
 import { fromBase64, fromHex, toHex } from '../../../../base/text.ts';
 import { HashLinks } from '../../../../client/light/hash-links.ts';
-import { requireValid } from '../../../../client/light/source.ts';
 import {
   type Block,
   encodeBlock,
@@ -28,13 +27,14 @@ import {
   anchorId,
   checkUnlinked,
   findConfigRow,
-  keepToAnchor,
 } from '../../../../ledger/verify/anchor.ts';
-import { auditBlock, readGenesis } from '../../../../ledger/verify/audit.ts';
+import { type ChainHead, readGenesis } from '../../../../ledger/verify/audit.ts';
+import { requireBlock } from '../../../../ledger/verify/block-rejection.ts';
+import { Rejection } from '../../../../ledger/verify/rejection.ts';
 import type { BlockJson, HeaderJson } from '../../../json-types.ts';
 import { getJson, hasCode, RequestError } from '../api.ts';
 import { formatCount, plural, shorten } from '../format.ts';
-import type { StepName, StepResult } from '../steps.ts';
+import { PasteError, type StepName, type StepResult } from '../steps.ts';
 import {
   type BlockDetails,
   describeBlock,
@@ -120,9 +120,10 @@ export async function verify(
     await begin('creator');
     end(checkCreator(transaction.envelope));
   } catch (error) {
-    const { message } = error as Error;
+    const message = `${(error as Error).message}${error instanceof Rejection ? ` (${error.reason})` : ''}`;
     const text = `${message.charAt(0).toUpperCase()}${message.slice(1).replace(/\.?$/, '.')}`;
-    end({ state: error instanceof RequestError ? 'interrupted' : 'failed', text });
+    const isInterrupted = error instanceof RequestError || error instanceof PasteError;
+    end({ state: isInterrupted ? 'interrupted' : 'failed', text });
   }
 }
 
@@ -204,9 +205,9 @@ function checkCertificate(
   const bytes = encodeBlock({ ...block, metadata });
   const certificate = parseCertificate(metadata);
   if (!certificate) throw new Error('the certificate is not canonically encoded');
-  const audited = isGenesis ? readGenesis(crypto, bytes) : auditBlock(crypto, config, bytes);
-  if (typeof audited === 'string') throw new Error(audited);
-  const after = requireValid(keepToAnchor(anchor, audited.head)).config;
+  const { config: after }: ChainHead = isGenesis
+    ? readGenesis(crypto, bytes).head
+    : requireBlock(crypto, anchor, config, bytes);
   const agreed = parseConsenterMetadata(certificate.consenterMetadata);
   const isConfig =
     isGenesis || (block.data.length === 1 && isConfigEnvelope(block.data[0] ?? empty));

@@ -37,7 +37,7 @@ export function createTransactionPage(id: string, context: PageContext): Page {
   const transaction = new Loaded<TransactionJson>();
   const contents = new Loaded<Contents>();
   const verification = createVerification(context);
-  const proof = createProofCard(`${stem}.tlog-proof`, context);
+  const proof = createProofCard(`${stem}.tlog-proof`, verification, context);
   let attempt = 0;
   let downloadError: unknown;
 
@@ -179,7 +179,9 @@ function drawSummary(
       !!creator && [
         'Creator',
         [
-          link(creatorUrl(creator.mspId), h('bdi', creator.mspId)),
+          creator.mspId === ''
+            ? h('span.note', 'no MSP id')
+            : link(creatorUrl(creator.mspId), h('bdi', creator.mspId)),
           isUnchecked &&
             h(
               'p.note',

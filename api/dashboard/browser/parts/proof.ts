@@ -1,4 +1,5 @@
 /** The card that verifies the proof of one transaction, and then offers it for download. */
+import type { Reason } from '../../../../ledger/verify/rejection.ts';
 import { button, card, notice } from '../../layout.ts';
 import { type Child, element, h, prose } from '../../markup.ts';
 import { RequestError } from '../api.ts';
@@ -9,39 +10,54 @@ import type { ShownTransaction } from '../ledger/inclusion.ts';
 import { loadLedger } from '../load-ledger.ts';
 import type { Status } from '../monitor.ts';
 import { describeError, type PageContext } from '../page.ts';
-import { readTrust } from './verification.ts';
+import { PasteError } from '../steps.ts';
+import { invalidTrustText, type Verification } from './verification.ts';
 
-type Outcome = (CheckedProof & { readonly isTrusted: boolean }) | { readonly error: unknown };
+type Outcome =
+  | (CheckedProof & { readonly isTrusted: boolean })
+  | { readonly error: unknown; readonly reason?: Reason | undefined };
+
+/** The proof is not at fault. Right after a change of members, an orderer still signs under the previous config. */
+const passingReasons: readonly (Reason | undefined)[] = ['other-members', 'incomplete'];
 
 const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-export function createProofCard(fileName: string, { signal, redraw }: PageContext) {
-  let outcome: Outcome | undefined;
+export function createProofCard(
+  fileName: string,
+  verification: Verification,
+  { signal, redraw }: PageContext,
+) {
+  /** It holds only while the field for the genesis hash has the same text. */
+  let checked: { readonly typed: string; readonly outcome: Outcome } | undefined;
 
   async function check(transaction: ShownTransaction, status: Status): Promise<void> {
-    const trust = readTrust(status);
+    const [typed, trust] = [verification.readTyped(), verification.takeTrust(status)];
     try {
+      if (trust === undefined) throw new PasteError(invalidTrustText);
       const { checkProof } = await loadLedger();
-      const checked = await checkProof(transaction, trust, signal);
-      outcome = { ...checked, isTrusted: trust.isPasted };
+      const proof = await checkProof(transaction, trust, signal);
+      checked = { typed, outcome: { ...proof, isTrusted: trust.isPasted } };
     } catch (error) {
-      outcome = { error };
+      checked = { typed, outcome: { error, reason: (error as { reason?: Reason }).reason } };
     }
     redraw();
   }
 
   function drawOutcome(result: Outcome): Child {
     if ('error' in result) {
-      const { error } = result;
-      return error instanceof RequestError
-        ? notice('warning', 'No proof.', describeError(error))
-        : notice('bad', 'The proof is invalid.', describeError(error));
+      const { error, reason } = result;
+      const text = `${describeError(error)}${reason ? ` (${reason})` : ''}`;
+      if (error instanceof RequestError) return notice('warning', 'No proof.', text);
+      if (error instanceof PasteError) return notice('warning', 'Not checked.', text);
+      return passingReasons.includes(reason)
+        ? notice('warning', 'The proof does not fit the present policy. Check it again.', text)
+        : notice('bad', 'The proof is invalid.', text);
     }
     const { proof, policy, cosignerCount, consenterCount, isTrusted } = result;
     const signed = `${cosignerCount} of ${consenterCount} orderers have cosigned its checkpoint.`;
     const doubt = isTrusted
       ? result.doubt
-      : 'No genesis hash was verified above, so the orderer could have made up the keys.';
+      : 'No genesis hash was pasted above, so the orderer could have made up the keys.';
     return [
       doubt === undefined
         ? notice(
@@ -70,7 +86,11 @@ export function createProofCard(fileName: string, { signal, redraw }: PageContex
           `It proves this transaction to others, offline, and discloses no other one: \`verbatim verify proof ${fileName} --policy policy\``,
         ),
       ),
-      element('div', { id: 'proof', role: 'status' }, outcome && drawOutcome(outcome)),
+      element(
+        'div',
+        { id: 'proof', role: 'status' },
+        checked?.typed === verification.readTyped() && drawOutcome(checked.outcome),
+      ),
     );
 
   return { draw };

@@ -17,10 +17,20 @@ const storedName = `genesis ${baseUrl.pathname}`;
 /** The genesis hash or the anchor with which this browser has last verified a page of this channel. */
 const readPastedGenesis = (): string | undefined => readStored('localStorage', storedName);
 
+/** An empty text stands for the hash that the orderer names. Undefined if the text is no hash and no anchor. */
+function parseTrust(text: string, { chain }: Status): Trust | undefined {
+  if (text.trim() === '') return { text: chain.genesis, isPasted: false };
+  const isAnchor = text.includes('VERBATIM');
+  const pasted = isAnchor ? text : cleanPasted(text);
+  return isAnchor || isDigest(pasted) ? { text: pasted, isPasted: true } : undefined;
+}
+
 export function readTrust({ chain }: Status): Trust {
   const pasted = readPastedGenesis();
   return { text: pasted || chain.genesis, isPasted: !!pasted };
 }
+
+export const invalidTrustText = 'A genesis hash has 64 hexadecimal digits.';
 
 /** One verification. It holds only for what the page showed, and the hash that was pasted then. */
 type Run = {
@@ -33,14 +43,21 @@ export function createVerification({ signal, redraw }: PageContext) {
   let run: Run | undefined;
   let isInvalid = false;
 
-  async function start(text: string, shown: Shown, { chain }: Status): Promise<void> {
-    const isAnchor = text.includes('VERBATIM');
-    const pasted = isAnchor ? text : cleanPasted(text);
-    const isPasted = text.trim() !== '';
-    isInvalid = isPasted && !isAnchor && !isDigest(pasted);
+  /** What the field holds. */
+  let typed = readPastedGenesis() ?? '';
+
+  /** What the field holds, for a check that begins now. The browser remembers it. */
+  function takeTrust(status: Status): Trust | undefined {
+    const trust = parseTrust(typed, status);
+    isInvalid = trust === undefined;
+    if (trust) writeStored('localStorage', storedName, trust.isPasted ? trust.text : undefined);
+    return trust;
+  }
+
+  async function start(shown: Shown, status: Status): Promise<void> {
+    const trust = takeTrust(status);
     run = undefined;
-    if (isInvalid) return redraw();
-    writeStored('localStorage', storedName, isPasted ? pasted : undefined);
+    if (trust === undefined) return redraw();
     const own: Run = { shown, results: new Map(), isFinished: false };
     const report = (step: StepName, result: StepResult) => {
       own.results.set(step, result);
@@ -50,7 +67,7 @@ export function createVerification({ signal, redraw }: PageContext) {
     report('genesis', { state: 'running', text: '' });
     try {
       const { verify } = await loadLedger();
-      await verify(shown, { text: isPasted ? pasted : chain.genesis, isPasted }, signal, report);
+      await verify(shown, trust, signal, report);
     } catch (error) {
       report('genesis', { state: 'interrupted', text: describeError(error) });
     }
@@ -66,14 +83,15 @@ export function createVerification({ signal, redraw }: PageContext) {
     const names = (Object.keys(steps) as StepName[]).filter(
       (name) => name !== 'creator' || shown.transaction,
     );
-    const oninput = () => {
+    const oninput = (event: Event) => {
+      typed = (event.currentTarget as HTMLInputElement).value;
       run = undefined;
       isInvalid = false;
       redraw();
     };
     const field = element('input.hash', {
       id: 'genesis',
-      value: readPastedGenesis(),
+      value: typed,
       placeholder: '64 hexadecimal digits, or the text of an anchor',
       ...literalInput,
       'aria-invalid': `${isInvalid}`,
@@ -85,7 +103,7 @@ export function createVerification({ signal, redraw }: PageContext) {
       undefined,
       element(
         'form',
-        { onsubmit: onSubmitted((text) => void start(text, shown, status)) },
+        { onsubmit: onSubmitted(() => void start(shown, status)) },
         element(
           'label',
           { for: 'genesis' },
@@ -97,7 +115,7 @@ export function createVerification({ signal, redraw }: PageContext) {
       element(
         'div',
         { id: 'verdict', role: 'status' },
-        isInvalid && h('p.notice.bad', 'A genesis hash has 64 hexadecimal digits.'),
+        isInvalid && h('p.notice.bad', invalidTrustText),
         current?.isFinished && drawVerdict(current.results),
       ),
       h(
@@ -113,8 +131,10 @@ export function createVerification({ signal, redraw }: PageContext) {
     );
   }
 
-  return { draw };
+  return { draw, takeTrust, readTyped: () => typed };
 }
+
+export type Verification = ReturnType<typeof createVerification>;
 
 function drawVerdict(results: Run['results']): Child {
   const [name = 'genesis', { state, text } = { state: 'failed', text: '' }] =
