@@ -8,6 +8,7 @@ VERBATIM_TOKEN is the token, if the orderer needs one. Needs the package `crypto
 """
 import json
 import os
+import re
 import sys
 import time
 import urllib.error
@@ -17,7 +18,7 @@ from base64 import b64decode
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec, utils
 from protobuf import field
-from receipts import ECDSA, P256_ORDER, read_anchor, read_config, require
+from receipts import ECDSA, P256_ORDER, Rejection, read_anchor, read_config, require
 from receipts import transaction_id, verify_receipt
 
 
@@ -52,7 +53,8 @@ def request(url, body=None):
             reason = "the transaction is not certified yet"
         except urllib.error.HTTPError as error:
             reason = error.read().decode(errors="replace")
-            require(error.code in (429, 503), reason)
+            if error.code not in (429, 503):
+                break
         except OSError as error:
             reason = f"{url}: {error}"
         time.sleep(1)
@@ -77,13 +79,25 @@ def read(path):
         return file.read()
 
 
+def verify(trusted_bytes, receipt_bytes):
+    """The receipt may be quoted in a mail. None of its strings has a space, so lines can be joined."""
+    text = re.sub(rb"[^!-~]|>", b"", receipt_bytes)
+    try:
+        receipt = json.loads(text[text.index(b'{"') : text.rindex(b"}") + 1])
+        return verify_receipt(trusted_bytes, receipt)
+    except Rejection:
+        raise
+    except (ValueError, LookupError, TypeError, AttributeError) as error:
+        raise Rejection(f"the input is cut off or malformed: {error!r}", "damaged") from error
+
+
 def main(command=None, *arguments):
     if command == "submit" and len(arguments) == 4:
         url, genesis, key_file, text = arguments
         key = serialization.load_pem_private_key(read(key_file), None)
         print(json.dumps(submit(url.rstrip("/"), read(genesis), key, text.encode())))
     elif command == "verify" and len(arguments) == 2:
-        print(json.dumps(verify_receipt(read(arguments[0]), json.loads(read(arguments[1])))))
+        print(json.dumps(verify(read(arguments[0]), read(arguments[1]))))
     else:
         sys.exit(__doc__)
 
@@ -91,6 +105,8 @@ def main(command=None, *arguments):
 if __name__ == "__main__":
     try:
         main(*sys.argv[1:])
+    except Rejection as error:
+        sys.exit(f"{sys.argv[1]} failed: {error} ({error.reason})")
     except (ValueError, OSError) as error:
         sys.exit(f"{sys.argv[1]} failed: {error}")
     except (LookupError, TypeError, AttributeError) as error:

@@ -27,9 +27,17 @@ Config = namedtuple(
 )
 
 
-def require(condition, reason):
+class Rejection(ValueError):
+    """`reason` is one of those in docs/audit-log.md. After any other exception, it is "damaged"."""
+
+    def __init__(self, why, reason):
+        super().__init__(why)
+        self.reason = reason
+
+
+def require(condition, why, reason="forged"):
     if not condition:
-        raise ValueError(reason)
+        raise Rejection(why, reason)
 
 
 def creator_and_nonce(envelope):
@@ -65,7 +73,7 @@ def entry(group, number, name):
 def quorum_and_liars(fault_model, n):
     if fault_model in (HYBRID, CRASH):
         return n // 2 + 1, (n - 1) // 2 if fault_model == HYBRID else 0
-    require(fault_model in (ABSENT, BYZANTINE), "step 5: the fault model is unknown")
+    require(fault_model in (ABSENT, BYZANTINE), "step 5: the fault model is unknown", "unproven")
     return (n + (n - 1) // 3 + 2) // 2, (n - 1) // 3
 
 
@@ -134,12 +142,12 @@ def verify_chain(config, block, liars):
     """The part of step 5 that refuses a block that the same keys signed for another chain."""
     require(block.number > config.block, "step 5: the block is older than its config")
     channel = get(block.envelopes[0], 1, 1, 1, 4)
-    require(channel == config.channel, "step 5: the block is of another channel")
+    require(channel == config.channel, "step 5: the block is of another channel", "other-chain")
     nonces = [get(header, 2) for header, _ in block.signatures]
     others = [nonce for nonce in nonces if nonce != config.nonce]
     foreign = [nonce for nonce in others if len(nonce) == 24 and nonce.startswith(b"epoch:")]
     is_own = not others if config.is_strict else len(foreign) <= liars
-    require(is_own, "step 5: the block is not signed for this chain and epoch")
+    require(is_own, "step 5: the block is not signed for this chain and epoch", "unproven")
 
 
 def verify_block(config, block, restarts):
@@ -188,15 +196,26 @@ def verify_block(config, block, restarts):
     return new_config or config
 
 
+def crc32c(content):
+    crc = 0xFFFFFFFF
+    for byte in content:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ 0x82F63B78 * (crc & 1)
+    return crc ^ 0xFFFFFFFF
+
+
 def read_anchor(trusted_bytes):
     """The config blocks of an anchor, beginning with block 0, or that block alone."""
     text = re.sub(rb"[^A-Za-z0-9+/-]", b"", trusted_bytes)
-    found = re.search(rb"-BEGINVERBATIMANCHOR-+([^-]+)-+ENDVERBATIMANCHOR-", text)
-    if not found:
+    if b"VERBATIMANCHOR-" not in text:
         return [parse_block(trusted_bytes)]
-    # The checksum in the last four bytes is not needed: a receipt must have these very blocks.
-    content = b64decode(found[1] + b"==")[:-4]
-    require(get_integer(content, 1) == 1, "the anchor has an unknown format")
+    found = set(re.findall(rb"-BEGINVERBATIMANCHOR-+([^-]+)-+ENDVERBATIMANCHOR-", text))
+    require(len(found) == 1, "the anchor is cut off, or there are several", "damaged")
+    summed = b64decode(found.pop() + b"==")
+    content, checksum = summed[:-4], int.from_bytes(summed[-4:], "big")
+    require(checksum == crc32c(content), "the checksum of the anchor does not match", "damaged")
+    require(get_integer(content, 1) == 1, "the anchor has an unknown format", "unproven")
     return [parse_block(block) for block in repeated(content, 2)]
 
 
@@ -204,13 +223,18 @@ def verify_receipt(trusted_bytes, receipt):
     """Returns what the receipt proves. Raises an exception if it is invalid."""
     genesis, *anchored = read_anchor(trusted_bytes)
     config, restarts = read_config(genesis), []
+    # Fabric's Raft orderers sign in another way, and their configs have no value `Orderers`.
+    require(config.consenters, "step 3: block 0 has no consenters that this example knows", "unproven")
+    require(receipt["version"] == 1, "step 7: the receipt has an unknown format", "unproven")
+    is_own = receipt["genesisHash"] == sha256(header_der(genesis)).hexdigest()
+    require(is_own, "step 7: the receipt names another block 0", "other-chain")
     config_blocks = [parse_block(b64decode(text)) for text in receipt["members"]["blocks"]]
     for block in config_blocks:
         config = verify_block(config, block, restarts)
         require(config.block == block.number, "step 5: one of members.blocks has no config")
     shown = [header_der(block) for block in config_blocks[: len(anchored)]]
     is_anchored = shown == [header_der(block) for block in anchored]
-    require(is_anchored, "step 5: the receipt is older than the anchor, or of another chain")
+    require(is_anchored, "step 5: the receipt is older than the anchor, or of another chain", "unproven")
     anchor_block = [genesis, *anchored][-1].number
     restarts = [restart for restart in restarts if restart["block"] > anchor_block]
     header, signatures = receipt["header"], receipt["signatures"]
@@ -230,9 +254,7 @@ def verify_receipt(trusted_bytes, receipt):
     require(receipt["id"] == transaction_id(envelope), "step 6: the id is wrong")
 
     require(
-        receipt["version"] == 1
-        and receipt["channel"] == config.channel.decode()
-        and receipt["genesisHash"] == sha256(header_der(genesis)).hexdigest()
+        receipt["channel"] == config.channel.decode()
         and receipt["members"]["configBlock"] == str(config.block)
         and [item["consenter"] for item in signatures]
         == [get_integer(identifier, 1) for identifier, _ in block.signatures],

@@ -3,7 +3,7 @@
  * restored. Go's packages verify the same files.
  */
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
 import { apiUrl } from '../../cli/network/home.ts';
@@ -65,7 +65,10 @@ t.test('audit log: the guide works as pasted', async (t) => {
   t.match(proven, /id: +[0-9a-f]{64}\ncreator: +"ClientMSP".*\ntime: +20.*\ndata: .*\n.*"login"/);
   const [, extra = ''] = /extra (.*)/.exec(readFileSync(join(folder, 'event.tlog-proof'), 'utf8'))!;
   t.notMatch(Buffer.from(extra, 'base64').toString(), /export|alice/);
-  t.match(shell(keep!), 'it had 3 transactions, and has 3.');
+  t.match(
+    shell(keep!),
+    /it had 3 transactions, and has 3.\n.* of the proof, in block 1 at index 0/,
+  );
 });
 
 t.test('audit log: files from other systems verify, and bad ones get an error', async (t) => {
@@ -105,15 +108,39 @@ t.test(
     );
     const forged =
       "sed 's/^index 1$/index 2/' event.tlog-proof | ./verify-log policy proof /dev/stdin";
-    t.match(attempt(forged), { status: 1, stderr: /invalid transparency proof/ });
+    t.match(attempt(forged), { status: 1, stderr: /invalid transparency proof \(forged\)/ });
+    shell("sed 's/$/ \\r/' event.tlog-proof | ./verify-log policy proof /dev/stdin");
+
+    const keys = readFileSync(join(folder, 'policy'), 'utf8').split('\ngroup ')[0];
+    const verifyUnder = (rules: string) => {
+      writeFileSync(join(folder, 'edited'), `${keys}\n${rules}\n`);
+      return attempt('./verify-log edited proof event.tlog-proof');
+    };
+    const halves = 'group a all orderer-1 orderer-2\ngroup b all orderer-3 orderer-4';
+    const unknown = `witness pq pq+01020304+${Buffer.alloc(1313, 6).toString('base64')}`;
+    t.match(verifyUnder(`${halves}\ngroup c 2 a b\nquorum c`), { status: 1, stderr: /unproven/ });
+    t.match(verifyUnder(`${halves}\n${unknown}\ngroup c any a b pq\nquorum c`), { status: 0 });
+    for (const rules of ['', `${halves}\nquorum c`, 'quorum none\nrequire orderer-1'])
+      t.match(verifyUnder(rules), { status: 1, stderr: /policy.*\(damaged\)/ });
   },
 );
 
 t.test('audit log: a restore is noticed by the follower and by a checkpoint', async (t) => {
   shell('npx verbatim backup old.backup');
-  submitMany('lost');
-  shell(`node follow.mjs; npx verbatim get checkpoint > wednesday; npx verbatim network down
-    npx verbatim restore old.backup --orderer 1 2 3 4; npx verbatim network restart`);
+  shell('npx verbatim network rekey 1');
+  waitForOrderers();
+  const [id] = submitMany('lost').split(' ');
+  shell(`until curl -sf localhost:8001/v1/transactions/${id}/proof > lost.tlog-proof; do sleep 0.1; done
+    npx verbatim get receipt ${id} > lost.json`);
+  t.match(attempt('npx verbatim verify proof lost.tlog-proof --policy policy --json'), {
+    status: 6,
+    stdout: /"reason": ?"other-members"/,
+    stderr: /get policy --for/,
+  });
+  shell(`npx verbatim get policy --for lost.tlog-proof > lost-policy
+    npx verbatim verify proof lost.tlog-proof --policy lost-policy`);
+  shell(`node follow.mjs; curl -sf localhost:8001/v1/log/checkpoint > wednesday; npx verbatim network down
+    rm .verbatim/orderer1/key.pem; npx verbatim restore old.backup --orderer 1 2 3 4; npx verbatim network restart`);
   for (const why of [
     /chain has \d+ transactions, and the checkpoint had/,
     /differs .* in block \d+/,
@@ -121,10 +148,21 @@ t.test('audit log: a restore is noticed by the follower and by a checkpoint', as
     waitForOrderers();
     const result = attempt('npx verbatim verify chain --since wednesday');
     t.match(result, { status: 6, stderr: why });
-    t.match(result.stderr, /history was replaced.*restarted the network at block \d+/);
-    t.match(attempt('node follow.mjs'), { status: 1, stderr: /AbandonedBlockError/ });
+    t.match(
+      result.stderr,
+      /history was replaced.*restarted the network at block \d+.*\(abandoned\)/,
+    );
     submitMany('other');
   }
+  for (const file of ['lost.tlog-proof', 'lost.json'])
+    t.match(attempt(`npx verbatim verify chain --since ${file}`), {
+      status: 6,
+      stderr: /restart.* block \d+.*\(abandoned\)/,
+    });
+  const lines = shell('node follow.mjs').trimEnd().split('\n');
+  const count = (pattern: RegExp) => lines.filter((line) => pattern.test(line)).length;
+  t.strictSame([count(/^lost lost /), count(/Z other /), lines.length], [700, 1400, 2100]);
+  shell('npx verbatim verify chain --since event.tlog-proof');
   t.match(shell('npx verbatim verify chain --since monday'), 'it had 3 transactions');
 });
 

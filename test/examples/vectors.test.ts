@@ -9,6 +9,7 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { parseEnvelope } from '../../ledger/envelope.ts';
 import { encodeAnchor, followConfigs } from '../../ledger/verify/anchor.ts';
 import { verifyReceipt } from '../../ledger/verify/receipt.ts';
+import { mailChanges } from '../support/mailed-texts.ts';
 import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { examples, python, skipReason } from './python.ts';
@@ -76,13 +77,23 @@ t.test('Python example: takes an anchor in place of block 0', { skip: skipReason
   const blocks = restarted.members.blocks.map((text) => Buffer.from(text, 'base64'));
   const anchor = encodeAnchor(requireValid(followConfigs(nodeCrypto, genesis, blocks)));
   writeFileSync(anchorFile, `\ufeff${Buffer.from(anchor)}`.replaceAll('\n', '\r\n'), 'utf16le');
-  const verify = (receipt: object) => {
-    writeFileSync(receiptFile, JSON.stringify(receipt));
+  const verify = (receipt: object, change = (text: string) => text) => {
+    writeFileSync(receiptFile, change(JSON.stringify(receipt)));
     return python(join(examples, 'client.py'), 'verify', anchorFile, receiptFile);
   };
   for (const receipt of [restarted, crash]) {
     const verdict = JSON.parse((await verify(receipt)).stdout);
     t.match(verdict, { id: receipt.id, restarts: undefined }, 'the anchor vouches for its restart');
   }
-  t.match(await verify(changed), { code: 1, stderr: /older than the anchor/ });
+  t.match(await verify(changed), { code: 1, stderr: /older than the anchor.*\(unproven\)/ });
+  t.match(await verify({ ...crash, header: 7 }), { code: 1, stderr: /\(damaged\)/ });
+  t.match(await verify({ ...crash, id: '00' }), { code: 1, stderr: /\(forged\)/ });
+  t.match(await verify(crash, mailChanges['wrapped and quoted']), { code: 0 });
+  writeFileSync(
+    anchorFile,
+    Buffer.from(anchor)
+      .toString()
+      .replace(/\n.{64}/, ''),
+  );
+  t.match(await verify(crash), { code: 1, stderr: /checksum.*\(damaged\)/ });
 });
