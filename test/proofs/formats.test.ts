@@ -56,7 +56,14 @@ t.test('proof: no changed character and no missing end goes unnoticed', async (t
     )
       accepted.push(at);
   }
-  t.strictSame(accepted, []);
+  // Each of the log's two signatures suffices, and one with another name or ID is ignored.
+  const names = [...proof.matchAll(/— verbatim\/log\S+ .{6}/g)];
+  const isInName = (at: number) =>
+    names.some(({ index, 0: name }) => at >= index && at < index + name.length);
+  t.strictSame(
+    accepted.filter((at) => !isInName(at)),
+    [],
+  );
 });
 
 t.test('proof: an error names the cause', async (t) => {
