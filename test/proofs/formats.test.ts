@@ -48,11 +48,16 @@ t.test('proof: no changed character and no missing end goes unnoticed', async (t
   const accepted: number[] = [];
   for (let at = 0; at < proof.length; at++) {
     const changed = proof.slice(0, at) + (proof[at] === 'A' ? 'B' : 'A') + proof.slice(at + 1);
-    if ([changed, proof.slice(0, at)].some((text) => verifyProof(crypto, text, policy).ok))
+    // The last line end carries no meaning.
+    if (
+      [changed, proof.slice(0, Math.min(at, proof.length - 2))].some(
+        (text) => verifyProof(crypto, text, policy).ok,
+      )
+    )
       accepted.push(at);
   }
   // Each of the log's two signatures suffices, and one with another name or ID is ignored.
-  const names = [...proof.matchAll(/(?<=— )verbatim\/log\S+ .{6}/g)];
+  const names = [...proof.matchAll(/— verbatim\/log\S+ .{6}/g)];
   const isInName = (at: number) =>
     names.some(({ index, 0: name }) => at >= index && at < index + name.length);
   t.strictSame(
@@ -71,7 +76,7 @@ t.test('proof: an error names the cause', async (t) => {
     ['', /proof is empty/],
     [Buffer.from(proof) as never, /not a string/],
     ['{"version": 1}', /does not begin with the line c2sp/],
-    [proof.slice(0, 100), /ends in the middle of a line/],
+    [proof.slice(0, 100), /cut off before its checkpoint/],
     [`${proof}${'\n'.repeat(11e6)}`, /longer than/],
     [formatProof(parts, other), /envelope in the proof is not the one/],
     [formatProof({ ...parts, index: 3 }, envelope), /do not lead from its entry/],
@@ -105,7 +110,7 @@ t.test(
 
 t.test('keys: the example of c2sp.org/signed-note has the same ID here', async (t) => {
   const example = 'example.com/foo+530d903a+AekyeRrm56hApGFkyQR4ZCbV54Id2LKaANYcrnKv3U2k';
-  t.equal(formatKey(parseKey(crypto.sha256, 'the key', example, 'log')), example);
+  t.equal(formatKey(parseKey(crypto.sha256, 'the key', example, 'log')!), example);
 });
 
 t.test('policy: groups may be nested, and nothing counts twice', async (t) => {
@@ -138,7 +143,7 @@ t.test('policy: groups may be nested, and nothing counts twice', async (t) => {
     [`${head}group a 0 w1\n`, /not from 1 to 1/],
     [`${head}group a 2 w1\n`, /not from 1 to 1/],
     [`${head}quorum w1\nquorum none\n`, /second quorum/],
-    [`${head}quorum w1\r\n`, /control character/],
+    [`${head}quorum w1\x01\n`, /control character/],
     [`${head}trust all\n`, /is not a log, a witness/],
     ['#\n'.repeat(200_000), /longer than/],
   ] as const)
