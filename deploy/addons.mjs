@@ -107,14 +107,19 @@ export function compilerFlags() {
 
 /** Compiles and links an addon. `target` is written once it is complete. */
 export async function compileAddon({ sources }, target, compiler, flags) {
+  const units = (await listFiles(join(root, sources))).filter((file) => file.endsWith('.cc'));
+  await compileUnits(sources, units, target, compiler, flags);
+}
+
+/** As `compileAddon`, for these source files. `name` is for errors. */
+export async function compileUnits(name, units, target, compiler, flags) {
   const runCompiler = async (...args) => {
     const result = await run(compiler, [...flags, ...args]);
-    if (result.code !== 0) throw toSetupError(`Compiling ${sources}`, result);
+    if (result.code !== 0) throw toSetupError(`Compiling ${name}`, result);
   };
   const unfinished = `${target}.unfinished`;
   await rm(unfinished, { recursive: true, force: true });
   await mkdir(unfinished, { recursive: true });
-  const units = (await listFiles(join(root, sources))).filter((file) => file.endsWith('.cc'));
   const objects = units.map((_, index) => join(unfinished, `${index}.o`));
   await runInParallel(units.entries(), ([index, unit]) =>
     runCompiler('-c', unit, '-o', objects[index]),

@@ -4,20 +4,22 @@
  * `npm test` run it first; it is plain JavaScript, because nothing is compiled yet. A step is
  * skipped if its inputs and results have not changed since it last succeeded.
  *
- *     node deploy/setup.mjs [packages] [runner] [native] [javascript] [packaged]
+ *     node deploy/setup.mjs [packages] [runner] [native] [pkcs11] [javascript] [packaged]
  *
  * Default: all steps but the last, which compiles the addons for `npm pack`.
  */
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { join, relative } from 'node:path';
+import { createRequire } from 'node:module';
+import { dirname, join, relative } from 'node:path';
 import { assetsFolder, buildDashboard } from '../api/dashboard/build.mjs';
 import {
   acquireLock,
   addons,
   compileAddon,
   compilerFlags,
+  compileUnits,
   findCompiler,
   listFiles,
   noCompiler,
@@ -142,11 +144,47 @@ async function runner() {
 async function native() {
   for (const addon of addons) {
     const target = join(root, addon.folder, `${addon.name}.node`);
-    await compileIfChanged(addon.name, addon, target, [], async () => {
-      const compiler = await findCompiler();
-      if (compiler === undefined) throw new SetupError(noCompiler);
-      return compiler;
-    });
+    await compileIfChanged(addon.name, addon, target, [], requireCompiler);
+  }
+}
+
+async function requireCompiler() {
+  const compiler = await findCompiler();
+  if (compiler === undefined) throw new SetupError(noCompiler);
+  return compiler;
+}
+
+/**
+ * Compiles the optional package with which Fabric's orderer reaches an HSM. Its install script would do that, but
+ * needs Python, and downloads Node's headers.
+ */
+async function pkcs11() {
+  const manifest = findPackage('pkcs11js');
+  if (manifest === undefined) {
+    console.log('Without an HSM: the optional package pkcs11js is not installed.');
+    return;
+  }
+  const folder = dirname(manifest);
+  const target = join(folder, 'build/Release/pkcs11.node');
+  // These include the other sources.
+  const units = ['dl', 'common', 'main'].map((name) => join(folder, `src/${name}.cpp`));
+  const flags = [...compilerFlags(), '-w', '-fexceptions', '-I', join(folder, 'includes')];
+  const files = {
+    inputs: async () => [manifest],
+    results: async () => [target],
+    settings: [process.arch, ...flags],
+  };
+  await runIfChanged('pkcs11', 'Compiling pkcs11js', files, async () =>
+    compileUnits('pkcs11js', units, target, await requireCompiler(), flags),
+  );
+}
+
+/** The path of its `package.json`; undefined if the package is not installed. */
+function findPackage(name) {
+  try {
+    return createRequire(import.meta.url).resolve(`${name}/package.json`);
+  } catch {
+    return undefined;
   }
 }
 
@@ -245,7 +283,7 @@ async function main() {
       `Verbatim requires Node.js 20.19 or newer; this is ${process.versions.node}.`,
     );
   }
-  const steps = { packages, runner, native, javascript, packaged };
+  const steps = { packages, runner, native, pkcs11, javascript, packaged };
   const named = process.argv.slice(2);
   const unknown = named.find((name) => !Object.hasOwn(steps, name));
   if (unknown)
