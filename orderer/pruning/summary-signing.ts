@@ -119,8 +119,9 @@ export class SummarySigning {
     if (round === undefined || timers.nowMs() >= round.endMs) {
       if (height <= keptHeight || !this.#maySign(height)) return;
       const draft = await this.#port.draft(height);
-      if (this.#waits.isClosed) return;
-      const signatures = new Map([[self, signer.sign(encodeStatement(draft))]]);
+      const own = await signer.sign(encodeStatement(draft));
+      if (own === undefined || this.#waits.isClosed) return;
+      const signatures = new Map([[self, own]]);
       this.#roundMs = round ? Math.min(2 * this.#roundMs, roundMs.max) : roundMs.first;
       round = { draft, signatures, asked: new Set(), endMs: timers.nowMs() + this.#roundMs };
       this.#round = round;
@@ -201,7 +202,8 @@ export class SummarySigning {
       return this.#send(peer, { kind: 'certificate', ...current });
     if (!this.#maySign(height)) return;
     const draft = await this.#port.draft(height);
-    this.#send(peer, { kind: 'signature', height, signature: signer.sign(encodeStatement(draft)) });
+    const signature = await signer.sign(encodeStatement(draft));
+    if (signature !== undefined) this.#send(peer, { kind: 'signature', height, signature });
   }
 
   /** Keeps a summary that a quorum has signed. One that this orderer cannot compute is fetched. */

@@ -101,7 +101,9 @@ export class Collector {
         `${round.signatures.size} orderers have cosigned the checkpoint, and ${quorum} must.`,
       );
     }
-    [this.#newest, this.#round] = [this.#sign(round), undefined];
+    const bytes = await membership.signer.sign(toUtf8(round.own.text));
+    if (bytes === undefined) return unavailable('The key of this orderer cannot sign now.');
+    [this.#newest, this.#round] = [this.#sign(round, bytes), undefined];
     return undefined;
   }
 
@@ -109,12 +111,15 @@ export class Collector {
     return signatures.size >= this.#parts.membership.config.faultModel.quorum;
   }
 
-  #sign({ own: { height, size, root, text, seconds }, signatures }: Round): SignedCheckpoint {
+  #sign(
+    { own: { height, size, root, text, seconds }, signatures }: Round,
+    bytes: Uint8Array,
+  ): SignedCheckpoint {
     const { keeper, membership, services } = this.#parts;
     const { consenters, faultModel } = membership.config;
     const keyOf = (peer: number, role: KeyRole) =>
       consenterKey(services.crypto.sha256, keeper.log.origin, consenters[peer]!, role);
-    const ofLog = { ...keyOf(membership.self, 'log'), bytes: membership.signer.sign(toUtf8(text)) };
+    const ofLog = { ...keyOf(membership.self, 'log'), bytes };
     const cosignatures = [...signatures]
       .slice(0, faultModel.quorum)
       .sort(([a], [b]) => a - b)

@@ -1,7 +1,7 @@
 /** What the log is given by its orderer. The host and the simulation each provide their own. */
 import type { Folder } from '../../base/io/disk.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
+import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import type { TreeHasher } from './tree-hasher.ts';
 
@@ -34,7 +34,8 @@ export type LogServices = {
 export type Membership = {
   readonly config: ChannelConfig;
   readonly self: number;
-  readonly signer: Signer;
+  /** A key in a device answers later, and with undefined if it cannot sign now. */
+  readonly signer: { sign(message: Uint8Array): Uint8Array | Promise<Uint8Array | undefined> };
   /** Sends a frame at once, unless the peer is not connected. */
   send(peer: number, frame: Uint8Array): void;
   /** Calls back after new blocks, whose certificates are then fetched without delay. Returns the unsubscribe function. */

@@ -6,7 +6,7 @@
  * largest tree, as the format demands, even if the orderer is further on when it signs.
  */
 import { cosignedBytes, formatCheckpoint } from '../checkpoint.ts';
-import { isRefusal, type Refusal } from '../log-reads.ts';
+import { isRefusal, type Refusal, unavailable } from '../log-reads.ts';
 import { encodeMessage, type Message, type Offer, type Request } from './messages.ts';
 import type { LogServices, Membership } from './services.ts';
 import type { TreeKeeper } from './tree-keeper.ts';
@@ -44,18 +44,25 @@ export class Witness {
   }
 
   /** For a height that the ledger has reached. */
-  cosign(height: number): Promise<OwnCheckpoint | Refusal> {
+  async cosign(height: number): Promise<OwnCheckpoint | Refusal> {
     const { keeper, membership } = this.#parts;
-    return keeper.read(height, async (tree): Promise<OwnCheckpoint | Refusal> => {
-      if (height <= tree.state.firstBlock)
-        return { refusal: 'pruned', why: `The hashes of block ${height - 1} are pruned.` };
-      const size = await tree.sizeBefore(height);
-      const root = await tree.atSize(size).root();
-      const seconds = BigInt(Math.floor((await tree.readEntry(size - 1)).timeMs / 1000));
-      const text = formatCheckpoint({ origin: keeper.log.origin, size, root });
-      const signature = membership.signer.sign(cosignedBytes(text, seconds));
-      return { height, size, root, text, seconds, signature };
-    });
+    const own = await keeper.read(
+      height,
+      async (tree): Promise<Omit<OwnCheckpoint, 'signature'> | Refusal> => {
+        if (height <= tree.state.firstBlock)
+          return { refusal: 'pruned', why: `The hashes of block ${height - 1} are pruned.` };
+        const size = await tree.sizeBefore(height);
+        const root = await tree.atSize(size).root();
+        const seconds = BigInt(Math.floor((await tree.readEntry(size - 1)).timeMs / 1000));
+        const text = formatCheckpoint({ origin: keeper.log.origin, size, root });
+        return { height, size, root, text, seconds };
+      },
+    );
+    if (isRefusal(own)) return own;
+    const signature = await membership.signer.sign(cosignedBytes(own.text, own.seconds));
+    return signature
+      ? { ...own, signature }
+      : unavailable('The key of this orderer cannot sign now.');
   }
 
   onRequest(peer: number, request: Request): void {
