@@ -63,7 +63,10 @@ export function parseEntries(text: string): Entry[] {
   });
 }
 
-/** `prepare 0/1 [b/1]`, or `view-change 1: P nothing; Q 0/1 [b/1]` above this checkpoint. */
+/**
+ * `prepare 0/1 [b/1]`; `view-change 1: P nothing; Q 0/1 [b/1]` above this checkpoint; or `new-view 1 by 0 1 2`, whose
+ * view-changes no replica has.
+ */
 export function parseMessage(
   text: string,
   from: ReplicaId,
@@ -82,6 +85,11 @@ export function parseMessage(
     };
   }
   const [kind, rest = ''] = text.split(/ (.*)/);
+  if (kind === 'new-view') {
+    const [newView = 0, ...replicas] = rest.match(/\d+/g)!.map(Number);
+    const viewChanges = replicas.map((replica) => ({ replica, digest: `unknown ${replica}` }));
+    return { kind, view: newView, viewChanges, choices: [], proof: 'signed' };
+  }
   const [entry] = parseEntries(rest) as [Entry];
   const proposal = kind === 'pre-prepare' ? { proposal: proposalOf(entry.digest) } : {};
   return { kind, ...entry, ...proposal } as Message;

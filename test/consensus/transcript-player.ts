@@ -16,6 +16,8 @@
  *   start 0                    restarts it from its journal
  *   stall 0                    its disk hangs: what follows a record waits, and `start` loses both
  *   stall 0 counter            its calls do not reach the counter, and `start` loses them
+ *   stall 0 key                its signatures wait, and `start` loses them
+ *   sign 0                     they arrive
  *   leave 1 2                  these replicas request the next view, as if a quorum suspected
  *   forget 0                   restarts it without its journal
  *   rollback 0 3               restarts it from the first three records of its journal
@@ -56,6 +58,8 @@ type PlayedReplica = {
   /** `writing`: the disk hangs, and a record waits for it. Not even a proposal overtakes that of a view. */
   disk: 'working' | 'stalled' | 'writing' | 'writing a view';
   isCounterStalled: boolean;
+  /** The requests for signatures that wait; undefined unless the key is stalled. */
+  unsigned?: Effect[] | undefined;
   isSubverted: boolean;
   point: ChainPoint;
   /** By name. */
@@ -132,8 +136,16 @@ export class TranscriptPlayer<State extends SharedState = SharedState> {
         break;
       case 'stall':
         if (words[1] === 'counter') this.#replica(words[0]).isCounterStalled = true;
+        else if (words[1] === 'key') this.#replica(words[0]).unsigned = [];
         else this.#replica(words[0]).disk = 'stalled';
         break;
+      case 'sign': {
+        const replica = this.#replica(words[0]);
+        const { unsigned = [] } = replica;
+        replica.unsigned = undefined;
+        for (const effect of unsigned) this.#effect(Number(words[0]), effect);
+        break;
+      }
       case 'leave':
         for (const id of this.#ids(words))
           for (const effect of this.#dialect.leave(this.coreOf(id))) this.#effect(id, effect);
@@ -211,6 +223,7 @@ export class TranscriptPlayer<State extends SharedState = SharedState> {
     };
     replica.disk = 'working';
     replica.isCounterStalled = false;
+    replica.unsigned = undefined;
     replica.core = this.#dialect.restore(config, replica.records);
     replica.point = this.#chain.at(replica.core.stableCheckpoint.state) ?? this.#chain.genesis;
     for (const reference of replica.ready.values()) this.#notifyReady(self, reference);
@@ -289,6 +302,7 @@ export class TranscriptPlayer<State extends SharedState = SharedState> {
         this.#send(id, this.#others(id), effect.message, 'all');
         return;
       case 'sign': {
+        if (this.#replica(id).unsigned?.push(effect)) return;
         const { message, isForged } = this.#dialect.sign(id, effect.message);
         if (isForged) this.#send(id, this.#others(id), message, 'all');
         else this.#input(id, { kind: 'message', from: id, message });

@@ -24,7 +24,7 @@ export function initialState(
     newViewRejectedAt: listOf(n, () => -1),
     viewChangeRequestAt: listOf(n, () => 0),
     referencedViewChanges: new Map(),
-    draftedView: 0,
+    draft: undefined,
     boards: listOf(window, () => ({
       prePrepares: listOf(n, none),
       prepares: listOf(n, none),

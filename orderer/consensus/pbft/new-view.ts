@@ -20,7 +20,7 @@ import { computeViewStart, type ViewStart } from './view-start.ts';
 export function draftNewView(state: Replica, out: Effect[]): void {
   const { config, requestedView: view, quorum } = state;
   if (view === state.view || primaryOf(state, view) !== config.self) return;
-  if (state.draftedView === view) return;
+  if (state.draft?.view === view) return;
   const nonVoting = nonVotingReason(state);
   if (nonVoting !== undefined) {
     config.trace?.('new-view not sent', { reason: nonVoting, view });
@@ -43,8 +43,7 @@ export function draftNewView(state: Replica, out: Effect[]): void {
     config.trace?.('new-view not sent', { reason, view, viewChanges: received.length });
     return;
   }
-  assert(view > state.draftedView, 'a primary signs one new-view per view');
-  state.draftedView = view;
+  assert(view > (state.draft?.view ?? 0), 'a primary signs one new-view per view');
   const viewChanges = received.map(({ message, digest }) => ({ replica: message.from, digest }));
   // Keep them: their senders may replace them in `viewChanges` before the signature is back.
   for (const { message, digest } of received) state.referencedViewChanges.set(digest, message);
@@ -55,6 +54,7 @@ export function draftNewView(state: Replica, out: Effect[]): void {
     choices: start.choices,
     proof: '',
   } as const;
+  state.draft = message;
   out.push({ kind: 'sign', message });
 }
 
@@ -78,9 +78,9 @@ export function onNewView(state: Replica, from: ReplicaId, message: NewView): vo
   pruneReferenced(state);
 }
 
-function pruneReferenced({ newViews, referencedViewChanges }: Replica): void {
+function pruneReferenced({ newViews, draft, referencedViewChanges }: Replica): void {
   const referenced = new Set(
-    newViews.flatMap((newView) => newView?.viewChanges.map(({ digest }) => digest)),
+    [...newViews, draft].flatMap((newView) => newView?.viewChanges.map(({ digest }) => digest)),
   );
   for (const digest of referencedViewChanges.keys())
     if (!referenced.has(digest)) referencedViewChanges.delete(digest);

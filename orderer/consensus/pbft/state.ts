@@ -32,10 +32,10 @@ export type Replica = SharedState<Slot> & {
   readonly newViewRejectedAt: number[];
   /** By sender: the tick from which it may be asked again for the view-changes of its new-view. */
   readonly viewChangeRequestAt: number[];
-  /** View-changes that `newViews` refer to and that `viewChanges` may no longer hold. */
+  /** View-changes that `newViews` or `draft` refer to, and that `viewChanges` may no longer hold. */
   readonly referencedViewChanges: Map<Digest, ViewChange>;
-  /** The highest view for which this replica has drafted a new-view. */
-  draftedView: View;
+  /** The last new-view that this replica has drafted, without its signature. */
+  draft: NewView | undefined;
 
   /** By sequence mod W. */
   readonly boards: readonly Board[];
