@@ -37,6 +37,7 @@ const services = [
   'orderer/recovery/',
   'orderer/runtime/',
   'orderer/services/',
+  'orderer/signing/',
   'orderer/transport/',
   'orderer/verification/',
 ];
@@ -146,6 +147,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'fabric/channels/': { imports: [...forFabric, '@grpc/grpc-js', 'lru-cache'] },
   'fabric/tls/': { imports: forFabric },
   'fabric/settings/': { imports: [...forFabric, 'yaml'] },
+  'fabric/hsm/': { imports: [...forFabric, 'pkcs11js'] },
 
   orderer: { imports: ofHost },
   'orderer/host/rest/': { imports: ofHost },
@@ -160,6 +162,7 @@ const layers: Readonly<Record<string, Rule>> = {
       'orderer/observability/',
       'orderer/restart/steps.ts',
       'orderer/runtime/',
+      'orderer/signing/',
       'api',
       'base/metrics/',
     ],
@@ -177,7 +180,7 @@ const layers: Readonly<Record<string, Rule>> = {
     types: [...services, 'orderer/catch-up/'],
   },
   'orderer/restart/': {
-    imports: [...formats, 'orderer/blocks/'],
+    imports: [...formats, 'orderer/blocks/', 'orderer/signing/'],
     types: [...services, 'orderer/channel/', 'api'],
   },
   'orderer/channel/': { imports: ['orderer/', ...formats], types: services },
@@ -206,6 +209,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/consensus/two-phase/': protocol,
   'orderer/consensus/shared/': protocol,
   'orderer/consensus': { imports: [...pureLedger, ...pureCounter, 'orderer/encoding/'] },
+  'orderer/signing/': { imports: ['ledger', 'node:assert'] },
   'orderer/encoding/': { imports: ['ledger'] },
   'orderer/settings/': {
     imports: ['base/limits/', 'ledger', 'fastest-levenshtein', 'node:'],

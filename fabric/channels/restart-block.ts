@@ -14,8 +14,9 @@ import {
   signRestartBlock,
   unsignedRestartBlock,
 } from '../../ledger/fabric/updates/restart-block.ts';
-import { restartRequest } from '../../ledger/updates/update.ts';
+import { signRestartRequest } from '../../orderer/reconfiguration/amnesia-recovery.ts';
 import type { EpochManager } from '../../orderer/reconfiguration/epoch-manager.ts';
+import { cannotSign, withSignatures } from '../../orderer/signing/orderer-signer.ts';
 
 const nonceBytes = 24;
 
@@ -30,7 +31,7 @@ export async function signRestart(
   counters?: readonly CounterEntry[],
   signs = true,
 ): Promise<Uint8Array | string> {
-  const { crypto, store, clock, random, writer } = epochs.channel.services;
+  const { crypto, store, clock, random } = epochs.channel.services;
   const { height } = store;
   const found = await store.block(height - 1);
   if (found.kind !== 'block') return `block ${height - 1} is damaged`;
@@ -42,16 +43,27 @@ export async function signRestart(
   const obstacle = restart.findObstacle();
   if (obstacle !== undefined) return obstacle;
   const end = { newestBlock: parseBlock(found.bytes)!, configBlock: epoch.configBlock };
-  const create = (): Block => {
-    const request = { id: own.id, nonce: random(nonceBytes), signer, writer: writer?.() };
-    const listed = { ...request, counters: counters ?? countersOf(config) };
+  const earlier = restart.announced?.header.number === height ? restart.announced : undefined;
+  if (proposed.length === 0 && earlier === undefined) {
+    const request = {
+      id: own.id,
+      nonce: random(nonceBytes),
+      counters: counters ?? countersOf(config),
+    };
     // An envelope stores whole seconds. The block gets the same time, because the command refuses a later one.
     const options = { timestampMs: 1000 * Math.floor(clock() / 1000), nonce: random(nonceBytes) };
-    const envelope = restartRequest(crypto, epoch.configBlock, listed, options);
-    return unsignedRestartBlock(crypto, end, envelope, options.timestampMs);
-  };
-  const earlier = restart.announced?.header.number === height ? restart.announced : undefined;
-  const block = proposed.length > 0 ? parseBlock(proposed) : (earlier ?? create());
+    const envelope = await signRestartRequest(
+      epochs.channel,
+      epochs.channel.services,
+      request,
+      options,
+    );
+    if (envelope === undefined) return cannotSign;
+    const created = unsignedRestartBlock(crypto, end, envelope, options.timestampMs);
+    // All is checked again, because another request may have been signed meanwhile.
+    return signRestart(epochs, encodeBlock(created), counters, signs);
+  }
+  const block = proposed.length > 0 ? parseBlock(proposed) : earlier;
   if (block === undefined)
     return 'the block is not a restart of this chain under its current config';
   // If orderers signed two restart blocks with one number, both could get a quorum, and the chain would fork.
@@ -65,7 +77,10 @@ export async function signRestart(
     return 'the block was not created since this orderer has started, so it may have been used before. Begin with a new one';
   if (!signs) return encodeBlock(block);
   await restart.abstain(block);
-  return signRestartBlock(block, { ...own, signer }, epoch.id);
+  const signed = await withSignatures((toSigner) =>
+    signRestartBlock(block, { ...own, signer: toSigner(signer) }, epoch.id),
+  );
+  return signed ?? cannotSign;
 }
 
 /**

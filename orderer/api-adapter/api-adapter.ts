@@ -26,6 +26,7 @@ import type { LogReads } from '../../proofs/log-reads.ts';
 import type { SubmissionResult } from '../admission/submission-result.ts';
 import type { Channel } from '../channel/channel.ts';
 import { parseDigest, toHex } from '../encoding/bytes.ts';
+import { isInFile, withSignatures } from '../signing/orderer-signer.ts';
 import { submitChecked } from './client-check.ts';
 import { findSigned, type SigningConsenter, signAs } from './client-signer.ts';
 import { clusterStatus } from './cluster-status.ts';
@@ -235,7 +236,8 @@ export class ChannelApi implements MirroredPort {
   signForClient(data: Uint8Array, nonce?: Uint8Array): Uint8Array | undefined {
     const { signForClients, epochs } = this.#dependencies;
     const own = signForClients ? epochs.channel.config.consenters[epochs.self] : undefined;
-    return own && signAs(own, epochs.channel.signer, this.channel, data, nonce);
+    const { signer } = epochs.channel;
+    return own && isInFile(signer) ? signAs(own, signer, this.channel, data, nonce) : undefined;
   }
 
   findSignedForClient(nonce: Uint8Array): Promise<SignedForClient | undefined> {
@@ -316,7 +318,11 @@ export class ChannelApi implements MirroredPort {
     const own = config.consenters[epochs.self];
     const address = (own && endpoints()[own.id]) ?? '';
     const chain = { height, tip, oldest, configs: epochs.configs.upTo(height - 1), address };
-    return createClaim(crypto, nonce, chain, own && { id: own.id, signer });
+    return withSignatures(
+      (toSigner) =>
+        createClaim(crypto, nonce, chain, own && { id: own.id, signer: toSigner(signer) }),
+      'claim',
+    );
   }
 
   async configBlocks(after: number, bytesMax: number): Promise<Uint8Array[]> {

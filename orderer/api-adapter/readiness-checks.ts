@@ -24,7 +24,7 @@ export function readinessChecks({
   store,
 }: ApiDependencies): Check[] {
   const { channel, self, backlog } = epochs;
-  const { consensus, config, transport } = channel;
+  const { consensus, config, transport, signer } = channel;
   if (self < 0) {
     const hint =
       'the channel config does not list this orderer with its key: it copies blocks and does not vote';
@@ -87,6 +87,7 @@ export function readinessChecks({
   };
   return [
     ...(conflict === undefined ? [] : [history]),
+    ...(signer.device === undefined ? [] : [keyCheck(signer.device.problem)]),
     ...(config.faultModel.name === 'hybrid' ? [counterCheck(epochs)] : []),
     ...(channel.lacksSummary ? [missingSummary] : ledgerChecks(store, channel.awaitedBlock)),
     ...(isStarting ? [start] : []),
@@ -135,6 +136,17 @@ export function readinessChecks({
       hint: consensus.recovering ? recoveryHint : '',
     },
   ];
+}
+
+function keyCheck(problem: string | undefined): Check {
+  return problem === undefined
+    ? { name: 'key', pass: true, observed: 'usable', hint: '' }
+    : {
+        name: 'key',
+        pass: false,
+        observed: 'not usable',
+        hint: `this orderer does not vote, because ${problem}`,
+      };
 }
 
 function counterCheck({ counter, counterProblem }: ApiDependencies['epochs']): Check {

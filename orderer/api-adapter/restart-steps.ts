@@ -13,6 +13,7 @@ import {
   nonceOfAnswer,
   parseRequest,
 } from '../restart/steps.ts';
+import { withSignatures } from '../signing/orderer-signer.ts';
 import { counterStatus } from './counter-status.ts';
 
 type Request = NonNullable<ReturnType<typeof parseRequest>>;
@@ -91,8 +92,11 @@ export function createStepHandler(epochs: EpochManager, access: StepAccess) {
     const chain = { height, tip, oldest, configs: configs.upTo(height - 1), address: '' };
     const nonce = nonceOfAnswer(crypto, bytes, answer);
     // A liar could relay an operator's request as its own, and pass a signed refusal off as the answer to the operator.
-    const signer = peerRefusal === undefined ? findSelf() : undefined;
-    return { ...answer, claim: createClaim(crypto, nonce, chain, signer) };
+    const self = peerRefusal === undefined ? findSelf() : undefined;
+    const signed = await withSignatures((toSigner) =>
+      createClaim(crypto, nonce, chain, self && { ...self, signer: toSigner(self.signer) }),
+    );
+    return { ...answer, claim: signed ?? createClaim(crypto, nonce, chain, undefined) };
   };
 }
 

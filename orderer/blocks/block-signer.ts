@@ -4,15 +4,20 @@
  * demand is not signed before that tick. A replica signs a block only after the decision, so signatures
  * made in different views can be combined. Next step: `certifier.ts` collects a quorum.
  */
-import { type SignerName, signBlock } from '../../ledger/certificate.ts';
+
+import { joinBytes } from '../../ledger/allocate-bytes.ts';
+import { type SignerName, signedBytes, signerHeader } from '../../ledger/certificate.ts';
 import { epochNonce } from '../../ledger/epoch-nonce.ts';
 import type { BlockSignature } from '../../ledger/types.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import type { Services } from '../services/services.ts';
+import type { SigningQueue } from '../signing/signing-queue.ts';
 import type { SignatureDemand } from './signature-demand.ts';
 import { type SignedBlock, signatureFrame } from './signature-frames.ts';
 
-export type SignerDependencies = Pick<Services, 'signer'> & {
+export type SignerDependencies = {
+  readonly signing: Pick<SigningQueue, 'sign'>;
+  readonly store: Pick<Services['store'], 'height'>;
   /** Each signature names the epoch by this ID. */
   readonly epoch: { readonly id: Uint8Array };
   readonly signatories: readonly SignerName[];
@@ -27,10 +32,15 @@ export type OwnSignature = {
   readonly block: SignedBlock;
   /** Of the batches in the block. */
   readonly origins: readonly ReplicaId[];
+  isRequested: boolean;
   signature: BlockSignature | undefined;
-  /** The peers to which it was not sent yet. */
+  /** The peers that get it as soon as it is made. */
+  dueTo: readonly ReplicaId[];
+  /** The peers that get it later. */
   owedTo: readonly ReplicaId[];
 };
+
+const noPeers: readonly ReplicaId[] = [];
 
 export class BlockSigner {
   readonly #self: ReplicaId;
@@ -55,19 +65,43 @@ export class BlockSigner {
   }
 
   add(block: SignedBlock, origins: readonly ReplicaId[]): OwnSignature {
-    const own = { block, origins, signature: undefined, owedTo: this.#others };
+    const own = {
+      block,
+      origins,
+      isRequested: false,
+      signature: undefined,
+      dueTo: noPeers,
+      owedTo: this.#others,
+    };
     this.#recent.push(own);
     return own;
   }
 
-  /** Signs the block, unless that was done before. */
-  sign(own: OwnSignature): BlockSignature {
-    if (own.signature !== undefined) return own.signature;
-    const { signatories, signer } = this.#dependencies;
-    const { id, creator } = signatories[this.#self] as SignerName;
-    const { metadataValue, headerDer } = own.block;
-    own.signature = signBlock({ id, creator, signer }, this.#nonce, metadataValue, headerDer);
+  /** Has the block signed, unless that was done before. Undefined while a device makes the signature. */
+  sign(own: OwnSignature): BlockSignature | undefined {
+    if (!own.isRequested) this.#request(own);
     return own.signature;
+  }
+
+  /**
+   * A device that lags behind skips the blocks that the others have certified without it. A peer that lacks their
+   * signatures gets the certificate on request.
+   */
+  #request(own: OwnSignature): void {
+    const { signatories, signing, store } = this.#dependencies;
+    const name = signatories[this.#self] as SignerName;
+    const consenter = name.creator === undefined ? name.id : 0;
+    const identifierHeader = signerHeader(name, this.#nonce);
+    const { number, metadataValue, headerDer } = own.block;
+    own.isRequested = true;
+    signing.sign(
+      signedBytes(metadataValue, identifierHeader, headerDer, joinBytes),
+      (signature) => {
+        own.signature = { consenter, identifierHeader, signature };
+        this.#send(own, own.dueTo);
+      },
+      () => number >= store.height,
+    );
   }
 
   onDemandChange(): void {
@@ -101,7 +135,12 @@ export class BlockSigner {
 
   #send(own: OwnSignature, to: readonly ReplicaId[]): void {
     if (to.length === 0) return;
-    const frame = signatureFrame(own.block, this.sign(own), false);
+    const signature = this.sign(own);
+    if (signature === undefined) {
+      own.dueTo = [...own.dueTo, ...to];
+      return;
+    }
+    const frame = signatureFrame(own.block, signature, false);
     this.#dependencies.port.sendSignature(to.length === this.#others.length ? 'all' : to, frame);
   }
 }

@@ -14,7 +14,7 @@ import type { NewBlock } from '../../ledger/store/store.ts';
 import type { Assembly, Reference, ReplicaId, Sequence } from '../consensus/types.ts';
 import type { Services } from '../services/services.ts';
 import type { DecidedBlock } from './assembler.ts';
-import { BlockSigner } from './block-signer.ts';
+import { BlockSigner, type SignerDependencies } from './block-signer.ts';
 import { Certifier, type CertifierDependencies, type CertifierOptions } from './certifier.ts';
 import { SignatureDemand } from './signature-demand.ts';
 import { SigningPace, type SigningPaceOptions } from './signing-pace.ts';
@@ -25,7 +25,8 @@ export type CertificationDependencies = Pick<
   CertifierDependencies,
   'signatories' | 'epoch' | 'equivocationDetector' | 'trace' | 'verifyAll' | 'signatureFile'
 > &
-  Pick<Services, 'store' | 'signer' | 'bufferPool'> & {
+  Pick<SignerDependencies, 'signing'> &
+  Pick<Services, 'store' | 'bufferPool'> & {
     readonly port: CertificationPort;
   };
 
@@ -129,6 +130,11 @@ export class Certification {
   onSignature(from: ReplicaId, frame: Uint8Array): ReturnType<Certifier['onSignature']> {
     this.#hasNews = true;
     return this.#certifier.onSignature(from, frame);
+  }
+
+  /** A device has made signatures of this replica. */
+  onOwnSignatures(): void {
+    this.#hasNews = true;
   }
 
   /** Signs the blocks without demand, and sends their signatures. */

@@ -230,7 +230,8 @@ export class Certifier {
     const { own, signers } = uncertified;
     const { self } = this.#options;
     if (own === undefined || signers.includes(self) || this.#isComplete(uncertified)) return;
-    this.#count(uncertified, self, this.#dependencies.blockSigner.sign(own));
+    const signature = this.#dependencies.blockSigner.sign(own);
+    if (signature !== undefined) this.#count(uncertified, self, signature);
   }
 
   /** True if the block needs this signature, provided that it is valid. */

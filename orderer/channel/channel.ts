@@ -1,11 +1,11 @@
 /**
  * A channel during one epoch. It passes events to its stages, and `stages.ts` shows the way of a transaction through
- * those. An event is a burst of messages from the transport, a client's list, a completed journal write, or a tick.
- * Each ends in `turn`, which does the work that it has made possible: advance, seal, write, flush.
+ * those. An event is a burst of messages from the transport, a client's list, a completed journal write, a signature
+ * from a device, or a tick. Each ends in `turn`, which does the work that it has made possible: advance, seal, write,
+ * flush.
  */
 import type { EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import type { Signer } from '../../ledger/crypto-interface.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { Admission } from '../admission/admission.ts';
@@ -21,6 +21,7 @@ import type { Epoch } from '../epoch/epoch.ts';
 import type { Batch } from '../payload/batch.ts';
 import type { RecoveredState } from '../recovery/journal-replay.ts';
 import type { Services } from '../services/services.ts';
+import type { OrdererSigner } from '../signing/orderer-signer.ts';
 import type { PayloadRecord, PeerId, Receiver, Transport } from '../transport/transport.ts';
 import type { ChannelDependencies, NodeOptions } from './dependencies.ts';
 import { dispatchFrame } from './dispatch-frame.ts';
@@ -31,7 +32,7 @@ export class Channel implements Receiver {
   readonly epoch: Epoch;
   readonly config: ChannelConfig;
   readonly genesis: Uint8Array;
-  readonly signer: Signer;
+  readonly signer: OrdererSigner;
   readonly transport: Transport;
   readonly consensus: ConsensusStatus;
   readonly admission: Admission;
@@ -234,8 +235,10 @@ export class Channel implements Receiver {
   }
 
   close(): void {
-    const { gathering, blocks, catchUp, replica } = this.#stages;
+    const { gathering, blocks, catchUp, replica, signing } = this.#stages;
     this.#isClosed = true;
+    signing.messages.close();
+    signing.chain.close();
     gathering.end();
     this.carriers.close();
     blocks.certification.close();

@@ -31,6 +31,8 @@
  *  17. `Outcomes.onCertified`      channel/outcomes.ts            ends the wait of the client
  *  18. `Answers.answer`            admission/answers.ts           resolves the promise for which step 1 waits
  *  19. `Certification.advance`     blocks/certification.ts        appends the block to the ledger, for its readers
+ *
+ * If the key is in a device, steps 7 and 15 end in a later turn (`signing/signing-queue.ts`).
  */
 
 import type { NewBlock } from '../../ledger/store/store.ts';
@@ -58,6 +60,7 @@ import { PayloadStage } from '../payload/payload.ts';
 import type { RecoveredState } from '../recovery/journal-replay.ts';
 import { JournalCompactor } from '../replica/journal-compactor.ts';
 import { ReplicaRunner } from '../replica/replica-runner.ts';
+import { SigningQueue } from '../signing/signing-queue.ts';
 import { createCatchUp } from './catch-up-wiring.ts';
 import { ChainConflict } from './chain-conflict.ts';
 import type { ChannelDependencies, NodeOptions, TurnPort } from './dependencies.ts';
@@ -75,6 +78,8 @@ export class Stages {
   readonly replica: ReplicaRunner;
   readonly blocks: BlocksStage;
   readonly deliver: DeliverService;
+  /** The messages of the protocol have their own queue, so that a view change does not wait for batches and blocks. */
+  readonly signing: Readonly<Record<'chain' | 'messages', SigningQueue>>;
   // These are not on the way of a transaction.
   readonly consensus: ConsensusStatus;
   readonly carriers: CarrierWatch;
@@ -134,6 +139,7 @@ export class Stages {
       onBatchDue: () => port.scheduleTurn(),
       onProposalDue: () => this.#onProposalDue(),
     });
+    this.signing = { chain: this.#makeSigningQueue(), messages: this.#makeSigningQueue() };
     this.ownBatches = this.#makeOwnBatches();
     this.payload = this.#makePayload();
     this.replica = this.#makeReplica(restored);
@@ -190,6 +196,16 @@ export class Stages {
     };
   }
 
+  #makeSigningQueue(): SigningQueue {
+    return new SigningQueue(this.#dependencies.signer, {
+      onLateSignatures: () => {
+        this.blocks.certification.onOwnSignatures();
+        this.#port.scheduleTurn();
+      },
+      onFatal: this.#port.onFatal,
+    });
+  }
+
   #makeOwnBatches(): OwnBatches {
     const { epoch, bulk, metrics } = this.#dependencies;
     const { settings, sequence } = epoch.config;
@@ -197,6 +213,7 @@ export class Stages {
     const options = { ...this.#options, ...settings, undecidedBatchesMax: settings.window / 2 };
     return new OwnBatches(options, this.pool, this.gathering, {
       highestEffectiveNumber: () => this.blocks.state.highestNumberOf(own),
+      isSigning: () => this.payload.hasUnsignedBatches,
       encode: (number, unsealed, searchedHeight) => {
         const configSequence = settings.strictBlocks ? searchedHeight : sequence;
         return encodeBatch(bulk, epoch.id, { ...own, number, configSequence }, unsealed);
@@ -232,6 +249,7 @@ export class Stages {
       },
       {
         ...this.#dependencies,
+        signing: this.signing.chain,
         keys: consenters.map(({ key }) => key),
         equivocationDetector: this.peers.equivocationDetector,
         port: {
@@ -265,7 +283,7 @@ export class Stages {
   }
 
   #makeReplica({ state, initialCheckpoint }: RestoredReplica): ReplicaRunner {
-    const { epoch, bulk, signer } = this.#dependencies;
+    const { epoch, bulk } = this.#dependencies;
     const { protocol, board, config } = epoch;
     const context = codecContext(epoch, bulk);
     return new ReplicaRunner(state, this.#options.self, {
@@ -274,10 +292,10 @@ export class Stages {
       context,
       board,
       quorum: config.faultModel.quorum,
+      signing: this.signing.messages,
       authenticator: protocol.createAuthenticator({
         context,
         quorum: config.faultModel.quorum,
-        signer,
         keys: config.consenters.map(({ key }) => key),
         epochStart: initialCheckpoint,
         equivocationDetector: this.peers.equivocationDetector,
@@ -311,6 +329,7 @@ export class Stages {
       { ...this.#options, ...faultModel, ...settings },
       {
         ...this.#dependencies,
+        signing: this.signing.chain,
         signatories: consenters,
         equivocationDetector: this.peers.equivocationDetector,
         validateConfig: (envelope, timeMs) => {

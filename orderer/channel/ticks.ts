@@ -9,6 +9,8 @@ export function needsTicks(stages: Stages): boolean {
   return (
     !consensus.isIdle ||
     pool.openBatch.count > 0 ||
+    stages.signing.chain.isBusy ||
+    stages.signing.messages.isBusy ||
     [payload, blocks, catchUp, epochHandover, carriers, admission].some(({ isBusy }) => isBusy)
   );
 }
@@ -45,9 +47,9 @@ export function tickStages(
   stages.advanceStatistics();
 }
 
-/** How slow this replica's disk or counter, and the other replicas are. That lengthens the view timeout. */
+/** How slow this replica's disk, counter or key, and the other replicas are. That lengthens the view timeout. */
 function measureDelays(
-  { replica, consensus }: Stages,
+  { replica, consensus, signing }: Stages,
   options: NodeOptions,
   { journal }: ChannelDependencies,
   missedTicks: number,
@@ -59,8 +61,13 @@ function measureDelays(
     replica.roundTimer.reset();
   }
   replica.roundTimer.tick(1 + missedTicks, 4 * consensus.waitingTicks >= viewTimeoutTicks);
-  // A counter that has hung once is not that slow.
-  const counterTicks = Math.min(replica.takeCounterTicks(), viewTimeoutTicks);
-  const diskTicks = Math.max(Math.floor(journal.waitMs / tickMs), counterTicks);
+  const callTicks = Math.max(
+    replica.takeCounterTicks(),
+    signing.chain.tick(),
+    signing.messages.tick(),
+  );
+  // A counter or a key's device that has hung once is not that slow.
+  const deviceTicks = Math.min(callTicks, viewTimeoutTicks);
+  const diskTicks = Math.max(Math.floor(journal.waitMs / tickMs), deviceTicks);
   return { diskTicks, roundTicks: replica.roundTimer.roundTicks };
 }

@@ -36,8 +36,9 @@ export type Effect<Message, Record, Signed = Message> =
   /** To all other replicas. `early`: see above. */
   | { readonly kind: 'multicast'; readonly message: Message; readonly early?: true }
   /**
-   * Sign this message, whose `proof` is empty, and pass it back at once as an input `message` from
-   * this replica. The core persists and sends it then.
+   * Sign this message, whose `proof` is empty, and pass it back as an input `message` from this
+   * replica. The core persists and sends it then. Other inputs may come first, and a message is not
+   * passed back if a later one of its kind has replaced it.
    */
   | {
       readonly kind: 'sign';

@@ -30,7 +30,7 @@ export type Input<Message> =
   /**
    * Time passes. `clock`: wall clock in ms. `missedTicks`: ticks that were due before this one,
    * while the process was busy. `connected`: by replica, true if there is a live connection.
-   * `diskTicks`: how long this replica's records wait for its disk or its counter. `roundTicks`: how long a
+   * `diskTicks`: how long this replica's records wait for its disk, counter or key. `roundTicks`: how long a
    * quorum takes to answer it, which no f replicas can lengthen. `lacksCounter`: see `PeerStatus`.
    */
   | {

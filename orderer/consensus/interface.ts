@@ -5,7 +5,7 @@
  * `README.md` says how to add a protocol.
  */
 import type { CounterEpoch } from '../../counter/interface.ts';
-import type { PublicKey, Signer } from '../../ledger/crypto-interface.ts';
+import type { PublicKey } from '../../ledger/crypto-interface.ts';
 import type { StatementKind } from '../../ledger/verify/evidence.ts';
 import type { ReplicaConfig } from './config.ts';
 import type { CommonRecord, Effect } from './effect.ts';
@@ -129,7 +129,6 @@ export interface RecordCodec<Record> {
 export type AuthenticatorDependencies = {
   readonly context: CodecContext;
   readonly quorum: number;
-  readonly signer: Signer;
   /** By replica. */
   readonly keys: readonly PublicKey[];
   /** The checkpoint at the start of the epoch, valid without signatures: all replicas derive it. */
@@ -140,9 +139,10 @@ export type AuthenticatorDependencies = {
   };
 };
 
-/** Signs and verifies frames. Votes and proposals are authenticated by the transport alone. */
+/** Says what is signed of frames, and verifies them. Votes and proposals are authenticated by the transport alone. */
 export interface Authenticator<Message> {
-  sign(message: Message): Message;
+  /** What the `proof` of this message is a signature of, in hex. */
+  signedBytes(message: Message): Uint8Array;
   /** The cost of `isAuthentic`, of which each peer has a budget. */
   countSignatures(message: Message): number;
   isAuthentic(from: ReplicaId, message: Message): boolean;

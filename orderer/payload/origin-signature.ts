@@ -9,19 +9,28 @@
  * their proposal: it is never attested, never proposed, and bans no replica.
  */
 
-import type { Signer } from '../../ledger/crypto-interface.ts';
 import { type Batch, encodeBatchId, signatureOf, writeSignature } from './batch.ts';
 import type { PayloadDependencies, PayloadOptions } from './port.ts';
 
 type SignedBatch = Pick<Batch, 'reference' | 'bytes' | 'split'>;
 
+/**
+ * Calls back when the batch may be sent. One that needs no signature waits for those of earlier blocks all the same, so
+ * that an orderer does not make blocks faster than its key can sign them.
+ */
 export function signBatch(
   { faultModel, epoch }: PayloadOptions,
-  signer: Signer,
+  { signing }: PayloadDependencies,
   batch: Batch,
+  onSigned: () => void,
 ): void {
-  if (faultModel.name !== 'crash')
-    writeSignature(batch, signer.sign(encodeBatchId(epoch, batch.reference)));
+  if (faultModel.name === 'crash') signing.afterEarlier(onSigned);
+  else {
+    signing.sign(encodeBatchId(epoch, batch.reference), (signature) => {
+      writeSignature(batch, signature);
+      onSigned();
+    });
+  }
 }
 
 /** True if the batch comes from its origin. A valid signature is also compared with earlier ones, for evidence. */

@@ -30,6 +30,8 @@ export class PayloadStage {
   readonly #store: BatchStore;
   readonly #attestations: Attestations;
   readonly #fetcher: BatchFetcher;
+  /** Own batches that wait for their signature, oldest first. They are not in the store, so no peer can get them. */
+  #unsigned: Batch[] = [];
 
   constructor(options: PayloadOptions, dependencies: PayloadDependencies) {
     const { transport, port, timers, trace } = dependencies;
@@ -80,13 +82,35 @@ export class PayloadStage {
     return this.#store.unordered.size > 0;
   }
 
+  get hasUnsignedBatches(): boolean {
+    return this.#unsigned.length > 0;
+  }
+
   /** Signs an own batch, sends it to all orderers, and journals it. */
   publish(batch: Batch): void {
-    signBatch(this.#options, this.#dependencies.signer, batch);
-    this.#broadcast(batch);
-    // The store journals it.
-    const stored = this.#store.add(batch, this.#store.originAccounts[this.#options.self]!);
-    this.life.begin(stored);
+    this.#unsigned.push(batch);
+    signBatch(this.#options, this.#dependencies, batch, () => {
+      // It has become obsolete meanwhile.
+      if (this.#unsigned[0] !== batch) return;
+      this.#unsigned.shift();
+      this.#broadcast(batch);
+      // The store journals it.
+      const stored = this.#store.add(batch, this.#store.originAccounts[this.#options.self]!);
+      this.life.begin(stored);
+    });
+  }
+
+  /**
+   * Gives up the unsigned batches that can no longer take effect, and adds them to `obsolete`. After the loss of its
+   * disk, an orderer can find their numbers taken by batches that it had sealed before.
+   */
+  dropObsoleteUnsigned(obsolete: Reference[]): void {
+    if (this.#unsigned.length === 0) return;
+    this.#unsigned = this.#unsigned.filter(({ reference }) => {
+      const isUseful = this.#dependencies.port.canTakeEffect(reference);
+      if (!isUseful) obsolete.push(reference);
+      return isUseful;
+    });
   }
 
   #broadcast({ bytes, split, envelopesHash }: Batch): void {

@@ -5,6 +5,7 @@ import type { FaultModel } from '../../ledger/fault-model.ts';
 import type { Attestation, BatchNumber, Reference, ReplicaId } from '../consensus/types.ts';
 import type { EquivocationDetector } from '../evidence/equivocation.ts';
 import type { Services } from '../services/services.ts';
+import type { SigningQueue } from '../signing/signing-queue.ts';
 
 export type PayloadOptions = {
   readonly faultModel: FaultModel;
@@ -35,13 +36,13 @@ export type PayloadDependencies = Pick<
   | 'rows'
   | 'bufferPool'
   | 'journal'
-  | 'signer'
   | 'transport'
   | 'signatureVerifiers'
   | 'timers'
   | 'onFatal'
   | 'trace'
 > & {
+  readonly signing: Pick<SigningQueue, 'sign' | 'afterEarlier'>;
   readonly keys: readonly PublicKey[];
   readonly equivocationDetector: EquivocationDetector;
   readonly port: PayloadPort;

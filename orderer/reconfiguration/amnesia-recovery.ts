@@ -16,10 +16,12 @@ import { fromHex, toHex } from '../../base/text.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { encodeList } from '../../ledger/envelope.ts';
+import type { RestartOptions } from '../../ledger/fabric/updates/ordered-update.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { restartRequest } from '../../ledger/updates/update.ts';
 import type { Channel } from '../channel/channel.ts';
 import type { Services } from '../services/services.ts';
+import { withSignatures } from '../signing/orderer-signer.ts';
 import type { EpochCounter } from './epoch-counter.ts';
 import { countReportedVoters } from './observer-mode.ts';
 import type { OwnCounter } from './own-counter.ts';
@@ -62,8 +64,8 @@ export class AmnesiaRecovery {
 
   /** Submits a request, unless one is pending. `counter`: that of a `hybrid` epoch. */
   requestRestart(channel: Channel, counter?: EpochCounter): void {
-    const { admission, epoch, pool, signer } = channel;
-    const { isSelf, crypto, random, clock, writer, log, onFatal } = this.#dependencies;
+    const { epoch, pool } = channel;
+    const { isSelf, random, clock, onFatal } = this.#dependencies;
     const now = clock();
     // `abs`, because the clock may have been set back.
     if (Math.abs(now - this.#requestedAtMs) < requestIntervalMs) return;
@@ -74,23 +76,27 @@ export class AmnesiaRecovery {
     this.#requestedAtMs = now;
     this.#nonce ??= random(nonceBytes);
     const options = { timestampMs: now, nonce: random(nonceBytes) };
-    const restart = { id, nonce: this.#nonce, signer, writer: writer?.() };
-    const request = restartRequest(crypto, epoch.configBlock, restart, options);
-    admission
-      .submit(encodeList([request]), { wait: 'admitted', timeoutMs: 0 })
-      .then((result) => {
-        const item = result?.item(0);
-        const last = this.#rejection;
-        this.#rejection =
-          item?.kind === 'rejected' ? { code: item.code, why: item.why ?? item.code } : undefined;
-        if (this.#rejection !== undefined && this.#rejection.code !== last?.code)
-          log({
-            level: 'warn',
-            message: 'recovering: the request for a new epoch has to wait',
-            why: this.#rejection.why,
-          });
-      })
+    signRestartRequest(channel, this.#dependencies, { id, nonce: this.#nonce }, options)
+      .then((request) => request && this.#submit(channel, request))
       .catch(onFatal);
+  }
+
+  /** A request that was signed too late is rejected as outdated, like one that another config has overtaken. */
+  async #submit({ admission }: Channel, request: Uint8Array): Promise<void> {
+    const result = await admission.submit(encodeList([request]), {
+      wait: 'admitted',
+      timeoutMs: 0,
+    });
+    const item = result?.item(0);
+    const last = this.#rejection;
+    this.#rejection =
+      item?.kind === 'rejected' ? { code: item.code, why: item.why ?? item.code } : undefined;
+    if (this.#rejection !== undefined && this.#rejection.code !== last?.code)
+      this.#dependencies.log({
+        level: 'warn',
+        message: 'recovering: the request for a new epoch has to wait',
+        why: this.#rejection.why,
+      });
   }
 
   /** What a recovering orderer waits for, as the end of a sentence. */
@@ -122,6 +128,21 @@ export class AmnesiaRecovery {
     const instance = this.#dependencies.counter.identity?.instance;
     return this.#nonce !== undefined && toHex(this.#nonce) === instance && !this.isGranted(config);
   }
+}
+
+/** As `restartRequest`, with the keys of this orderer. Undefined if they cannot sign now. */
+export function signRestartRequest(
+  { epoch, signer }: Pick<Channel, 'epoch' | 'signer'>,
+  services: Pick<Services, 'crypto' | 'writer'>,
+  restart: Omit<RestartOptions, 'signer' | 'writer'>,
+  options: { readonly timestampMs: number; readonly nonce: Uint8Array },
+): Promise<Uint8Array | undefined> {
+  const identity = services.writer?.();
+  return withSignatures((toSigner) => {
+    const writer = identity && { ...identity, signer: toSigner(identity.signer) };
+    const signed = { ...restart, signer: toSigner(signer), writer };
+    return restartRequest(services.crypto, epoch.configBlock, signed, options);
+  });
 }
 
 /** True if a quorum of other orderers has reported that it votes. */

@@ -3,7 +3,6 @@
 import { strict as assert } from 'node:assert';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
-import type { Signer } from '../../ledger/crypto-interface.ts';
 import type { EnvelopeRule } from '../../ledger/envelope-rule.ts';
 import type { Store } from '../../ledger/store/store.ts';
 import type { LogServices } from '../../proofs/log/services.ts';
@@ -11,6 +10,7 @@ import type { ChannelDependencies, NodeOptions } from '../channel/dependencies.t
 import type { ReplicaId } from '../consensus/types.ts';
 import { type Epoch, envelopeRuleOf } from '../epoch/epoch.ts';
 import type { SelectProtocol } from '../epoch/select-protocol.ts';
+import type { OrdererSigner } from '../signing/orderer-signer.ts';
 import { nullTransport } from '../transport/null-transport.ts';
 import type { Transport } from '../transport/transport.ts';
 import type { SignatureVerifier } from '../verification/signature-verifier-pool.ts';
@@ -49,11 +49,11 @@ export type Environment = Omit<
     /** True if this orderer need not keep the whole chain. */
     readonly mayPrune?: boolean;
     /** The private key for this orderer's entry in a config; undefined if there is none. */
-    signer(own: Consenter): Signer | undefined;
+    signer(own: Consenter): OrdererSigner | undefined;
     /** Lets a simulation run another protocol than the config selects. */
     readonly selectProtocol?: SelectProtocol;
     /** Creates the transport between the consenters of an epoch. */
-    transport(epoch: Epoch, self: ReplicaId, signer: Signer): Transport;
+    transport(epoch: Epoch, self: ReplicaId, signer: OrdererSigner): Transport;
     /** Returns the verifier of client signatures, set to this rule. */
     signatureVerifiers(rule: EnvelopeRule): SignatureVerifier;
     readonly remoteChains: RemoteChains;
@@ -74,7 +74,7 @@ type EpochParts = Pick<NodeOptions, 'self'> &
   Pick<ChannelDependencies, 'signer' | 'scanner' | 'transport' | 'signatureVerifiers'>;
 
 /** Signer of an orderer that is not a consenter. */
-const noSigner: Signer = {
+const noSigner: OrdererSigner = {
   algorithm: 'ed25519',
   publicKeyPem: '',
   sign: () => assert.fail('an orderer that is not a consenter signs nothing'),

@@ -9,7 +9,7 @@ export function membershipOf(channel: Channel, frameKind: number): Membership | 
   return {
     config,
     self: consensus.self,
-    signer,
+    signer: { sign: (message) => signer.sign(message, 'log') },
     send(peer, frame) {
       if (!transport.isConnected(peer)) return;
       transport.send(peer, frameKind, frame);

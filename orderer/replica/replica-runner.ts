@@ -24,7 +24,9 @@ import type {
   ReplicaId,
 } from '../consensus/types.ts';
 import { RegisterVersions, type VoteBoard } from '../consensus/vote-board.ts';
+import { toHex } from '../encoding/bytes.ts';
 import type { Services } from '../services/services.ts';
+import type { SigningQueue } from '../signing/signing-queue.ts';
 import { DurableActions } from './durable-actions.ts';
 import { RoundTimer } from './round-timer.ts';
 
@@ -56,6 +58,7 @@ export type RunnerDependencies = Pick<Services, 'transport' | 'journal' | 'trace
   readonly board: VoteBoard;
   readonly quorum: number;
   readonly authenticator: Authenticator<Tagged>;
+  readonly signing: Pick<SigningQueue, 'sign'>;
   /** Only in the fault model `hybrid`. */
   readonly counter?: CounterPort | undefined;
   readonly port: RunnerPort;
@@ -75,6 +78,8 @@ export class ReplicaRunner {
   readonly #inputs: Input<Tagged>[] = [];
   /** Ticks since the last call of the counter, and how many the last completed call took. */
   readonly #counterCall = { ticks: 0, duration: 0 };
+  /** By kind: the last message that the protocol has asked to have signed. */
+  readonly #newestToSign = new Map<string, Tagged>();
   #isStepping = false;
   #isClosed = false;
 
@@ -203,17 +208,15 @@ export class ReplicaRunner {
   }
 
   #execute(effect: Effect<Tagged, Tagged>): void {
-    const { protocol, authenticator, port } = this.#dependencies;
+    const { protocol, port } = this.#dependencies;
     switch (effect.kind) {
       case 'persist':
         port.persist(effect.record);
         this.#durable.onAppended(protocol.records.changesView(effect.record));
         return;
-      case 'sign': {
-        const message = authenticator.sign(effect.message);
-        this.#inputs.push({ kind: 'message', from: this.#self, message });
+      case 'sign':
+        this.#sign(effect.message);
         return;
-      }
       case 'multicast': {
         const { message } = effect;
         if (message.kind === 'status') port.onStatus();
@@ -246,6 +249,19 @@ export class ReplicaRunner {
         port.report(effect.fault);
         return;
     }
+  }
+
+  #sign(draft: Tagged): void {
+    const { authenticator, signing } = this.#dependencies;
+    this.#newestToSign.set(draft.kind, draft);
+    signing.sign(
+      authenticator.signedBytes(draft),
+      (signature) => {
+        const message = { ...draft, proof: toHex(signature) };
+        this.input({ kind: 'message', from: this.#self, message });
+      },
+      () => this.#newestToSign.get(draft.kind) === draft,
+    );
   }
 
   #callCounter(call: CounterCall): void {

@@ -16,6 +16,7 @@ import { epochNonce } from '../../ledger/epoch-nonce.ts';
 import { concat, equalBytes, toUtf8 } from '../../ledger/protobuf.ts';
 import type { Channel } from '../channel/channel.ts';
 import { recordKinds } from '../encoding/record-kinds.ts';
+import { cannotSign, withSignatures } from '../signing/orderer-signer.ts';
 import { checkBlocks } from './block-check.ts';
 import { decidedRank } from './steps.ts';
 import { reportVotedBlocks } from './voted-blocks.ts';
@@ -103,7 +104,7 @@ export class BlockKeeper {
     const signed = valid.filter((block) => this.#signed.has(numberOf(block)));
     if (signed.length > 0)
       await new Promise<void>((resolve) => channel.services.journal.whenDurable(resolve));
-    return { ...verdict, signatures: signed.map((block) => signatureOf(channel, block)) };
+    return addSignatures(verdict, channel, signed);
   }
 
   /** The caller has authenticated the operator. Signs all of the blocks or none, and abstains, also for an empty list. */
@@ -124,7 +125,7 @@ export class BlockKeeper {
     await new Promise<void>((resolve) => journal.whenDurable(resolve));
     const message = 'restart begun: this orderer votes no more in this epoch';
     log({ level: 'warn', message, signedBlocks: blocks.length });
-    return { ...verdict, signatures: blocks.map((block) => signatureOf(channel, block)) };
+    return addSignatures(verdict, channel, blocks);
   }
 
   /** As `sign`, if more than half of the administrators have approved that for this process. */
@@ -155,7 +156,22 @@ export class BlockKeeper {
   }
 }
 
-function signatureOf({ config, consensus, signer, epoch }: Channel, bytes: Uint8Array) {
+async function addSignatures(
+  verdict: Omit<BlockVerdictJson, 'signatures'>,
+  channel: Channel,
+  blocks: readonly Uint8Array[],
+): Promise<BlockVerdictJson> {
+  const signatures = await Promise.all(
+    blocks.map((block) =>
+      withSignatures((toSigner) => signatureOf(channel, toSigner(channel.signer), block)),
+    ),
+  );
+  return signatures.every((signature) => signature !== undefined)
+    ? { ...verdict, signatures }
+    : { accepted: 0, why: cannotSign, signatures: [] };
+}
+
+function signatureOf({ config, consensus, epoch }: Channel, signer: Signer, bytes: Uint8Array) {
   const { header, metadata } = parseBlock(bytes)!;
   const { value } = parseCertificate(metadata)!;
   const own = { ...config.consenters[consensus.self]!, signer };

@@ -3,8 +3,7 @@
  * that it uses. The host and the simulation each provide their own.
  */
 import type { BulkOperations, Columns, Scanner } from '../../ledger/bulk/bulk.ts';
-import type { Crypto, Signer, verifyEach } from '../../ledger/crypto-interface.ts';
-import type { ConfigWriter } from '../../ledger/fabric/updates/ordered-update.ts';
+import type { Crypto, verifyEach } from '../../ledger/crypto-interface.ts';
 import type { OnProgress, Store } from '../../ledger/store/store.ts';
 import type { Trace } from '../consensus/trace.ts';
 import type { ConfigHistory } from '../epoch/config-history.ts';
@@ -13,6 +12,7 @@ import type { Log } from '../observability/log.ts';
 import type { Metrics } from '../observability/metrics.ts';
 import type { SignatureFile } from '../recovery/signature-file.ts';
 import type { BufferPool } from '../runtime/buffer-pool.ts';
+import type { OrdererSigner } from '../signing/orderer-signer.ts';
 import type { Transport } from '../transport/transport.ts';
 import type { BlockVerifier } from '../verification/block-verifier-pool.ts';
 import type { SignatureVerifier } from '../verification/signature-verifier-pool.ts';
@@ -38,9 +38,11 @@ export type Services = {
   readonly crypto: Crypto;
   /** Does what `verifyEach` does, in less time for the keys of `crypto`. */
   readonly verifyAll?: typeof verifyEach;
-  readonly signer: Signer;
+  readonly signer: OrdererSigner;
   /** Signs configs in channels that list the TLS certificates of the consenters only. */
-  readonly writer?: (() => ConfigWriter) | undefined;
+  readonly writer?:
+    | (() => { readonly creator: Uint8Array; readonly signer: OrdererSigner })
+    | undefined;
   /** Undefined if writers are `anyone`: signatures are not checked then. */
   readonly signatureVerifiers: SignatureVerifier | undefined;
   readonly blockVerifier: BlockVerifier;

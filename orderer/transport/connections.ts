@@ -2,6 +2,9 @@
  * Keeps one connection to every peer: dials, reconnects with growing delays, and bans peers that
  * violate the protocol. Of two orderers the one with the lower ID dials; the other one may ask it
  * to do so with a dial request. Handshakes are left to `pending-connections.ts`.
+ *
+ * Votes are not signed, so an orderer could go on voting after the device with its key is lost. But it could certify
+ * no block and change no view, and the others would count on it. So it has no connections until the device is back.
  */
 
 import type { ConnectionId, Device, DisconnectReason } from '../../rdma-binding/interface.ts';
@@ -48,9 +51,10 @@ export class Connections {
     this.#peers = settings.peers.map((_, id) => new Peer(id));
     this.#pending = new PendingConnections(device, settings, sizes, {
       isAllowed: (id) => {
-        const isWanted = settings.shouldConnect(id);
-        if (isWanted && performance.now() >= this.#peers[id]!.blockedUntil) return true;
-        const reason = isWanted ? 'banned, or back too soon' : 'another transport is preferred';
+        const obstacle = this.#findObstacle(id);
+        if (obstacle === undefined && performance.now() >= this.#peers[id]!.blockedUntil)
+          return true;
+        const reason = obstacle ?? 'banned, or back too soon';
         settings.trace?.('connection rejected', id, { reason });
         return false;
       },
@@ -74,9 +78,16 @@ export class Connections {
     for (const peer of this.#peers) if (peer.id !== this.#settings.self) this.#contact(peer);
   }
 
+  /** Why there is to be no connection with this peer now. */
+  #findObstacle(id: PeerId): string | undefined {
+    const { signer, shouldConnect } = this.#settings;
+    if (signer.device?.problem !== undefined) return 'the key of this orderer cannot sign';
+    return shouldConnect(id) ? undefined : 'connected by the preferred transport';
+  }
+
   /** Dials a peer with a higher ID, and sends another one a dial request. */
   #contact(peer: Peer): void {
-    peer.isDeferred = !this.#settings.shouldConnect(peer.id);
+    peer.isDeferred = this.#findObstacle(peer.id) !== undefined;
     if (peer.isDeferred || peer.connectionId !== 0) return;
     if (this.#shouldDial(peer)) {
       this.#dial(peer);
@@ -90,6 +101,7 @@ export class Connections {
   close(): void {
     for (const peer of this.#peers) clearTimeout(peer.retryTimer);
     this.#peersByConnection.clear();
+    this.#pending.close();
   }
 
   /** 0 if the peer is not connected. */
@@ -130,8 +142,8 @@ export class Connections {
   heartbeat(): void {
     this.#logPauseHeartbeats = Math.max(0, this.#logPauseHeartbeats - 1);
     for (const peer of this.#peers) {
-      if (peer.connectionId !== 0 && !this.#settings.shouldConnect(peer.id))
-        this.disconnect(peer.id, 'connected by the preferred transport');
+      const obstacle = peer.connectionId === 0 ? undefined : this.#findObstacle(peer.id);
+      if (obstacle !== undefined) this.disconnect(peer.id, obstacle);
       if (peer.isDeferred) this.#contact(peer);
     }
     this.#renewKeys();
@@ -187,7 +199,7 @@ export class Connections {
     clearTimeout(peer.retryTimer);
     // The end of that attempt schedules the next one.
     if (peer.pendingDial !== 0) return;
-    peer.isDeferred = !this.#settings.shouldConnect(peer.id);
+    peer.isDeferred = this.#findObstacle(peer.id) !== undefined;
     if (peer.isDeferred) return;
     peer.routes = routes;
     peer.pendingDial = this.#dialer.connect(peer.id, routes[0] ?? 'direct');

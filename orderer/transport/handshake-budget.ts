@@ -10,16 +10,21 @@ export const heartbeatMs = 500;
 export const handshakesPerHeartbeatMax = 128;
 
 export class HandshakeBudget {
+  readonly #perHeartbeatMax: number;
   readonly #takenByNetwork = new Map<string, number>();
   #left = 0;
   #heartbeat: number | undefined;
+
+  constructor(perHeartbeatMax = handshakesPerHeartbeatMax) {
+    this.#perHeartbeatMax = perHeartbeatMax;
+  }
 
   /** An address gets no more than it leaves to the others: half of all, if it is the only one. */
   take(address: string): boolean {
     const heartbeat = Math.floor(Date.now() / heartbeatMs);
     if (heartbeat !== this.#heartbeat) {
       this.#heartbeat = heartbeat;
-      this.#left = handshakesPerHeartbeatMax;
+      this.#left = this.#perHeartbeatMax;
       this.#takenByNetwork.clear();
     }
     const network = networkOf(address);

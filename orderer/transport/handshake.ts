@@ -26,9 +26,10 @@ import {
   type KeyObject,
   timingSafeEqual,
 } from 'node:crypto';
-import type { PublicKey, Signer } from '../../ledger/crypto-interface.ts';
+import type { PublicKey } from '../../ledger/crypto-interface.ts';
 import { macKeysBytes, streamKeyBytes } from '../../rdma-binding/interface.ts';
 import { legacyVersion, type PeerVersion } from '../encoding/protocol-versions.ts';
+import type { OrdererSigner } from '../signing/orderer-signer.ts';
 import type { PeerId } from './transport.ts';
 
 /** First byte of each message. */
@@ -38,7 +39,7 @@ export type Identity = {
   readonly self: PeerId;
   /** By PeerId, self included. */
   readonly keys: readonly PublicKey[];
-  readonly signer: Signer;
+  readonly signer: OrdererSigner;
   /** ID of the cluster, 32 bytes: the hash of its first header. */
   readonly cluster: Uint8Array;
   /** Registers in each vote board. Both sides must have the same number. */
@@ -110,30 +111,35 @@ export class Handshake {
     return { handshake, hello: handshake.#hello };
   }
 
-  /** Responder: answers a hello. */
-  static answer(
-    identity: Identity,
-    received: Uint8Array,
-  ): { handshake: Handshake; answer: Uint8Array } | undefined {
+  /** Responder: checks a hello. */
+  static accept(identity: Identity, received: Uint8Array): Handshake | undefined {
     const from = senderOf(identity, received);
     const hello = Buffer.from(received);
     if (from === undefined || from > identity.self || hello[0] !== messageTypes.hello)
       return undefined;
     if (hello.readUInt32LE(headerBytes) !== identity.registerCount) return undefined;
     const handshake = new Handshake(identity, from, hello);
-    if (!handshake.#deriveKeys(hello.subarray(-32))) return undefined;
-    const ephemeral = handshake.#transcript.subarray(-32);
-    return { handshake, answer: encodeMessage(messageTypes.answer, ephemeral, handshake.#sign()) };
+    return handshake.#deriveKeys(hello.subarray(-32)) ? handshake : undefined;
   }
 
-  /** Initiator: checks the answer and returns the proof. The peer is authenticated from then on. */
-  createProof(answer: Uint8Array): Uint8Array | undefined {
+  /** Initiator: checks the answer. The peer is authenticated from then on. */
+  verifyAnswer(answer: Uint8Array): boolean {
     const ephemeral = answer.subarray(1, 33);
     this.#transcript = Buffer.concat([this.#hello, ephemeral]);
-    if (answer[0] !== messageTypes.answer || !this.#verify(answer.subarray(33))) return undefined;
-    return this.#deriveKeys(ephemeral)
-      ? encodeMessage(messageTypes.proof, this.#sign())
-      : undefined;
+    if (answer[0] !== messageTypes.answer || !this.#verify(answer.subarray(33))) return false;
+    return this.#deriveKeys(ephemeral);
+  }
+
+  /** Both sides: what this one signs, after it has checked the hello or the answer. */
+  get bytesToSign(): Uint8Array {
+    return this.#signedBytes(this.#isInitiator);
+  }
+
+  /** Both sides: the message with that signature, which is the proof or the answer. */
+  encodeSigned(signature: Uint8Array): Uint8Array {
+    return this.#isInitiator
+      ? encodeMessage(messageTypes.proof, signature)
+      : encodeMessage(messageTypes.answer, this.#transcript.subarray(-32), signature);
   }
 
   /** Responder: checks the proof. The peer is authenticated from then on. */
@@ -194,10 +200,6 @@ export class Handshake {
       // OpenSSL rejects malformed keys, and those of small order.
       return false;
     }
-  }
-
-  #sign(): Uint8Array {
-    return this.#identity.signer.sign(this.#signedBytes(this.#isInitiator));
   }
 
   #verify(signature: Uint8Array): boolean {

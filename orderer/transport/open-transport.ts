@@ -13,11 +13,11 @@ import { budget } from '../../base/limits/budget.ts';
 import { toHex } from '../../base/text.ts';
 import { version } from '../../base/version.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
-import type { Signer } from '../../ledger/crypto-interface.ts';
 import { versionGateOf, versionOf } from '../encoding/protocol-versions.ts';
 import type { Epoch } from '../epoch/epoch.ts';
 import type { Log } from '../observability/log.ts';
 import type { HostSettings } from '../settings/host-settings.ts';
+import type { OrdererSigner } from '../signing/orderer-signer.ts';
 import {
   channelNicAddresses,
   channelSocket,
@@ -54,7 +54,7 @@ export type TransportOptions = {
 type Member = TransportOptions & {
   readonly epoch: Epoch;
   readonly self: PeerId;
-  readonly signer: Signer;
+  readonly signer: OrdererSigner;
   readonly tunnels: TlsTunnels | undefined;
   readonly listed: ListedAddresses | undefined;
 };
@@ -70,7 +70,7 @@ const shmHeadStartMs = 250;
 /** Returns the function that creates the transport of each epoch of a channel. */
 export function transportOpener(
   options: TransportOptions,
-): (epoch: Epoch, self: PeerId, signer: Signer) => Transport {
+): (epoch: Epoch, self: PeerId, signer: OrdererSigner) => Transport {
   const tunnels = options.tlsCertificate && new TlsTunnels(options.tlsCertificate);
   const listed = options.guard && new ListedAddresses(options.guard, options.log);
   return (epoch, self, signer) => {

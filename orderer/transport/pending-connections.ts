@@ -20,6 +20,7 @@ import {
   encodeVersion,
   legacyVersion,
 } from '../encoding/protocol-versions.ts';
+import { cannotSign, whenSigned } from '../signing/orderer-signer.ts';
 import {
   encodeDialRequest,
   Handshake,
@@ -51,11 +52,12 @@ const nicAddressBytes = 64;
 /** Before it stands the field of `link-sizes.ts`, where earlier protocols have padding. */
 const sizeFieldOffset = regionBytes - nicAddressBytes - sizeFieldBytes;
 
-/** Why a connection was closed, by the message that was awaited. */
+/** Why a connection was closed, by what was awaited. */
 const rejectionReasons = {
   hello: 'invalid hello: cluster, ids or register counts differ, or the sender is banned',
   answer: 'the peer is not running, or its answer is invalid',
   proof: 'the initiator did not prove its identity',
+  signature: 'the peer did not wait for the signature of this orderer',
   region: 'the peer opened no matching memory regions',
 } as const;
 const lostPackets =
@@ -168,6 +170,11 @@ export class PendingConnections {
     }
   }
 
+  /** A signature that arrives afterwards is not sent. */
+  close(): void {
+    this.#connections.clear();
+  }
+
   #remove(connectionId: ConnectionId): void {
     this.#connections.delete(connectionId);
     this.#device.disconnect(connectionId);
@@ -179,14 +186,10 @@ export class PendingConnections {
     switch (connection.awaited) {
       case 'hello':
         return this.#answerHello(connectionId, connection, bytes);
-      case 'answer': {
-        const proof = handshake.createProof(bytes);
-        return (
-          proof !== undefined &&
-          this.#device.send(connectionId, proof) &&
-          this.#openRegions(connectionId, connection, handshake)
-        );
-      }
+      case 'answer':
+        if (!handshake.verifyAnswer(bytes)) return false;
+        this.#sendSigned(connectionId, connection, handshake);
+        return true;
       case 'proof':
         // The peer may have been banned since its hello.
         if (!this.#events.isAllowed(handshake.peer)) return false;
@@ -195,6 +198,7 @@ export class PendingConnections {
         );
       case 'region':
         return this.#establish(connectionId, connection, handshake, bytes);
+      case 'signature':
       case undefined:
         return false;
     }
@@ -205,6 +209,10 @@ export class PendingConnections {
     connection: PendingConnection,
     bytes: Uint8Array,
   ): boolean {
+    if (this.#identity.signer.device?.problem !== undefined) {
+      this.reject(connectionId, cannotSign);
+      return true;
+    }
     const from = senderOf(this.#identity, bytes);
     if (from === undefined || !this.#events.isAllowed(from)) return false;
     if (bytes[0] === messageTypes.dialRequest) {
@@ -213,12 +221,32 @@ export class PendingConnections {
       return true;
     }
     this.#answers += 1;
-    const reply =
-      this.#answers <= handshakesPerHeartbeatMax && Handshake.answer(this.#identity, bytes);
-    if (!reply) return false;
-    connection.handshake = reply.handshake;
-    connection.awaited = 'proof';
-    return this.#device.send(connectionId, reply.answer);
+    const handshake =
+      this.#answers <= handshakesPerHeartbeatMax && Handshake.accept(this.#identity, bytes);
+    if (!handshake) return false;
+    connection.handshake = handshake;
+    this.#sendSigned(connectionId, connection, handshake);
+    return true;
+  }
+
+  /** Sends the answer or the proof when it is signed, and takes the next step. */
+  #sendSigned(
+    connectionId: ConnectionId,
+    connection: PendingConnection,
+    handshake: Handshake,
+  ): void {
+    const { isIncoming } = connection;
+    // The initiator signs only for a peer that has authenticated.
+    const purpose = isIncoming ? 'handshake' : 'ordering';
+    connection.awaited = 'signature';
+    whenSigned(this.#identity.signer.sign(handshake.bytesToSign, purpose), (signature) => {
+      if (this.#connections.get(connectionId) !== connection) return;
+      if (signature === undefined) return this.reject(connectionId, cannotSign);
+      connection.awaited = isIncoming ? 'proof' : 'answer';
+      const isSent = this.#device.send(connectionId, handshake.encodeSigned(signature));
+      if (!isSent || !(isIncoming || this.#openRegions(connectionId, connection, handshake)))
+        this.reject(connectionId);
+    });
   }
 
   #openRegions(

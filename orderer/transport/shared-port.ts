@@ -57,8 +57,11 @@ export class SharedPorts {
   /** By listen address. */
   readonly #ordererPorts = new Map<string, OrdererPort>();
   readonly #memoryClaims: MemoryClaims;
+  readonly #handshakes: HandshakeBudget | undefined;
 
-  constructor(ringBudget?: RingBudget) {
+  /** `handshakes`: one budget for all channels, if they share a slow key. By default each has its own. */
+  constructor(ringBudget?: RingBudget, handshakes?: HandshakeBudget) {
+    this.#handshakes = handshakes;
     this.#memoryClaims = new MemoryClaims(ringBudget);
   }
 
@@ -91,7 +94,10 @@ export class SharedPorts {
   }
 
   #subscribe({ cluster, listen, events }: Subscription): void {
-    const budgets = { members: new HandshakeBudget(), strangers: new HandshakeBudget() };
+    const budgets = {
+      members: this.#handshakes ?? new HandshakeBudget(),
+      strangers: new HandshakeBudget(),
+    };
     const subscriber: Subscriber = { cluster, events, handedOver: new Map(), budgets };
     const port = listen && this.#ordererPortAt(listen);
     const subscribers = port?.subscribers ?? this.#besideClients;

@@ -5,6 +5,7 @@ const underLoad: SealInputs = {
   isBatchFull: false,
   isBatchOld: false,
   expectsMore: false,
+  isSigning: false,
   isPoolFull: false,
   undecidedCount: 1,
   isPrimaryWaiting: false,
@@ -24,3 +25,11 @@ t.test('seal rule: a batch waits for expected envelopes only while it can grow',
   t.ok(isSealed({ ...expecting, isBatchFull: true }));
   t.ok(isSealed({ ...expecting, isPoolFull: true }));
 });
+
+t.test(
+  'seal rule: while a device signs the previous batch, only a full one is sealed',
+  async (t) => {
+    t.notOk(isSealed({ isSigning: true, isBatchOld: true, isPrimaryWaiting: true }));
+    t.ok(isSealed({ isSigning: true, isBatchFull: true }));
+  },
+);

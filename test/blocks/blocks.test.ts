@@ -10,6 +10,7 @@ import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
 import { noopEquivocationDetector } from '../support/noop-equivocation.ts';
 import { sealBatch } from '../support/seal-batch.ts';
 import { SignedChain } from '../support/signed-chain.ts';
+import { queueOf } from '../support/signing.ts';
 
 const n = 4;
 const window = 8;
@@ -90,7 +91,7 @@ function createBlocks(
       bufferPool: new BufferPool(0),
       onFatal: t.threw,
       store,
-      signer: generateSigner('ed25519').signer,
+      signing: queueOf(generateSigner('ed25519').signer),
       signatories: [],
       epoch: { id: new Uint8Array(32), config },
       summaries: { current: undefined, want() {} },

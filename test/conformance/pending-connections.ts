@@ -17,6 +17,7 @@ import type { Transport } from '../../orderer/transport/transport.ts';
 import { linkTokensBytes, rings } from '../../rdma-binding/interface.ts';
 import { RecordingDevice } from '../support/recording-device.ts';
 import { RecordingReceiver } from '../support/recording-receiver.ts';
+import { createProof } from '../support/signing.ts';
 import { until } from '../support/test-api.ts';
 import { createTransportGroup, type Provider } from '../support/transport-group.ts';
 
@@ -263,7 +264,7 @@ export function pendingConnectionSuite(provider: Provider): void {
       t.strictSame(again.recorder.messages, []);
       // A handshake that was begun before the ban is rejected, too.
       const { recorder, peer, handshake } = unfinished;
-      recorder.device.send(peer, handshake.createProof(recorder.messages[0]!.bytes)!);
+      recorder.device.send(peer, createProof(identity, handshake, recorder.messages[0]!.bytes)!);
       t.equal(await recorder.waitForDisconnect(peer), 'hangUp');
       t.equal(recorder.messages.length, 1, 'an answer, but no region tokens');
     },
@@ -291,7 +292,7 @@ async function startHandshake(
   if (progress === 'after hello') return { recorder, peer, handshake, ours: new Uint8Array() };
   await recorder.until(() => recorder.messages.at(-1)?.peer === peer);
   if (progress === 'after answer') return { recorder, peer, handshake, ours: new Uint8Array() };
-  device.send(peer, handshake.createProof(recorder.messages.at(-1)!.bytes)!);
+  device.send(peer, createProof(identity, handshake, recorder.messages.at(-1)!.bytes)!);
   const keys = handshake.streamKeys();
   device.protect(peer, keys.sending, keys.receiving);
   const ours = device.grantLinkRegions(peer, identity.registerCount);

@@ -17,6 +17,7 @@ import {
 import { LinkSizes } from '../../orderer/transport/link-sizes.ts';
 import { PendingConnections } from '../../orderer/transport/pending-connections.ts';
 import { type Device, linkTokensBytes, tokenBytes } from '../../rdma-binding/interface.ts';
+import { answerHello, createProof } from '../support/signing.ts';
 import { fuzz } from './fuzz.ts';
 
 const signers = [0, 1, 2].map(() => generateSigner('ed25519').signer);
@@ -159,13 +160,13 @@ class HandshakeScene {
    */
   #send(connection: SimulatedConnection, bytes: Uint8Array): boolean {
     if (bytes[0] === messageTypes.hello) {
-      const { handshake, answer } = Handshake.answer(acceptor, bytes)!;
+      const { handshake, answer } = answerHello(acceptor, bytes)!;
       connection.handshake = handshake;
       this.honestMessages.push(answer);
     } else if (bytes[0] === messageTypes.answer) {
       this.#answers += 1;
       assert(this.#answers <= answersMax, 'too many answers');
-      const proof = connection.handshake?.createProof(bytes);
+      const proof = connection.handshake && createProof(initiator, connection.handshake, bytes);
       if (proof) this.honestMessages.push(proof);
     }
     return true;

@@ -12,6 +12,7 @@ import { MessageAuthenticator } from '../../orderer/consensus/pbft/wire/message-
 import { ByzantinePeer, type LaneMessage } from '../support/byzantine-peer.ts';
 import { noopEquivocationDetector } from '../support/noop-equivocation.ts';
 import { allFrameKinds, boardRegisters } from '../support/pbft.ts';
+import { signMessage } from '../support/signing.ts';
 
 const rounds = 1500;
 /** Rounds between two checks that the others make progress. */
@@ -84,10 +85,17 @@ function signAsOwn(
   if (input.lane !== 'frame') return input;
   const message = decodeFrame(byzantine.context, input.kind, input.bytes);
   const [from, proof] = [byzantine.self, ''];
+  const signer = byzantine.cluster.signers[from]!;
   if (message?.kind === 'checkpoint' || message?.kind === 'new-view')
-    return { lane: 'frame', ...encodeFrame(authenticator.sign({ ...message, proof })) };
+    return {
+      lane: 'frame',
+      ...encodeFrame(signMessage(authenticator, signer, { ...message, proof })),
+    };
   if (message?.kind === 'view-change')
-    return { lane: 'frame', ...encodeFrame(authenticator.sign({ ...message, from, proof })) };
+    return {
+      lane: 'frame',
+      ...encodeFrame(signMessage(authenticator, signer, { ...message, from, proof })),
+    };
   return input;
 }
 
@@ -101,7 +109,6 @@ for (const self of [0, 3]) {
     const authenticator = new MessageAuthenticator({
       context,
       quorum: 3,
-      signer: cluster.signers[self]!,
       keys,
       epochStart: genesis,
       equivocationDetector: noopEquivocationDetector(),

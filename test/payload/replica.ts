@@ -17,8 +17,10 @@ import type {
   PayloadPort,
 } from '../../orderer/payload/port.ts';
 import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
+import type { OrdererSigner } from '../../orderer/signing/orderer-signer.ts';
 import type { Transport } from '../../orderer/transport/transport.ts';
 import { sealBatch } from '../support/seal-batch.ts';
+import { queueOf } from '../support/signing.ts';
 
 const epoch = new Uint8Array(32).fill(9);
 
@@ -41,6 +43,7 @@ export function createReplica({
   strictBlocks = true,
   /** Of all peers. */
   protocol = newestProtocol,
+  signer = { algorithm: 'ed25519', publicKeyPem: '', sign: () => validSignature } as OrdererSigner,
 } = {}) {
   const bufferPool = new BufferPool(2 ** 16);
   const sequences = { highWatermark: 8, passedByAll: 0 };
@@ -121,7 +124,7 @@ export function createReplica({
       bufferPool,
       rows: allocateColumns(10),
       signatureVerifiers,
-      signer: { sign: () => validSignature },
+      signing: queueOf(signer),
       keys: Array(n).fill(key),
       timers: { nowMs: () => nowMs },
       port,

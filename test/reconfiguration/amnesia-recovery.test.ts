@@ -192,6 +192,7 @@ t.test('amnesia recovery: a request of an earlier process does not count (H4)', 
   };
   const [before, after] = [new AmnesiaRecovery(dependencies), new AmnesiaRecovery(dependencies)];
   for (const recovery of [before, after]) recovery.requestRestart(channel);
+  await until(() => requests.length === 2);
   const [first, second] = requests.map((request) =>
     validateUpdate(nodeCrypto, genesisBlock, request, 0),
   );

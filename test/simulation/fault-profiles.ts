@@ -185,6 +185,34 @@ export const faultProfiles = {
       'counter renewed',
     ],
   },
+  keys: {
+    description: 'keys in devices that are slow, hang or fail, among liars, crashes and new epochs',
+    drawOverrides: (random, faultModel) => {
+      const n = drawSize(random, faultModel, [4, 4, 4, 7], [3, 3, 5]);
+      const drawDevice = () => ({
+        signMs: random.pick([1, 10, 10, 60]),
+        isSerial: random.chance(0.5),
+      });
+      return {
+        n,
+        // One more for a spare orderer.
+        keyDevices: Array.from({ length: n + 1 }, () =>
+          random.chance(0.85) ? drawDevice() : null,
+        ),
+        faultRates: {
+          hungKey: random.pick([0, 0.05, 0.2]),
+          failingKey: random.pick([0, 0.1]),
+          lostKey: random.pick([0, 0.05]),
+          crash: random.pick([0, 0.1]),
+          powerCutAtDecision: random.pick([0, 0.05]),
+          amnesia: random.pick([0, 0.02]),
+          reconfigure: random.pick([0, 0.1]),
+          freeze: random.pick([0, 0.05]),
+        },
+      };
+    },
+    expectedEvents: [...viewChangeEvents, ...stateTransferEvents, 'config in force'],
+  },
   models: {
     description: 'the fault model changes repeatedly, among crashes and Byzantine orderers',
     drawOverrides: (random, faultModel) => {

@@ -207,6 +207,21 @@ const faultInjectors = {
     victim.counter.loseState(durationMs / 4);
     return true;
   },
+  /** The device with a key answers only after a while. */
+  hungKey: (_cluster, { key }, { durationMs }) => key.inject('hung', durationMs),
+  /** It refuses half of the signatures. */
+  failingKey: (_cluster, { key }, { durationMs }) => key.inject('failing', durationMs),
+  /** It refuses all. A real transport closes the connections at its next heartbeat. */
+  lostKey(cluster, { id, key }, { durationMs, dice }) {
+    if (!key.inject('lost', durationMs)) return false;
+    const heartbeatMs = 500 * dice;
+    cluster.eventQueue.schedule(heartbeatMs, () => {
+      if (cluster.areFaultsOver || heartbeatMs >= durationMs) return;
+      for (const other of cluster.orderers)
+        if (other.id !== id) cluster.disconnect(id, other.id, durationMs - heartbeatMs);
+    });
+    return true;
+  },
 } satisfies Record<
   string,
   (cluster: SimulatedCluster, victim: SimulatedOrderer, incident: Incident) => boolean

@@ -10,6 +10,7 @@ import type { Flood, Mutation } from './adversary/mutation.ts';
 import { drawnAttacksOf } from './fault-models.ts';
 import { drawIncidents, type FaultKind, type FaultRates, type Incident } from './faults.ts';
 import type { SeededRandom } from './seeded-random.ts';
+import type { KeyDeviceProfile } from './simulated-key.ts';
 
 export type ListSize = { readonly count: number; readonly dataBytes?: number };
 
@@ -42,6 +43,8 @@ export type RunProfile = {
   readonly ledgerMs: number;
   readonly readMs: number;
   readonly checkMs: number;
+  /** By orderer: the device that has its key. Without one, the key is a file. */
+  readonly keyDevices?: readonly (KeyDeviceProfile | null)[] | undefined;
   /** Probability that a payload or proposal record finds a peer's ring full. */
   readonly ringLoss: number;
   /** Probability that a write does not wake its reader. */

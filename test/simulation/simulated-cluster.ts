@@ -52,6 +52,7 @@ const streams = {
   faults: 'troubles',
   clients: 'clients',
   counters: 'counters',
+  keys: 'keys',
 } as const;
 
 /** Begins the failures and the lines of the trace that concern the other chain. */

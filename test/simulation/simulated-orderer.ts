@@ -30,6 +30,7 @@ import { openPublicChain } from './public-chain.ts';
 import { createBlockVerifier, createSignatureVerifiers } from './signature-verification.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 import type { SimulatedCounter } from './simulated-counter.ts';
+import { SimulatedKey } from './simulated-key.ts';
 import type { AttackPlan, SimulatedProtocol } from './simulated-protocol.ts';
 import { type OpenedStorage, SimulatedStorage } from './simulated-storage.ts';
 import { measureState, type StateSize } from './state-size.ts';
@@ -66,6 +67,7 @@ export class SimulatedOrderer {
   storage: SimulatedStorage;
   /** A process of its own on the same machine. */
   readonly counter: SimulatedCounter;
+  readonly key: SimulatedKey;
   /** Undefined while the process is down or opens its files. */
   #process: RunningProcess | undefined;
   /** The transport of the newest epoch. Closed while the process is down. */
@@ -90,6 +92,7 @@ export class SimulatedOrderer {
     this.id = id;
     this.storage = new SimulatedStorage(cluster, this);
     this.counter = cluster.counters[id]!;
+    this.key = new SimulatedKey(cluster, id);
     const { profile, protocol, genesisEpoch } = cluster;
     this.#attackPlan = protocol.attacks[profile.byzantine.get(id) ?? ''];
     this.adversary = Adversary.of(cluster, this);
@@ -299,7 +302,7 @@ export class SimulatedOrderer {
           openPublicChain(cluster, this, Number(address), this.#attackPlan?.isIgnoringChains),
       },
       blockVerifier: createBlockVerifier(cluster, this),
-      signer: ({ identity }) => keys.signerOf(identity),
+      signer: ({ identity }) => this.key.hold(keys.signerOf(identity)),
       transport: (epoch, position) => keepOutside(this.#createTransport(epoch, position)),
       signatureVerifiers: () => createSignatureVerifiers(cluster, this),
       random: (bytes) => random.nonces.bytes(bytes),
@@ -328,7 +331,7 @@ export class SimulatedOrderer {
     );
     const { metrics, ...given } = environment;
     // The statistics follow the real clock, so their size would differ between two runs of one seed.
-    surroundings.push(metrics.statistics);
+    surroundings.push(metrics.statistics, this.key);
     surroundings.push(...Object.values(given).filter((part) => typeof part === 'object'));
     this.#process = { epochs, journal, store, surroundings };
     await epochs.start(journalReplay, state);

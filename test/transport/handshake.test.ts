@@ -7,6 +7,7 @@ import {
   type Identity,
   senderOf,
 } from '../../orderer/transport/handshake.ts';
+import { answerHello, createProof } from '../support/signing.ts';
 
 const signers = [0, 1, 2].map(() => generateSigner('ed25519').signer);
 const keys = signers.map(({ publicKeyPem }) => nodeCrypto.publicKey(publicKeyPem)!);
@@ -19,8 +20,8 @@ const token = Buffer.alloc(24, 'token');
 
 t.test('handshake: two orderers authenticate each other and agree on keys', async (t) => {
   const { handshake: first, hello } = Handshake.initiate(caller, 1);
-  const { handshake: second, answer } = Handshake.answer(called, hello)!;
-  const proof = first.createProof(answer)!;
+  const { handshake: second, answer } = answerHello(called, hello)!;
+  const proof = createProof(caller, first, answer)!;
   t.ok(second.verifyProof(proof));
   t.strictSame([first.peer, second.peer], [1, 0]);
   t.strictSame(first.macKeys().sending, second.macKeys().receiving);
@@ -39,8 +40,8 @@ t.test('handshake: versions are told only if both sides know them', async (t) =>
   const old = (identity: Identity): Identity => ({ ...identity, version: legacyVersion });
   const hasVersions = (initiator: Identity, responder: Identity): boolean[] => {
     const { handshake: first, hello } = Handshake.initiate(initiator, 1);
-    const { handshake: second, answer } = Handshake.answer(responder, hello)!;
-    t.ok(second.verifyProof(first.createProof(answer)!));
+    const { handshake: second, answer } = answerHello(responder, hello)!;
+    t.ok(second.verifyProof(createProof(initiator, first, answer)!));
     t.ok(second.decodeRegion(first.encodeRegion(token)), 'both derive the same keys');
     return [first.hasVersions, second.hasVersions];
   };
@@ -53,13 +54,13 @@ t.test('handshake: nobody between two orderers can hide that they tell versions'
   const { handshake, hello } = Handshake.initiate(caller, 1);
   const changed = Buffer.from(hello);
   changed[changed.length - 1]! ^= 0x80;
-  t.equal(handshake.createProof(Handshake.answer(called, changed)!.answer), undefined);
+  t.equal(createProof(caller, handshake, answerHello(called, changed)!.answer), undefined);
 });
 
 t.test('handshake: each one produces different keys', async (t) => {
   const sending = [1, 2].map(() => {
     const { handshake, hello } = Handshake.initiate(caller, 1);
-    handshake.createProof(Handshake.answer(called, hello)!.answer);
+    createProof(caller, handshake, answerHello(called, hello)!.answer);
     return Buffer.from(handshake.macKeys().sending).toString('hex');
   });
   t.not(sending[0], sending[1]);
@@ -73,14 +74,14 @@ t.test('handshake: a corrupted byte in any message makes it fail', async (t) => 
   };
   const { handshake: first, hello } = Handshake.initiate(caller, 1);
   for (let at = 0; at < hello.length; at += 7) {
-    const reply = Handshake.answer(called, corrupt(hello, at));
-    t.equal(reply && first.createProof(reply.answer), undefined, `hello, byte ${at}`);
+    const reply = answerHello(called, corrupt(hello, at));
+    t.equal(reply && createProof(caller, first, reply.answer), undefined, `hello, byte ${at}`);
   }
-  const { handshake: second, answer } = Handshake.answer(called, hello)!;
+  const { handshake: second, answer } = answerHello(called, hello)!;
   for (let at = 0; at < answer.length; at += 7) {
-    t.equal(first.createProof(corrupt(answer, at)), undefined, `answer, byte ${at}`);
+    t.equal(createProof(caller, first, corrupt(answer, at)), undefined, `answer, byte ${at}`);
   }
-  const proof = first.createProof(answer)!;
+  const proof = createProof(caller, first, answer)!;
   for (let at = 0; at < proof.length; at += 7) {
     t.notOk(second.verifyProof(corrupt(proof, at)), `proof, byte ${at}`);
   }
@@ -90,8 +91,8 @@ t.test('handshake: a corrupted byte in any message makes it fail', async (t) => 
   }
   for (const message of [hello, answer, proof, region]) {
     const short = message.subarray(0, 20);
-    t.equal(Handshake.answer(called, short), undefined);
-    t.equal(first.createProof(short), undefined);
+    t.equal(answerHello(called, short), undefined);
+    t.equal(createProof(caller, first, short), undefined);
     t.notOk(second.verifyProof(short));
     t.equal(second.decodeRegion(short), undefined);
   }
@@ -100,12 +101,12 @@ t.test('handshake: a corrupted byte in any message makes it fail', async (t) => 
 t.test('handshake: a wrong signature is rejected on either side', async (t) => {
   const impostor = { ...caller, signer: third.signer };
   const { handshake: first, hello } = Handshake.initiate(impostor, 1);
-  const { handshake: second, answer } = Handshake.answer(called, hello)!;
-  t.notOk(second.verifyProof(first.createProof(answer)!));
+  const { handshake: second, answer } = answerHello(called, hello)!;
+  t.notOk(second.verifyProof(createProof(impostor, first, answer)!));
 
   const honest = Handshake.initiate(caller, 1);
-  const impostorReply = Handshake.answer({ ...called, signer: third.signer }, honest.hello)!;
-  t.equal(honest.handshake.createProof(impostorReply.answer), undefined);
+  const impostorReply = answerHello({ ...called, signer: third.signer }, honest.hello)!;
+  t.equal(createProof(caller, honest.handshake, impostorReply.answer), undefined);
 });
 
 t.test(
@@ -113,13 +114,13 @@ t.test(
   async (t) => {
     const hello = (identity: Identity, to = 1): Uint8Array =>
       Handshake.initiate(identity, to).hello;
-    t.ok(Handshake.answer(called, hello(caller)));
-    t.notOk(Handshake.answer(called, hello({ ...caller, cluster: Buffer.alloc(32, 'other') })));
-    t.notOk(Handshake.answer(called, hello(caller, 2)));
-    t.notOk(Handshake.answer(called, hello({ ...caller, registerCount: 128 })));
-    t.notOk(Handshake.answer(called, hello(third)), 'the orderer with the lower ID initiates');
-    t.notOk(Handshake.answer(called, hello({ ...caller, self: 1 })));
-    t.notOk(Handshake.answer(called, hello({ ...caller, self: 7 })), 'an unknown ID');
+    t.ok(answerHello(called, hello(caller)));
+    t.notOk(answerHello(called, hello({ ...caller, cluster: Buffer.alloc(32, 'other') })));
+    t.notOk(answerHello(called, hello(caller, 2)));
+    t.notOk(answerHello(called, hello({ ...caller, registerCount: 128 })));
+    t.notOk(answerHello(called, hello(third)), 'the orderer with the lower ID initiates');
+    t.notOk(answerHello(called, hello({ ...caller, self: 1 })));
+    t.notOk(answerHello(called, hello({ ...caller, self: 7 })), 'an unknown ID');
     t.equal(senderOf(called, encodeDialRequest(third, 1)), 2);
     t.equal(senderOf(called, encodeDialRequest(third, 0)), undefined);
   },
@@ -129,5 +130,5 @@ t.test('handshake: a public key of small order is rejected', async (t) => {
   const { hello } = Handshake.initiate(caller, 1);
   const weak = Buffer.from(hello);
   weak.fill(0, weak.length - 32);
-  t.equal(Handshake.answer(called, weak), undefined);
+  t.equal(answerHello(called, weak), undefined);
 });

@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import t from 'tap';
+import { HandshakeBudget } from '../../orderer/transport/handshake-budget.ts';
 import { splitAddress } from '../../orderer/transport/listen-addresses.ts';
 import { subscribe } from '../../orderer/transport/port-subscription.ts';
 import { rdmaTransport } from '../../orderer/transport/rdma-transport.ts';
@@ -108,4 +109,30 @@ t.test('shared port: the handshakes of one address leave room for those of other
   t.equal(await countHandedOver('127.0.0.3', cluster), 32);
   nowMs += 500;
   t.equal(await countHandedOver('127.0.0.2', cluster), 64);
+});
+
+t.test('shared port: channels with a slow key share one budget of handshakes', async (t) => {
+  const [address, clusters] = [loopbackAddress(), ['ab'.repeat(32), 'cd'.repeat(32)]];
+  const ports = new SharedPorts(undefined, new HandshakeBudget(20));
+  let handedOver = 0;
+  for (const cluster of clusters) {
+    const callbacks = {
+      onSocket: () => handedOver++,
+      onConnectionLost: (why: string) => t.fail(why),
+    };
+    t.teardown(
+      await subscribe(
+        ports.connectChannel(),
+        { cluster, listen: { address, isExact: true } },
+        callbacks,
+      ),
+    );
+  }
+  t.capture(Date, 'now', () => 0);
+  for (let attempt = 0; attempt < 40; attempt++) {
+    const socket = connect(splitAddress(address)).resume();
+    socket.write(Buffer.concat([Buffer.alloc(37), Buffer.from(clusters[attempt % 2]!, 'hex')]));
+    await once(socket, 'close');
+  }
+  t.equal(handedOver, 10);
 });

@@ -12,6 +12,7 @@ import type { Transport } from '../../orderer/transport/transport.ts';
 import { recordBytesMax, registerBytes, rings, tokenBytes } from '../../rdma-binding/interface.ts';
 import { encode, frameKinds, keyOf, RawPeer } from '../support/raw-tcp-peer.ts';
 import { RecordingReceiver } from '../support/recording-receiver.ts';
+import { createProof } from '../support/signing.ts';
 import { createTransportGroup } from '../support/transport-group.ts';
 
 type Member = { transport: Transport; recorder: RecordingReceiver };
@@ -45,7 +46,7 @@ async function connectRawPeer(t: Test): Promise<{ members: Member[]; raw: RawPee
   const { handshake, hello } = Handshake.initiate(identity, 1);
   raw.send({ kind: frameKinds.message, body: hello });
   const [answer] = await raw.next(frameKinds.message);
-  raw.send({ kind: frameKinds.message, body: handshake.createProof(answer!.body)! });
+  raw.send({ kind: frameKinds.message, body: createProof(identity, handshake, answer!.body)! });
   const keys = handshake.streamKeys();
   raw.protect(keys.sending, keys.receiving);
 

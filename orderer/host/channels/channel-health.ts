@@ -15,7 +15,7 @@ export type ChannelHealth = {
 /** A thread reports each second. After this time without a report, its last one no longer counts. */
 const silenceMsMax = 10_000;
 /** While one of these checks fails, a transaction that this orderer accepts cannot be ordered. */
-const orderingChecks = ['quorum', 'history', 'progress'];
+const orderingChecks = ['quorum', 'history', 'progress', 'key'];
 
 const failed = (observed: string, hint: string): Check[] => [
   { name: 'channel', pass: false, observed, hint },

@@ -34,6 +34,8 @@ export type RunContext<Setup, Event> = {
   readonly setup: () => Setup;
   /** Brings the connections of other orderers (`transport/shared-port.ts`). */
   readonly sharedPorts: MessagePort;
+  /** Leads to the device that has the key of this orderer, if there is one. */
+  readonly keyPort?: MessagePort | undefined;
   readonly log: Log;
   /** Aborts when the run is to end. */
   readonly signal: AbortSignal;
@@ -91,7 +93,7 @@ export type RunEvent<Event, Running> =
 
 export type RunStart<Setup> = Pick<
   RunContext<Setup, never>,
-  'name' | 'folder' | 'setup' | 'sharedPorts' | 'log'
+  'name' | 'folder' | 'setup' | 'sharedPorts' | 'keyPort' | 'log'
 > &
   Pick<ChannelHost, 'waitForOtherChannels'>;
 
@@ -192,6 +194,7 @@ export function runChannel<Setup, Event, Calls extends ChannelCalls>(
     for (const closePart of closers.reverse())
       await Promise.resolve().then(closePart).catch(onFatal);
     start.sharedPorts.close();
+    start.keyPort?.close();
     onEvent({ kind: 'closed' });
   }
 

@@ -29,7 +29,7 @@ function openInTurn<Result>(open: () => Promise<Result>): Promise<Result> {
 
 const waitForOtherChannels = () => Promise.all(newestOpenings);
 
-function serve({ kindUrl, name, folder, setup, hasDebugLog, port, sharedPorts }: RunRequest): void {
+function serve({ kindUrl, setup, hasDebugLog, port, ...start }: RunRequest): void {
   const send = (message: ToMain) => port.postMessage(message);
   const write = (entry: LogEntry): void => send({ kind: 'log', entry });
   const debug: Log['debug'] = (message, details) => write({ level: 'debug', message, ...details });
@@ -43,7 +43,7 @@ function serve({ kindUrl, name, folder, setup, hasDebugLog, port, sharedPorts }:
 
   const run = runChannel(
     kind,
-    { name, folder, setup: () => newestSetup, sharedPorts, log, waitForOtherChannels },
+    { ...start, setup: () => newestSetup, log, waitForOtherChannels },
     (event) => {
       if (event.kind === 'open') {
         const { port: api, calls: own, metrics } = event.channel;

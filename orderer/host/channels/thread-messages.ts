@@ -15,6 +15,7 @@ export type RunRequest = {
   readonly hasDebugLog: boolean;
   readonly port: MessagePort;
   readonly sharedPorts: MessagePort;
+  readonly keyPort: MessagePort | undefined;
 };
 
 export type ToThread =

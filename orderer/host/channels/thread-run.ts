@@ -25,7 +25,7 @@ export function runInThread<Event, Calls extends ChannelCalls>(
   start: ThreadStart & { readonly kindUrl: string },
   onEvent: (event: RunEvent<Event, RunningChannel<Calls>>) => void,
 ): ThreadRun {
-  const { kindUrl, name, folder, log, sharedPorts } = start;
+  const { kindUrl, name, folder, log, sharedPorts, keyPort } = start;
   const { port1: port, port2 } = new MessageChannel();
   const send = (message: ToThread) => port.postMessage(message);
   const stopping = new AbortController();
@@ -88,8 +88,9 @@ export function runInThread<Event, Calls extends ChannelCalls>(
     hasDebugLog: log.debug !== undefined,
     port: port2,
     sharedPorts,
+    keyPort,
   };
-  worker.postMessage(request, [port2, sharedPorts]);
+  worker.postMessage(request, [port2, sharedPorts, ...(keyPort ? [keyPort] : [])]);
   function close(): void {
     stop();
     send({ kind: 'close' });

@@ -5,6 +5,7 @@ import { generateSigner, nodeCrypto } from '../../../ledger/crypto/node.ts';
 import type { Message } from '../../../orderer/consensus/two-phase/message.ts';
 import { twoPhase } from '../../../orderer/consensus/two-phase/two-phase.ts';
 import { noopEquivocationDetector } from '../../support/noop-equivocation.ts';
+import { signMessage } from '../../support/signing.ts';
 import { digestOfText, genesisCertificate } from '../core-simulation/simulated-chain.ts';
 import { epochOf } from '../core-simulation/simulated-counters.ts';
 import { reportedFaults } from '../fixtures.ts';
@@ -126,22 +127,22 @@ t.test(
   async (t) => {
     const signers = Array.from({ length: config.n }, () => generateSigner('ed25519').signer);
     const keys = signers.map(({ publicKeyPem }) => nodeCrypto.publicKey(publicKeyPem)!);
-    const authenticatorOf = (replica: number, epoch = context.epoch) =>
+    const authenticatorOf = (epoch = context.epoch) =>
       twoPhase.createAuthenticator({
         context: { ...context, epoch },
         quorum: config.quorum,
-        signer: signers[replica]!,
         keys,
         epochStart: genesisCertificate,
         equivocationDetector: noopEquivocationDetector(),
       });
     const point = { sequence: 4, height: 2, tip: otherHead, state: otherHead };
     const checkpointOf = (replica: number, epoch?: Uint8Array) =>
-      authenticatorOf(replica, epoch).sign({ kind: 'checkpoint', ...point, proof: '' }) as Extract<
-        Message,
-        { kind: 'checkpoint' }
-      >;
-    const authenticator = authenticatorOf(1);
+      signMessage(authenticatorOf(epoch), signers[replica]!, {
+        kind: 'checkpoint',
+        ...point,
+        proof: '',
+      }) as Extract<Message, { kind: 'checkpoint' }>;
+    const authenticator = authenticatorOf();
     t.ok(authenticator.isAuthentic(0, checkpointOf(0)));
     t.notOk(authenticator.isAuthentic(2, checkpointOf(0)));
     t.notOk(authenticator.isAuthentic(0, checkpointOf(0, new Uint8Array(32))));

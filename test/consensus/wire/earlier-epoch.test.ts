@@ -23,6 +23,7 @@ import { proposalDigest } from '../../../orderer/consensus/shared/wire/proposals
 import type { Digest, Proposal, Reference } from '../../../orderer/consensus/types.ts';
 import { Keyring } from '../../simulation/keys.ts';
 import { noopEquivocationDetector } from '../../support/noop-equivocation.ts';
+import { signMessage } from '../../support/signing.ts';
 
 const n = 4;
 const replicas = [0, 1, 2, 3];
@@ -51,11 +52,10 @@ function authenticatorsOf(
   const context = contextOf(epoch);
   const certificate = { ...pointOf(from.sequence), signatures: [] };
   return signers.map(
-    (signer) =>
+    () =>
       new MessageAuthenticator({
         context,
         quorum: byzantineFaultModel(n).quorum,
-        signer,
         keys,
         epochStart: certificate,
         equivocationDetector: noopEquivocationDetector(),
@@ -72,10 +72,18 @@ function contextOf(epoch: number): CodecContext {
 function earlierViewChange(authenticators: readonly MessageAuthenticator[]): ViewChange {
   const point = pointOf(4);
   const signatures = [0, 1, 2].map((replica) => {
-    const { proof } = authenticators[replica]!.sign({ kind: 'checkpoint', ...point, proof: '' });
+    const { proof } = signMessage(authenticators[replica]!, signers[replica]!, {
+      kind: 'checkpoint',
+      ...point,
+      proof: '',
+    } as const);
     return { replica, proof };
   });
-  return authenticators[amnesiac]!.sign(emptyViewChange(amnesiac, { ...point, signatures }));
+  return signMessage(
+    authenticators[amnesiac]!,
+    signers[amnesiac]!,
+    emptyViewChange(amnesiac, { ...point, signatures }),
+  );
 }
 
 function emptyViewChange(from: number, checkpoint: ViewChange['checkpoint']): ViewChange {
@@ -190,7 +198,11 @@ class Cluster {
         const [reference] = effect.proposal.references;
         this.decided.set(id, `batch of ${reference?.origin}`);
       } else if (effect.kind === 'sign') {
-        const message: SignedMessage = this.authenticators[id]!.sign(effect.message);
+        const message: SignedMessage = signMessage(
+          this.authenticators[id]!,
+          signers[id]!,
+          effect.message,
+        );
         this.#execute(id, step(this.#cores[id]!, { kind: 'message', from: id, message }));
       }
     }
@@ -217,7 +229,11 @@ function firstDecisions(epoch: number): ReadonlySet<string | undefined> {
     correctViewChange = cluster.viewChangeOf(3);
   }
 
-  const own = authenticators[byzantine]!.sign(emptyViewChange(byzantine, start));
+  const own = signMessage(
+    authenticators[byzantine]!,
+    signers[byzantine]!,
+    emptyViewChange(byzantine, start),
+  );
   const evidence = [
     own,
     earlierViewChange(authenticatorsOf(1, { sequence: 0 })),
@@ -228,7 +244,10 @@ function firstDecisions(epoch: number): ReadonlySet<string | undefined> {
     digest: cluster.digestOf(message),
   }));
   const newView = { kind: 'new-view', view: 1, viewChanges, choices: [], proof: '' } as const;
-  for (const message of [authenticators[byzantine]!.sign(newView), ...evidence])
+  for (const message of [
+    signMessage(authenticators[byzantine]!, signers[byzantine]!, newView),
+    ...evidence,
+  ])
     cluster.deliver(byzantine, [2, 3], message);
   const references = [batchOf(3)];
   const proposal = { content: 'batches', sequence: 6, time: 0, references } as const;

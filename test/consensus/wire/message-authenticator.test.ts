@@ -4,6 +4,7 @@ import { generateSigner, nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { MessageAuthenticator } from '../../../orderer/consensus/pbft/wire/message-authenticator.ts';
 import type { CheckpointCertificate } from '../../../orderer/consensus/types.ts';
 import { noopEquivocationDetector } from '../../support/noop-equivocation.ts';
+import { signMessage } from '../../support/signing.ts';
 
 const signers = Array.from({ length: 4 }, () => generateSigner('ed25519').signer);
 const keys = signers.map(({ publicKeyPem }) => nodeCrypto.publicKey(publicKeyPem)!);
@@ -23,14 +24,17 @@ function certificate(): CheckpointCertificate {
     const authenticator = new MessageAuthenticator({
       context,
       quorum: 3,
-      signer,
       keys,
       epochStart: start,
       equivocationDetector: noopEquivocationDetector(),
     });
     return {
       replica,
-      proof: authenticator.sign({ kind: 'checkpoint', ...point, proof: '' }).proof,
+      proof: signMessage(authenticator, signer, {
+        kind: 'checkpoint',
+        ...point,
+        proof: '',
+      } as const).proof,
     };
   });
   return { ...point, signatures };
@@ -42,7 +46,6 @@ t.test(
     const authenticator = new MessageAuthenticator({
       context,
       quorum: 3,
-      signer: signers[3]!,
       keys,
       epochStart: start,
       equivocationDetector: noopEquivocationDetector(),
@@ -60,7 +63,6 @@ t.test(
     const authenticator = new MessageAuthenticator({
       context,
       quorum: 3,
-      signer: signers[3]!,
       keys,
       epochStart: start,
       equivocationDetector: noopEquivocationDetector(),

@@ -9,6 +9,7 @@ import type { Signer } from '../../../ledger/crypto-interface.ts';
 import type { Authenticator, Tagged, Vote } from '../../../orderer/consensus/interface.ts';
 import type { Attestation } from '../../../orderer/consensus/types.ts';
 import type { PeerId } from '../../../orderer/transport/transport.ts';
+import { signMessage } from '../../support/signing.ts';
 import type { AttackSetup, WireMessage } from '../byzantine/interceptor.ts';
 import type { SimulatedProtocol } from '../simulated-protocol.ts';
 import { counterCalls } from './counter-calls.ts';
@@ -53,7 +54,7 @@ export class WireCodec {
     protocol: SimulatedProtocol,
     signerAt: (position: PeerId) => Signer | undefined,
   ) {
-    const { epoch, context, signer } = setup;
+    const { epoch, context } = setup;
     const stageKinds = Object.entries(stageFrames).map(([name, { kind }]) => [name, kind] as const);
     this.self = epoch.config.consenters.findIndex(({ id }) => id === setup.self + 1);
     this.setup = setup;
@@ -63,7 +64,6 @@ export class WireCodec {
     this.#frameNames = new Map([...this.#frameKinds].map(([name, kind]) => [kind, name]));
     this.#authenticator = epoch.protocol.createAuthenticator({
       context,
-      signer,
       quorum: epoch.config.faultModel.quorum,
       keys: [],
       epochStart: { sequence: 0, height: 0, tip: '', state: '', signatures: [] },
@@ -138,7 +138,8 @@ export class WireCodec {
   }
 
   #sign(kind: string, fields: Fields): Fields {
-    if ('proof' in fields) return this.#authenticator.sign(fields as Tagged);
+    if ('proof' in fields)
+      return signMessage(this.#authenticator, this.setup.signer, fields as Tagged);
     if (kind === 'push' || kind === 'payloadResponse') {
       const batch = fields as BatchFields;
       // The transport shows who has pushed a batch, so that of another origin is sent as an own one.

@@ -1,4 +1,6 @@
 /** The shipped codec and authenticator of a protocol, so that a core gets only what an orderer would pass to it. */
+
+import type { Signer } from '../../../ledger/crypto-interface.ts';
 import type { FaultModel } from '../../../ledger/fault-model.ts';
 import type {
   Authenticator,
@@ -8,6 +10,7 @@ import type {
   Vote,
 } from '../../../orderer/consensus/interface.ts';
 import { genesisCertificate } from '../../consensus/core-simulation/simulated-chain.ts';
+import { signMessage } from '../../support/signing.ts';
 import { unlessUnencodable } from '../adversary/wire-codec.ts';
 import { Keyring } from '../keys.ts';
 import type { Forgery } from './lie.ts';
@@ -17,6 +20,7 @@ export class CoreWire {
   readonly #context: CodecContext;
   /** By replica. */
   readonly #authenticators: readonly Authenticator<Tagged>[];
+  readonly #signers: readonly Signer[];
 
   constructor(protocol: Protocol, context: CodecContext, { n, quorum }: FaultModel) {
     const keyring = new Keyring();
@@ -30,13 +34,12 @@ export class CoreWire {
     };
     this.#protocol = protocol;
     this.#context = context;
-    this.#authenticators = signers.map((signer) =>
-      protocol.createAuthenticator({ ...common, signer }),
-    );
+    this.#authenticators = signers.map(() => protocol.createAuthenticator(common));
+    this.#signers = signers;
   }
 
   sign(signer: number, message: Tagged): Tagged {
-    return this.#authenticators[signer]!.sign(message);
+    return signMessage(this.#authenticators[signer]!, this.#signers[signer]!, message);
   }
 
   /** The message as its receiver decodes it. Undefined if it is malformed, or has an invalid signature. */

@@ -1,9 +1,8 @@
 /**
- * Signs and verifies the messages that must convince third parties: checkpoints, view-changes and
+ * Authenticates the messages that must convince third parties: checkpoints, view-changes and
  * new-views (protocol.md §1). All other messages are authenticated by the transport only.
  */
 
-import { toHex } from '../../../encoding/bytes.ts';
 import type { Authenticator, AuthenticatorDependencies } from '../../interface.ts';
 import { CheckpointAuthenticator } from '../../shared/wire/checkpoint-authenticator.ts';
 import type { CheckpointCertificate, ReplicaId } from '../../types.ts';
@@ -19,9 +18,8 @@ export class MessageAuthenticator implements Authenticator<Message> {
     this.#checkpoints = new CheckpointAuthenticator(dependencies);
   }
 
-  sign<M extends Message>(message: M): M {
-    const { context, signer } = this.#dependencies;
-    return { ...message, proof: toHex(signer.sign(signedBody(context, message as SignedMessage))) };
+  signedBytes(message: Message): Uint8Array {
+    return signedBody(this.#dependencies.context, message as SignedMessage);
   }
 
   countSignatures(message: Message): number {

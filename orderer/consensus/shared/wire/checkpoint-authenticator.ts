@@ -1,4 +1,4 @@
-/** Signs and verifies checkpoints, and verifies their certificates (pbft/protocol.md §1). */
+/** Authenticates checkpoints, and verifies their certificates (pbft/protocol.md §1). */
 
 import { fromHex, toHex } from '../../../encoding/bytes.ts';
 import type { Authenticator, AuthenticatorDependencies } from '../../interface.ts';
@@ -29,8 +29,8 @@ export class CheckpointAuthenticator implements Authenticator<SharedMessage> {
     this.#verified = dependencies.keys.map(() => []);
   }
 
-  sign(message: Checkpoint): Checkpoint {
-    return { ...message, proof: toHex(this.#dependencies.signer.sign(this.#signedBytes(message))) };
+  signedBytes(message: Checkpoint): Uint8Array {
+    return this.#signedBytes(message);
   }
 
   countSignatures(message: SharedMessage): number {
