@@ -5,8 +5,10 @@
 import { MetricRegistry } from '../orderer/host/operations/metric-registry.ts';
 import { runProcess } from '../orderer/host/process.ts';
 import { describeError, LogOutput } from '../orderer/observability/log-output.ts';
+import { HandshakeBudget } from '../orderer/transport/handshake-budget.ts';
 import { SharedPorts } from '../orderer/transport/shared-port.ts';
 import { openRegistrar } from './channels/registrar.ts';
+import { handshakesPerHeartbeatMax } from './hsm/shares.ts';
 import { createLogs } from './operations/log.ts';
 import { createLogFormat, type LogFormat } from './operations/log-format.ts';
 import { LogLevels } from './operations/log-levels.ts';
@@ -36,10 +38,12 @@ function start() {
   const version = readVersion();
   const settings = loadOrdererSettings(process.env);
   log({ level: 'info', message: 'starting', settings: settings.file, ...version });
+  const handshakes = settings.token && new HandshakeBudget(handshakesPerHeartbeatMax);
   const starting = startOrderer({
     settings,
     readSettings: (previous) => readOrdererSettings(settings.file, process.env, previous).host,
-    openChannels: (options) => openRegistrar({ ...options, ports: new SharedPorts() }),
+    openChannels: (options) =>
+      openRegistrar({ ...options, ports: new SharedPorts(undefined, handshakes) }),
     logs,
     levels,
     metrics,

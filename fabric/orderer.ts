@@ -11,10 +11,12 @@ import { MetricRegistry } from '../orderer/host/operations/metric-registry.ts';
 import type { RunningOrderer } from '../orderer/host/process.ts';
 import type { Log } from '../orderer/observability/log.ts';
 import { type HostSettings, isLoopback } from '../orderer/settings/host-settings.ts';
+import { SettingsError } from '../orderer/settings/settings-reader.ts';
 import type { Channel, Registrar } from './channels/channel.ts';
 import { submitConfigUpdate } from './channels/config-update.ts';
 import type { FabricRegistrar, RegistrarOptions } from './channels/registrar.ts';
 import { GrpcServer } from './grpc/server.ts';
+import { Token } from './hsm/token.ts';
 import { fabricMetrics } from './operations/channel-metrics.ts';
 import type { LogLevels } from './operations/log-levels.ts';
 import { addCollectionCount, addVersionMetric } from './operations/process-metrics.ts';
@@ -102,9 +104,13 @@ async function open(
   /** Set when all servers listen. */
   let serving: OrdererChannels | undefined;
   let listResuming = (): readonly Channel[] => [];
-  const credentials = openCredentials(host, settings, () => serving, log);
+  const token = settings.token && new Token(settings.token, logs('bccsp_p11'));
+  closers.push(() => token?.close());
+  const credentials = openCredentials(host, settings, () => serving, log, token);
   closers.push(credentials.close);
   const { identity } = credentials;
+  const keyProblem = await token?.findProblem(identity.signer.publicKeyPem);
+  if (keyProblem !== undefined) throw new SettingsError(keyProblem);
   /** As in Fabric, `0.0.0.0` stands for all addresses of the machine, IPv6 included. */
   const listenAt = (server: Server, { host, port }: Address, key: string) =>
     listen(server, { host: host === '0.0.0.0' ? '' : host, port }, key, log);
@@ -133,6 +139,7 @@ async function open(
     honoursBatchTimeout: settings.honoursBatchTimeout,
     hasExpirationChecks: general.hasExpirationChecks,
     identity,
+    token,
     clientTls: credentials.clientTls,
     onResuming: (list) => (listResuming = list),
     log: logs('orderer.consensus'),

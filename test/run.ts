@@ -59,6 +59,7 @@ const longTests = [
   'cluster/fabric',
   'cluster/fabric-envelopes',
   'cluster/fabric-fault-models',
+  'cluster/fabric-hsm',
   'cluster/fabric-restart',
   'cluster/fault-models',
   'cluster/four-hosts',

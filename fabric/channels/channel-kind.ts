@@ -14,6 +14,7 @@ import { oneOfMany } from '../../orderer/host/channels/open-storage.ts';
 import type { ClusterReport } from '../../orderer/observability/consensus-reporter.ts';
 import type { HostSettings } from '../../orderer/settings/host-settings.ts';
 import { transportOpener } from '../../orderer/transport/open-transport.ts';
+import { RemoteToken } from '../hsm/token-port.ts';
 import { holdByLoad, holdForBatchTimeout } from './batch-hold.ts';
 import { journalOwner, readGenesisBlock, readJoinBlock } from './channel-folder.ts';
 import { createClientRules } from './client-rules.ts';
@@ -22,7 +23,7 @@ import { copyChain } from './onboarding.ts';
 import { OrderQueue } from './order-queue.ts';
 import { OtherOrderers } from './other-orderers.ts';
 import { type Credentials, OwnCredentials } from './own-credentials.ts';
-import { copyForPeers } from './peer-signature.ts';
+import { copyAllForPeers } from './peer-signature.ts';
 import { toOrderCall } from './pending-orders.ts';
 import { raftIds } from './raft-ids.ts';
 import { createRestartSteps } from './restart-steps.ts';
@@ -61,8 +62,9 @@ type Context = RunContext<FabricSetup, FabricEvent>;
 const idleTimeoutMs = 2_000;
 
 export async function openKind(context: Context) {
-  const { folder, setup, emit } = context;
-  const credentials = new OwnCredentials(() => setup().credentials);
+  const { folder, setup, emit, keyPort } = context;
+  const token = keyPort && new RemoteToken(keyPort);
+  const credentials = new OwnCredentials(() => setup().credentials, token);
   const joinBlock = await readJoinBlock(folder);
   const others = new OtherOrderers(joinBlock ?? (await readGenesisBlock(folder)), credentials);
   if (joinBlock !== undefined) await onboard(context, joinBlock, others, credentials);
@@ -182,7 +184,7 @@ function createCalls(opened: ApiDependencies, credentials: OwnCredentials) {
     confirmedHeight: async () => ((await confirmNewestBlocks(port)) ? port.height : undefined),
     async blocksForPeers(from: number, countMax: number, bytesMax: number): Promise<Uint8Array[]> {
       const blocks = await opened.store.blocks(from, countMax, bytesMax);
-      return blocks.map((block) => copyForPeers(block, credentials.newest.identity));
+      return copyAllForPeers(blocks, credentials.newest.identity);
     },
     ...createRestartSteps(opened),
   };

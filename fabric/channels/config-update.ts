@@ -10,7 +10,8 @@ import { proposeUpdate, wrapConfig } from '../../ledger/fabric/update.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { findWrappedHazard } from '../../ledger/updates/proposed-update.ts';
 import type { Log } from '../../orderer/observability/log.ts';
-import type { LocalIdentity } from '../settings/local-msp.ts';
+import { cannotSign, withSignatures } from '../../orderer/signing/orderer-signer.ts';
+import type { OrdererIdentity } from '../settings/local-msp.ts';
 import { type Channel, isLeaderless, isRaft, type OrderResult } from './channel.ts';
 import {
   checkEnvelope,
@@ -52,14 +53,14 @@ type Update = UpdateOptions & {
   readonly envelope: Envelope;
   /** The envelope in its canonical form. */
   readonly bytes: Uint8Array;
-  readonly identity: LocalIdentity;
+  readonly identity: OrdererIdentity;
 };
 
 /** `bytes`: an envelope of type CONFIG_UPDATE for this channel. The result has Fabric's texts. */
 export async function submitConfigUpdate(
   channel: Channel,
   bytes: Uint8Array,
-  identity: LocalIdentity,
+  identity: OrdererIdentity,
   options: UpdateOptions,
 ): Promise<SubmissionResult> {
   const envelope = readEnvelope(bytes);
@@ -155,7 +156,7 @@ async function orderUpdate(options: Update): Promise<Attempt> {
   const proposal = proposeUpdate(options.crypto, config, lastUpdate);
   if (proposal.kind === 'rejected') return { status: proposal.status, info: proposal.why };
   if (isLeaderless(channel)) return noLeader;
-  const configEnvelope = wrapConfig({
+  const content = {
     channel: channel.name,
     config: proposal.config,
     lastUpdate,
@@ -163,8 +164,14 @@ async function orderUpdate(options: Update): Promise<Attempt> {
     timestampMs: options.nowMs,
     nonce: randomBytes(nonceBytes),
     creator: serializedIdentity(identity.mspId, identity.certificate),
-    signer: identity.signer,
-  });
+  };
+  // A renewal changes the members of the identity.
+  const { signer } = identity;
+  const configEnvelope = await withSignatures(
+    (toSigner) => wrapConfig({ ...content, signer: toSigner(signer) }),
+    'request',
+  );
+  if (configEnvelope === undefined) return { status: 503, info: cannotSign };
   const wrapped = readEnvelope(configEnvelope);
   const final = wrapped && applyFilters(channel, wrapped, options);
   if (final !== undefined) return { ...final, info: `${prefix} final checks: ${final.info}` };

@@ -9,7 +9,9 @@ import { concat, FieldReader, getBytes, getUint, uintField } from '../../ledger/
 import { proto } from '../../ledger/protobuf-fields.ts';
 import type { BlockHeader } from '../../ledger/types.ts';
 import type { RemoteChain } from '../../orderer/reconfiguration/chain-follower.ts';
-import type { LocalIdentity } from '../settings/local-msp.ts';
+import { randomNonce } from '../../orderer/runtime/nonces.ts';
+import { cannotSign, type Purpose, withSignatures } from '../../orderer/signing/orderer-signer.ts';
+import type { OrdererIdentity } from '../settings/local-msp.ts';
 import type { ClientTls } from '../settings/tls-files.ts';
 import { signEnvelope } from './own-envelope.ts';
 import { restoreCertificate } from './peer-signature.ts';
@@ -21,7 +23,7 @@ export type DeliverClientOptions = {
   readonly address: string;
   readonly channel: string;
   /** Signs the requests. Its organisation must be a reader of the channel. */
-  readonly identity: LocalIdentity;
+  readonly identity: OrdererIdentity;
   /** Undefined: without TLS. */
   readonly tls: ClientTls | undefined;
   /** True for a peer, which has the same service under another name. */
@@ -68,7 +70,14 @@ export class DeliverClient implements RemoteChain {
   /** An orderer denies a block, unless asked with best effort, only when it has all certified ones. */
   async confirmedHeight(): Promise<number> {
     const range = [Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER] as const;
-    const status = await this.#seek(range, failIfNotReady, confirmationTimeoutMs, () => false);
+    // Any reader of a follower can cause this question.
+    const status = await this.#seek(
+      range,
+      failIfNotReady,
+      confirmationTimeoutMs,
+      () => false,
+      'claim',
+    );
     if (status !== 404) throw new Error(`${this.name} has not confirmed its height`);
     return this.height(-1);
   }
@@ -142,21 +151,31 @@ export class DeliverClient implements RemoteChain {
    * Calls `onBlock` with each block of a range until it returns false, or the orderer has no more.
    * Resolves to the status, if the orderer has sent one. Rejects if it refuses the request.
    */
-  #seek(
+  async #seek(
     [start, stop]: readonly [SeekBound, SeekBound],
     options: Uint8Array,
     timeoutMs: number,
     onBlock: (block: Uint8Array) => boolean,
+    purpose: Purpose = 'request',
   ): Promise<number | undefined> {
-    if (this.#isClosed) return Promise.reject(new Error(`${this.name}: the client is closed`));
     const { channel, identity, isPeer } = this.#options;
     const { client, certificateHash, retire } = this.#connection;
-    const request = signEnvelope(identity, {
+    const headers = {
       type: headerTypes.deliverSeekInfo,
       channel,
       tlsCertificateHash: certificateHash,
       data: concat([encodeSeekRange(start, stop), options]),
-    });
+      timestampMs: Date.now(),
+      nonce: randomNonce(24),
+    };
+    const sign = () =>
+      withSignatures(
+        (toSigner) => signEnvelope({ ...identity, signer: toSigner(identity.signer) }, headers),
+        purpose,
+      );
+    const request = this.#isClosed ? undefined : await sign();
+    if (this.#isClosed) throw new Error(`${this.name}: the client is closed`);
+    if (request === undefined) throw new Error(`${this.name} was not asked: ${cannotSign}`);
     const path = isPeer ? paths.peer : paths.orderer;
     const call = client.makeBidiStreamRequest(path, raw, (message) => message, {
       deadline: Date.now() + timeoutMs,

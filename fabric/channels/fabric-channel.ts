@@ -17,6 +17,7 @@ import {
   type HostedChannelOptions,
 } from '../../orderer/host/channels/hosted-channel.ts';
 import type { Log } from '../../orderer/observability/log.ts';
+import type { Token } from '../hsm/token.ts';
 import type { Channel, OnOrderResult, OrderResult } from './channel.ts';
 import type { FabricCalls, FabricEvent } from './channel-kind.ts';
 import { ClusterLog } from './cluster-log.ts';
@@ -29,6 +30,8 @@ import { SpareCopies } from './spare-copies.ts';
 export type CommonOptions = {
   /** A channel refuses envelopes when it could order none for this long. Default: never. */
   readonly standstillMs?: number;
+  /** The HSM that has the key of the identity, if there is one. */
+  readonly token?: Token | undefined;
   readonly log: Log;
   /** The logs of Fabric's components. Default: `log`. */
   readonly logs?: (component: string) => Log;
@@ -151,6 +154,8 @@ export class FabricChannel implements Channel {
   /** Why the channel takes no envelope now; undefined if it does. */
   #findObstacle(): string | undefined {
     if (this.status !== 'active') return `channel ${this.name} is not running`;
+    if (this.#options.token?.problem !== undefined)
+      return 'the HSM of this orderer cannot sign: use another orderer';
     if (this.hosted.health.blockedMs < (this.#options.standstillMs ?? Infinity)) return undefined;
     return `channel ${this.name} cannot order: /readyz at the operations port names the cause`;
   }

@@ -4,7 +4,8 @@
  * keep no copy. Without a quorum of the listed keys, no update could ever list the new ones.
  *
  * The file has each certificate in PEM, followed by its key in encrypted PKCS #8. The passphrase is derived
- * from the key of the orderer's identity, so that a copy of the ledger reveals no key.
+ * from the key of the orderer's identity, so that a copy of the ledger reveals no key. An HSM yields no such
+ * secret, and a passphrase from its PIN would let that PIN be guessed. So no keys are kept with an HSM.
  */
 import { createHmac, createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
@@ -19,8 +20,11 @@ import type { Credentials } from './own-credentials.ts';
 /** In the folder of all channels. No channel can have this name. */
 export const keptKeysFile = '_tls-keys.pem';
 
+export const canKeepKeys = ({ identity, clientTls }: Credentials): boolean =>
+  clientTls !== undefined && identity.privateKey !== undefined;
+
 function passphraseOf({ identity }: Credentials): string {
-  const secret = Buffer.from(identity.privateKey.export({ format: 'jwk' }).d!, 'base64url');
+  const secret = Buffer.from(identity.privateKey!.export({ format: 'jwk' }).d!, 'base64url');
   return createHmac('sha256', secret).update('verbatim kept TLS keys').digest('hex');
 }
 
@@ -42,7 +46,7 @@ export function writeKeptKeys(folder: string, all: readonly Credentials[]): Prom
  */
 export async function readKeptKeys(folder: string, current: Credentials): Promise<Credentials[]> {
   const [file, { clientTls }] = [join(folder, keptKeysFile), current];
-  if (clientTls === undefined || !existsSync(file)) return [];
+  if (clientTls === undefined || !canKeepKeys(current) || !existsSync(file)) return [];
   const own = new X509Certificate(clientTls.certificate);
   return parseEntries(await readFile(file, 'utf8'), current).flatMap((entry) => {
     if (entry === undefined || own.checkPrivateKey(entry.key)) return [];
@@ -72,6 +76,8 @@ export function checkKeptKeys(
 ): Damage[] {
   const subject = join(folder, keptKeysFile);
   if (written === undefined && !existsSync(subject)) return [];
+  // The file is from the time before the key was moved to an HSM, and cannot be decrypted.
+  if (current.identity.privateKey === undefined) return [];
   const entries = parseEntries(attempt(() => readFileSync(subject, 'utf8')) ?? '', current);
   const isKept = ({ clientTls }: Credentials): boolean =>
     !clientTls ||

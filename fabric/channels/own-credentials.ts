@@ -5,15 +5,16 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { attempt } from '../../base/attempt.ts';
 import { identitySignerFromKey, signerFromKey } from '../../ledger/crypto/node.ts';
-import type { Signer } from '../../ledger/crypto-interface.ts';
 import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
 import { findMissingNames } from '../../orderer/files/certificate-check.ts';
-import type { LocalIdentity } from '../settings/local-msp.ts';
+import type { OrdererSigner } from '../../orderer/signing/orderer-signer.ts';
+import { type KeyDevice, signerInDevice } from '../hsm/key-device.ts';
+import type { OrdererIdentity } from '../settings/local-msp.ts';
 import type { ClientTls } from '../settings/tls-files.ts';
 
 /** An identity in a form that can be sent to a thread. */
-export type SentIdentity = Omit<LocalIdentity, 'signer'>;
+export type SentIdentity = Omit<OrdererIdentity, 'signer'>;
 
 /** What this orderer presents to others. */
 export type Credentials<Identity = SentIdentity> = {
@@ -65,16 +66,20 @@ export function isNamed(
 /** For the thread of a channel. */
 export class OwnCredentials {
   readonly #read: () => readonly Credentials[];
-  readonly #withSigners: Credentials<LocalIdentity>[] = [];
+  readonly #device: KeyDevice | undefined;
+  readonly #withSigners: Credentials<OrdererIdentity>[] = [];
 
-  /** `read` returns a list that only grows, the newest last. */
-  constructor(read: () => readonly Credentials[]) {
+  /** `read` returns a list that only grows, the newest last. `device` has the keys that the identities lack. */
+  constructor(read: () => readonly Credentials[], device?: KeyDevice) {
+    this.#device = device;
     this.#read = read;
   }
 
-  get #all(): readonly Credentials<LocalIdentity>[] {
+  get #all(): readonly Credentials<OrdererIdentity>[] {
     for (const { identity, clientTls } of this.#read().slice(this.#withSigners.length)) {
-      const signer = identitySignerFromKey(identity.privateKey);
+      const signer = identity.privateKey
+        ? identitySignerFromKey(identity.privateKey)
+        : signerInDevice(new X509Certificate(identity.certificate), this.#device);
       this.#withSigners.push({ identity: { ...identity, signer }, clientTls });
     }
     return this.#withSigners;
@@ -82,17 +87,31 @@ export class OwnCredentials {
 
   readonly isSelf = (consenter: Listed): boolean => this.signerOf(consenter) !== undefined;
 
-  get newest(): Credentials<LocalIdentity> {
-    return this.#all.at(-1) as Credentials<LocalIdentity>;
+  get newest(): Credentials<OrdererIdentity> {
+    return this.#all.at(-1) as Credentials<OrdererIdentity>;
   }
 
   /** Undefined if the consenter is another orderer. */
-  signerOf(consenter: Listed): Signer | undefined {
+  signerOf(consenter: Listed): OrdererSigner | undefined {
     for (const { identity, clientTls } of this.#all) {
       if (hasKeyOf(consenter, identity)) return identity.signer;
-      if (clientTls && hasKeyOf(consenter, clientTls))
-        return signerFromKey(createPrivateKey(clientTls.privateKey));
+      if (clientTls && hasKeyOf(consenter, clientTls)) return this.#tlsSigner(clientTls);
     }
     return undefined;
+  }
+
+  /** A TLS key is always a file. But peers get no block without the identity, so it votes only while that can sign. */
+  #tlsSigner({ privateKey }: ClientTls): OrdererSigner {
+    const signer = signerFromKey(createPrivateKey(privateKey));
+    if (this.#device === undefined) return signer;
+    const findProblem = () => this.newest.identity.signer.device?.problem;
+    return {
+      ...signer,
+      device: {
+        get problem() {
+          return findProblem();
+        },
+      },
+    };
   }
 }

@@ -5,7 +5,7 @@ import type { LocalIdentity } from '../settings/local-msp.ts';
 
 /** By default, the envelope has the present time and a new nonce. */
 export function signEnvelope(
-  { mspId, certificate, signer }: LocalIdentity,
+  { mspId, certificate, signer }: Omit<LocalIdentity, 'privateKey'>,
   headers: Pick<PayloadFields, 'type' | 'channel' | 'data'> & Partial<PayloadFields>,
 ): Uint8Array {
   const creator = serializedIdentity(mspId, certificate);

@@ -17,21 +17,49 @@ import { serializedIdentity } from '../../ledger/envelope.ts';
 import { bytesField, concat, getBytes, messageField } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import type { BlockSignature } from '../../ledger/types.ts';
-import type { LocalIdentity } from '../settings/local-msp.ts';
+import { withSignatures } from '../../orderer/signing/orderer-signer.ts';
+import type { OrdererIdentity } from '../settings/local-msp.ts';
 
 /** A field of common.Metadata with the signatures of the quorum. Peers ignore it. */
 const certificateField = 1001;
 
-/** A copy of a stored block that peers accept. */
-export function copyForPeers(block: Uint8Array, identity: LocalIdentity): Uint8Array {
+/** A device signs this many blocks of one read at a time, so that a peer that copies the chain holds up no other. */
+const signedTogetherMax = 4;
+
+/** Copies of stored blocks that peers accept. They end before the first one that the key could not sign. */
+export async function copyAllForPeers(
+  blocks: readonly Uint8Array[],
+  identity: OrdererIdentity,
+): Promise<Uint8Array[]> {
+  const copies: Uint8Array[] = [];
+  while (copies.length < blocks.length) {
+    const group = blocks.slice(copies.length, copies.length + signedTogetherMax);
+    for (const copy of await Promise.all(group.map((block) => copyForPeers(block, identity)))) {
+      if (copy === undefined) return copies;
+      copies.push(copy);
+    }
+  }
+  return copies;
+}
+
+/** Undefined if the key cannot sign now. */
+export async function copyForPeers(
+  block: Uint8Array,
+  identity: OrdererIdentity,
+): Promise<Uint8Array | undefined> {
   const parsed = parseRawDataBlock(block);
   const certificate = parsed && parseCertificate(parsed.metadata);
   if (!certificate?.signatures.some(hasTlsSigner)) return Uint8Array.from(block);
   const { header, metadata } = parsed as RawDataBlock;
-  const { mspId, certificate: pem, signer } = identity;
-  const name = { id: 0, creator: serializedIdentity(mspId, pem) };
   const { value } = certificate;
-  const signed = signBlock({ ...name, signer }, randomBytes(24), value, headerDer(header));
+  const name = { id: 0, creator: serializedIdentity(identity.mspId, identity.certificate) };
+  const nonce = randomBytes(24);
+  const signed = await withSignatures(
+    (toSigner) =>
+      signBlock({ ...name, signer: toSigner(identity.signer) }, nonce, value, headerDer(header)),
+    'request',
+  );
+  if (signed === undefined) return undefined;
   const signature = messageField(
     proto.Metadata.signatures,
     bytesField(proto.MetadataSignature.signatureHeader, signed.identifierHeader),
@@ -46,7 +74,7 @@ export function copyForPeers(block: Uint8Array, identity: LocalIdentity): Uint8A
   return replaceMetadata(block, metadata, [first, ...others]);
 }
 
-/** The block as the orderers store it, from one that `copyForPeers` returned. */
+/** The block as the orderers store it, from a copy for peers. */
 export function restoreCertificate(block: Uint8Array): Uint8Array {
   const { metadata = [] } = parseRawDataBlock(block) ?? {};
   const [first, ...others] = metadata;

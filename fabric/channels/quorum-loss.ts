@@ -13,7 +13,7 @@ import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import { hasConsenterIdentities } from '../../ledger/fabric/raft.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
-import type { LocalIdentity } from '../settings/local-msp.ts';
+import type { OrdererIdentity } from '../settings/local-msp.ts';
 import { type Channel, isRaft } from './channel.ts';
 
 const connectTimeoutMs = 2_000;
@@ -79,7 +79,7 @@ export async function findQuorumLoss(
 export function findIdentityMismatch(
   { config, consenters }: Pick<Channel, 'config' | 'consenters'>,
   next: FabricConfig,
-  { certificate }: LocalIdentity,
+  { certificate }: OrdererIdentity,
 ): string | undefined {
   if (hasConsenterIdentities(config) || !hasConsenterIdentities(next)) return undefined;
   const own = compareConsenters(config, next).find(

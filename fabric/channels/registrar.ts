@@ -17,7 +17,8 @@ import { ChannelThreads } from '../../orderer/host/channels/channel-threads.ts';
 import { describeError } from '../../orderer/observability/log-output.ts';
 import type { HostSettings } from '../../orderer/settings/host-settings.ts';
 import type { SharedPorts } from '../../orderer/transport/shared-port.ts';
-import type { LocalIdentity } from '../settings/local-msp.ts';
+import { openTokenPort } from '../hsm/token-port.ts';
+import type { OrdererIdentity } from '../settings/local-msp.ts';
 import type { Channel, Registrar } from './channel.ts';
 import {
   createChannelFolder,
@@ -27,10 +28,10 @@ import {
 } from './channel-folder.ts';
 import type { FabricSetup } from './channel-kind.ts';
 import { type CommonOptions, FabricChannel } from './fabric-channel.ts';
-import { checkKeptKeys, readKeptKeys, writeKeptKeys } from './kept-keys.ts';
+import { canKeepKeys, checkKeptKeys, readKeptKeys, writeKeptKeys } from './kept-keys.ts';
 import { type Credentials, isListed } from './own-credentials.ts';
 
-export type RegistrarOptions = Credentials<LocalIdentity> &
+export type RegistrarOptions = Credentials<OrdererIdentity> &
   CommonOptions &
   Partial<Pick<FabricSetup, 'honoursBatchTimeout' | 'hasExpirationChecks'>> & {
     /** Holds a folder for each channel. */
@@ -130,14 +131,17 @@ export class FabricRegistrar implements Registrar {
   }
 
   #createChannel(name: string, config: FabricConfig | undefined): FabricChannel {
-    const { log, ports } = this.#options;
+    const { log, ports, token } = this.#options;
     const folder = join(this.#options.folder, name);
     const start = { name, folder, setup: () => this.#setup, log };
     return new FabricChannel({
       ...this.#options,
       name,
       run: (onEvent) =>
-        this.#threads.run({ ...start, sharedPorts: ports.connectChannel() }, onEvent),
+        this.#threads.run(
+          { ...start, sharedPorts: ports.connectChannel(), keyPort: token && openTokenPort(token) },
+          onEvent,
+        ),
       config,
       credentials: this.#setup.credentials,
       onChange: () => this.#registry.notify(),
@@ -165,7 +169,7 @@ export class FabricRegistrar implements Registrar {
   }
 
   /** Adds renewed credentials. The previous ones stay valid in configs that list them. */
-  async addCredentials(credentials: Credentials<LocalIdentity>): Promise<void> {
+  async addCredentials(credentials: Credentials<OrdererIdentity>): Promise<void> {
     const renewed = sent(credentials);
     if (isDeepStrictEqual(renewed, this.#setup.credentials.at(-1))) return;
     this.#setup = { ...this.#setup, credentials: [...this.#setup.credentials, renewed] };
@@ -183,8 +187,11 @@ export class FabricRegistrar implements Registrar {
       const remedy = 'list the new certificates with `verbatim fabric orderer replace`';
       log({ level: 'warn', message, channel, remedy });
     }
-    const hasTls = credentials.at(-1)!.clientTls !== undefined;
-    if (!hasTls || channels.every(({ config }) => hasConsenterIdentities(config))) return;
+    if (
+      !canKeepKeys(credentials.at(-1)!) ||
+      channels.every(({ config }) => hasConsenterIdentities(config))
+    )
+      return;
     const areConfigsKnown = this.joined.every(({ status }) => status === 'active');
     const newest = credentials.slice(-(areConfigsKnown ? unlistedKeysMax : unknownKeysMax));
     const needed = credentials.filter(
@@ -217,7 +224,7 @@ export class FabricRegistrar implements Registrar {
 }
 
 /** In a form that can be sent to a thread. */
-function sent({ identity, clientTls }: Credentials<LocalIdentity>): Credentials {
+function sent({ identity, clientTls }: Credentials<OrdererIdentity>): Credentials {
   const { mspId, certificate, privateKey } = identity;
   return { identity: { mspId, certificate, privateKey }, clientTls };
 }

@@ -4,7 +4,7 @@ import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { MetricRegistry } from '../../orderer/host/operations/metric-registry.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import type { Registrar } from '../channels/channel.ts';
-import type { LocalIdentity } from '../settings/local-msp.ts';
+import type { OrdererIdentity } from '../settings/local-msp.ts';
 import type { OrdererSettings } from '../settings/orderer-settings.ts';
 import type { TlsFiles } from '../settings/tls-files.ts';
 import type { CallCounts } from './http2/call-limit.ts';
@@ -46,7 +46,7 @@ export const defaultLimits: GrpcLimits = {
 export type GrpcServerOptions = {
   readonly registrar: Registrar;
   /** Signs configs. */
-  readonly identity: LocalIdentity;
+  readonly identity: OrdererIdentity;
   readonly crypto: Crypto;
   /** Returns the same object until the files change. Undefined: without TLS. */
   readonly getTls: (() => TlsFiles) | undefined;

@@ -6,9 +6,11 @@ import { identitySignerFromKey, nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { readMsp } from '../../ledger/fabric/msp/msp.ts';
 import { inSetting, SettingsError } from '../../orderer/settings/settings-reader.ts';
+import type { OrdererSigner } from '../../orderer/signing/orderer-signer.ts';
+import { type KeyDevice, signerInDevice } from '../hsm/key-device.ts';
 import { readMspFolder, readPemFiles } from './msp-folder.ts';
 
-/** The identity with which this orderer signs configs and blocks. */
+/** An identity whose key is in a file. */
 export type LocalIdentity = {
   readonly mspId: string;
   /** PEM */
@@ -16,6 +18,12 @@ export type LocalIdentity = {
   readonly signer: Signer;
   /** The key of `signer`, for the threads of the channels. */
   readonly privateKey: KeyObject;
+};
+
+/** The identity with which this orderer signs configs and blocks. It has no `privateKey` if that is in an HSM. */
+export type OrdererIdentity = Pick<LocalIdentity, 'mspId' | 'certificate'> & {
+  readonly signer: OrdererSigner;
+  readonly privateKey?: KeyObject | undefined;
 };
 
 export type LocalMspSettings = {
@@ -34,6 +42,28 @@ export function loadLocalMsp({
   folder,
   keystore = join(folder, 'keystore'),
 }: LocalMspSettings): { readonly identity: LocalIdentity; readonly warnings: readonly string[] } {
+  const { certificate, warnings } = readOwnCertificate(id, folder);
+  const privateKey = createPrivateKey(findPrivateKey(keystore, certificate));
+  const signer = inSetting(`the key in ${keystore} cannot sign`, () =>
+    identitySignerFromKey(privateKey),
+  );
+  const identity = { mspId: id, certificate: certificate.toString(), signer, privateKey };
+  return { identity, warnings };
+}
+
+/** As `loadLocalMsp`, for a key in an HSM. It does not ask the HSM for that key. */
+export function loadMspOfDevice(
+  { id, folder }: LocalMspSettings,
+  device: KeyDevice | undefined,
+): { readonly identity: OrdererIdentity; readonly warnings: readonly string[] } {
+  const { certificate, warnings } = readOwnCertificate(id, folder);
+  const signer = inSetting(`the certificate in ${join(folder, 'signcerts')} cannot be used`, () =>
+    signerInDevice(certificate, device),
+  );
+  return { identity: { mspId: id, certificate: certificate.toString(), signer }, warnings };
+}
+
+function readOwnCertificate(id: string, folder: string) {
   const config = readMspFolder(folder, id);
   const msp = inSetting(`MSP folder ${folder} is invalid`, () =>
     readMsp(nodeCrypto, config, 'v3.0'),
@@ -48,15 +78,9 @@ export function loadLocalMsp({
       `the certificate in ${signcerts} is malformed, or not issued by a certificate in cacerts or intermediatecerts`,
     );
   }
-  const certificate = new X509Certificate(member.certificate);
-  const privateKey = createPrivateKey(findPrivateKey(keystore, certificate));
-  const signer = inSetting(`the key in ${keystore} cannot sign`, () =>
-    identitySignerFromKey(privateKey),
-  );
-  const identity = { mspId: id, certificate: certificate.toString(), signer, privateKey };
   const invalid = member.validate();
   const warnings = invalid === undefined ? [] : [`identity of this orderer is invalid: ${invalid}`];
-  return { identity, warnings };
+  return { certificate: new X509Certificate(member.certificate), warnings };
 }
 
 /** The key may have any file name. PKCS #8 and SEC 1 are accepted. */

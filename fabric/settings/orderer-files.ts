@@ -12,7 +12,8 @@ import {
 } from '../../orderer/files/certificate-check.ts';
 import { readKeyPair } from '../../orderer/files/tls-files.ts';
 import { SettingsError } from '../../orderer/settings/settings-reader.ts';
-import { type LocalIdentity, loadLocalMsp } from './local-msp.ts';
+import type { KeyDevice } from '../hsm/key-device.ts';
+import { loadLocalMsp, loadMspOfDevice, type OrdererIdentity } from './local-msp.ts';
 import type { OrdererSettings } from './orderer-settings.ts';
 import { type ClientTls, readClientTls, readTlsFiles, type TlsFiles } from './tls-files.ts';
 import type { TlsSettings } from './tls-settings.ts';
@@ -27,7 +28,7 @@ type UsedCertificate = {
 };
 
 export type Files = {
-  readonly identity: LocalIdentity;
+  readonly identity: OrdererIdentity;
   /** Only servers with TLS. `cluster` only if that port has a certificate of its own. */
   readonly servers: Readonly<Partial<Record<ServerName, TlsFiles>>>;
   readonly clientTls: ClientTls | undefined;
@@ -69,15 +70,21 @@ export class FileReading {
   readonly #settings: OrdererSettings;
   readonly #previous: Files | undefined;
   readonly #channelRoots: string | undefined;
+  readonly #device: KeyDevice | undefined;
   readonly #certificates: UsedCertificate[] = [];
   readonly #warnings = new Set<string>();
 
-  /** `channelRoots`: the TLS authorities in the channel configs, which peers trust, in PEM. */
+  /**
+   * `channelRoots`: the TLS authorities in the channel configs, which peers trust, in PEM. `device`: the HSM of the
+   * settings, if it is open.
+   */
   constructor(
     settings: OrdererSettings,
     previous: Files | undefined,
     channelRoots: readonly string[],
+    device?: KeyDevice,
   ) {
+    this.#device = device;
     this.#channelRoots = channelRoots.join('\n') || undefined;
     this.#settings = settings;
     this.#previous = previous;
@@ -109,9 +116,9 @@ export class FileReading {
     }
   }
 
-  #readIdentity(): LocalIdentity {
-    const { msp } = this.#settings;
-    const { identity, warnings } = loadLocalMsp(msp);
+  #readIdentity(): OrdererIdentity {
+    const { msp, token } = this.#settings;
+    const { identity, warnings } = token ? loadMspOfDevice(msp, this.#device) : loadLocalMsp(msp);
     const previous = this.#previous?.identity.certificate;
     const fault = findCertificateFault(identity.certificate, { purposes: [], previous });
     for (const why of [...warnings, fault]) {
@@ -119,6 +126,10 @@ export class FileReading {
       if (isKnown) this.#warnings.add(why);
       else this.#report(why);
     }
+    // The first question starts a trial of the new key, and the next reading finds its result.
+    const { publicKeyPem: key } = identity.signer;
+    if (this.#previous !== undefined && key !== this.#previous.identity.signer.publicKeyPem)
+      this.#report(this.#device?.problemOf(key));
     this.#certificates.push({
       file: msp.folder,
       name: 'identity of this orderer',

@@ -4,6 +4,7 @@ import type { HostSettings } from '../../orderer/settings/host-settings.ts';
 import { type Address, type Environment, findSettingsFile, SettingsFile } from './settings-file.ts';
 import { readStatsd } from './statsd-settings.ts';
 import { readCluster, readTls } from './tls-settings.ts';
+import { readToken } from './token-settings.ts';
 import { readHost, readRest } from './verbatim-settings.ts';
 
 export type OrdererSettings = Readonly<ReturnType<typeof readOrdererSettings>>;
@@ -63,6 +64,8 @@ export function readOrdererSettings(
       folder: mspFolder,
       keystore: file.path('General.BCCSP.SW.FileKeyStore.KeyStore') || join(mspFolder, 'keystore'),
     },
+    /** Undefined if the key is in `keystore`. It has the PIN, so it must never be logged. */
+    token: readToken(file),
     ledgerFolder: file.path('FileLedger.Location', '/var/hyperledger/production/orderer'),
     /** After a standstill of this length, `/healthz` fails and Broadcast refuses envelopes. */
     standstillMs: file.milliseconds('Verbatim.StandstillTimeout', 15_000),
@@ -127,9 +130,6 @@ function refuseUnsupported(file: SettingsFile): void {
       `General.BootstrapMethod must be none, not "${method}": there is no system channel. Join channels with osnadmin.`,
     );
   }
-  const provider = file.text('General.BCCSP.Default', 'SW');
-  if (provider !== 'SW')
-    throw file.error(`General.BCCSP.Default must be SW, not "${provider}": keys are files`);
 }
 
 /** Settings that have no effect, each with its key. */

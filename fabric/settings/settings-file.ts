@@ -65,6 +65,15 @@ export class SettingsFile {
     });
   }
 
+  /** As `text`, and no error shows the value. */
+  secret(key: string): string {
+    const { value = '', source } = this.#find(key) ?? {};
+    const isFile = isSection(value) && typeof member(value, 'File') === 'string';
+    // A longer number has lost digits.
+    if (typeof value === 'string' || Number.isSafeInteger(value) || isFile) return this.text(key);
+    throw new SettingsError(`${source} must be a text: put it in quotes`);
+  }
+
   /** A name or an IP address. Fabric needs brackets around one of IPv6. */
   host(key: string, fallback = ''): string {
     return this.text(key, fallback).replace(/^\[(.*)\]$/, '$1');
@@ -131,6 +140,26 @@ export class SettingsFile {
       const isList =
         Array.isArray(items) && items.every((item) => ['string', 'number'].includes(typeof item));
       return isList ? items.map(String).filter((item) => item !== '') : undefined;
+    });
+  }
+
+  /** A YAML list of sections, each with a text for all of these names. */
+  records<Name extends string>(
+    key: string,
+    names: readonly Name[],
+  ): readonly Record<Name, string>[] {
+    return this.#read(key, `a list whose entries have ${names.join(' and ')}`, [], (value) => {
+      if (!Array.isArray(value) || !value.every(isSection)) return undefined;
+      const rows = value.map((entry) => names.map((name) => [name, member(entry, name)] as const));
+      if (!rows.flat().every(([, text]) => ['string', 'number'].includes(typeof text)))
+        return undefined;
+      return rows.map(
+        (row) =>
+          Object.fromEntries(row.map(([name, text]) => [name, String(text)])) as Record<
+            Name,
+            string
+          >,
+      );
     });
   }
 

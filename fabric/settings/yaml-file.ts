@@ -1,6 +1,6 @@
 /** Reads YAML files: settings of the orderer and of MSP folders. */
 import { readFileSync, statSync } from 'node:fs';
-import { parseAllDocuments } from 'yaml';
+import { parseAllDocuments, YAMLError } from 'yaml';
 import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 
 const fileBytesMax = 1_048_576;
@@ -14,7 +14,10 @@ export function readYaml(file: string): unknown {
     if (error !== undefined) throw error;
     return document?.toJS();
   } catch (error) {
-    const [why] = (error as Error).message.split(/:?\n/);
+    const [line = ''] = (error as Error).message.split(/:?\n/);
+    // After a colon the parser quotes the file, which may have a PIN there.
+    const isOfParser = error instanceof YAMLError || error instanceof ReferenceError;
+    const why = isOfParser ? line.replace(/: .*?(?= at line \d+, column \d+$|$)/, '') : line;
     throw new SettingsError(`${file} cannot be read: ${why}`);
   }
 }

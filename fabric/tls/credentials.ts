@@ -4,6 +4,7 @@ import type { Host } from '../../orderer/host/host.ts';
 import { certificateExpiryMetric } from '../../orderer/host/operations/host-metrics.ts';
 import type { Log } from '../../orderer/observability/log.ts';
 import { describeError } from '../../orderer/observability/log-output.ts';
+import type { KeyDevice } from '../hsm/key-device.ts';
 import { FileReading, type Files, pathsOf, type ServerName } from '../settings/orderer-files.ts';
 import type { OrdererSettings } from '../settings/orderer-settings.ts';
 import type { TlsFiles } from '../settings/tls-files.ts';
@@ -23,6 +24,7 @@ export function openCredentials(
   settings: OrdererSettings,
   getChannels: () => Channels | undefined,
   log: Log,
+  token?: KeyDevice,
 ) {
   const renew = ({ identity: renewed, clientTls }: Files): void => {
     Object.assign(identity, renewed);
@@ -40,7 +42,12 @@ export function openCredentials(
   const live = new LiveFiles<Files>({
     files: () => pathsOf(settings),
     read(previous) {
-      reading = new FileReading(settings, previous, channelRootsOf(getChannels()?.channels ?? []));
+      reading = new FileReading(
+        settings,
+        previous,
+        channelRootsOf(getChannels()?.channels ?? []),
+        token,
+      );
       return reading.read();
     },
     onChange(files) {

@@ -86,6 +86,10 @@ const curvesByName: Readonly<Record<string, Curve>> = {
   secp521r1: 'p521',
 };
 
+/** Undefined unless it is a key for ECDSA, on a curve that Fabric accepts. */
+export const curveOf = (key: KeyObject): Curve | undefined =>
+  curvesByName[key.asymmetricKeyDetails?.namedCurve ?? ''];
+
 /**
  * As `signerFromKey`, for the identity of a Fabric organisation, whose key may be on another curve.
  * Fabric signs the SHA-256 of a message on all curves. Orderers cannot vote with such a key.
@@ -94,7 +98,7 @@ export function identitySignerFromKey(key: KeyObject): Signer {
   const publicKeyPem = createPublicKey(key).export({ format: 'pem', type: 'spki' }).toString();
   if (key.asymmetricKeyType === 'ed25519')
     return { algorithm: 'ed25519', publicKeyPem, sign: (message) => sign(null, message, key) };
-  const curve = curvesByName[key.asymmetricKeyDetails?.namedCurve ?? ''];
+  const curve = curveOf(key);
   if (curve === undefined) throw new Error(unsupportedKey);
   return {
     algorithm: curve,

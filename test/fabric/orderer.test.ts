@@ -12,7 +12,7 @@ import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import type { Credentials } from '../../fabric/channels/own-credentials.ts';
 import { LogLevels } from '../../fabric/operations/log-levels.ts';
 import { type OpenChannels, type OrdererOptions, startOrderer } from '../../fabric/orderer.ts';
-import type { LocalIdentity } from '../../fabric/settings/local-msp.ts';
+import type { OrdererIdentity } from '../../fabric/settings/local-msp.ts';
 import { readOrdererSettings } from '../../fabric/settings/orderer-settings.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
@@ -62,7 +62,7 @@ Verbatim: { ListenAddress: "127.0.0.1:0", TLS: ${tls} }
 /** Channels in memory, with a port of their own. */
 function memoryChannels() {
   const opened: Parameters<OpenChannels>[0][] = [];
-  const added: Credentials<LocalIdentity>[] = [];
+  const added: Credentials<OrdererIdentity>[] = [];
   const registrar = new MemoryRegistrar([], (block) => fabricConfigOfBlock(nodeCrypto, block));
   let closed = 0;
   const openChannels: OpenChannels = async (options) => {
@@ -70,7 +70,7 @@ function memoryChannels() {
     return Object.assign(registrar, {
       createPort: (onClient: (socket: Socket) => void) => createServer(onClient),
       checkKeptKeys: async () => ({ damage: [], repaired: [] }),
-      addCredentials: async (credentials: Credentials<LocalIdentity>) =>
+      addCredentials: async (credentials: Credentials<OrdererIdentity>) =>
         void added.push(credentials),
       close: async () => void closed++,
     });

@@ -1,5 +1,6 @@
 /** Four orderers with a channel under Fabric's rules. */
 
+import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -11,6 +12,8 @@ import { createChannelFolder } from '../../../fabric/channels/channel-folder.ts'
 import { submitConfigUpdate } from '../../../fabric/channels/config-update.ts';
 import { copyChain } from '../../../fabric/channels/onboarding.ts';
 import { openRegistrar } from '../../../fabric/channels/registrar.ts';
+import { signerInDevice } from '../../../fabric/hsm/key-device.ts';
+import { Token } from '../../../fabric/hsm/token.ts';
 import type { LocalIdentity } from '../../../fabric/settings/local-msp.ts';
 import { parseBlock } from '../../../ledger/block.ts';
 import { nodeCrypto } from '../../../ledger/crypto/node.ts';
@@ -24,6 +27,8 @@ import { batchSize, changed, value } from '../../ledger/fabric/test-channel.ts';
 import { computeUpdate } from '../../ledger/fabric/test-update.ts';
 import { defaultHostSettings } from '../../support/host-settings.ts';
 import { makeTempFolder } from '../../support/temp-folder.ts';
+import { until } from '../../support/test-api.ts';
+import { compileLibrary, SoftToken, skipReason } from '../hsm/soft-token.ts';
 import { source } from '../support/chain-source.ts';
 import { type ChannelKind, FabricOrderers } from '../support/registrars.ts';
 
@@ -212,6 +217,41 @@ t.test('registrar: an orderer that lost its votes restarts with a config block',
   await orderFrom(channels[1]!, network.envelope('after'));
   await untilHeight(restarted, 5);
 });
+
+t.test(
+  'registrar: in a Raft channel, an HSM signs configs and the blocks for peers',
+  { skip: skipReason() },
+  async (t) => {
+    const { network, channels } = await orderFirstBlock(t, 'raft');
+    await network.stop(network.orderers[3]!);
+    await rm(join(network.home, 'ledger-4/mychannel/journal'), { recursive: true });
+    const { mspId, certificate, privateKey } = network.identity(4);
+    const soft = new SoftToken(join(network.home, 'hsm'), compileLibrary(network.home));
+    soft.importKey(String(privateKey.export({ type: 'pkcs8', format: 'pem' })));
+    const token = new Token(soft.settings, () => {});
+    t.teardown(() => token.close());
+    const signer = signerInDevice(new X509Certificate(certificate), token);
+    t.equal(await token.findProblem(signer.publicKeyPem), undefined);
+    const { registrar } = await network.startOrderer(4, {
+      token,
+      identity: { mspId, certificate, signer },
+    });
+    const own = registrar.find('mychannel')!;
+    // It has lost its votes, and signs the config that begins a new epoch.
+    await Promise.all([own, channels[0]!].map((channel) => untilHeight(channel, 3)));
+    const config = fabricConfigOfBlock(nodeCrypto, network.configBlock);
+    const blocks = await own.blocks(1, 2, 1 << 20);
+    t.strictSame(
+      blocks.map((block) => verifyBlockSignatures(config, parseBlock(block)!, 'v2.5')),
+      [undefined, undefined],
+    );
+
+    soft.inject('removed');
+    t.strictSame(await own.blocks(1, 1, 1 << 20), []);
+    t.match(await own.order(network.envelope('refused')), { kind: 'unavailable', why: /HSM/ });
+    await until(() => own.health.checks.some(({ name, pass }) => name === 'key' && !pass));
+  },
+);
 
 t.test('registrar: an orderer that missed the end of an epoch reads it by Deliver', async (t) => {
   const { network, channels } = await orderFirstBlock(t, 'raft');

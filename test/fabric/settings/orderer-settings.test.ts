@@ -264,7 +264,10 @@ t.test('settings: a wrong value is an error that names key and file', async (t) 
     'General: 5': /orderer\.yaml: General must be a section with keys$/,
     '- General': /orderer\.yaml: the file must be a section with keys$/,
     'General: { BootstrapMethod: file }': /BootstrapMethod must be none, not "file".*osnadmin/,
-    'General: { BCCSP: { Default: PKCS11 } }': /General\.BCCSP\.Default must be SW/,
+    'General: { BCCSP: { Default: GM } }': /General\.BCCSP\.Default must be SW or PKCS11, not "GM"/,
+    'General: { BCCSP: { Default: PKCS11 } }': /General\.BCCSP\.PKCS11\.Library must be set/,
+    'General: { BCCSP: { Default: PKCS11, PKCS11: { KeyIds: [{ SKI: ab }] } } }':
+      /KeyIds in .* a list whose entries have SKI and ID/,
     'General: { Cluster: { ListenPort: 7055 } }': /ServerPrivateKey must be set together/,
     'Admin: { ListenAddress: 9443 }':
       /^Admin\.ListenAddress .* such as 127\.0\.0\.1:9443, not 9443/,
@@ -294,6 +297,36 @@ t.test('settings: values may have the other forms that Fabric reads', async (t) 
     warnings: { length: 0 },
   });
   t.equal((await read(t, '', { ORDERER_GENERAL_LOCALMSPID_FILE: idFile })).msp.id, 'BankMSP');
+});
+
+t.test('settings: an HSM is named as in Fabric, in any letter case', async (t) => {
+  const yaml = `General: { BCCSP: { default: PKCS11, pkcs11: { library: a.so, label: L, pin: 98765432, hash: SHA2,
+    security: 256, SoftwareVerify: true, Immutable: false, KeyIDs: [{ ski: AB, id: first }] } } }`;
+  const { token, warnings } = await read(t, yaml, { ORDERER_GENERAL_BCCSP_PKCS11_ALTID: 'other' });
+  const keyIds = new Map([['ab', 'first']]);
+  t.strictSame(token, { library: 'a.so', label: 'L', pin: '98765432', keyIds, altId: 'other' });
+  t.strictSame(warnings, []);
+  t.equal((await read(t, yaml, { ORDERER_GENERAL_BCCSP_PKCS11_PIN: '0012' })).token?.pin, '0012');
+  t.equal((await read(t, yaml, { ORDERER_GENERAL_BCCSP_DEFAULT: 'SW' })).token, undefined);
+});
+
+t.test('settings: no error shows the PIN', async (t) => {
+  const start =
+    'General:\n BCCSP:\n  Default: PKCS11\n  PKCS11:\n   Library: a\n   Label: b\n   Pin: ';
+  for (const pin of [
+    '[7654321]',
+    '{ a: 7654321 }',
+    '7654321.5',
+    '76543210000000000001',
+    '*7654321',
+    '|7654321',
+    '"a" 7654321',
+    '@7654321',
+  ]) {
+    const error = await read(t, `${start}${pin}\n`).catch((thrown) => thrown);
+    t.type(error, SettingsError, pin);
+    t.notMatch(error.message, '654321');
+  }
 });
 
 t.test('settings: a file that expands without bound is refused', async (t) => {

@@ -208,7 +208,7 @@ export class FabricCluster {
         channelName,
         auditor.config.fabricConfig ?? empty,
       );
-      const delivered = parseBlock(copyForPeers(found.bytes, machineOf(self).identity));
+      const delivered = parseBlock((await copyForPeers(found.bytes, machineOf(self).identity))!);
       const fault =
         auditor.check(found.bytes) ??
         (number < first ? undefined : verifyBlockSignatures(config, delivered!));

@@ -1,0 +1,86 @@
+/** Fabric's orderers whose keys are in slow tokens of SoftHSM, and in no file. */
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import * as homes from '../../cli/fabric/home.ts';
+import { fetchFabricState, participationClient } from '../../cli/fabric/orderers.ts';
+import { createIdentity, identityFolder } from '../../cli/fabric/organisation.ts';
+import { compileLibrary, SoftToken, skipReason } from '../fabric/hsm/soft-token.ts';
+import { startNetwork } from '../fabric/support/cli-network.ts';
+import { until } from '../support/test-api.ts';
+import { logFileIn } from '../../cli/machine/launch.ts';
+
+t.setTimeout(300_000);
+
+function moveKey(mspFolder: string, token: SoftToken): void {
+  token.importKey(readFileSync(join(mspFolder, 'keystore/priv_sk'), 'utf8'));
+  rmSync(join(mspFolder, 'keystore'), { recursive: true });
+}
+
+/** A network that has run with keys in files. */
+async function startWithTokens(t: Test, ...options: string[]) {
+  const started = await startNetwork(t, ...options);
+  const { folder, home, network, fabric } = started;
+  await fabric('down');
+  const library = compileLibrary(folder);
+  const tokens = network.orderers.map((id) => {
+    const token = new SoftToken(join(folder, `hsm${id}`), library);
+    token.inject('slow', 'serial');
+    moveKey(join(homes.ordererFolder(home, id), 'msp'), token);
+    const file = homes.settingsFile(home, id);
+    writeFileSync(file, readFileSync(file, 'utf8').replace('General:\n', `$&${token.yaml}`));
+    return token;
+  });
+  t.match(await fabric(), { code: 0 });
+  const readLog = (id: number) => readFileSync(logFileIn(homes.ordererFolder(home, id)), 'utf8');
+  const waitFor = (id: number, expected: RegExp) =>
+    until(async () => {
+      const { state, why } = await fetchFabricState(network, id);
+      return expected.test(`${state}: ${why}`);
+    });
+  return { ...started, tokens, readLog, waitFor };
+}
+
+t.test(
+  'HSM: a BFT channel orders, loses a token, and takes a new key',
+  { skip: skipReason() },
+  async (t) => {
+    const { home, network, run, tokens, submit, fetchChain, findRejections, readLog, waitFor } =
+      await startWithTokens(t);
+    t.match(await submit(1), /^block \d+/);
+    const [, second] = tokens as [SoftToken, SoftToken];
+
+    second.inject('removed');
+    await waitFor(
+      2,
+      /^not ready: key: this orderer does not vote, because the HSM token .*CKR_DEVICE_REMOVED/,
+    );
+    await until(
+      async () =>
+        (await participationClient(network, 1).state('mychannel'))?.providers?.['2'] === undefined,
+    );
+    t.match(await submit(1), /^block \d+/, 'the others go on');
+    second.end('removed');
+    await waitFor(2, /^ready/);
+    t.match(await submit(2), /^block \d+/);
+
+    const [certificates, folder] = [homes.certificatesFolder(home), homes.ordererFolder(home, 2)];
+    await createIdentity(certificates, homes.ordererOrganisation, 'orderer', 'renewed');
+    const renewed = join(
+      identityFolder(certificates, homes.ordererOrganisation, 'orderer', 'renewed'),
+      'msp',
+    );
+    moveKey(renewed, second);
+    const [name] = readdirSync(join(folder, 'msp/signcerts'));
+    const [renewedName] = readdirSync(join(renewed, 'signcerts'));
+    cpSync(join(renewed, 'signcerts', renewedName!), join(folder, 'msp/signcerts', name!));
+    await until(() => readLog(2).includes('the channel config lists an earlier key'));
+    t.match(await submit(2), /^block \d+/, 'it votes with the listed key');
+
+    t.match(await run('fabric', 'orderer', 'fast-path', 'false'), { code: 0 });
+    t.match(await submit(3), /^block \d+/, 'a config has begun another epoch');
+    t.strictSame(findRejections(await fetchChain(3), 'v3'), []);
+    t.match(readLog(2), /key in the HSM is lost/);
+    for (const id of network.orderers) t.notMatch(readLog(id), second.settings.pin);
+  },
+);

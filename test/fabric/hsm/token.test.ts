@@ -1,0 +1,141 @@
+/** The token with its process, on SoftHSM. */
+import { createHash, createPublicKey, verify } from 'node:crypto';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import type { TokenSettings } from '../../../fabric/hsm/sessions.ts';
+import { Token } from '../../../fabric/hsm/token.ts';
+import { generateSigner, nodeCrypto } from '../../../ledger/crypto/node.ts';
+import type { LogEntry } from '../../../orderer/observability/log.ts';
+import { makeTempFolder } from '../../support/temp-folder.ts';
+import { until } from '../../support/test-api.ts';
+import { compileLibrary, SoftToken, skiOf, skipReason } from './soft-token.ts';
+
+const library = skipReason() ? '' : compileLibrary(await makeTempFolder(t));
+const { signer, privateKeyPem } = generateSigner('p256');
+const key = signer.publicKeyPem;
+const message = Buffer.from('message');
+
+async function createToken(t: Test, id?: string): Promise<SoftToken> {
+  const soft = new SoftToken(join(await makeTempFolder(t), 'hsm'), library);
+  soft.importKey(privateKeyPem, id);
+  return soft;
+}
+
+function open(t: Test, { settings }: SoftToken, changes: Partial<TokenSettings> = {}) {
+  const lines: LogEntry[] = [];
+  const token = new Token({ ...settings, ...changes }, (entry) => lines.push(entry));
+  t.teardown(() => token.close());
+  /** The number of valid signatures among this many. The verifier refuses a high s. */
+  async function sign(count: number): Promise<number> {
+    const all = Array.from({ length: count }, () => token.sign(key, message, 'ordering'));
+    const publicKey = nodeCrypto.publicKey(key)!;
+    return (await Promise.all(all)).filter((each) => each && publicKey.verify(message, each))
+      .length;
+  }
+  return { token, lines, sign };
+}
+
+t.jobs = 4;
+
+t.test(
+  'token: finds a key by KeyIds, else by AltID, else by its SKI',
+  { skip: skipReason() },
+  async (t) => {
+    const soft = await createToken(t, Buffer.from('orderer 1').toString('hex'));
+    const findProblem = (changes: Partial<TokenSettings>) =>
+      open(t, soft, changes).token.findProblem(key);
+    const ski = skiOf(privateKeyPem);
+    t.equal(await findProblem({ altId: 'orderer 1' }), undefined);
+    t.equal(
+      await findProblem({ altId: 'other', keyIds: new Map([[ski, 'orderer 1']]) }),
+      undefined,
+    );
+    t.match(await findProblem({}), `no private key with the ID ${ski}`);
+  },
+);
+
+t.test('token: signs on P-384 as Fabric does', { skip: skipReason() }, async (t) => {
+  const soft = await createToken(t);
+  const other = generateSigner('p384');
+  const pem = other.signer.publicKeyPem;
+  const point = createPublicKey(pem).export({ type: 'spki', format: 'der' }).subarray(-97);
+  soft.importKey(other.privateKeyPem, createHash('sha256').update(point).digest('hex'));
+  const { token } = open(t, soft);
+  t.equal(await token.findProblem(pem), undefined);
+  t.ok(verify('sha256', message, pem, (await token.sign(pem, message, 'request'))!));
+});
+
+t.test(
+  'token: a wrong setting is named, and a wrong PIN is tried once',
+  { skip: skipReason() },
+  async (t) => {
+    const soft = await createToken(t);
+    const findProblem = (changes: Partial<TokenSettings>) =>
+      open(t, soft, changes).token.findProblem(key);
+    const pin = await findProblem({ pin: 'secret' });
+    t.match(pin, /refuses General\.BCCSP\.PKCS11\.Pin \(CKR_PIN_INCORRECT\): correct it/);
+    t.notMatch(pin, 'secret');
+    t.match(
+      await findProblem({ label: 'other' }),
+      /"other" cannot sign: the library finds no token/,
+    );
+    t.match(
+      await findProblem({ library: '/missing.so' }),
+      /PKCS11\.Library cannot be loaded: \/missing\.so/,
+    );
+    t.equal(soft.count('logins'), 1);
+  },
+);
+
+t.test(
+  'token: lost sessions are opened again, and no signature fails',
+  { skip: skipReason() },
+  async (t) => {
+    const soft = await createToken(t);
+    const { token, lines, sign } = open(t, soft);
+    await token.findProblem(key);
+    soft.inject('slow');
+    t.equal(await sign(40), 40);
+    const signing = sign(40);
+    soft.inject('reset');
+    t.equal(await signing, 40);
+    t.strictSame(
+      lines.map(({ message }) => message),
+      ['key in the HSM is usable'],
+    );
+  },
+);
+
+t.test('token: requests wait if it allows only one session', { skip: skipReason() }, async (t) => {
+  const soft = await createToken(t);
+  soft.inject('one-session', 'slow');
+  const { token, sign } = open(t, soft);
+  await token.findProblem(key);
+  t.strictSame([await sign(20), soft.count('logins')], [20, 1]);
+});
+
+for (const [fault, why] of [
+  ['removed', /the library returns CKR_DEVICE_REMOVED$/],
+  ['hung', /it has not answered for 5 s$/],
+  ['crashing', /the process of its library has ended \(1\)$/],
+  ['garbling', /its signature does not fit the certificate/],
+] as const) {
+  t.test(
+    `token: one that is ${fault} is reported, and used when it is back`,
+    { skip: skipReason() },
+    async (t) => {
+      const soft = await createToken(t);
+      const { token, lines, sign } = open(t, soft);
+      await token.findProblem(key);
+      soft.inject(fault);
+      // The first is noticed without a request.
+      if (fault === 'removed') await until(() => token.problem !== undefined);
+      t.equal(await sign(20), 0);
+      t.match(token.problem, why);
+      soft.end(fault);
+      await until(() => token.problem === undefined);
+      t.equal(await sign(20), 20);
+      t.match(lines, [{ level: 'info' }, { level: 'error', why }, { level: 'info' }]);
+    },
+  );
+}
