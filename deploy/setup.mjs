@@ -161,7 +161,9 @@ async function requireCompiler() {
 async function pkcs11() {
   const manifest = findPackage('pkcs11js');
   if (manifest === undefined) {
-    console.log('Without an HSM: the optional package pkcs11js is not installed.');
+    console.log(
+      'Without an HSM: `npm install --ignore-scripts pkcs11js` adds the missing package.',
+    );
     return;
   }
   const folder = dirname(manifest);
