@@ -5,10 +5,10 @@ import t, { type Test } from 'tap';
 import * as homes from '../../cli/fabric/home.ts';
 import { fetchFabricState, participationClient } from '../../cli/fabric/orderers.ts';
 import { createIdentity, identityFolder } from '../../cli/fabric/organisation.ts';
+import { logFileIn } from '../../cli/machine/launch.ts';
 import { compileLibrary, SoftToken, skipReason } from '../fabric/hsm/soft-token.ts';
 import { startNetwork } from '../fabric/support/cli-network.ts';
 import { until } from '../support/test-api.ts';
-import { logFileIn } from '../../cli/machine/launch.ts';
 
 t.setTimeout(300_000);
 

@@ -33,7 +33,10 @@ export function createProof(identity: Identity, handshake: Handshake, answer: Ui
 
 /** A device that answers when the test says so. By default, its signature of a message is the message. */
 export function createManualDevice() {
-  const open: { readonly message: Uint8Array; answer(signature?: Uint8Array | false): Promise<void> }[] = [];
+  const open: {
+    readonly message: Uint8Array;
+    answer(signature?: Uint8Array | false): Promise<void>;
+  }[] = [];
   const device: { problem: string | undefined } = { problem: undefined };
   const sign = (message: Uint8Array) =>
     new Promise<Uint8Array | undefined>((resolve) => {
