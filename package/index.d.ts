@@ -1010,21 +1010,6 @@ type TransactionQuery = {
     readonly signal?: AbortSignal;
 };
 
-/**
- * `checkpoint` is today's, which can take the place of the earlier one. The sizes are numbers of transactions.
- * `isReplaced` is false if the given checkpoint is invalid, or belongs to a log that was switched off.
- */
-type HistoryVerdict = (Restarted & {
-    readonly ok: true;
-    readonly checkpoint: string;
-    readonly size: number;
-    readonly earlierSize: number;
-}) | {
-    readonly ok: false;
-    readonly isReplaced: boolean;
-    readonly why: string;
-};
-
 /** Evidence as JSON. Bytes are in base64. */
 type Evidence = {
     readonly version: 1;
