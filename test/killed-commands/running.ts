@@ -74,6 +74,7 @@ const rest: Table = {
       line: 'network settings pruning=allowed',
       check: (t, _, { stdout }) => t.match(stdout, /pruning.*allowed/),
     },
+    { line: 'network limit 1' },
     {
       line: 'network administrator add-spare @/spare.pub',
       stride: 2,
