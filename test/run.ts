@@ -68,6 +68,8 @@ const longTests = [
   'cluster/hybrid',
   'cluster/interrupted-changes',
   'cluster/killed-commands',
+  'cluster/killed-commands-fabric',
+  'cluster/killed-commands-running',
   'cluster/lost-orderers',
   'cluster/manual',
   'cluster/manual-by-hand',
