@@ -5,7 +5,7 @@ import { fastestCrypto } from '../ledger/crypto/sodium.ts';
 import { buildApiServer, createRandomServerKeys } from '../orderer/host/api-server.ts';
 import { Host } from '../orderer/host/host.ts';
 import { listen } from '../orderer/host/listen.ts';
-import { channelMetrics, workerMetrics } from '../orderer/host/operations/host-metrics.ts';
+import { channelMetrics, formerWorkerMetrics } from '../orderer/host/operations/host-metrics.ts';
 import { closeHttpServer } from '../orderer/host/operations/management-server.ts';
 import { MetricRegistry } from '../orderer/host/operations/metric-registry.ts';
 import type { RunningOrderer } from '../orderer/host/process.ts';
@@ -148,8 +148,7 @@ async function open(
   closers.push(() => registrar.close());
   metrics.add(() => fabricMetrics(registrar.channels));
   metrics.add(() => channelMetrics(registrar.joined));
-  // The main thread serves all connections. Monitoring that reads these metrics still finds them.
-  metrics.add(() => workerMetrics({ connectionCounts: [], failures: 0 }));
+  metrics.add(formerWorkerMetrics);
   if (settings.statsd !== undefined) {
     closers.push(addCollectionCount(metrics));
     closers.push(startStatsd(metrics, settings.statsd, logs('orderer.operations')));

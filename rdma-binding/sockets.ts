@@ -36,14 +36,9 @@ export function openSocketPair(take: (descriptor: number) => void): Socket {
  * `received`: the bytes that were read from the connection. Throws like `openSocketPair`.
  */
 export function duplicateSocket(descriptor: number, received: Uint8Array): Socket {
-  const socket = openPaused(duplicateDescriptor(descriptor));
+  const socket = openPaused(loadSocketAddon().duplicateSocket(descriptor));
   socket.unshift(received);
   return socket;
-}
-
-/** The caller closes the result. Throws like `openSocketPair`. */
-export function duplicateDescriptor(descriptor: number): number {
-  return loadSocketAddon().duplicateSocket(descriptor);
 }
 
 /** Node has no public way to the descriptor of a socket. */

@@ -151,7 +151,6 @@ const layers: Readonly<Record<string, Rule>> = {
 
   orderer: { imports: ofHost },
   'orderer/host/rest/': { imports: ofHost },
-  'orderer/host/workers/': { imports: ofHost },
   'orderer/host': { imports: ofHost },
   'orderer/host/channels/': { imports: ofHost },
   'orderer/host/operations/': { imports: [...ofHost, 'prom-client'] },

@@ -137,7 +137,6 @@ const longTests = [
   'orderer/channel-threads',
   'orderer/disk-limit-load',
   'orderer/start-errors',
-  'orderer/workers',
   'reconfiguration/updates/fabric-updates',
   'reconfiguration/updates/hazards-in-order',
   'reconfiguration/updates/own-updates',

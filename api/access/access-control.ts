@@ -51,34 +51,27 @@ type PeerCertificate = {
   readonly expiresAtMs: number;
 };
 
-/** The counts of all threads, in shared memory. `denied` has one for each of `deniedCodes`. */
-export type AccessCounts = { readonly requests: SharedArrayBuffer; readonly denied: BigInt64Array };
-
 export class AccessControl {
-  readonly counts: AccessCounts;
   readonly #getPolicy: () => AccessPolicy | undefined;
-  readonly #counter: RequestCounter;
+  readonly #counter = new RequestCounter();
+  readonly #deniedCounts = new Map<string, number>(deniedCodes.map((code) => [code, 0]));
   readonly #isOwner = new WeakMap<Socket, boolean>();
   readonly #certificates = new WeakMap<Socket, PeerCertificate | undefined>();
 
-  /** Without a policy, every client has all roles and no limit. `counts`: those of another thread. */
-  constructor(getPolicy: () => AccessPolicy | undefined = () => undefined, counts?: AccessCounts) {
-    this.#counter = new RequestCounter(counts?.requests);
-    const denied =
-      counts?.denied ?? new BigInt64Array(new SharedArrayBuffer(8 * deniedCodes.length));
-    this.counts = { requests: this.#counter.memory, denied };
+  /** Without a policy, every client has all roles and no limit. */
+  constructor(getPolicy: () => AccessPolicy | undefined = () => undefined) {
     this.#getPolicy = getPolicy;
   }
 
   /** Requests that were rejected for their client, by problem code. */
   get deniedCounts(): ReadonlyMap<string, number> {
-    return new Map(deniedCodes.map((code, index) => [code, Number(this.counts.denied[index])]));
+    return this.#deniedCounts;
   }
 
   /** Counts the problem if it is one of `deniedCounts`. */
   onProblem({ code }: Problem): void {
-    const index = (deniedCodes as readonly string[]).indexOf(code);
-    if (index >= 0) Atomics.add(this.counts.denied, index, 1n);
+    const count = this.#deniedCounts.get(code);
+    if (count !== undefined) this.#deniedCounts.set(code, count + 1);
   }
 
   /** A problem if the request has invalid credentials, or comes from another user. The orderers of `channel` are clients, too. */

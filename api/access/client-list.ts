@@ -35,7 +35,6 @@ export const hashToken = (token: string): string =>
 
 /** Finds clients by their credentials. */
 export class ClientList {
-  readonly entries: ClientEntries;
   /** Every client without credentials. */
   readonly anonymous: Client;
   /** Equal for lists with the same clients, however their files are laid out. */
@@ -46,7 +45,6 @@ export class ClientList {
   readonly #byCommonName = new Map<string, Client>();
 
   constructor(entries: ClientEntries) {
-    this.entries = entries;
     const sharedRoles = entries.get(anyoneName)?.roles ?? [];
     const toClient = (name: string | undefined, entry?: ClientEntry): Client => {
       const own = [...(entry?.roles ?? []), ...sharedRoles];

@@ -36,8 +36,6 @@ export type HttpServerOptions = {
   readonly getKeys?: KeyAcceptorOptions['getKeys'] | undefined;
   /** Gets each connection of HTTP/1.1 before Node's server does. */
   readonly accept?: AcceptConnection;
-  /** Gets each connection when it is counted, before anything is read. Another thread may serve it. */
-  readonly distribute?: AcceptConnection | undefined;
 };
 
 const nodeOptionsOf = (limits: Limits) => ({
@@ -58,7 +56,7 @@ const nodeOptionsOf = (limits: Limits) => ({
 export function createHttpServer(
   limits: Limits,
   serve: RequestListener,
-  { getTls, getKeys, accept, distribute }: HttpServerOptions = {},
+  { getTls, getKeys, accept }: HttpServerOptions = {},
 ): Server {
   const server = createServer(nodeOptionsOf(limits));
   onRequest(server, guard(onePerConnection(serve)));
@@ -85,7 +83,7 @@ export function createHttpServer(
     const acceptHello = acceptKeysOr(serveByNode);
     const handOver = (socket: Socket) =>
       (hasUnreadHello(socket) ? acceptHello : serveByNode)(socket);
-    return onConnection(server, (socket) => serveHttp1(socket, handOver), distribute);
+    return server.on('connection', (socket) => serveHttp1(socket, handOver));
   }
 
   const sessions = new Http2Sessions(limits, guard(serve));
@@ -102,19 +100,7 @@ export function createHttpServer(
     sessions.close();
     return close.call(server, callback);
   };
-  return onConnection(server, acceptKeysOr(acceptTls), distribute);
-}
-
-function onConnection(
-  server: Server,
-  serve: (socket: Socket) => void,
-  distribute: AcceptConnection | undefined,
-): Server {
-  if (distribute === undefined) return server.on('connection', serve);
-  // Node's HTTP server does not pass this option on to its base class.
-  return Object.assign(server, { pauseOnConnect: true }).on('connection', (socket) =>
-    distribute(socket, () => serve(socket.resume())),
-  );
+  return server.on('connection', acceptKeysOr(acceptTls));
 }
 
 function onRequest(server: Server, serve: RequestListener): void {

@@ -54,22 +54,3 @@ export const defaultLimits = {
   /** Time between the start of the shutdown and the closing of connections that are still busy. */
   shutdownTimeoutMs: 1_000,
 };
-
-/** The limits on what all requests hold together, as the share of one of this many workers. */
-export function shareOfLimits(workers: number): Partial<Limits> {
-  const share = (name: keyof Limits, least = 1) => [
-    name,
-    Math.max(least, Math.ceil(defaultLimits[name] / workers)),
-  ];
-  const { bodyBytesMax } = defaultLimits;
-  return Object.fromEntries([
-    share('unfinishedBodyBytesMax', bodyBytesMax),
-    share('decodingBytesMax', bodyBytesMax),
-    share('inflatedBytesMax', bodyBytesMax),
-    // The JSON of a block is larger than its envelopes.
-    share('unreadResponseBytesMax', 2 * bodyBytesMax),
-    share('largeResponsesMax'),
-    share('waitersMax'),
-    share('streamsMax'),
-  ]);
-}

@@ -39,7 +39,6 @@ export type ServerOptions = {
   /** Default: plain HTTP. */
   readonly getTls?: HttpServerOptions['getTls'];
   readonly getKeys?: HttpServerOptions['getKeys'];
-  readonly distribute?: HttpServerOptions['distribute'];
 };
 
 /**
@@ -55,7 +54,6 @@ export function buildServer(port: Port, options: ServerOptions): FastifyInstance
       createHttpServer(limits, serve, {
         getTls: options.getTls,
         getKeys: options.getKeys,
-        distribute: options.distribute,
         accept: (socket, serveByNode) => submissions.accept(socket, serveByNode),
       }),
     clientErrorHandler: (error, socket) => rejectOnSocket(error, socket, nextId()),

@@ -99,7 +99,7 @@ const waitForTurn = createTurnQueue();
 /** Signing one envelope costs as much as decoding this number of bytes. */
 const signingCost = 1 << 16;
 
-/** Total size of the bodies that are decoded in this thread, or wait for a turn. */
+/** Total size of the bodies that are being decoded, or wait for a turn. */
 let decodingBytes = 0;
 
 /** Adds up the work for one body, and waits for another turn whenever that of one turn is done. */

@@ -5,7 +5,7 @@
 import { type Machine, machine } from './machine.ts';
 
 export type Budget = {
-  /** The default of the setting `workers`. */
+  /** The default of the setting `workers`: the threads that verify the signatures of one channel. */
   readonly workers: number;
   /** The default of the setting `channelThreads`. */
   readonly channelThreads: number;
@@ -40,13 +40,12 @@ export function divideMachine({
 }: Omit<Machine, 'descriptors'>): Budget {
   const quarter = Math.floor(memoryBytes / 4);
   const sixteenth = Math.floor(memoryBytes / 16);
-  // Workers, channel threads and verifiers share a quarter of the memory equally.
+  // Channel threads and verifiers each get a twelfth of the memory.
   const threadsOfKind = Math.max(1, Math.floor(quarter / 3 / threadBytes));
   // Half of the cores is left to the main thread, to signatures and to the disk.
   const channelThreads = Math.min(8, Math.ceil(cores / 2), threadsOfKind);
   return {
-    // Channel, signatures, disk and V8 have threads anyway, so workers need further cores. A worker
-    // counts as two threads, because it also holds requests and responses.
+    // A channel, its first verifier, the disk and V8 have threads anyway, so further verifiers need further cores.
     workers: cores < 8 ? 0 : Math.floor(Math.min(4, cores / 4, threadsOfKind / 2)),
     channelThreads,
     verifierThreads: Math.min(16, cores, threadsOfKind),

@@ -70,8 +70,7 @@ export function createConnectionLimit(options: ConnectionLimitOptions): (socket:
 
 /**
  * Call when the client has shown credentials: its connection is no longer closed to make room. False if
- * kept connections fill a limit; the connection then stays anonymous. The socket may be one of TLS. The
- * accepted socket emits `kept`, for a worker that has it from another thread.
+ * kept connections fill a limit; the connection then stays anonymous. The socket may be one of TLS.
  */
 export function keepConnection(socket: Socket): boolean {
   const entry = findEntry(socket);
@@ -82,7 +81,6 @@ export function keepConnection(socket: Socket): boolean {
     pool.anonymous.delete(entry);
     pool.keptCount++;
   }
-  entry.socket.emit('kept');
   return true;
 }
 

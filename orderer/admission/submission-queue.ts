@@ -10,7 +10,7 @@ import type { SubmissionResult } from './submission-result.ts';
 /** A client's list on its way through admission. */
 export type Submission = {
   readonly list: Uint8Array;
-  /** The number of its envelopes. */
+  /** The number of its envelopes. It is negative if the list cannot be split. */
   readonly count: number;
   readonly options: SubmitOptions;
   /** Only for a list that this orderer submits again: it may have been ordered from this block on. */
@@ -35,12 +35,9 @@ export class SubmissionQueue {
     this.#admit = admit;
   }
 
-  /** `count` is negative if the list cannot be split. The bytes must not change until the promise is settled. */
-  submit(
-    list: Uint8Array,
-    options: SubmitOptions,
-    count = countExactItems(list),
-  ): Promise<SubmissionResult | undefined> {
+  /** The bytes must not change until the promise is settled. */
+  submit(list: Uint8Array, options: SubmitOptions): Promise<SubmissionResult | undefined> {
+    const count = countExactItems(list);
     return new Promise((resolve, reject) => {
       const submission = { list, count, options, resolve, reject };
       // A malformed list would spoil the lists that are joined with it.

@@ -46,21 +46,12 @@ export type ChannelState = Pick<ChannelPort, 'isCatchingUp' | 'isPoolFull' | 'en
   readonly ordererKeys: readonly string[];
 };
 
-/** A channel that can be served to another thread. */
-export interface MirroredPort extends ChannelPort {
-  /** `count` is from `countExactItems`, which takes longer in a thread that has not read the list yet. */
-  submit(list: Uint8Array, options: SubmitOptions, count?: number): Promise<ListResult | undefined>;
-  /** Returns `last` if that is still true. Otherwise `writers` and `signsAs` are reused if unchanged. */
-  readState(last?: ChannelState): ChannelState;
-  /** Calls back whenever the state may have changed. Returns the unsubscribe function. */
-  onChange(listener: () => void): () => void;
-}
-
 /** An orderer that has appended a config block begins its epoch within this time. */
 const handoverWaitMs = 1_500;
 
-export class ChannelApi implements MirroredPort {
-  readonly #changeListeners = new Set<() => void>();
+export class ChannelApi implements ChannelPort {
+  /** Is called at the end of each turn of the channel. Set by the mirror, if the channel has one. */
+  onChange: (() => void) | undefined;
   readonly #dependencies: ApiDependencies;
   #listed: { readonly config: ChannelConfig; readonly keys: readonly string[] } | undefined;
   readonly channel: string;
@@ -130,16 +121,7 @@ export class ChannelApi implements MirroredPort {
     return isFull;
   }
 
-  onChange(listener: () => void): () => void {
-    this.#changeListeners.add(listener);
-    return () => this.#changeListeners.delete(listener);
-  }
-
-  /** Call it at the end of each turn of the channel. */
-  reportChange(): void {
-    for (const listener of this.#changeListeners) listener();
-  }
-
+  /** Returns `last` if that is still true. Otherwise `writers` and `signsAs` are reused if unchanged. */
   readState(last?: ChannelState): ChannelState {
     const { store, epochs } = this.#dependencies;
     const { config } = this.#activeChannel;
@@ -172,24 +154,16 @@ export class ChannelApi implements MirroredPort {
     };
   }
 
-  submit(
-    list: Uint8Array,
-    options: SubmitOptions,
-    count?: number,
-  ): Promise<ListResult | undefined> {
+  submit(list: Uint8Array, options: SubmitOptions): Promise<ListResult | undefined> {
     const { clientRules, crypto } = this.#dependencies;
     return clientRules === undefined
-      ? this.#submit(list, options, count)
+      ? this.#submit(list, options)
       : submitChecked(list, clientRules, crypto.sha256, (passed) => this.#submit(passed, options));
   }
 
-  #submit(
-    list: Uint8Array,
-    options: SubmitOptions,
-    count?: number,
-  ): Promise<ListResult | undefined> {
+  #submit(list: Uint8Array, options: SubmitOptions): Promise<ListResult | undefined> {
     const { admission, config } = this.#activeChannel;
-    return admission.queue.submit(list, options, count).then((response) => {
+    return admission.queue.submit(list, options).then((response) => {
       if (response === undefined) return undefined;
       if (response.rejectedCount === 0) return this.#toListResult(list, response);
       return this.#confirmRejections(response, config).then(() =>

@@ -6,8 +6,8 @@
 import { statSync } from 'node:fs';
 import { attempt } from '../../base/attempt.ts';
 
-export const checkIntervalMs = 100;
-/** The command line waits this long after it has changed a file. A worker asks for the value in the same interval. */
+const checkIntervalMs = 100;
+/** The command line waits this long after it has changed a file. Orderers up to version 0.4 need two intervals. */
 export const liveFilesAgeMaxMs = 2 * checkIntervalMs;
 /** Rejected files are read again without a change: a certificate may have become valid meanwhile. */
 const retryIntervalMs = 2_000;

@@ -7,13 +7,13 @@ import { fastestCrypto } from '../../ledger/crypto/sodium.ts';
 import type { Log } from '../observability/log.ts';
 import type { Host } from './host.ts';
 
-export type ApiServerOptions = Pick<ServerOptions, 'getTls' | 'getKeys' | 'distribute'> & {
+export type ApiServerOptions = Pick<ServerOptions, 'getTls' | 'getKeys'> & {
   readonly host: Host;
   readonly log: Log;
 };
 
 /** The port with the checks and the status that concern no channel. */
-export function withHostStatus<OwnPort extends Port>(port: OwnPort, host: Host): OwnPort {
+function withHostStatus(port: Port, host: Host): Port {
   const checks: Port['checks'] = (channel) => [...host.checks(), ...port.checks(channel)];
   return Object.create(port, {
     checks: { value: checks },
@@ -37,7 +37,7 @@ export function createRandomServerKeys(): NonNullable<ApiServerOptions['getKeys'
 export function buildApiServer(
   port: Port,
   names: readonly string[],
-  { host, getTls, getKeys, distribute, log }: ApiServerOptions,
+  { host, getTls, getKeys, log }: ApiServerOptions,
 ): ReturnType<typeof buildServer> {
   return buildServer(withHostStatus(port, host), {
     crypto: fastestCrypto,
@@ -45,7 +45,6 @@ export function buildApiServer(
     access: host.access,
     getTls,
     getKeys,
-    distribute,
     isDraining: () => host.isDraining,
     logger: { error: (details, message) => log({ level: 'error', message, ...details }) },
   });

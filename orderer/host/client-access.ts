@@ -49,7 +49,7 @@ export function accessPolicyOf(
 }
 
 /** `clients`: undefined unless `api.access` is `clients`. */
-export function createAccessPolicy(
+function createAccessPolicy(
   { access, requestsPerSecond, trustedProxies }: HostSettings['api'],
   clients: ClientList | undefined,
 ): AccessPolicy {

@@ -80,7 +80,6 @@ export class Host<Settings extends HostSettings = HostSettings> {
   /** The warnings about settings that the log has. */
   #logged: readonly string[] = [];
   #isDraining = false;
-  #areWorkersStarting = false;
 
   /** Throws if the file with the clients is needed and cannot be used. */
   constructor(options: HostOptions<Settings>) {
@@ -192,18 +191,9 @@ export class Host<Settings extends HostSettings = HostSettings> {
     return this.#isDraining;
   }
 
-  /**
-   * Fails `/readyz` until `started` resolves. A client that connects before the workers have started is
-   * served by the main thread for as long as its connection lasts.
-   */
-  expectWorkers(started: Promise<void>): void {
-    this.#areWorkersStarting = true;
-    void started.then(() => (this.#areWorkersStarting = false));
-  }
-
   /** The readiness checks that concern no channel. */
   checks(): readonly Check[] {
-    if (!this.#isDraining) return this.#areWorkersStarting ? [startingWorkers] : [];
+    if (!this.#isDraining) return [];
     const hint = `the orderer got SIGTERM, and closes its port after ${this.#spell('drainSeconds')}`;
     return [{ name: 'stopping', pass: false, observed: 'draining', hint }];
   }
@@ -236,13 +226,6 @@ export class Host<Settings extends HostSettings = HostSettings> {
     };
   }
 }
-
-const startingWorkers: Check = {
-  name: 'workers',
-  pass: false,
-  observed: 'starting',
-  hint: 'the threads that serve connections are starting',
-};
 
 function fileWarnings({ file: subject, rejection, certificate }: FileStatus): WarningJson[] {
   const warnings: WarningJson[] = [];

@@ -142,7 +142,7 @@ export function readHostSettings(
     poolBytes: source.read('poolBytes', integer(4 << 20, 2 ** 32), 64 << 20),
     /** Threads that the channels share. 0: by the cores and the memory. */
     channelThreads: source.read('channelThreads', integer(0, 64), 0),
-    /** Threads for the connections of REST (`host/workers/`), and as many for signatures (`verification/`). */
+    /** Threads that verify the signatures of a channel (`verification/`). With 0, it has one. */
     workers: source.read('workers', integer(0, 16), budget.workers),
   });
   checkTimeouts(settings, source);

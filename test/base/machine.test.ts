@@ -130,11 +130,8 @@ t.test('budget: with enough memory, the threads follow the cores', async (t) => 
 
 t.test('budget: on many cores, threads take at most a quarter of the memory', async (t) => {
   for (const mebibytes of [512, 1024, 2048, 3000, 4096, 65536]) {
-    const { workers, channelThreads, verifierThreads } = budgetOf(256, mebibytes * mebibyte);
-    t.ok(
-      (2 * workers + channelThreads + verifierThreads) * 40 <= mebibytes / 4,
-      `${mebibytes} MiB`,
-    );
+    const { channelThreads, verifierThreads } = budgetOf(256, mebibytes * mebibyte);
+    t.ok((channelThreads + verifierThreads) * 40 <= mebibytes / 4, `${mebibytes} MiB`);
   }
   t.match(budgetOf(64, 128 * mebibyte), { workers: 0, channelThreads: 1, verifierThreads: 1 });
 });

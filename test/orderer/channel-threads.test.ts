@@ -181,3 +181,19 @@ t.test('channel proxy: has the state of its channel when a call returns', async 
   await channel.close();
   await t.rejects(port.ledger.block(1), stoppedError);
 });
+
+t.test('channel proxy: large lists reuse buffers, and their duplicates are found', async (t) => {
+  const [channel] = (await createChannels(t, ['a'])).channels as [TestChannel];
+  await channel.open();
+  const { port } = channel.running!;
+  const countDuplicates = async (list: Uint8Array): Promise<number> => {
+    const result = (await port.submit(list, certified))!;
+    t.match(result, { rejectedCount: 0, isComplete: true });
+    const items = Array.from({ length: result.count }, (_, row) => result.item(row));
+    return items.filter((item) => item.kind === 'admitted' && item.duplicate).length;
+  };
+  // Each is shorter than the one that had its buffer before.
+  const lists = [400, 399, 398].map((count) => listOf(port, count));
+  for (const list of lists) t.equal(await countDuplicates(list), 0);
+  t.equal(await countDuplicates(lists[0]!), 400);
+});

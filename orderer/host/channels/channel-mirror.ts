@@ -13,7 +13,7 @@ import type {
   SubmitOptions,
 } from '../../../api/port.ts';
 import { confirmNewestBlocks } from '../../../api/waits.ts';
-import type { ChannelState, MirroredPort } from '../../api-adapter/api-adapter.ts';
+import type { ChannelApi, ChannelState } from '../../api-adapter/api-adapter.ts';
 import { describeError } from '../../observability/log-output.ts';
 import { bufferToReturn, smallListBytesMax } from './list-buffers.ts';
 import { Answerer, type Answers, type Call, type ThreadCalls } from './thread-calls.ts';
@@ -48,7 +48,6 @@ export const joinedBytesMax = smallListBytesMax;
 export type SubmissionHead = readonly [
   id: number,
   bytes: number,
-  count: number,
   wait: SubmitOptions['wait'],
   timeoutMs: number,
   needsItems: boolean,
@@ -62,53 +61,40 @@ export type ToMirror =
       readonly heads: readonly SubmissionHead[];
       readonly lists: Uint8Array;
     }
-  | { readonly kind: 'cancel'; readonly id: number }
-  | { readonly kind: 'readers'; readonly hasReaders: boolean };
+  | { readonly kind: 'cancel'; readonly id: number };
 
 export type ToProxy = Answers | { readonly kind: 'state'; readonly changes: Partial<ChannelState> };
 
 export class ChannelMirror {
   state: ChannelState;
-  readonly #api: MirroredPort;
+  readonly #api: ChannelApi;
   readonly #port: MessagePort;
   readonly #answerer: Answerer;
   /** Of the submissions without an answer, by their numbers. */
   readonly #signals = new Map<number, ClientSignal>();
-  readonly #endUpdates: () => void;
-  #endReading: (() => void) | undefined;
 
   /** The owner of `port` calls `onMessage`. `moreCalls`: further functions that the proxy can call. */
-  constructor(api: MirroredPort, port: MessagePort, moreCalls: ThreadCalls = {}) {
+  constructor(api: ChannelApi, port: MessagePort, moreCalls: ThreadCalls) {
     this.#api = api;
     this.#port = port;
     this.#answerer = new Answerer(port, { ...moreCalls, ...this.#calls }, this.#update);
+    api.onChange = this.#update;
+    // With a reader, every block is certified at once. So a read needs no further message to ask for that.
+    api.onHeight(this.#update);
     this.state = api.readState();
-    this.#endUpdates = api.onChange(this.#update);
   }
 
   onMessage(message: ToMirror): void {
     if (message.kind === 'submit') {
       const { lists, heads } = message;
       let end = 0;
-      for (const [id, bytes, count, wait, timeoutMs, needsItems] of heads) {
+      for (const [id, bytes, wait, timeoutMs, needsItems] of heads) {
         end += bytes;
         const options = { wait, timeoutMs, needsItems, signal: new ClientSignal() };
-        void this.#submit(id, lists.subarray(end - bytes, end), options, count);
+        void this.#submit(id, lists.subarray(end - bytes, end), options);
       }
     } else if (message.kind === 'cancel') this.#signals.get(message.id)?.abort();
-    else if (message.kind === 'call') void this.#answerer.onCall(message);
-    else {
-      // Blocks are certified at once only while a reader waits.
-      this.#endReading?.();
-      this.#endReading = message.hasReaders ? this.#api.onHeight(this.#update) : undefined;
-    }
-  }
-
-  /** Ends the waits of the proxy's clients. What they have submitted is ordered nevertheless. */
-  close(): void {
-    this.#endUpdates();
-    this.#endReading?.();
-    for (const signal of this.#signals.values()) signal.abort();
+    else void this.#answerer.onCall(message);
   }
 
   /** Sends the members of the state that have changed. */
@@ -124,11 +110,10 @@ export class ChannelMirror {
     id: number,
     list: Uint8Array,
     options: SubmitOptions & { signal: ClientSignal },
-    count: number,
   ): Promise<void> {
     this.#signals.set(id, options.signal);
     try {
-      const result = await this.#api.submit(list, options, count);
+      const result = await this.#api.submit(list, options);
       const value = result && toSentResult(result, options);
       const buffer = bufferToReturn(list);
       if (value === undefined || buffer === undefined) this.#answerer.add({ id, value });

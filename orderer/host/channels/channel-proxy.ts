@@ -1,15 +1,14 @@
 /**
  * The `ChannelPort` of a channel that runs in another thread (`channel-mirror.ts` is its other end).
- * So one HTTP server serves all channels, in the main thread or in a worker. The cost is a copy of each
- * list and block, and two messages for each request. The small lists of one turn share their messages.
+ * So one HTTP server serves all channels. The cost is a copy of each list and block, and two messages for each
+ * request. The small lists of one turn share their messages.
  */
 import { deserialize, serialize } from 'node:v8';
 import type { MessagePort } from 'node:worker_threads';
 import type { ChannelPort, ListResult, SubmitOptions } from '../../../api/port.ts';
 import type { Signer } from '../../../ledger/crypto-interface.ts';
-import { countExactItems } from '../../../ledger/envelope.ts';
 import { concat } from '../../../ledger/protobuf.ts';
-import type { ChannelState, MirroredPort } from '../../api-adapter/api-adapter.ts';
+import type { ChannelState } from '../../api-adapter/api-adapter.ts';
 import { signAs } from '../../api-adapter/client-signer.ts';
 import { findSigner } from '../../files/identity.ts';
 import type { Log } from '../../observability/log.ts';
@@ -34,7 +33,7 @@ export type ProxyOptions = {
   readonly beforeCall?: () => void;
 };
 
-export class ChannelProxy implements MirroredPort {
+export class ChannelProxy implements ChannelPort {
   readonly channel: string;
   readonly stopped: AbortSignal;
   readonly administration: ChannelPort['administration'];
@@ -42,7 +41,6 @@ export class ChannelProxy implements MirroredPort {
   readonly #caller: Caller;
   readonly #options: ProxyOptions;
   readonly #heightListeners = new Set<(height: number) => void>();
-  readonly #changeListeners = new Set<() => void>();
   #state: ChannelState;
   #signer: Signer | undefined;
   /** The submissions of this turn. */
@@ -85,20 +83,10 @@ export class ChannelProxy implements MirroredPort {
     this.#port.postMessage(message, buffers);
   }
 
-  readState(): ChannelState {
-    return this.#state;
-  }
-
-  onChange(listener: () => void): () => void {
-    this.#changeListeners.add(listener);
-    return () => this.#changeListeners.delete(listener);
-  }
-
   #onState(state: ChannelState): void {
     const before = this.#state;
     this.#state = state;
     if (state.chain.lastConfigBlock !== before.chain.lastConfigBlock) this.#findSigner();
-    for (const listener of this.#changeListeners) listener();
     if (state.chain.height === before.chain.height) return;
     for (const listener of [...this.#heightListeners]) listener(state.chain.height);
   }
@@ -183,12 +171,8 @@ export class ChannelProxy implements MirroredPort {
   }
 
   onHeight(listener: (height: number) => void): () => void {
-    const listeners = this.#heightListeners;
-    if (listeners.add(listener).size === 1) this.#send({ kind: 'readers', hasReaders: true });
-    return () => {
-      if (listeners.delete(listener) && listeners.size === 0)
-        this.#send({ kind: 'readers', hasReaders: false });
-    };
+    this.#heightListeners.add(listener);
+    return () => this.#heightListeners.delete(listener);
   }
 
   watchNewestBlocks(): () => boolean {
@@ -205,17 +189,13 @@ export class ChannelProxy implements MirroredPort {
     return consenter && signer && signAs(consenter, signer, this.channel, data, nonce);
   }
 
-  submit(
-    list: Uint8Array,
-    options: SubmitOptions,
-    count = countExactItems(list),
-  ): Promise<ListResult | undefined> {
+  submit(list: Uint8Array, options: SubmitOptions): Promise<ListResult | undefined> {
     if (this.stopped.aborted) return Promise.reject(this.stopped.reason);
     const { wait, timeoutMs, signal, needsItems = true } = options;
     const { id, result } = this.#expectResult(list.length, signal);
     if (this.#unsent.bytes + list.length > joinedBytesMax) this.#sendLists();
     const unsent = this.#unsent;
-    unsent.heads.push([id, list.length, count, wait, signal?.aborted ? 0 : timeoutMs, needsItems]);
+    unsent.heads.push([id, list.length, wait, signal?.aborted ? 0 : timeoutMs, needsItems]);
     unsent.lists.push(list);
     unsent.bytes += list.length;
     if (unsent.bytes > joinedBytesMax) this.#sendLists();

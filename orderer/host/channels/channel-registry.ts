@@ -1,13 +1,12 @@
 /** The channels that an orderer has joined: finds them, and joins and removes them one at a time. */
-import { type ChannelSummary, ParticipationError } from '../../../api/port.ts';
+import { type ChannelPort, type ChannelSummary, ParticipationError } from '../../../api/port.ts';
 import { budget } from '../../../base/limits/budget.ts';
-import type { MirroredPort } from '../../api-adapter/api-adapter.ts';
 import type { HostedChannel } from './hosted-channel.ts';
 
 /** A channel with what its kind keeps of it in the main thread. */
 export type JoinedChannel = {
   readonly hosted: Pick<HostedChannel, 'name' | 'summary' | 'open' | 'close'> & {
-    readonly running: { readonly port: MirroredPort } | undefined;
+    readonly running: { readonly port: ChannelPort } | undefined;
   };
 };
 
@@ -42,7 +41,7 @@ export class ChannelRegistry<Channel extends JoinedChannel> {
 
   /** The members of the API's `Port` that concern all channels. */
   readonly port = {
-    channel: (name: string): MirroredPort | undefined => this.find(name)?.hosted.running?.port,
+    channel: (name: string): ChannelPort | undefined => this.find(name)?.hosted.running?.port,
     channels: (): ChannelSummary[] => this.channels.map(({ hosted }) => hosted.summary),
   };
 

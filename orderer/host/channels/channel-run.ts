@@ -4,11 +4,11 @@
  * orderer (`../rest/channel-kind.ts`) and those of Fabric (`fabric/channels/channel-kind.ts`).
  */
 import type { MessagePort } from 'node:worker_threads';
-import type { Check } from '../../../api/port.ts';
+import type { ChannelPort, Check } from '../../../api/port.ts';
 import type { Metric } from '../../../base/metrics/metric.ts';
 import { version } from '../../../base/version.ts';
 import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
-import { ChannelApi, type MirroredPort } from '../../api-adapter/api-adapter.ts';
+import { ChannelApi } from '../../api-adapter/api-adapter.ts';
 import type { ApiDependencies } from '../../api-adapter/dependencies.ts';
 import { collectMetrics } from '../../api-adapter/prometheus-metrics.ts';
 import { readinessChecks } from '../../api-adapter/readiness-checks.ts';
@@ -67,8 +67,8 @@ export type ChannelKind<Setup, Event, Calls extends ChannelCalls> = (
   context: RunContext<Setup, Event>,
 ) => Promise<OpenedKind<Calls> | undefined>;
 
-export type RunningChannel<Calls> = {
-  readonly port: MirroredPort;
+export type RunningChannel<Calls, Port = ChannelPort> = {
+  readonly port: Port;
   readonly calls: Calls;
   metrics(): Promise<readonly Metric[]>;
   /** The checks at this moment. Undefined in other threads, which have only the last report. */
@@ -110,7 +110,7 @@ const reopenDelayMs = 200;
 export function runChannel<Setup, Event, Calls extends ChannelCalls>(
   kind: ChannelKind<Setup, Event, Calls>,
   start: RunStart<Setup>,
-  onEvent: (event: RunEvent<Event, RunningChannel<Calls>>) => void,
+  onEvent: (event: RunEvent<Event, RunningChannel<Calls, ChannelApi>>) => void,
 ): ChannelRun {
   const { name, folder, log, waitForOtherChannels } = start;
   const ending = new AbortController();
@@ -121,7 +121,7 @@ export function runChannel<Setup, Event, Calls extends ChannelCalls>(
   const closers: (() => unknown)[] = [];
   let hasFailed = false;
   let port: ChannelApi | undefined;
-  const onTurnEnd = (): void => port?.reportChange();
+  const onTurnEnd = (): void => port?.onChange?.();
 
   function onFatal(error: Error): void {
     if (hasFailed) return;

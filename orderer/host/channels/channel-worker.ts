@@ -48,8 +48,6 @@ function serve({ kindUrl, setup, hasDebugLog, port, ...start }: RunRequest): voi
       if (event.kind === 'open') {
         const { port: api, calls: own, metrics } = event.channel;
         const calls = { ...own, metrics };
-        // Every block is certified at once, so that a read needs no further message to ask for that.
-        api.onHeight(() => {});
         mirror = new ChannelMirror(api, port, calls);
         send({ kind: 'open', channel: { state: mirror.state, callNames: Object.keys(calls) } });
       } else if (event.kind === 'failed') {

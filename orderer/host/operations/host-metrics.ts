@@ -135,21 +135,12 @@ export function processMetrics(): Metric[] {
   ];
 }
 
-export function workerMetrics({
-  connectionCounts,
-  failures,
-}: {
-  connectionCounts: readonly number[];
-  failures: number;
-}): Metric[] {
-  const connections = connectionCounts.reduce((sum, count) => sum + count, 0);
+/** The main thread serves all connections. Dashboards and alerts for earlier versions still find these metrics. */
+export function formerWorkerMetrics(): Metric[] {
+  const help = 'Always 0, because the main thread serves all connections.';
   return [
-    gauge('verbatim_workers', 'Running workers that serve connections.', connectionCounts.length),
-    gauge('verbatim_worker_connections', 'Connections that workers serve.', connections),
-    counter(
-      'verbatim_worker_failures_total',
-      'Workers that crashed, hung or did not start.',
-      failures,
-    ),
+    gauge('verbatim_workers', help, 0),
+    gauge('verbatim_worker_connections', help, 0),
+    counter('verbatim_worker_failures_total', help, 0),
   ];
 }

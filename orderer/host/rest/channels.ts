@@ -3,7 +3,7 @@
  * thread, so that its requests need no hand-over. Further ones run in the threads of the host.
  */
 import { join } from 'node:path';
-import { type ChannelSummary, type Check, passesAll } from '../../../api/port.ts';
+import { type ChannelSummary, type Check, type Port, passesAll } from '../../../api/port.ts';
 import { version } from '../../../base/version.ts';
 import type { Fetch } from '../../../client/request.ts';
 import { fastestCrypto } from '../../../ledger/crypto/sodium.ts';
@@ -20,7 +20,6 @@ import { type RunContext, runChannel } from '../channels/channel-run.ts';
 import { ChannelThreads } from '../channels/channel-threads.ts';
 import { HostedChannel } from '../channels/hosted-channel.ts';
 import type { Host } from '../host.ts';
-import type { HostPort } from '../workers/host-calls.ts';
 import { openRestChannel, type RestCalls, type RestSetup } from './channel-kind.ts';
 import { startUpkeep } from './channel-upkeep.ts';
 import { otherOrderers } from './other-orderers.ts';
@@ -141,7 +140,7 @@ export async function openRestChannels(options: RestChannelsOptions) {
     findFirst: () => (first.running?.port.isCatchingUp === false ? firstRun : undefined),
     anchorBlock: readAnchor(fastestCrypto, readStoredFile(config.genesis)).config.block,
   });
-  const port: HostPort = {
+  const port: Port = {
     version,
     defaultChannel: firstChannel,
     ...registry.port,

@@ -1,46 +1,22 @@
 /** Opens the two ports of a REST orderer: its API, and its operations port. */
 
-import { shareOfLimits } from '../../../api/http/limits.ts';
-import { passesAll } from '../../../api/port.ts';
+import { type Port, passesAll } from '../../../api/port.ts';
 import type { Log } from '../../observability/log.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
 import { isLoopback } from '../../settings/host-settings.ts';
-import {
-  type ApiServerOptions,
-  browserHosts,
-  buildApiServer,
-  withHostStatus,
-} from '../api-server.ts';
+import { type ApiServerOptions, browserHosts, buildApiServer } from '../api-server.ts';
 import { listen } from '../listen.ts';
-import { workerMetrics } from '../operations/host-metrics.ts';
+import { formerWorkerMetrics } from '../operations/host-metrics.ts';
 import { closeHttpServer } from '../operations/management-server.ts';
 import { metricsRoute } from '../operations/operations-server.ts';
-import { ApiWorkers } from '../workers/api-workers.ts';
-import type { HostPort } from '../workers/host-calls.ts';
 
 /** `url` is the base URL of the REST API. */
-export async function openApiServers(
-  config: OrdererConfig,
-  port: HostPort,
-  options: ApiServerOptions,
-) {
+export async function openApiServers(config: OrdererConfig, port: Port, options: ApiServerOptions) {
   const { host, getTls, log } = options;
   const names = ownHostNames(config);
   const browsers = browserHosts(names, host);
-  const workers = new ApiWorkers(config.workers, {
-    ...options,
-    port: withHostStatus(port, host),
-    setup: {
-      defaultChannel: port.defaultChannel,
-      clientKeyFile: config.api.signForClients ? config.key : undefined,
-      browsers,
-      limits: shareOfLimits(config.workers),
-      accessCounts: host.access.counts,
-    },
-  });
-  const distribute = config.workers > 0 ? workers.distribute : undefined;
-  host.metrics.add(() => workerMetrics(workers));
-  const server = buildApiServer(port, names, { ...options, distribute });
+  host.metrics.add(formerWorkerMetrics);
+  const server = buildApiServer(port, names, options);
   const plainUrl = await server.listen({ ...config.api.listen });
   logReach(config, plainUrl, log);
   const operations = host.createOperationsServer(
@@ -57,11 +33,10 @@ export async function openApiServers(
   );
   if (config.operations.listen)
     await listen(operations, config.operations.listen, 'operations.listen', log);
-  host.expectWorkers(workers.start());
   return {
     url: getTls === undefined ? plainUrl : plainUrl.replace(/^http:/, 'https:'),
     async close() {
-      await workers.close(() => server.close());
+      await server.close();
       await closeHttpServer(operations, 0);
     },
   };

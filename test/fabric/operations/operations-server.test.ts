@@ -69,18 +69,6 @@ t.test('operations: the kubelet learns only of a long standstill of all channels
   t.equal(await probe(), 503);
 });
 
-t.test('operations: /readyz fails until the workers have started', async (t) => {
-  const host = await createHost(t);
-  const send = await startServer(t, await operations(t, {}, host));
-  let onStarted = (): void => {};
-  host.expectWorkers(new Promise((resolve) => (onStarted = resolve)));
-  const starting = await send('GET', '/readyz');
-  t.equal(starting.status, 503);
-  t.match(JSON.parse(starting.text).checks, [{ name: 'workers', pass: false }]);
-  onStarted();
-  t.equal((await send('GET', '/readyz')).status, 200);
-});
-
 t.test('operations: /readyz has the checks of each channel', async (t) => {
   const [a, b] = twoChannels();
   let channels: MemoryChannel[] | undefined;
