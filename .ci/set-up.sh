@@ -1,0 +1,79 @@
+# Installs the programs that the chosen parts need, and builds the project. `.ci/run` reads this file.
+
+has() { type "$@" >/dev/null 2>&1; }
+
+new_enough() {
+  node -e 'const [a, b] = process.versions.node.split("."); process.exit(a > 20 || (a == 20 && b >= 19) ? 0 : 1)' 2>/dev/null
+}
+
+# Installs the packages that are missing. The servers among them are not started: tests start their own.
+install() {
+  [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null || return
+  local missing=() package policy=/usr/sbin/policy-rc.d
+  for package; do
+    [ "$(dpkg-query -Wf '${db:Status-Status}' "$package" 2>/dev/null)" = installed ] || missing+=("$package")
+  done
+  [ ${#missing[@]} = 0 ] && return
+  [ -e $policy ] && policy=$runtime/unused
+  printf '#!/bin/sh\nexit 101\n' >"$policy" && chmod +x "$policy"
+  apt-get update -qq &&
+    DEBIAN_FRONTEND=noninteractive apt-get install -qq -y --no-install-recommends \
+      -o Dpkg::Options::=--force-unsafe-io "${missing[@]}"
+  rm "$policy"
+}
+
+set_up() {
+  local packages=()
+  command -v npm >/dev/null || packages+=(nodejs npm)
+  command -v c++ >/dev/null || command -v clang++ >/dev/null || packages+=(g++)
+  # The addon has the provider `verbs` only if it is built with these headers.
+  packages+=(libibverbs-dev librdmacm-dev)
+  if runs promises core cluster operations consortium deployment manual bench package mutants; then
+    # Network namespaces, and disks that lose power.
+    packages+=(iproute2 xfsprogs)
+    # ZooKeeper as the reference of the coordination service, and its clients. The package `zookeeper`
+    # has no service, unlike `zookeeperd`. Java compiles the driver of Curator.
+    packages+=(zookeeper zookeeper-bin python3-kazoo python3-pure-sasl libcurator-recipes-java libslf4j-java default-jdk-headless)
+    # The dashboard, TLS, and the files for deployment.
+    packages+=(chromium fonts-dejavu-core openssl curl bubblewrap haproxy logrotate nginx prometheus systemd)
+    # The machines of the manual, and keys in hardware.
+    packages+=(openssh-server openssh-client softhsm2 opensc)
+    # The example in Python, and a second client of the HTTP/2 server.
+    packages+=(python3-cryptography nghttp2-client)
+    # A verifier of proofs that others have written.
+    packages+=(golang-go golang-golang-x-mod-dev)
+  fi
+  # The budget of a decision counts system calls.
+  if runs cluster; then packages+=(strace); fi
+  # The package has addons for both processors. Without this compiler, the run says what is left out.
+  if runs package && [ "$(uname -m)" != aarch64 ]; then packages+=(g++-aarch64-linux-gnu); fi
+  if runs verbs; then packages+=(iproute2 qemu-system-x86 busybox-static cpio kmod ibverbs-providers); fi
+  if runs built; then packages+=(buildah debootstrap iproute2 bubblewrap curl); fi
+  # libFuzzer: some distributions have it in a package of its own, others in clang's.
+  if runs native && command -v clang++ >/dev/null; then
+    packages+=("libclang-rt-$(clang++ -dumpversion | cut -d. -f1)-dev")
+  elif runs native; then
+    packages+=(clang libclang-rt-dev)
+  fi
+  # Debian 12 lacks Helm, a current Compose and the servers of Kubernetes. Without them, their tests are skipped.
+  local tools=()
+  if runs deployment built && ! has helm; then tools+=(kubernetes-helm); fi
+  if runs deployment && ! has docker-compose; then tools+=(docker-compose); fi
+  if runs built && ! has kube-apiserver kube-controller-manager kubectl etcd; then
+    tools+=(kubernetes-server kubernetes-client etcd)
+  fi
+  if [ ${#tools[@]} != 0 ] && has micromamba; then
+    micromamba create -y -q -p "$runtime/tools" -c conda-forge "${tools[@]}" &
+    PATH="$runtime/tools/bin:$PATH"
+  fi
+  # These steps of the build need none of the packages. They are repeated below if they fail.
+  if command -v npm >/dev/null && new_enough; then node deploy/setup.mjs packages runner javascript & fi
+  install "${packages[@]}"
+  wait
+  # A distribution's Node may be older than required; npm has newer ones.
+  if command -v npm >/dev/null && ! new_enough; then
+    local package=node-linux-$(node -p process.arch)
+    npm install --silent --prefix "$runtime" "$package@20" && PATH="$runtime/node_modules/$package/bin:$PATH"
+  fi
+  step 'build' npm run --silent build
+}
