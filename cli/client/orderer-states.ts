@@ -156,7 +156,9 @@ async function fetchOrdererStatus(
   const { members, role, view, transactionsPerSecond } = cluster;
   const own: Partial<MemberJson> = members.find((member) => member.id === id) ?? {};
   // Version 0.1 does not list versions, and uses protocol 1.
-  const { height = '0', version = await fetchVersion(url), protocol = 1 } = own;
+  const { height = '0', version: reported = await fetchVersion(url), protocol = 1 } = own;
+  // Version 0.4 calls itself 0.3.0. It has protocol 10, and version 0.3 has protocol 8.
+  const version = reported === '0.3.0' && protocol === 10 ? '0.4.0' : reported;
   const readiness = readinessOf(health);
   const { fastPath, strictBlocks, hardened, proofs, faultModel, counter } = cluster;
   const { disk, certificateExpires, clientsDigest, warnings } = cluster;

@@ -2,6 +2,7 @@
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
+import { version } from '../../base/version.ts';
 import { ordererFolder } from '../../cli/fabric/home.ts';
 import { makeVolume } from '../deployment/containers.ts';
 import { outputOf, run, skipReason, until } from '../deployment/tools.ts';
@@ -111,6 +112,15 @@ async function orderForFabric(t: Test, images: Images): Promise<void> {
   t.strictSame(await Promise.all(running.map(({ stop }) => stop())), [0, 0, 0, 0]);
 }
 
+async function checkVersion(t: Test, images: Images): Promise<void> {
+  const [host] = await makeHosts(t, 0);
+  const command = ['verbatim', '--version'];
+  t.match(await images.run({ target: 'verbatim', host: host!, command }), {
+    code: 0,
+    stdout: version,
+  });
+}
+
 /** Without a device, this is what can be checked of RDMA. */
 async function checkRdmaFiles(t: Test, images: Images): Promise<void> {
   const [host] = await makeHosts(t, 0);
@@ -133,6 +143,7 @@ t.test(
   { skip: skipReason('buildah', 'debootstrap', 'npm', 'curl', 'containers') },
   async (t) => {
     const images = await buildImages(await makeTempFolder(t));
+    await t.test('the version', (t) => checkVersion(t, images));
     await t.test('the target verbatim', (t) => orderByRest(t, images));
     await t.test('the target fabric-orderer', (t) => orderForFabric(t, images));
     await t.test('the files for RDMA', (t) => checkRdmaFiles(t, images));

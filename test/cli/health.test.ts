@@ -109,3 +109,24 @@ t.test(
     ]);
   },
 );
+
+t.test('status: tells version 0.4, which calls itself 0.3.0, from version 0.3', async (t) => {
+  const { ports } = await mockOrderers(t, Array(4).fill(new TwinChain()));
+  const reported = [
+    { version: '0.3.0', protocol: 8 },
+    { version: '0.3.0', protocol: 10 },
+    { version: '0.5.0', protocol: 10 },
+    { version: '0.2.0', protocol: 3 },
+  ];
+  for (const [index, port] of ports.entries()) {
+    const members = (await port.main.cluster()).members.map((member, peer) => ({
+      ...member,
+      ...reported[peer],
+    }));
+    port.main.clusterOverrides = { self: index + 1, members };
+  }
+  t.match(
+    await fetchOrdererStates([1, 2, 3, 4].map(urlOf)),
+    ['0.3.0', '0.4.0', '0.5.0', '0.2.0'].map((version) => ({ version })),
+  );
+});

@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import t from 'tap';
 import type { ClusterJson } from '../../api/json-types.ts';
+import { version } from '../../base/version.ts';
 import { findBuild } from '../../bench/rest/build.ts';
 import { waitUntilAllVote } from '../../bench/rest/failover.ts';
 import { createBenchNetwork } from '../../bench/rest/network.ts';
@@ -125,6 +126,19 @@ t.test('upgrade: an orderer confirms a 404 with orderers of the earlier version'
   await restart(1, ordererProgram);
   const client = new Client({ orderers: [apiUrl(network, 1)] });
   await t.rejects(client.transaction('0'.repeat(64)), { code: 'no-such-transaction' });
+});
+
+t.test('upgrade: `status` shows the version of each orderer', async (t) => {
+  // Of the released versions, by their protocols. The made-up one has the number of this one.
+  const released: Record<number, string> = { 8: '0.3.0', 10: '0.4.0' };
+  const own = (await clusterOf(2)).members[1]!;
+  const expected = (build && released[own.protocol]) ?? own.version ?? '0.1.0';
+  const { stdout } = await verbatim(['status'], { VERBATIM_HOME: network.home });
+  t.strictSame(
+    stdout.match(/(?<=^\d .* )\d+\.\d+\.\d+(?= )/gm),
+    [version, expected, expected, expected],
+    stdout,
+  );
 });
 
 t.test('upgrade: later settings are switched on after the last orderer', async (t) => {

@@ -16,3 +16,14 @@ t.test(
     t.match(await verbatim(['--version'], {}), { code: 0, stdout: `${version}\n` });
   },
 );
+
+t.test('version: the chart and the tags of the image have it, too', async (t) => {
+  const find = (name: string, pattern: RegExp) => [
+    ...new Set(readFileSync(join(root, name), 'utf8').match(pattern)),
+  ];
+  t.strictSame(find('deploy/helm/verbatim/Chart.yaml', /(?<=^(version|appVersion): ).+/gm), [
+    version,
+  ]);
+  for (const name of ['Dockerfile', 'deploy/compose/compose.yaml', 'deploy/compose/member.yaml'])
+    t.strictSame(find(name, /(?<=verbatim(-fabric-orderer)?:)\d+\.\d+\.\d+/g), [version], name);
+});
