@@ -2,18 +2,57 @@
 
 constant_parts=(check promises history protocol core mutants cluster)
 other_parts=(simulations operations consortium deployment manual bench package native verbs built)
-declare -A folders_of=(
-  [simulations]='base cli client counter ledger orderer proofs test/consensus test/simulation test/support test/twins :!*.md'
-  [operations]='cli client coordination fabric ledger proofs orderer/host orderer/reconfiguration orderer/recovery orderer/restart test/cluster test/killed-commands test/support'
-  [consortium]='api base cli client ledger orderer deploy/systemd docs/consortium.md test/cluster/*consortium* test/cluster/manual-site.ts test/support'
-  [deployment]='deploy Dockerfile cli/volume docs/containers.md docs/monitoring.md docs/proxies.md test/deployment'
-  [manual]='README.md docs :!docs/performance.md cli deploy/systemd test/cluster/manual*'
-  [bench]='bench test/bench test/cluster/bench*'
-  [package]='package package.json package-lock.json deploy/*.mjs client native rdma-binding test/package :!*.md'
-  [native]='native rdma-binding test/native :!*.md'
-  [verbs]='rdma-binding orderer/transport test/vm test/conformance :!*.md'
-  [built]='Dockerfile .dockerignore package-lock.json deploy docs/kubernetes.md test/built'
+
+promise_tests=(cluster/{upgrade,released-formats,power-cuts})
+operation_tests=(
+  cluster/{backup,coordination-commands,dashboard,fabric-restart,four-hosts,hosts,interrupted-changes}
+  cluster/{lost-orderers,network-channels,operator-restart,other-languages,pruning,remote-administration}
+  cluster/{killed-commands,two-chains,unreadable-files,zookeeper-migration}
 )
+consortium_tests=(cluster/consortium cluster/manual-consortium)
+bench_tests=(cluster/bench bench/fabric)
+package_tests=(ci/record ci/release ci/workflows)
+covered_tests=(consensus twins counter/counter)
+
+files_of() { printf 'test/%s*.test.ts ' "$@"; }
+
+# One of `other_parts` runs when one of its triggers has changed. A folder stands for its files without pages (.md)
+# and test files (.test.ts), which are named apart. `test/ci/triggers.test.ts` fails if a part uses any other file.
+#
+# Each part imports or starts most of the product, so all of the product is a trigger of each.
+common_triggers='
+  api base bench cli client coordination counter deploy fabric ledger native orderer package proofs rdma-binding
+  .ci/parts.sh .ci/set-up.sh .npmrc package.json package-lock.json tsconfig.json
+  test/run.ts test/support test/fabric test/ledger test/vectors'
+declare -A triggers_of=(
+  [simulations]='test/consensus test/proofs test/simulation test/twins'
+  [operations]="$(files_of "${operation_tests[@]}") test/cluster test/coordination test/dashboard test/examples
+    test/killed-commands docs/examples docs/zookeeper-migration.md"
+  [consortium]="$(files_of "${consortium_tests[@]}") test/cluster docs/consortium.md"
+  [deployment]="$(files_of deployment/) test/deployment Dockerfile LICENSE
+    docs/coordination-deployment.md docs/fault-models.md docs/monitoring.md"
+  [manual]="$(files_of cluster/manual) test/cluster
+    README.md docs/backup.md docs/coordination-deployment.md docs/operations.md"
+  [bench]="$(files_of "${bench_tests[@]}") test/coordination"
+  [package]="$(files_of "${package_tests[@]}") test/ci test/deployment test/package
+    .ci/run .ci/release.mjs .github .gitignore CHANGELOG.md"
+  [native]="$(files_of rdma-binding/ transport/ ledger/bulk/ base/urgent-writes)
+    test/conformance test/consensus test/deployment test/native test/rdma-binding test/transport"
+  [verbs]="$(files_of vm/) test/cluster test/conformance test/deployment test/simulation/seeded-random.ts test/vm"
+  [built]="$(files_of built/) test/built test/deployment .dockerignore Dockerfile LICENSE
+    docs/coordination-deployment.md docs/kubernetes.md"
+)
+
+# Prints the files that are triggers of a part, each with a zero byte after it.
+list_triggers() {
+  local triggers trigger named_apart='\.(md|test\.ts)$'
+  read -rd '' -a triggers <<<"$common_triggers ${triggers_of[$1]}"
+  for trigger in "${triggers[@]}"; do
+    git ls-files -z --cached --others --exclude-standard -- "$trigger" 2>/dev/null |
+      if [[ $trigger =~ $named_apart ]]; then cat; else grep -zvE "$named_apart" || true; fi
+  done
+}
+
 # It seeds the samples of faults and mutants, so that all have their turn.
 commit=$((16#$(git rev-parse --short=12 HEAD 2>/dev/null || echo 1)))
 
@@ -23,19 +62,9 @@ part_check() {
   step 'linter and type checker' npm run --silent check
   step 'committed types of the package' git diff --exit-code --stat -- package/index.d.ts
 }
-promise_tests=(cluster/{upgrade,released-formats,power-cuts})
-operation_tests=(
-  cluster/{backup,coordination-commands,dashboard,fabric-restart,four-hosts,hosts,interrupted-changes}
-  cluster/{lost-orderers,network-channels,operator-restart,other-languages,pruning,remote-administration}
-  cluster/{killed-commands,two-chains,unreadable-files,zookeeper-migration}
-)
-consortium_tests=(cluster/consortium cluster/manual-consortium)
-bench_tests=(cluster/bench bench/fabric)
-covered_tests=(consensus twins counter/counter)
-
 part_promises() { tests 'upgrade, released formats and power cuts' npm test -- "${promise_tests[@]}"; }
 part_core() {
-  local others=(cluster/ deployment/ "${bench_tests[@]}" "${covered_tests[@]}")
+  local others=(cluster/ deployment/ "${bench_tests[@]}" "${package_tests[@]}" "${covered_tests[@]}")
   tests 'the consensus core, with its branch coverage' npm run --silent coverage
   tests 'the other tests that run side by side' npm test -- --all "${others[@]/#/--except=}"
 }
@@ -48,7 +77,10 @@ part_consortium() { tests 'a consortium, and its guide as pasted' npm test -- "$
 part_deployment() { tests 'the files for deployment' npm test -- deployment/; }
 part_manual() { tests 'the steps of the manual, as pasted' npm test -- cluster/manual --except=consortium; }
 part_bench() { tests 'benchmarks with real servers' npm test -- "${bench_tests[@]}"; }
-part_package() { step 'package: pack, install, run' npm run --silent test:package; }
+part_package() {
+  tests 'the refusals of a release, and the workflows' npm test -- "${package_tests[@]}"
+  tests 'a release: build, install, run' npm run --silent test:package
+}
 part_verbs() { tests 'RDMA device in a virtual machine' npm run --silent test:verbs; }
 part_built() { tests 'the built images, and the chart with a real API server' npm test -- built/; }
 part_native() { tests 'C++ under sanitizers, and fuzzers' npm run --silent test:native -- 10; }

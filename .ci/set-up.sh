@@ -45,8 +45,12 @@ set_up() {
   fi
   # The budget of a decision counts system calls.
   if runs cluster; then packages+=(strace); fi
-  # The package has addons for both processors. Without this compiler, the run says what is left out.
-  if runs package && [ "$(uname -m)" != aarch64 ]; then packages+=(g++-aarch64-linux-gnu); fi
+  # The package has addons for both processors.
+  if runs package && [ "$(uname -m)" = aarch64 ]; then
+    packages+=(g++-x86-64-linux-gnu)
+  elif runs package; then
+    packages+=(g++-aarch64-linux-gnu)
+  fi
   if runs verbs; then packages+=(iproute2 qemu-system-x86 busybox-static cpio kmod ibverbs-providers); fi
   if runs built; then packages+=(buildah debootstrap iproute2 bubblewrap curl); fi
   # libFuzzer: some distributions have it in a package of its own, others in clang's.
@@ -55,9 +59,10 @@ set_up() {
   elif runs native; then
     packages+=(clang libclang-rt-dev)
   fi
-  # Debian 12 lacks Helm, a current Compose and the servers of Kubernetes. Without them, their tests are skipped.
+  # Debian 12 lacks Helm, a current Compose, the servers of Kubernetes and actionlint. Without them, their tests are skipped.
   local tools=()
-  if runs deployment built && ! has helm; then tools+=(kubernetes-helm); fi
+  if runs package && ! has actionlint; then tools+=(actionlint); fi
+  if runs deployment package built && ! has helm; then tools+=(kubernetes-helm); fi
   if runs deployment && ! has docker-compose; then tools+=(docker-compose); fi
   if runs built && ! has kube-apiserver kube-controller-manager kubectl etcd; then
     tools+=(kubernetes-server kubernetes-client etcd)

@@ -86,6 +86,23 @@ export async function findCompiler(
   return undefined;
 }
 
+/** The processors for which a package has built addons, with the names that GCC has for them. */
+const packagedProcessors = { x64: 'x86_64', arm64: 'aarch64' };
+
+/** For each platform of a package: its compiler, undefined if there is none, and Debian's package with one. */
+export function findPlatformCompilers() {
+  return Promise.all(
+    Object.entries(packagedProcessors).map(async ([arch, name]) => {
+      const isOwn = arch === process.arch;
+      return {
+        platform: `linux-${arch}`,
+        compiler: await findCompiler(isOwn ? undefined : [`${name}-linux-gnu-g++`]),
+        debianPackage: isOwn ? 'g++' : `g++-${name.replace('_', '-')}-linux-gnu`,
+      };
+    }),
+  );
+}
+
 export const noCompiler =
   'No C++ compiler was found. Install one (Debian, Ubuntu: apt-get install g++; Fedora: dnf install gcc-c++), and try again.';
 

@@ -21,6 +21,7 @@ import {
   compilerFlags,
   compileUnits,
   findCompiler,
+  findPlatformCompilers,
   listFiles,
   noCompiler,
   root,
@@ -205,10 +206,6 @@ async function compileIfChanged(stamp, addon, target, extraFlags, selectCompiler
 }
 
 /**
- * The platforms for which a package has built addons, and the compilers for them on other machines.
- */
-const platforms = { x64: 'x86_64-linux-gnu-g++', arm64: 'aarch64-linux-gnu-g++' };
-/**
  * Without symbols. The C++ library is not linked statically: it would need a newer C library than the
  * addons do. Node needs it on every machine, too.
  */
@@ -219,11 +216,9 @@ async function packaged() {
   for (const header of addons.flatMap(({ headers }) => headers)) {
     if (!existsSync(header)) console.log(`Without RDMA: ${header} is missing.`);
   }
-  for (const [arch, crossCompiler] of Object.entries(platforms)) {
-    const compiler = await findCompiler(arch === process.arch ? undefined : [crossCompiler]);
-    const platform = `linux-${arch}`;
+  for (const { platform, compiler, debianPackage } of await findPlatformCompilers()) {
     if (compiler === undefined) {
-      console.log(`Without addons for ${platform}: ${crossCompiler} was not found.`);
+      console.log(`Without addons for ${platform}: the compiler ${debianPackage} was not found.`);
       continue;
     }
     for (const addon of addons) {

@@ -3,12 +3,13 @@
  * then the cluster tests one by one. Arguments select files by parts of their path: `npm test --
  * consensus`. Without arguments, the longest files are left out; `--all` runs them, too.
  * `--except cluster/` leaves out the files with that word in their path. The files in `built/` download
- * packages and take minutes, so they run only if an argument begins with `built/`.
+ * packages and take minutes, so they run only if an argument begins with `built/`. `--list` prints the
+ * selected files, and runs none.
  *
  * Test files are run by `node`, which takes half the time of the `tap` command.
  */
 import { spawn } from 'node:child_process';
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -159,6 +160,7 @@ const { positionals: filters, values: flags } = parseArgs({
   allowPositionals: true,
   options: {
     all: { type: 'boolean' },
+    list: { type: 'boolean' },
     except: { type: 'string', multiple: true, default: [] },
   },
 });
@@ -273,6 +275,10 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
   process.on(signal, () => finish(130));
 
 const files = testFiles();
+if (flags.list) {
+  writeFileSync(process.stdout.fd, files.map((file) => `${file}\n`).join(''));
+  finish(0);
+}
 /** `vm/real-nics` changes the addresses of the device that the other files there use. */
 const runsAlone = (file: string): boolean => /^(cluster\/|vm\/real-nics)/.test(file);
 const otherTests = files.filter((file) => !runsAlone(file));

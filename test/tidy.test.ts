@@ -236,7 +236,7 @@ t.test('folders: the top level has only known folders, each with a README', asyn
   const topLevel = readdirSync(root, { withFileTypes: true })
     .filter((entry) => entry.isDirectory() && !entry.name.startsWith('.'))
     .map(({ name }) => name)
-    .filter((name) => name !== 'node_modules' && name !== 'out');
+    .filter((name) => !['node_modules', 'out', 'release'].includes(name));
   t.strictSame(
     topLevel.filter((name) => ![...folders, 'docs', 'test'].includes(name)),
     [],

@@ -1,5 +1,6 @@
 /**
- * Packs the project, installs it like a user, and uses it: `npm run test:package`.
+ * Makes a release, installs its package like a user, and uses it: `npm run test:package`. If this machine
+ * lacks a program that a release needs, the package comes from `npm pack`.
  *
  * Each installation is in an empty folder, with an empty home and without install scripts; by an
  * ordinary user if this runs as root. The package file is tried with Node 20, 22 and 24, which come
@@ -18,7 +19,9 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { version } from '../../out/base/version.js';
 import { findFreeBasePort } from '../../out/cli/machine/ports.js';
+import { skipReason, tryRelease } from '../../out/test/package/release.js';
 
 const here = dirname(fileURLToPath(import.meta.url));
 const root = join(here, '../..');
@@ -102,6 +105,7 @@ async function tryPackage(title, source, nodeFolder) {
   delete env.CXX;
   if (existsSync(`${addons}.away`)) renameSync(`${addons}.away`, addons);
 
+  expect(verbatim('--version'), version);
   try {
     expect(verbatim('network', 'up'), 'Ready: 1, 2, 3, 4');
     expect(verbatim('network', 'status'), 'ready');
@@ -137,13 +141,14 @@ function expect(output, text) {
   if (!output.includes(text)) throw new Error(`"${text}" is missing in the output:\n${output}`);
 }
 
-let failed = 0;
+let [passed, failed] = [0, 0];
 async function step(title, work) {
   const words = process.argv.slice(2);
   if (words.length > 0 && !words.some((word) => title.includes(word))) return;
   const begin = performance.now();
   try {
     await work();
+    passed += 1;
     console.log(`ok     ${title}, ${((performance.now() - begin) / 1000).toFixed(0)} s`);
   } catch (error) {
     failed += 1;
@@ -154,7 +159,13 @@ async function step(title, work) {
 try {
   chownSync(folder, user.uid ?? process.getuid(), user.gid ?? process.getgid());
   let file;
-  await step('npm pack', async () => {
+  const lacking = skipReason();
+  if (lacking) console.log(`skipped: npm run release, ${lacking}\n1 skipped`);
+  await step('npm pack, in a release if possible', async () => {
+    if (!lacking) {
+      file = await tryRelease(join(folder, 'checkout'));
+      return;
+    }
     process.stdout.write(run('node', ['deploy/setup.mjs', 'packaged'], { cwd: root }));
     const name = run('npm', ['pack', '--silent', '--pack-destination', folder], { cwd: root });
     file = join(folder, name.trim().split('\n').at(-1));
@@ -174,4 +185,5 @@ try {
 } finally {
   rmSync(folder, { recursive: true, force: true });
 }
+console.log(`${passed} passed, ${failed} failed`);
 process.exitCode = failed > 0 ? 1 : 0;

@@ -1,0 +1,14 @@
+name: Prepare
+description: Gives a job's container what `.ci/run` does not install itself.
+
+runs:
+  using: composite
+  steps:
+    # The checkout belongs to the runner's user, and the container runs as root.
+    - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
+      shell: bash
+    # `.ci/run` takes the programs that Debian lacks from conda-forge.
+    - uses: mamba-org/setup-micromamba@v2
+      with:
+        micromamba-binary-path: /usr/local/bin/micromamba
+        init-shell: none

@@ -1,0 +1,83 @@
+/** Makes a release in a copy of this checkout, and checks its files. `run.mjs` installs the package. */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { version } from '../../base/version.ts';
+import { listProjectFiles, makeCheckout } from '../ci/checkout.ts';
+import { readProjectFile, skipReason as toolsSkipReason, until } from '../deployment/tools.ts';
+
+export const skipReason = (): string | false =>
+  toolsSkipReason('helm', `${process.arch === 'arm64' ? 'x86_64' : 'aarch64'}-linux-gnu-g++`);
+
+const packageFile = `verbatim-bft-verbatim-${version}.tgz`;
+const chartFile = `verbatim-${version}.tgz`;
+const dependenciesFile = `verbatim-${version}.cdx.json`;
+/** The field `e_machine` of an ELF file. */
+const machines = { 'linux-x64': 62, 'linux-arm64': 183 };
+
+/** Kills a release and its programs while npm installs the packages. */
+async function killRelease(folder: string): Promise<void> {
+  const child = spawn('node', ['.ci/release.mjs'], {
+    cwd: folder,
+    detached: true,
+    stdio: 'inherit',
+  });
+  const exit = once(child, 'exit');
+  const scratch = join(folder, '.release');
+  const isInstalling = () =>
+    existsSync(scratch) &&
+    readdirSync(scratch).some((name) => existsSync(join(scratch, name, 'verbatim/node_modules')));
+  await until(() => child.exitCode !== null || isInstalling());
+  assert.equal(child.exitCode, null, 'the release has ended before it could be killed');
+  process.kill(-child.pid!, 'SIGKILL');
+  await exit;
+}
+
+/** Returns the path of the package. */
+export async function tryRelease(folder: string): Promise<string> {
+  const { run, write } = makeCheckout(folder, listProjectFiles());
+  const outputOf = (command: string): string => {
+    const { status, stdout, stderr } = run(command);
+    assert.equal(status, 0, `${command} failed:\n${stdout}${stderr}`);
+    return stdout;
+  };
+  const release = join(folder, 'release');
+  outputOf('.ci/run all');
+  write('release/earlier.tgz', '');
+  write('docs/ignored.backup', '');
+
+  await killRelease(folder);
+  assert.deepEqual(readdirSync(release), ['earlier.tgz']);
+  outputOf('npm run --silent release');
+  const files = [chartFile, dependenciesFile, packageFile].sort();
+  assert.deepEqual(readdirSync(release).sort(), ['SHA256SUMS', ...files]);
+  assert.equal(existsSync(join(folder, '.release')), false);
+  assert.equal(outputOf('git status --porcelain -- . :!.ci/passed'), '');
+
+  const checked = outputOf('cd release && LC_ALL=C sha256sum --check --strict SHA256SUMS');
+  assert.equal(checked, files.map((name) => `${name}: OK\n`).join(''));
+  assert.ok(outputOf(`helm show chart release/${chartFile}`).includes(`\nversion: ${version}\n`));
+
+  outputOf(`mkdir out && tar --extract --file release/${packageFile} --directory out`);
+  const packed = join(folder, 'out/package');
+  assert.equal(existsSync(join(packed, 'docs/ignored.backup')), false);
+  for (const [platform, machine] of Object.entries(machines)) {
+    for (const addon of [`native/build/${platform}/native`, `rdma-binding/build/${platform}/rdma`])
+      assert.equal(readFileSync(join(packed, `${addon}.node`)).readUInt16LE(18), machine, addon);
+  }
+
+  const list = JSON.parse(readFileSync(join(release, dependenciesFile), 'utf8'));
+  assert.equal(list.bomFormat, 'CycloneDX');
+  assert.equal(list.metadata.component.version, version);
+  const listed = new Set(list.components.map(({ name }: { name: string }) => name));
+  const { dependencies, optionalDependencies } = JSON.parse(readProjectFile('package.json'));
+  const needed = Object.keys({ ...dependencies, ...optionalDependencies });
+  assert.deepEqual(
+    needed.filter((name) => !listed.has(name)),
+    [],
+  );
+  assert.equal(listed.has('tap'), false);
+  return join(release, packageFile);
+}
