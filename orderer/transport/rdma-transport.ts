@@ -1,7 +1,14 @@
 /**
  * Transport over memory that the orderers open to each other, for every provider: RDMA (`verbs`),
- * and the same operations over TCP and shared memory. Payload, pre-prepares and control frames have
- * a ring each; votes are written to the vote board. The device is in `rdma-binding/interface.ts`.
+ * and the same operations over TCP and shared memory. The device is in `rdma-binding/interface.ts`.
+ * Each kind of message has a way of its own, which `verbatim bench lanes` compares with the alternatives:
+ *
+ * - Votes are written to registers of the vote board. Only the newest value counts, so a slow reader delays no sender.
+ * - Batches are written to a ring at each peer. A read would take more CPU, and delay the votes by a round trip.
+ * - Pre-prepares have a second ring, so that they do not wait behind batches.
+ * - Block signatures, checkpoints and view changes have a third ring, because they must arrive in order.
+ * - Missing batches, blocks and states are read from a buffer of the sender, so that small messages do not wait
+ *   behind large ones.
  */
 
 import assert from 'node:assert/strict';
