@@ -2,6 +2,13 @@
  * Every file in the folder of a channel, with its check. A check reads from the disk, and begins the repair of what
  * it finds. It does not wait for that: only a later check that finds nothing shows that the repair has worked.
  * `test/scrub/every-file.test.ts` fails if a real folder has a file that this table lacks.
+ *
+ * Blocks and the summary are fetched. The database, the index, the pruning marks, `genesis.block` and the Merkle tree
+ * are rebuilt from the blocks. The journal, `mark/`, `boot` and `tip` are replaced when the channel is opened again.
+ * `format`, `evidence` and `_tls-keys.pem` are written again by an orderer that has run since before the damage.
+ *
+ * At a stopped orderer, some losses look like the result of a crash or of an earlier version, and are not reported: a
+ * missing `format` or mark, and a missing or older database, index, `tip`, head of the tree, `evidence` or `_tls-keys.pem`.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
