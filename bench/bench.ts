@@ -54,7 +54,7 @@ async function bench(options: BenchOptions): Promise<void> {
   } finally {
     await benchNetwork.close();
   }
-  const startCommand = `VERBATIM_HOME=${benchNetwork.network.home} npx verbatim network up`;
+  const startCommand = `VERBATIM_HOME=${benchNetwork.network.home} verbatim network up`;
   if (keep) console.error(`Network kept. Start it with: ${startCommand}`);
 }
 

@@ -38,6 +38,7 @@ import { networkBasePort, type Provider } from '../network/home.ts';
 import { fabricRemedy, missingSettingNotes } from '../network/recommended-settings.ts';
 import { findRefusalOfKeys } from '../network/token-renewal.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
+import { otherTerminalLines } from '../terminal/other-terminal.ts';
 import {
   describeFaultModel,
   exampleHelp,
@@ -199,18 +200,18 @@ Then join the channel on all of them with \`verbatim fabric network\`.${counterA
 }
 
 function readyMessage(network: FabricNetwork, running: readonly number[]): string {
-  const command = 'npx verbatim fabric network';
-  const home = process.env['VERBATIM_HOME'] && `  export VERBATIM_HOME=${network.home}\n`;
+  const command = 'verbatim fabric network';
+  const setup = otherTerminalLines(network.home);
   const [organisation] = createdOrganisations(network);
   const peer =
     organisation &&
     `
 A peer of ${organisation.name}, with Fabric's program \`peer\` and its core.yaml:
-${home ?? ''}  eval "$(${command} env ${organisation.name} --peer)"
+${setup}  eval "$(${command} env ${organisation.name} --peer)"
   peer node start
 
 Its administrator, in another terminal:
-${home ?? ''}  eval "$(${command} env ${organisation.name})"
+${setup}  eval "$(${command} env ${organisation.name})"
   peer channel join -b ${blockFile(network)}
 `;
   return `${running.length === 1 ? '1 orderer is' : `${running.length} orderers are`} running, channel "${network.channel}":

@@ -13,6 +13,7 @@ import { acquireLock, interruption } from '../machine/processes.ts';
 import { describeInstalled } from '../machine/unit.ts';
 import { isCounterRunning } from '../supervisor/counters.ts';
 import { Failure, throwFailures } from '../terminal/failure.ts';
+import { otherTerminalLines } from '../terminal/other-terminal.ts';
 import { describeFaultModel } from '../terminal/output.ts';
 import { initNetwork, type NetworkOptions } from './create-network.ts';
 import {
@@ -135,14 +136,14 @@ async function watchUntilStopped(network: Network, stop: AbortSignal): Promise<v
     const running = orderers.filter((id) => supervise(network).isRunning(id));
     for (const id of previous.filter((id) => orderers.includes(id) && !running.includes(id))) {
       const reason = supervise(network).exitReason(id);
-      console.log(`Orderer ${id} has exited. Start it again with \`npx verbatim network up\`.`);
+      console.log(`Orderer ${id} has exited. Start it again with \`verbatim network up\`.`);
       if (reason) console.log(reason);
     }
     for (const id of running.filter((id) => !previous.includes(id))) {
       console.log(`Orderer ${id} is running.`);
     }
     for (const id of counters.filter((id) => running.includes(id) && !hasCounter(id)))
-      console.log(`Counter ${id} has exited. Start it again with \`npx verbatim network up\`.`);
+      console.log(`Counter ${id} has exited. Start it again with \`verbatim network up\`.`);
     previous = running;
     counters = running.filter(hasCounter);
   }
@@ -150,7 +151,6 @@ async function watchUntilStopped(network: Network, stop: AbortSignal): Promise<v
 
 function readyMessage(network: Network, seconds: number): string {
   const addresses = network.orderers.map((id) => `  ${apiUrl(network, id)}`);
-  const home = process.env['VERBATIM_HOME'] && `  export VERBATIM_HOME=${network.home}\n`;
   const [first = '', second = first] = addresses;
   const model = faultModelIn(network);
   const curlFlags = [
@@ -167,10 +167,10 @@ ${describeFaultModel(model)}
 Dashboard: ${first.trim()}/
 
 Try in another terminal:
-${home ?? ''}  echo hello | npx verbatim submit
+${otherTerminalLines(network.home)}  echo hello | verbatim submit
   curl -s${curlFlags.join('')} ${second.trim()}/v1/blocks/latest
-  npx verbatim get receipt <id> | npx verbatim verify receipt
-${model.f > 0 ? '  npx verbatim network kill 1\n' : ''}
+  verbatim get receipt <id> | verbatim verify receipt
+${model.f > 0 ? '  verbatim network kill 1\n' : ''}
 Ctrl-C stops the orderers. The chain is kept in ${network.home}
 `;
 }

@@ -19,6 +19,7 @@ import {
 import { fetchChannelState, supervise } from '../../cli/network/orderers.ts';
 import { Supervisor } from '../../cli/supervisor/supervisor.ts';
 import { throwFailures } from '../../cli/terminal/failure.ts';
+import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 const launchOptions = { detached: true, program: join(import.meta.dirname, 'fake-orderer.js') };
@@ -204,6 +205,7 @@ t.test('foreground: creates, starts and watches a network, and stops it on Ctrl-
   const port = await findFreeBasePort(4);
   const first = startForeground(t, home, port);
   await first.until('Ctrl-C stops the orderers');
+  await first.until(join(root, 'deploy/bin'));
   const network = openNetwork(home);
   t.strictSame(running(network), [1, 2, 3, 4]);
 

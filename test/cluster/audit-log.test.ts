@@ -26,7 +26,7 @@ symlinkSync(join(root, 'docs'), join(folder, 'docs'));
 symlinkSync(network.home, join(folder, '.verbatim'));
 
 function attempt(script: string) {
-  const commands = `node() { "${process.execPath}" "$@"; }; npx() { node "${commandLine}" "\${@:2}"; }`;
+  const commands = `node() { "${process.execPath}" "$@"; }; verbatim() { node "${commandLine}" "$@"; }`;
   const withPorts = script.replace(
     /\b800([1-5])\b/g,
     (_, id) => `${network.basePort + Number(id) - 1}`,
@@ -49,7 +49,7 @@ const verifyInGo = readShellBlocks('docs/other-languages.md').find(
   ({ heading }) => heading === 'Verifying a proof',
 )!;
 const submitMany = (name: string) =>
-  shell(`seq -f '${name} %g' 700 | npx verbatim submit --lines --wait certified`);
+  shell(`seq -f '${name} %g' 700 | verbatim submit --lines --wait certified`);
 const waitForOrderers = () =>
   shell(
     'for port in 8001 8002 8003 8004; do until curl -sfo /dev/null localhost:$port/v1/log/checkpoint; do sleep 0.1; done; done',
@@ -72,14 +72,14 @@ t.test('audit log: the guide works as pasted', async (t) => {
 });
 
 t.test('audit log: files from other systems verify, and bad ones get an error', async (t) => {
-  const verify = 'npx verbatim verify proof --policy policy';
+  const verify = 'verbatim verify proof --policy policy';
   t.match(
     shell(`sed 's/$/\\r/' event.tlog-proof | iconv -f UTF-8 -t UTF-16 | ${verify} --json`),
     '"creatorProof"',
   );
   t.match(attempt(`head -n -1 event.tlog-proof | ${verify}`), { status: 6, stderr: /no quorum/ });
   t.match(attempt(`${verify} /dev/zero`), { status: 6, stderr: /too large for a proof/ });
-  t.match(attempt('npx verbatim verify chain --since policy'), {
+  t.match(attempt('verbatim verify chain --since policy'), {
     status: 6,
     stderr: /checkpoint has no signatures/,
   });
@@ -90,7 +90,7 @@ t.test(
   { skip: skipReason() },
   async (t) => {
     submitMany('first');
-    shell('npx verbatim get checkpoint > tuesday');
+    shell('verbatim get checkpoint > tuesday');
     const [id] = submitMany('second').split('\n')[350]!.split(' ');
     t.match(
       shell(verifyInGo.script),
@@ -126,27 +126,27 @@ t.test(
 );
 
 t.test('audit log: a restore is noticed by the follower and by a checkpoint', async (t) => {
-  shell('npx verbatim backup old.backup');
-  shell('npx verbatim network rekey 1');
+  shell('verbatim backup old.backup');
+  shell('verbatim network rekey 1');
   waitForOrderers();
   const [id] = submitMany('lost').split(' ');
   shell(`until curl -sf localhost:8001/v1/transactions/${id}/proof > lost.tlog-proof; do sleep 0.1; done
-    npx verbatim get receipt ${id} > lost.json`);
-  t.match(attempt('npx verbatim verify proof lost.tlog-proof --policy policy --json'), {
+    verbatim get receipt ${id} > lost.json`);
+  t.match(attempt('verbatim verify proof lost.tlog-proof --policy policy --json'), {
     status: 6,
     stdout: /"reason": ?"other-members"/,
     stderr: /get policy --for/,
   });
-  shell(`npx verbatim get policy --for lost.tlog-proof > lost-policy
-    npx verbatim verify proof lost.tlog-proof --policy lost-policy`);
-  shell(`node follow.mjs; curl -sf localhost:8001/v1/log/checkpoint > wednesday; npx verbatim network down
-    rm .verbatim/orderer1/key.pem; npx verbatim restore old.backup --orderer 1 2 3 4; npx verbatim network restart`);
+  shell(`verbatim get policy --for lost.tlog-proof > lost-policy
+    verbatim verify proof lost.tlog-proof --policy lost-policy`);
+  shell(`node follow.mjs; curl -sf localhost:8001/v1/log/checkpoint > wednesday; verbatim network down
+    rm .verbatim/orderer1/key.pem; verbatim restore old.backup --orderer 1 2 3 4; verbatim network restart`);
   for (const why of [
     /chain has \d+ transactions, and the checkpoint had/,
     /differs .* in block \d+/,
   ]) {
     waitForOrderers();
-    const result = attempt('npx verbatim verify chain --since wednesday');
+    const result = attempt('verbatim verify chain --since wednesday');
     t.match(result, { status: 6, stderr: why });
     t.match(
       result.stderr,
@@ -155,39 +155,36 @@ t.test('audit log: a restore is noticed by the follower and by a checkpoint', as
     submitMany('other');
   }
   for (const file of ['lost.tlog-proof', 'lost.json'])
-    t.match(attempt(`npx verbatim verify chain --since ${file}`), {
+    t.match(attempt(`verbatim verify chain --since ${file}`), {
       status: 6,
       stderr: /restart.* block \d+.*\(abandoned\)/,
     });
   const lines = shell('node follow.mjs').trimEnd().split('\n');
   const count = (pattern: RegExp) => lines.filter((line) => pattern.test(line)).length;
   t.strictSame([count(/^lost lost /), count(/Z other /), lines.length], [700, 1400, 2100]);
-  shell('npx verbatim verify chain --since event.tlog-proof');
-  t.match(shell('npx verbatim verify chain --since monday'), 'it had 3 transactions');
+  shell('verbatim verify chain --since event.tlog-proof');
+  t.match(shell('verbatim verify chain --since monday'), 'it had 3 transactions');
 });
 
 t.test(
   'audit log: an orderer that joins later proves old events, and a new log can begin',
   async (t) => {
-    shell('npx verbatim network add');
+    shell('verbatim network add');
     const id = readFileSync(join(folder, 'ids'), 'utf8').slice(0, 64);
     const fromFifth = `until curl -sf ${apiUrl(network, 5)}/v1/transactions/${id}/proof > new.tlog-proof; do sleep 0.1; done`;
     const verify =
-      'npx verbatim get policy > new-policy; npx verbatim verify proof new.tlog-proof --policy new-policy';
+      'verbatim get policy > new-policy; verbatim verify proof new.tlog-proof --policy new-policy';
     t.match(shell(`${fromFifth}; ${verify}`), /^block 1, index 0: 4 of 5/);
-    t.equal(
-      shell('npx verbatim get policy --block 1'),
-      readFileSync(join(folder, 'policy'), 'utf8'),
-    );
+    t.equal(shell('verbatim get policy --block 1'), readFileSync(join(folder, 'policy'), 'utf8'));
 
-    shell('npx verbatim network settings proofs=false');
-    t.match(attempt('npx verbatim get checkpoint'), { status: 1, stderr: /setting proofs is off/ });
-    shell('npx verbatim network settings proofs=true');
-    t.match(attempt(`npx verbatim get proof ${id}`), {
+    shell('verbatim network settings proofs=false');
+    t.match(attempt('verbatim get checkpoint'), { status: 1, stderr: /setting proofs is off/ });
+    shell('verbatim network settings proofs=true');
+    t.match(attempt(`verbatim get proof ${id}`), {
       status: 1,
       stderr: /log begins with block/,
     });
-    shell('echo new | npx verbatim submit --wait certified > ids');
+    shell('echo new | verbatim submit --wait certified > ids');
     t.match(shell(prove!), '| new');
   },
 );
