@@ -1,5 +1,5 @@
 /**
- * What a trusted counter is to an orderer. `README.md` has the rules and the bytes. Numbers are safe
+ * What a trusted counter is to an orderer. `README.md` has the rules. Numbers are safe
  * integers. Digests, keys, instances and signatures are lowercase hex, so they compare with `===`.
  */
 

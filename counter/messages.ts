@@ -1,4 +1,13 @@
-/** The bytes of calls and answers on a stream. `README.md` has the layouts. */
+/**
+ * The bytes of calls and answers on a stream. `README.md` has the numbers and arguments of the calls.
+ *
+ *     request  number of the call u8 · channel text, printable and without spaces · arguments
+ *     answer   0 · key 32 · instance 24 · option of the epoch's number · option of the user id
+ *              or 1 · report
+ *              or 2 · refusal u8
+ *
+ * An *option* is the byte 0, or the byte 1 and a u64. Digests have 32 bytes, and `report.ts` defines the other types.
+ */
 import { FieldReader, FieldWriter } from './fields.ts';
 import {
   type CounterAnswer,

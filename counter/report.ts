@@ -1,4 +1,15 @@
-/** What a counter and the verifiers of its reports must compute alike. `README.md` has the layouts. */
+/**
+ * What a counter and the verifiers of its reports must compute alike.
+ *
+ * Integers are little-endian, and a u64 is below 2^53. A *text* is a u8 length and that many ASCII characters. A
+ * *list* is a u32 count and the items.
+ *
+ *     epoch           channel text · number u64 · id 32 · sequence u64 · list of 1 to 256 members (key 32 · instance 24)
+ *     epoch's digest  SHA-256 of: text `verbatim/counter-epoch/1` · epoch
+ *     report          replica u32 · view u32 · votedView u32 · sequence u64 · head 32 · signature 64
+ *     signed bytes    text `verbatim/counter-report/1` · replica u32 · view u32 · epoch's digest 32 · votedView u32 ·
+ *                     sequence u64 · head 32
+ */
 import { decodeHex, FieldReader, FieldWriter, toHex } from './fields.ts';
 import {
   type CounterEpoch,

@@ -5,6 +5,16 @@
  * and three *rings* of records in them. What a register or a record means is defined in
  * `orderer/transport`. No call blocks, and JavaScript never sees a byte that a peer can still
  * change.
+ *
+ * The addon follows these rules:
+ *
+ * - It copies, then verifies the MAC, and then parses. Each length or index in shared memory is read once.
+ * - A MAC binds a register to its index, and a record to its ring and position. Each connection, direction and use
+ *   has a key of its own, so nothing can be replayed or reflected.
+ * - A slow reader delays no writer. If its ring is full, it does not get the record. Only control frames queue, up to
+ *   a bound.
+ * - Votes overtake payload, which has a region of its own and is sent last.
+ * - No memory is allocated, mapped or registered for a message.
  */
 
 /**

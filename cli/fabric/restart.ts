@@ -2,6 +2,10 @@
  * `verbatim fabric network restart`: the steps of `restart/procedure.ts` that are special to a Fabric channel. Peers
  * accept only blocks that a quorum of consenters has signed, so the orderers themselves sign the restart block, which
  * is a config block that changes nothing.
+ *
+ * A process signs one such block for each number, and with `hardened` none that is older than the process. Each
+ * orderer drafts the block, and the command chooses a draft that b+1 offer, or else the oldest if all accept it, or
+ * else the median.
  */
 import { describeFailedChecks } from '../../fabric/operations/health.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';

@@ -1,6 +1,30 @@
 /**
  * The steps that change one stopped channel (protocol.md §9). They have no I/O of their own, so the commands for REST
  * and for Fabric and the simulator all run them.
+ *
+ * Each answer is signed together with its request, and each order is approved for one replica, process and epoch
+ * (`orderer/restart/steps.ts`). Of the replicas, b may lie. With `hardened`, b may also refuse a step, but none may
+ * be silent before step 4, or down in it.
+ *
+ * 1. The operator names the longest certified chain, and the replicas fetch it (`choose-chain.ts`). Of two chains
+ *    that have parted, the one that b+1 replicas have counts, or else the one with a restart block. If only b have
+ *    the tip, its headers must lead back to each ledger, unless pruning is allowed.
+ * 2. Each replica abstains. From then on it certifies nothing by itself, and names no uncertified place to a client.
+ *    Step 1 is repeated, because blocks may have been certified meanwhile.
+ * 3. Each reports the voted blocks that follow from the decisions and last votes in its journal. A block that b+1
+ *    find invalid is dropped, unless b+1 have signed it. A replica with a damaged ledger gets a minute to repair it.
+ *    After that it counts as silent, unless b+1 can read theirs. If a ledger has grown meanwhile, the steps begin
+ *    again.
+ * 4. The command chooses among the voted blocks (`orderer/restart/choose-blocks.ts`), and the replicas journal and
+ *    sign those. So that it can prove a block here, a replica writes the signatures to a file before it answers
+ *    `certified`. Unless its time and sequence are proved, a kept block gets the lowest that are reported.
+ * 5. More than half of the administrators sign the next block. It has the config in force, in which only lost
+ *    consenters may be replaced.
+ * 6. The operator announces that block without signatures. A replica whose ledger lacks it cannot have voted in its
+ *    epoch, and so may vote there. Other replicas follow the chain, and request a new epoch.
+ * 7. The administrator stores the signed block, and publishes it. If an earlier run has stored one, that beats a
+ *    chain that only b have. It is appended unannounced, because the replicas may have been restored since, and a new
+ *    restart follows.
  */
 
 import { fromHex } from '../../base/text.ts';

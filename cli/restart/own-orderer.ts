@@ -2,6 +2,9 @@
  * What the procedure does differently in a consortium. Each member runs all of it, one after another, and gives orders
  * only to its own orderer. Where a single operator would give an order to another one, the command reads whether that
  * orderer's member has done so, and otherwise ends its turn.
+ *
+ * The salt of the restart block covers the processes of the survivors. A member signs that block once, when each
+ * replica has either stated it or was given up, so that no quorum votes any more.
  */
 import { refusalOf, textOf } from '../../orderer/restart/restart-plan.ts';
 import type { Answer } from '../../orderer/restart/steps.ts';

@@ -36,12 +36,22 @@ export const opcodes = {
   closeSession: -11,
   /** In the reply to `multi`: a part that failed. In both directions: the end. */
   error: -1,
-  // Of gateways only. `README.md` has their fields.
+  // Only gateways know the rest. They are encoded in Jute too, and shown as request → reply. In a list, each item
+  // follows a flag that is true, and a flag that is false ends it.
+  /** number long · highest number with a received reply long · opcode int · a write → the reply to that write */
   once: 1000,
+  /** path · the name after which to begin · count int → names · has more bool */
   getChildrenPage: 1001,
+  /**
+   * path · recursive bool · zxid long · index int → list of (zxid · index · type · path · version · data · previous
+   * data) · next zxid · next index · is newest bool
+   */
   getChanges: 1002,
+  /** the ID after which to begin long → list of (ID · timeout · gateway · number of ephemerals · their paths) */
   getSessions: 1003,
+  /** path · amount long → the sum long */
   add: 1004,
+  /** nothing → the size of the largest request int */
   getRequestLimit: 1005,
 } as const;
 

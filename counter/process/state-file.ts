@@ -13,6 +13,14 @@
  * The mark tells the file from its copies. Each start and each stop write a new file with a new mark, so
  * that the content of an earlier file is recognised even if it is written over the present one. The
  * earlier file itself is emptied, because a hard link to it would keep its mark.
+ *
+ * If the file is missing, damaged, outdated or a copy, all channels get a new instance. Four kinds of rollback remain
+ * invisible to the process. An orderer that was running meanwhile notices the older report, and renews the counter.
+ *
+ * - a snapshot of the whole file system;
+ * - a hard link to an earlier file, if a crash kept the process from emptying that file;
+ * - content that is written over the file after a crash, and lacks only the writes of the last moment;
+ * - a second copy of a folder that `verbatim network init --hosts` made and that has never run.
  */
 import {
   closeSync,

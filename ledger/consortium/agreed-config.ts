@@ -1,4 +1,9 @@
-/** Makes a whole config from an agreed part. No check here may depend on an own part, or its member would have a veto. */
+/**
+ * Makes a whole config from an agreed part. No check here may depend on an own part, or its member would have a veto.
+ *
+ * So addresses may repeat, an orderer's key signs the name of its member, and size limits assume the largest own
+ * parts.
+ */
 
 import type { NextConfig } from '../config/config.ts';
 import { hashBytes, listedChannelsMax, ordererMspOf } from '../config/consortium.ts';

@@ -1,6 +1,13 @@
 /**
  * Creates and validates the config update that carries terms and their approvals. It has no creator and no signature.
  * So when a new epoch or an own change has come first, anyone can make it again from the same approvals.
+ *
+ * The origin checks the expiry of the terms by its clock, and the time of the block decides. Voters leave that to the
+ * block, because a batch that became invalid would hold up its origin. For an own change the time of the epoch
+ * decides, so that each one which pauses the order is counted.
+ *
+ * Under an owner, the administrators are the quorum, and the epoch's id is the revision. Terms that give each
+ * consenter a member end the power of the administrators.
  */
 
 import { encodeStatement, identityPem, statedValue } from '../config/approval.ts';

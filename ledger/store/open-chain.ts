@@ -2,6 +2,17 @@
  * Opens the store on a durable chain: compares it with the tip file, which records how many blocks
  * there were, and completes the index of transactions. Damage to single blocks is detected when they
  * are read.
+ *
+ * This is what follows from damage or loss:
+ *
+ * - A block or a segment is fetched from another orderer. So are the newest blocks or the whole folder, whose loss
+ *   the tip file reveals. If both copies in the tip file are lost too, this start cannot detect that.
+ * - The database and the index are rebuilt from `blocks/`, so it is always safe to delete `database/` of a stopped
+ *   orderer. A pruning mark is written again from the segments and the configs.
+ * - With a segment or tip file of another chain, the start fails and names the file.
+ *
+ * Each start verifies the checksums of LevelDB's tables. A bit that flips later can hide a key for a hash or a
+ * creator, but never a record, and a table that shrinks can end the process.
  */
 import type { Folder } from '../../base/io/disk.ts';
 import { DualSlotFile, type SlotValue } from '../../base/io/dual-slot-file.ts';

@@ -1,7 +1,20 @@
 /**
- * The keys and values in LevelDB, as `README.md` documents them. Each value is a JSON object. Its last
- * member `crc` is the CRC-32 of the key and of the text before that member, because LevelDB can return
- * a damaged value without an error.
+ * The keys and values in LevelDB. Each value is a JSON object. Its last member `crc` is the CRC-32 of the key and of
+ * the text before that member, because LevelDB can return a damaged value without an error.
+ *
+ * Keys are text, in which `<n>` is a block number with 16 decimal digits. In values, hashes are hex, and other bytes
+ * base64.
+ *
+ *     block/<n>                  `number`, `hash`, `previousHash`, `dataHash`, `certificate`, `otherMetadata`,
+ *                                `timeMs`, `count` of envelopes, `size`, `place` in `blocks/`, and the `lists` of
+ *                                creators that name the block
+ *     config/<n>                 `block`: the whole config block
+ *     hash/<hash>                `number`
+ *     creator/<fingerprint>/<n>  `blocks`: those of one write, up to `<n>`, that hold an envelope of this creator
+ *     msp/<MSP id in hex>/<n>    the same for an organisation
+ *     unlisted/<n>               the same for blocks with more than 128 creators
+ *     head                       `height`, `hash`, and how far the database covers the files
+ *     write/<0 to 4095>          the numbers of the latest writes, which reveal a lost one
  */
 import { crc32 } from 'node:zlib';
 import type { BlockRecord, CreatorName } from '../block-record.ts';

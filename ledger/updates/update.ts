@@ -2,6 +2,28 @@
  * Validates and creates config updates. Administrators may change anything, if the channel can
  * still work afterwards; a consenter may request its own restart; `../consortium/` has the rules for
  * updates that carry terms. All orderers reach the same result.
+ *
+ * A config update is an envelope with the whole next config, and gets a block of its own.
+ *
+ *     envelope     type CONFIG, signed by its creator; data:         common.ConfigEnvelope
+ *        0a len config                                               common.Config
+ *        12 len last update                                          an unsigned envelope of type CONFIG_UPDATE; data:
+ *           0a len statement
+ *           12 len { 0a len { 0a len identity } 12 len signature }   once for each approval
+ *
+ *     statement    0a len channel 2a len { 0a len purpose 12 20 digest }
+ *
+ * Each approver signs `{ 0a len identity } ‖ statement`. The digest is the SHA-256 of the header hash of the config
+ * block in force, followed by the config. So an approval is valid only after one block of one chain. There are three
+ * purposes:
+ *
+ * - `config` needs more than half of the administrators. The new config must have administrators and valid settings.
+ *   A quorum of its consenters must be consenters already, with the same keys and, within `hybrid`, the same
+ *   counters.
+ * - `restart` is signed by a consenter that may have lost its votes. It changes only a nonce in that consenter's
+ *   entry, which in `hybrid` is also the new instance of its counter. Each consenter can restart once in 10 s.
+ * - `terms` carries an excerpt of the terms of a consortium in place of the digest. Its approvers sign only their
+ *   hash.
  */
 
 import { headerHash, parseBlock } from '../block.ts';

@@ -35,7 +35,7 @@ export function areOfEpoch(
 }
 
 /**
- * The digest by which counters name the epoch (`counter/README.md`). It is computed here again, because
+ * The digest by which counters name the epoch (`counter/report.ts`). It is computed here again, because
  * the counter and this folder import nothing of each other.
  */
 function counterEpochDigest(

@@ -84,7 +84,7 @@ export type StatementLayout = {
 
 /**
  * A report is this label, replica (4 bytes), view (4), epoch digest (32), voted view (4), sequence (8)
- * and head (32): see `counter/README.md`. The view is no part of subject or content, because a counter
+ * and head (32): see `counter/report.ts`. The view is no part of subject or content, because a counter
  * keeps its vote when it leaves a view.
  */
 const reportLabel = toUtf8('\x19verbatim/counter-report/1');

@@ -1,4 +1,10 @@
-/** Checks a config envelope before it is ordered, against this orderer's clock, peers and counter. */
+/**
+ * Checks a config envelope before it is ordered, against this orderer's clock, peers and counter.
+ *
+ * If the config needs a later version, its origin requires that version of all orderers. The others require it only
+ * of the origin, or of any replica that attests, proposes or votes for the config, because a liar can announce
+ * another version to each. f+1 attestations or votes replace this orderer's own verdict.
+ */
 import type { NextConfig } from '../../ledger/config/config.ts';
 import {
   checkProposedUpdate,

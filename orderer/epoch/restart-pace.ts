@@ -10,6 +10,10 @@
  *
  * The times of earlier restarts are those of their blocks, which the primary chooses. A faulty one could date each
  * restart back, so that none counts as one of today. Therefore such epochs begin with each consenter as primary in turn.
+ *
+ * They do so by skipping the views below c mod n, where c counts the configs: all replicas suspect those from the
+ * start. So a correct primary has the first turn in one of every f+1 such epochs. In `hybrid` this rule needs
+ * `hardened`, and `crash` does without it.
  */
 
 import type { ChannelConfig, NextConfig } from '../../ledger/config/config.ts';

@@ -9,6 +9,8 @@
  * Below the anchor that an orderer was given, only hash links to that count: the consenters there may be former ones.
  *
  * That the orderer has signed a block does not suffice: after an interruption, the next command may choose another chain.
+ *
+ * Such an orderer neither assembles blocks nor transfers state until b+1 others vote in its epoch.
  */
 import { attempt } from '../../base/attempt.ts';
 import { toHex } from '../../base/text.ts';

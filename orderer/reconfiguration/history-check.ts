@@ -4,6 +4,10 @@
  * snapshot of its disk (protocol.md §9). Its own signature proves that, so that a single orderer
  * with newer blocks is enough, even one in a later epoch. But the same key signs the blocks of other
  * channels, so the block must be shown to belong to this chain.
+ *
+ * The check waits up to 3 s for orderers that do not respond, counted while a quorum is connected. It waits only 0.5
+ * s if this machine was not restarted and n + f − q others have responded, such as two of the other three. One of
+ * these is correct, and has signed every block that this orderer has signed.
  */
 
 import { type ChainStartContext, verifyChainStart } from '../../client/light/chain-start.ts';

@@ -9,6 +9,17 @@
  * A skip must also not go too far, or this orderer would lack the envelope IDs with which it finds duplicates. The
  * source has to prove that (`pruning/proven-start.ts`), even if b+1 agree: b comes from the config in this ledger,
  * which may be outdated. The sources are tried in parallel, so a slow one delays no other.
+ *
+ * The exact conditions follow. In them, *enough* orderers are b+1, and at least half of those that this one reaches.
+ *
+ * - Enough have pruned as far. Or not enough offer the next block, and their pace would not close the gap in ten
+ *   seconds.
+ * - The channel allows pruning, the oldest block is not above the horizon, and the source shows a summary above it.
+ *   If enough have pruned as far, or the channel allowed pruning without `hardened`, the source may instead show the
+ *   certified blocks that are remembered at the settled height. If both hold, it need show neither.
+ *
+ * A summary counts only once the ledger has its last block. An orderer that does not vote needs that block, and the
+ * oldest one, confirmed like any fetched block (`fetch-guard.ts`), because a restart may have abandoned them.
  */
 
 import type { VerifiedChainStart } from '../../client/light/chain-start.ts';

@@ -1,4 +1,16 @@
-/** Networks that released versions stored (`test/vectors/released/`), opened by today's code. */
+/**
+ * Networks that released versions stored (`test/vectors/released/`), opened by today's code.
+ *
+ * Make a new one with the version that introduces its format, with settings that use the new form, in about this way:
+ *
+ *     verbatim network init && verbatim network up
+ *     verbatim submit --lines                            some hundred transactions
+ *     verbatim network settings window=512
+ *     verbatim network add
+ *     verbatim network kill 2
+ *     verbatim submit --lines                            further ones, which orderer 2 lacks
+ *     verbatim network kill 1                            and then all others
+ */
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';

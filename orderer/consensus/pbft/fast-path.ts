@@ -6,6 +6,10 @@
  *
  * The rest of this file says when a replica sends its COMMIT, and affects only speed. A COMMIT that
  * is sent at once costs the second write. One that is held costs time if the last PREPARE is late.
+ *
+ * A replica holds its COMMIT only while it expects all PREPAREs. It does so if the fast path won the last race of
+ * this view, and since then no hold ran out, no sequence was decided by COMMITs, and no replica was disconnected. So
+ * a replica that fails costs only one hold.
  */
 
 import { findSlot, isViewActive } from '../shared/state.ts';

@@ -2,6 +2,11 @@
  * The timers by which a replica comes to suspect its view (pbft/protocol.md §8). `synchronizer.ts` decides when
  * suspicions end that view. Timeouts count only the ticks that this replica received, so a starved machine suspects
  * no primary.
+ *
+ * The timers of a view also pause while a stable checkpoint is above this replica's last decision, because it cannot
+ * judge the primary then. But a primary could keep a backup behind on purpose. So no pause stops the time of a due
+ * batch once half a window of sequences, and at least `depth` + 2n, have passed it by, and a state transfer keeps
+ * that time. In the first lag, those sequences count from one checkpoint interval above the newest checkpoint.
  */
 
 import { hasWaitingBatches, isFree } from './batch-pool.ts';

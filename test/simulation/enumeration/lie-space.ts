@@ -2,6 +2,17 @@
  * Derives all runs with one lie from the steps that the liar took in runs without any: each manner of lie, with each
  * message and field, at each step, to each set of peers, once or for good, and with silence from each later step.
  * No kind of message is named here, so a new one gets its lies as soon as it has a codec.
+ *
+ * The runs form five families, which `--family` selects:
+ *
+ *     events     there is no lie, and the step of the benign fault varies
+ *     slowdowns  a message is withheld, delayed or dripped
+ *     habits     the same with all messages of a kind, in the whole run
+ *     changes    one field of a message is changed, and the message is signed again
+ *     additions  a message of an earlier or later step is sent too, as it is or changed
+ *
+ * A run is skipped if its forgery is malformed, or if the cores ignore it. The numbers of the runs hold for one seed
+ * and one version of the code.
  */
 import { listChanges } from '../adversary/changes.ts';
 import { fieldsOf, textOf } from '../adversary/fields.ts';
