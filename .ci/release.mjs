@@ -124,6 +124,17 @@ function packPackage(source, target, platforms) {
     throw new SetupError(`The package lacks ${nameFiles(missing)}. Check "files" in package.json.`);
 }
 
+/**
+ * In the format CycloneDX. This changes the copy: it removes the tools for development from the lock file, because
+ * `npm sbom --omit=dev` also omits each dependency that the product shares with one of these tools.
+ */
+function listDependencies(source) {
+  const npm = (...args) => outputOf('npm', [...args, '--loglevel=error'], source);
+  npm('pkg', 'delete', 'devDependencies');
+  npm('install', '--package-lock-only', '--ignore-scripts', '--prefer-offline');
+  return npm('sbom', '--package-lock-only', '--sbom-format=cyclonedx');
+}
+
 function writeChecksums(folder) {
   const lines = readdirSync(folder)
     .sort()
@@ -146,10 +157,7 @@ function build(commit, version, platforms) {
 
   packPackage(source, target, platforms);
   outputOf('helm', ['package', chartFolder, '--destination', target], source);
-  const sbomArgs = ['sbom', '--sbom-format=cyclonedx', '--omit=dev', '--package-lock-only'];
-  // With the log level of `npm run --silent`, npm would not print its errors.
-  const dependencies = outputOf('npm', [...sbomArgs, '--loglevel=error'], source);
-  writeFileSync(join(target, `verbatim-${version}.cdx.json`), dependencies);
+  writeFileSync(join(target, `verbatim-${version}.cdx.json`), listDependencies(source));
   writeChecksums(target);
 
   if (existsSync(releaseFolder)) renameSync(releaseFolder, join(work, 'replaced'));

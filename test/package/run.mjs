@@ -172,6 +172,7 @@ try {
   });
   for (const major of [20, 22, 24]) {
     await step(`package file, Node ${major}`, async () => {
+      if (file === undefined) throw new Error('The step `npm pack` has made no package.');
       await tryPackage(`file${major}`, file, installNode(major));
     });
   }
