@@ -150,11 +150,13 @@ export function hasSigned(crypto: Crypto, { text, signatures }: Note, key: NoteK
   let isSigned = false;
   for (const [row, { name, id, bytes }] of signatures.entries()) {
     if (name !== key.name || !equalBytes(id, key.id)) continue;
-    const what = `signature ${row + 1} of the checkpoint`;
-    if (bytes.length < signatureBytes + (key.role === 'log' ? 0 : timeBytes))
-      throw new InvalidText(`${what} is cut off`);
-    if (!isValidSignature(crypto, key, text, bytes))
-      throw new Rejection('forged', `${what} is invalid`);
+    if (!isValidSignature(crypto, key, text, bytes)) {
+      const what = `signature ${row + 1} of the checkpoint`;
+      const isShort = bytes.length < signatureBytes + (key.role === 'log' ? 0 : timeBytes);
+      throw isShort
+        ? new InvalidText(`${what} is cut off`)
+        : new Rejection('forged', `${what} is invalid`);
+    }
     isSigned = true;
   }
   return isSigned;
@@ -164,6 +166,7 @@ function isValidSignature(crypto: Crypto, key: NoteKey, text: string, bytes: Uin
   const publicKey = crypto.publicKey(ed25519Pem(key.publicKey));
   if (publicKey === undefined) return false;
   if (key.role === 'log') return publicKey.verify(toUtf8(text), bytes);
+  if (bytes.length < timeBytes) return false;
   const seconds = new DataView(bytes.buffer, bytes.byteOffset).getBigInt64(0);
   return seconds >= 0 && publicKey.verify(cosignedBytes(text, seconds), bytes.subarray(timeBytes));
 }
