@@ -41,6 +41,7 @@ export type Warning = { readonly tone: Tone; readonly title: string; readonly te
 const warningTitles: Readonly<Record<WarningJson['code'], string>> = {
   'file-rejected': 'A file was rejected',
   'certificate-invalid': 'The certificate is not valid',
+  'certificate-expiry': 'The certificate expires soon',
   'setting-ignored': 'A setting has no effect',
   'disk-limit': 'The limit of the disk does not hold',
   'memory-limit': 'The memory may not suffice',
@@ -60,7 +61,9 @@ export function findWarnings({ disk, certificateExpires, warnings }: ClusterJson
     const text = 'The orderer cannot store blocks on a full disk. Enlarge it, or allow pruning.';
     found.push({ tone: 'bad', title: 'The disk has less than 1 GB free.', text });
   }
-  if (certificateExpires && daysUntil(certificateExpires) < certificateDaysMin) {
+  // An orderer of version 0.4 reports only the date.
+  const isAnnounced = reported.some((warning) => warning?.code === 'certificate-expiry');
+  if (!isAnnounced && certificateExpires && daysUntil(certificateExpires) < certificateDaysMin) {
     found.push({
       tone: daysUntil(certificateExpires) < 1 ? 'bad' : 'warning',
       title: `The TLS certificate ${describeExpiry(certificateExpires)}.`,
