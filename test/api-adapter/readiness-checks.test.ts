@@ -18,6 +18,7 @@ t.test('readiness: after a start, an orderer is not ready until it votes', async
         consensus,
         currentStatusOf,
         transport,
+        signer: {},
         config: { faultModel: config, consenters },
       },
       backlog: { isStarting: false, stalledMs: 0, isSilent: () => false },

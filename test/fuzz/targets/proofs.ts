@@ -52,6 +52,7 @@ export const target: Target = {
       'a frame has one form',
     );
   },
-  stepsPerByteMax: 50,
+  // Each input is read as a proof, a checkpoint and a policy, and each of those is restored from mail if it is invalid.
+  stepsPerByteMax: 150,
   stepsFixedMax: 500_000,
 };
