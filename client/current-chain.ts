@@ -4,7 +4,9 @@
  */
 import { toHex } from '../base/text.ts';
 import { parseBlock } from '../ledger/block.ts';
+import type { ChannelConfig } from '../ledger/config/config.ts';
 import { empty } from '../ledger/protobuf.ts';
+import { commonReason, type Reason } from '../ledger/verify/rejection.ts';
 import {
   type ChainVerdict,
   ChainVerifier,
@@ -12,12 +14,25 @@ import {
   type VerifiedHeader,
 } from './chain-verifier.ts';
 import { type HttpSource, httpSource, systemRuntime } from './http-source.ts';
-import { configsUpTo, findEpoch, rootOf, type VerifiedConfig } from './light/configs.ts';
+import {
+  configsUpTo,
+  findEpoch,
+  isAbandoned,
+  rootOf,
+  type VerifiedConfig,
+} from './light/configs.ts';
 import { LightClient } from './light/light-client.ts';
 import { isPruned, VerificationError } from './light/source.ts';
 import type { Survey } from './light/survey.ts';
 import type { ClientOptions } from './options.ts';
-import { type Fetch, isRejection, isTemporary, ResponseError, totalFailure } from './request.ts';
+import {
+  type Fetch,
+  isRejection,
+  isTemporary,
+  ResponseError,
+  rejectedResponse,
+  totalFailure,
+} from './request.ts';
 import { pause, retryPauseMs } from './retry-pause.ts';
 
 /** A survey is used for this long. A restore and a restart take longer. */
@@ -140,18 +155,27 @@ export class CurrentChain {
     check: Check<Verified>,
   ): Promise<Verified> {
     const { config, next, needsWitnesses, needsProof } = findEpoch(configs, number);
-    const fail = (why: string, isTemporary = false) =>
-      new ResponseError(`verification failed: ${why}`, isTemporary);
+    const fail = (why: string, isTemporary = false, reason: Reason = 'unproven') =>
+      rejectedResponse(reason, `verification failed: ${why}`, isTemporary);
+    const certify = (earlier: ChannelConfig) => {
+      const verdict = check(new ChainVerifier(this.trust, earlier));
+      return verdict.ok && verdict.number === number ? verdict : undefined;
+    };
+    const abandoned = `block ${number} is not in the chain that the orderers have`;
+    /** For a block that the chain does not have. A restart may explain that. */
+    const reject = (why: string, isTemporary?: boolean, reason?: Reason) =>
+      isAbandoned(configs, number, certify)
+        ? fail(abandoned, isTemporary, 'abandoned')
+        : fail(why, isTemporary, reason);
     const verifier = new ChainVerifier(this.trust, config);
     const verdict = check(verifier);
-    if (!verdict.ok) throw fail(verdict.why, number >= survey.height);
+    if (!verdict.ok) throw reject(verdict.why, number >= survey.height, verdict.reason);
     if (verdict.number !== number) throw fail(`expected block ${number}, got ${verdict.number}`);
-    const abandoned = `block ${number} is not in the chain that the orderers have`;
     const isNextConfig = number === next?.block;
-    if (isNextConfig && verdict.hash !== toHex(next.hash)) throw fail(abandoned);
+    if (isNextConfig && verdict.hash !== toHex(next.hash)) throw reject(abandoned);
     // A config block that the survey lacks can only be a new one, at the end of the chain.
     if (!isNextConfig && verifier.lastConfigBlock !== config.block)
-      throw fail(abandoned, next === undefined);
+      throw reject(abandoned, next === undefined);
     // The hash of one orderer is all there is if the others are down, or have pruned the block.
     if (needsProof || (needsWitnesses && survey.doubt === undefined && this.#sources.length > 1)) {
       const hash = await this.light.hashAt(survey, number).catch((error) => {
@@ -159,7 +183,7 @@ export class CurrentChain {
         // The problem that a witness has sent must not pass for a rejection by the orderer that has sent the block.
         throw fail(error.message, true);
       });
-      if (hash !== verdict.hash) throw fail(abandoned);
+      if (hash !== verdict.hash) throw reject(abandoned);
     }
     return verdict;
   }
@@ -178,7 +202,8 @@ export class CurrentChain {
     this.#surveying ??= this.light
       .survey(undefined, 'blocks')
       .then((survey) => {
-        if (survey.undisputed === undefined) throw new ResponseError(survey.doubt!, true);
+        if (survey.undisputed === undefined)
+          throw rejectedResponse('unproven', survey.doubt!, true);
         this.#known = { survey, configs: configsUpTo(survey.undisputed), atMs: performance.now() };
         return this.#known;
       }, throwAsResponse)
@@ -189,10 +214,10 @@ export class CurrentChain {
 
 /** Turns an error of the light client into one by which a request decides whether to try again. */
 function throwAsResponse(error: unknown): never {
-  if (error instanceof VerificationError) throw new ResponseError(error.message, true);
+  if (error instanceof VerificationError) throw rejectedResponse(error.reason, error.message, true);
   if (!(error instanceof AggregateError)) throw error;
   const cause =
     error.errors.find(isTemporary) ?? error.errors[0] ?? new ResponseError(error.message, true);
   if (!(cause instanceof VerificationError)) throw cause;
-  throw new ResponseError(`verification failed: ${cause.message}`);
+  throw rejectedResponse(commonReason(error.errors)!, `verification failed: ${cause.message}`);
 }

@@ -15,7 +15,7 @@ import { toVerdict } from '../proofs/text-format.ts';
 import { findSigners, type Kept, readKept, type Signers } from './kept-checkpoint.ts';
 import type { VerifiedConfig } from './light/configs.ts';
 import { type LogReader, throwNotLogged } from './log-reader.ts';
-import { ResponseError, totalFailure } from './request.ts';
+import { rejectedResponse, totalFailure } from './request.ts';
 
 /**
  * `checkpoint` is today's, which can take the place of the earlier one. The sizes are numbers of transactions. Only the
@@ -120,7 +120,10 @@ async function compareWithChain(
   if (extending.length < neededCount) {
     const why = `${extending.length} orderers show that the chain extends the ${kind}, and ${neededCount} must`;
     const errors = results.flatMap((result) => (result.status === 'rejected' ? result.reason : []));
-    throw errors[0] ?? totalFailure('the history cannot be checked', [new ResponseError(why)]);
+    throw (
+      errors[0] ??
+      totalFailure('the history cannot be checked', [rejectedResponse('unproven', why)])
+    );
   }
   return reader.selectLargest(extending);
 }

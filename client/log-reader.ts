@@ -22,7 +22,7 @@ import type { CurrentChain } from './current-chain.ts';
 import { type Attempt, hedgedRequest, slowResponseMsMax } from './hedged-request.ts';
 import { rootOf, type VerifiedConfig } from './light/configs.ts';
 import { witnessCount } from './light/witnesses.ts';
-import { fetchBody, ProblemError, ResponseError, totalFailure } from './request.ts';
+import { fetchBody, ProblemError, rejectedResponse, totalFailure } from './request.ts';
 import type { Requester } from './requester.ts';
 import { readPlace } from './verified-reads.ts';
 
@@ -89,7 +89,7 @@ export class LogReader {
       const trust = this.#requester.chain?.trust;
       if (trust === undefined) return proof;
       if (toHex(computeEnvelopeId(trust.crypto.sha256, envelope)) !== id)
-        throw new ResponseError('the proof is for another transaction');
+        throw rejectedResponse('unproven', 'the proof is for another transaction');
       const { block, index } = await this.#verify((policy) =>
         verifyProof(trust.crypto, proof, policy),
       );
@@ -97,7 +97,10 @@ export class LogReader {
         const place = { number: String(block), index };
         const found = await readPlace(this.#chain, orderer, id, place, signal);
         if (!equalBytes(envelope, found.envelope))
-          throw new ResponseError('the proof is of a history that a restart has abandoned');
+          throw rejectedResponse(
+            'unproven',
+            'the proof is of a history that a restart has abandoned',
+          );
       }
       return proof;
     });
@@ -113,7 +116,7 @@ export class LogReader {
   readInclusion(index: number, { size, root }: Checkpoint): Promise<Inclusion> {
     const { sha256 } = this.trust.crypto;
     return this.askOne(async (orderer, signal) => {
-      const falseTiles = new ResponseError('the tiles do not belong to the checkpoint');
+      const falseTiles = rejectedResponse('forged', 'the tiles do not belong to the checkpoint');
       const tree = new TiledTree(sha256, size, async (tile) => {
         const hashes = await this.#fetchTile(orderer, tile, signal);
         return hashes.length === servedBytesOf(tile) ? hashes : Promise.reject(falseTiles);
@@ -167,7 +170,7 @@ export class LogReader {
       );
       if (extending.length >= this.#requester.ranking.witnessCount) return candidate;
     }
-    const why = new ResponseError('too few orderers have the same history', true);
+    const why = rejectedResponse('unproven', 'too few orderers have the same history', true);
     throw totalFailure('no checkpoint is confirmed', [why]);
   }
 
@@ -181,7 +184,7 @@ export class LogReader {
         this.#fetchTile(orderer, tile, signal),
       );
       if (result.kind !== 'false-tiles') return result;
-      throw new ResponseError('the tiles do not belong to the checkpoint');
+      throw rejectedResponse('forged', 'the tiles do not belong to the checkpoint');
     });
   }
 
@@ -215,7 +218,7 @@ export class LogReader {
       const verdict = verify(formatPolicy(this.trust.crypto.sha256, configs) ?? throwNotLogged());
       if (verdict.ok) return verdict;
       // After a change of members, an orderer signs under the previous config for a moment.
-      throw new ResponseError(`verification failed: ${verdict.why}`, true);
+      throw rejectedResponse(verdict.reason, `verification failed: ${verdict.why}`, true);
     });
   }
 
@@ -227,7 +230,7 @@ export class LogReader {
 
 function requireValid<Valid extends { readonly ok: true }>(verdict: Valid | Rejected): Valid {
   if (verdict.ok) return verdict;
-  throw new ResponseError(verdict.why);
+  throw rejectedResponse(verdict.reason, verdict.why);
 }
 
 /** The verified configs show this, so it is reported as if the orderers had. */

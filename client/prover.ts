@@ -36,6 +36,7 @@ import {
   type ProblemError,
   parseJson,
   ResponseError,
+  rejectedResponse,
   totalFailure,
 } from './request.ts';
 import type { Read, Requester } from './requester.ts';
@@ -106,7 +107,7 @@ export class Prover {
     const receipt = await this.#source.receipt(id);
     const { crypto, genesis } = this.#chain.trust;
     const verdict = verifyReceipt(crypto, receipt, readAnchor(crypto, genesis).genesis.bytes);
-    if (!verdict.ok) throw new ResponseError(`invalid receipt: ${verdict.why}`);
+    if (!verdict.ok) throw rejectedResponse(verdict.reason, `invalid receipt: ${verdict.why}`);
     return { ...verdict, envelope: fromBase64(receipt.envelope)!, evidence: { receipt } };
   }
 
@@ -150,7 +151,10 @@ export class Prover {
       .flatMap(({ consenters }) => consenters)
       .map(({ mspId, identity }) => serializedIdentity(mspId, identity));
     if (this.#isSigned(proven, nonce, creators)) return proven;
-    const why = new ResponseError(`no orderer has signed transaction ${proven.id} for this key`);
+    const why = rejectedResponse(
+      'unproven',
+      `no orderer has signed transaction ${proven.id} for this key`,
+    );
     throw totalFailure('the transaction of the key is not proved', [why]);
   }
 

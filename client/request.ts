@@ -2,7 +2,9 @@
 
 import type { ProblemJson } from '../api/json-types.ts';
 import { concat, fromUtf8 } from '../ledger/protobuf.ts';
+import type { Reason } from '../ledger/verify/rejection.ts';
 import { parseExactJson } from './exact-json.ts';
+import { aggregate } from './light/source-picker.ts';
 import { StallTimer } from './stall-timer.ts';
 
 /** Maximum size of a problem, and of other responses without blocks or lists. */
@@ -52,6 +54,10 @@ export class ResponseError extends Error {
     this.status = status;
   }
 }
+
+/** The error for a response that a verifier has rejected. */
+export const rejectedResponse = (reason: Reason, message: string, isTemporary = false) =>
+  Object.assign(new ResponseError(message, isTemporary), { reason });
 
 export type FetchInit = {
   readonly method?: string;
@@ -237,7 +243,7 @@ export const isTlsFailure = (error: unknown): boolean =>
 /** The error when all orderers have failed. Its message has the reasons, without repetitions. */
 export function totalFailure(message: string, errors: readonly unknown[]): AggregateError {
   const reasons = new Set(errors.map(reasonOf));
-  return new AggregateError(errors, `${message}: ${[...reasons].join('; ')}`);
+  return aggregate(errors, `${message}: ${[...reasons].join('; ')}`);
 }
 
 /** `fetch` only says that it failed; the reason is in the cause. */

@@ -20,7 +20,7 @@ import type { VerifiedHeader } from './chain-verifier.ts';
 import { rebuildHeader } from './chain-verifier.ts';
 import type { CurrentChain, StoredBlock } from './current-chain.ts';
 import { parseExactJson } from './exact-json.ts';
-import { ResponseError } from './request.ts';
+import { ResponseError, rejectedResponse } from './request.ts';
 import type { TransactionQuery } from './transaction-pages.ts';
 
 export function blockNumberOf(json: { readonly number?: string } | undefined): number {
@@ -72,7 +72,7 @@ function requireInBlock(chain: CurrentChain, block: StoredBlock, id: string, ind
   const found = findInBlock(block, index);
   if (found && toHex(computeEnvelopeId(chain.trust.crypto.sha256, found.envelope)) === id)
     return found;
-  throw new ResponseError('the transaction is not at the place that the orderer names');
+  throw rejectedResponse('unproven', 'the transaction is not at the place that the orderer names');
 }
 
 function findInBlock({ number, hash, time, envelopes }: StoredBlock, index: number) {
@@ -109,8 +109,9 @@ export async function checkReceipt(
   const { crypto, genesis } = chain.trust;
   // The last step holds the block to the anchor, and can also prove one that is older.
   const verdict = verifyReceipt(crypto, receipt, readAnchor(crypto, genesis).genesis.bytes);
-  if (!verdict.ok) throw new ResponseError(`invalid receipt: ${verdict.why}`);
-  if (receipt.id !== id) throw new ResponseError('the receipt is for another transaction');
+  if (!verdict.ok) throw rejectedResponse(verdict.reason, `invalid receipt: ${verdict.why}`);
+  if (receipt.id !== id)
+    throw rejectedResponse('unproven', 'the receipt is for another transaction');
   await chain.verify(verdict.block, (verifier) => verifier.verifyBlock(rebuildBlock(receipt)));
 }
 

@@ -18,7 +18,7 @@ import type { VerifiedHeader } from './chain-verifier.ts';
 import type { CurrentChain, StoredBlock } from './current-chain.ts';
 import { type Attempt, hedgedRequest } from './hedged-request.ts';
 import { OrdererRanking } from './orderer-ranking.ts';
-import { parseJson, ResponseError, totalFailure } from './request.ts';
+import { parseJson, ResponseError, rejectedResponse, totalFailure } from './request.ts';
 import { asBytes, type Read, type Requester } from './requester.ts';
 import { withDetail } from './streams.ts';
 import type { TransactionQuery } from './transaction-pages.ts';
@@ -88,7 +88,7 @@ export class VerifiedRequests {
       if (`${name}`.includes(':'))
         await checkFirstOfTime(this.#chain, orderer, verified, new Date(name), signal);
       else if (!isNamed(verified))
-        throw new ResponseError(`block ${verified.number} is not block ${name}`);
+        throw rejectedResponse('unproven', `block ${verified.number} is not block ${name}`);
       return value;
     };
     return this.#requester.request(`blocks/${encodeBlockName(name)}${suffix}`, content, check);
@@ -135,7 +135,7 @@ export class VerifiedRequests {
       const { block } = await this.transaction(path, id, undefined);
       const { envelope } = await readPlace(this.#chain, orderer, id, block, signal);
       if (equalBytes(body, envelope)) return body;
-      throw new ResponseError('the envelope is not the one in the block');
+      throw rejectedResponse('forged', 'the envelope is not the one in the block');
     };
     return this.#requester.request(path, asBytes, read);
   }

@@ -11,7 +11,7 @@ import { equalBytes } from '../../ledger/protobuf.ts';
 import { readAnchor } from '../../ledger/verify/anchor.ts';
 import { type ChainHead, readGenesis } from '../../ledger/verify/audit.ts';
 import { requireBlock, requireLink, requireProved } from '../../ledger/verify/block-rejection.ts';
-import { type Rejected, Rejection } from '../../ledger/verify/rejection.ts';
+import { commonReason, type Rejected, Rejection } from '../../ledger/verify/rejection.ts';
 import { type Restarted, restartsOf } from '../../ledger/verify/restarts.ts';
 import { readStoredFile } from '../../orderer/files/stored-file.ts';
 import { utf16Encoding } from '../../orderer/files/text-file.ts';
@@ -107,7 +107,7 @@ async function auditOrderers(
   const { light, failures } = chain;
   for (const [{ url }, error] of failures)
     console.error(`${url} shows no valid chain, and may have newer blocks: ${reasonOf(error)}.`);
-  const listFaults = () => [...light.faults].map(([{ url }, why]) => `${url}: ${why}`);
+  const listFaults = () => [...light.faults].map(([{ url }, { message }]) => `${url}: ${message}`);
   const anchor = readAnchor(nodeCrypto, genesis);
   let { head } = readGenesis(nodeCrypto, anchor.genesis.bytes);
   for (let oldest = 0, skips = 0; ; skips++) {
@@ -139,7 +139,8 @@ async function auditOrderers(
       const isGone = isPruned(error) || later.length === starts.length;
       if (isGone && oldest > 0 && skips < skipsMax) continue;
       if (light.faults.size === 0) throw error;
-      return describeRejected({ reason: 'unproven', why: listFaults().join('; ') });
+      const reason = commonReason([...light.faults.values()])!;
+      return describeRejected({ reason, why: listFaults().join('; ') });
     }
   }
 }

@@ -24,6 +24,7 @@ import { patienceMs, type Survey } from '../../client/light/survey.ts';
 import { countOrderers, witnessesAmong } from '../../client/light/witnesses.ts';
 import { isRejection } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { commonReason } from '../../ledger/verify/rejection.ts';
 import { fetchJson, requestTimeoutMs } from '../network/health.ts';
 import { channelFile, genesisFile, networkHome } from '../network/home.ts';
 import { watchStarts } from '../network/starting-orderers.ts';
@@ -234,6 +235,9 @@ function throwFailure(error: unknown): never {
     ? ` If a restart has abandoned the anchor in ${anchors}, replace it by a new one.`
     : '';
   throw invalid
-    ? new Failure('unverified', `No orderer served a valid config: ${invalid.message}.${advice}`)
+    ? new Failure(
+        'unverified',
+        `No orderer served a valid config: ${invalid.message} (${commonReason(errors)}).${advice}`,
+      )
     : error;
 }

@@ -16,6 +16,7 @@ import {
   ResponseError,
 } from '../../client/request.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
+import { commonReason } from '../../ledger/verify/rejection.ts';
 import { findInstalledConfig, ownApiUrl } from '../machine/orderer-folder.ts';
 import { describeInstalled } from '../machine/unit.ts';
 import {
@@ -194,7 +195,9 @@ function explainRequestError(error: unknown): unknown {
         `Too few orderers confirm this answer of one: ${inner.message} (${inner.code}) ${startAdvice()}`,
       );
     if (inner instanceof ResponseError) {
-      return new Failure('unreachable', `No orderer returned a valid response: ${inner.message}.`);
+      const reason = commonReason(error.errors);
+      const cause = reason ? `${inner.message} (${reason})` : inner.message;
+      return new Failure('unreachable', `No orderer returned a valid response: ${cause}.`);
     }
     if (isTlsFailure(inner)) {
       return new Failure(

@@ -6,19 +6,25 @@ import { toHex } from '../../base/text.ts';
 import { headerHash, parseRawDataBlock } from '../../ledger/block.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
 import { extendHistory } from '../../ledger/claim.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { empty } from '../../ledger/protobuf.ts';
 import {
   configsUpTo,
   findAbandonable,
   findConfigRow,
+  hasFormerKey,
   isForgeable,
   isShutOut,
   readAnchor,
   type VerifiedConfig,
   verifyConfig,
 } from '../../ledger/verify/anchor.ts';
-import { requireValid, type Source, VerificationError } from './source.ts';
+import { auditBlock } from '../../ledger/verify/audit.ts';
+import { rejectBlock } from '../../ledger/verify/block-rejection.ts';
+import type { Reason } from '../../ledger/verify/rejection.ts';
+import type { Restarted } from '../../ledger/verify/restarts.ts';
+import { type Source, VerificationError } from './source.ts';
 
 export { configsUpTo, type VerifiedConfig };
 
@@ -52,6 +58,31 @@ export function findEpoch(configs: readonly VerifiedConfig[], block: number) {
   const needsWitnesses = !isConfig && (isBeforeRestart || isForgeable(config, configs.at(-1)!));
   const needsProof = isShutOut(configs, block);
   return { config, next, needsWitnesses: needsWitnesses || needsProof, needsProof };
+}
+
+/**
+ * True if a restart explains a block that the chain of these configs lacks: the consenters before that restart have
+ * certified it, and their keys still count. `certify` verifies the block, and returns the restarts on which it then rests.
+ */
+export function isAbandoned(
+  configs: readonly VerifiedConfig[],
+  number: number,
+  certify: (config: ChannelConfig) => Restarted | undefined,
+): boolean {
+  const today = configs.at(-1)!;
+  return configs.some(({ isRestart, previous }) => {
+    if (!isRestart || hasFormerKey(previous!, today) || isForgeable(previous!, today)) return false;
+    const certified = number > previous!.block && certify(previous!);
+    // No consenter has signed a restart block, so it may be made up.
+    return !!certified && certified.restarts?.at(-1)?.block !== number;
+  });
+}
+
+/** The reason for which a block is not the expected one under this config. It is `unproven` if the block is valid. */
+export function findReason(crypto: Crypto, config: ChannelConfig, bytes: Uint8Array): Reason {
+  const audited = auditBlock(crypto, config, bytes);
+  if (typeof audited !== 'string') return 'unproven';
+  return rejectBlock(crypto, config, bytes, audited).reason;
 }
 
 /** The configs that sources have shown. They form a tree, because a restore abandons some. Each is verified once. */
@@ -99,7 +130,9 @@ export class ConfigTree {
   }
 
   #verify(previous: VerifiedConfig, bytes: Uint8Array, history: string): VerifiedConfig {
-    const verified = requireValid(verifyConfig(this.#crypto, previous, bytes));
+    const verified = verifyConfig(this.#crypto, previous, bytes);
+    if (typeof verified === 'string')
+      throw new VerificationError(verified, findReason(this.#crypto, previous, bytes));
     this.#byHistory.set(history, verified);
     return verified;
   }
@@ -122,7 +155,10 @@ export async function* readConfigBlocks(
       signal.throwIfAborted();
       const header = parseRawDataBlock(bytes)?.header;
       if (header === undefined || header.number !== lastConfigOf(bytes))
-        throw new VerificationError(`the config block after block ${reached} is malformed`);
+        throw new VerificationError(
+          `the config block after block ${reached} is malformed`,
+          'damaged',
+        );
       if (header.number <= reached || header.number > last)
         throw new VerificationError(`config block ${header.number} was not requested`);
       reached = header.number;

@@ -7,17 +7,24 @@ import { parseRawDataBlock } from '../../ledger/block.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { empty, equalBytes } from '../../ledger/protobuf.ts';
 import { isShutOut } from '../../ledger/verify/anchor.ts';
-import { auditNextBlock, type CertifiedBlock, type ChainHead } from '../../ledger/verify/audit.ts';
+import {
+  auditBlock,
+  auditNextBlock,
+  type CertifiedBlock,
+  type ChainHead,
+} from '../../ledger/verify/audit.ts';
 import {
   configAt,
   configsUpTo,
   descendsFrom,
   findEpoch,
+  findReason,
+  isAbandoned,
   readHash,
   type VerifiedConfig,
 } from './configs.ts';
 import { HashLinks } from './hash-links.ts';
-import { isPruned, requireValid, type Source, VerificationError } from './source.ts';
+import { isPruned, type Source, VerificationError } from './source.ts';
 import { allFailed, Requests, SourcePicker } from './source-picker.ts';
 import { type Purpose, patienceMs, type Survey, type SurveyOptions, Surveyor } from './survey.ts';
 import { areEnough, countOrderers, isOwnAddress } from './witnesses.ts';
@@ -35,7 +42,7 @@ const rangeBlocksMax = 1_000;
 export class LightClient<S extends Source = Source> {
   readonly picker: SourcePicker<S>;
   /** The last invalid block of each source that has sent one. */
-  readonly faults = new Map<S, string>();
+  readonly faults = new Map<S, VerificationError>();
   readonly #options: SurveyOptions<S>;
   readonly #surveyor: Surveyor<S>;
   readonly #anchored: readonly VerifiedConfig[];
@@ -143,7 +150,7 @@ export class LightClient<S extends Source = Source> {
       const before = head;
       const read = (source: S, signal: AbortSignal) =>
         this.#readRange(survey, source, before, configs, signal).catch((error) => {
-          if (error instanceof VerificationError) this.faults.set(source, error.message);
+          if (error instanceof VerificationError) this.faults.set(source, error);
           throw error;
         });
       let result = await this.picker.ask(answered, read, signal);
@@ -173,12 +180,11 @@ export class LightClient<S extends Source = Source> {
     for (const bytes of (await source.blocks(head.height, count, signal)).slice(0, count)) {
       const { config, height } = head;
       const tip = head.tip === empty ? parseRawDataBlock(bytes)?.header.previousHash : head.tip;
-      const block = requireValid(
-        auditNextBlock(this.#options.crypto, { ...head, tip: tip ?? empty }, bytes),
-      );
+      const block = auditNextBlock(this.#options.crypto, { ...head, tip: tip ?? empty }, bytes);
+      if (typeof block === 'string') throw this.#reject(configs, height, bytes, block);
       head = block.head;
       if (!equalBytes(head.config.hash, (height === next?.block ? next : config).hash))
-        throw new VerificationError(`block ${height} is of an abandoned chain`);
+        throw this.#reject(configs, height, bytes, `block ${height} is of an abandoned chain`);
       blocks.push({ ...block, bytes, config });
     }
     const last = head.height - 1;
@@ -186,8 +192,25 @@ export class LightClient<S extends Source = Source> {
     // The hash of the last block covers the others.
     const { needsWitnesses } = findEpoch(configs, last);
     if (needsWitnesses && (await this.hashAt(survey, last, signal)) !== toHex(head.tip))
-      throw new VerificationError(`block ${last} is of an abandoned chain`);
+      throw this.#reject(
+        configs,
+        last,
+        blocks.at(-1)!.bytes,
+        `block ${last} is of an abandoned chain`,
+      );
     return blocks;
+  }
+
+  /** The error for a block that a source has sent in the place of this number. */
+  #reject(configs: readonly VerifiedConfig[], number: number, bytes: Uint8Array, why: string) {
+    const { crypto } = this.#options;
+    const certify = (config: ChannelConfig) => {
+      const audited = auditBlock(crypto, config, bytes);
+      const isValid = typeof audited !== 'string' && audited.newBlock.number === number;
+      return isValid ? audited.head.config : undefined;
+    };
+    if (isAbandoned(configs, number, certify)) return new VerificationError(why, 'abandoned');
+    return new VerificationError(why, findReason(crypto, findEpoch(configs, number).config, bytes));
   }
 
   /**

@@ -1,4 +1,5 @@
 /** Asks sources at the same time, or one after the other. No source can make a reader wait for long. */
+import { commonReason } from '../../ledger/verify/rejection.ts';
 import type { Runtime, Source } from './source.ts';
 
 /** Requests that run at the same time, and that end together. */
@@ -124,6 +125,12 @@ export const noResponse = (): Error =>
   Object.assign(new Error('the orderer has not responded in time'), { name: 'TimeoutError' });
 
 export function allFailed(what: string, errors: ReadonlyMap<Source, unknown>): AggregateError {
-  const reasons = [...errors].map(([{ url }, error]) => `${url}: ${(error as Error).message}`);
-  return new AggregateError(errors.values(), [what, ...reasons].join('; '));
+  const causes = [...errors].map(([{ url }, error]) => `${url}: ${(error as Error).message}`);
+  return aggregate([...errors.values()], [what, ...causes].join('; '));
+}
+
+/** It has a `reason` if a verifier has rejected an answer. */
+export function aggregate(errors: readonly unknown[], message: string): AggregateError {
+  const reason = commonReason(errors);
+  return Object.assign(new AggregateError(errors, message), reason && { reason });
 }

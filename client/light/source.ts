@@ -1,5 +1,6 @@
 /** What the light client is given. It has no I/O, clock or randomness of its own, so a simulation can repeat a run. */
 import type { Claim } from '../../ledger/claim.ts';
+import type { Reason } from '../../ledger/verify/rejection.ts';
 
 /** An address at which an orderer may answer. Nothing that it returns is trusted, but all has the stated types. */
 export interface Source {
@@ -33,6 +34,12 @@ export interface Runtime {
 /** What a source has sent is false, or too few orderers confirm it. */
 export class VerificationError extends Error {
   override readonly name = 'VerificationError';
+  readonly reason: Reason;
+
+  constructor(message: string, reason: Reason = 'unproven') {
+    super(message);
+    this.reason = reason;
+  }
 }
 
 export function requireValid<T extends object>(result: T | string): T {

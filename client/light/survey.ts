@@ -7,7 +7,14 @@ import type { Claim } from '../../ledger/claim.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { OperatorRestart } from '../../ledger/verify/restarts.ts';
-import { ConfigTree, configAt, readHash, readLastConfig, type VerifiedConfig } from './configs.ts';
+import {
+  ConfigTree,
+  configAt,
+  descendsFrom,
+  readHash,
+  readLastConfig,
+  type VerifiedConfig,
+} from './configs.ts';
 import { type Runtime, type Source, VerificationError } from './source.ts';
 import { allFailed, noResponse, Requests, responseMsMax } from './source-picker.ts';
 import {
@@ -68,13 +75,14 @@ export class Surveyor<S extends Source> {
   readonly #unclaimed = new Map<S, VerifiedConfig>();
   /** The result of the last survey without doubt. */
   #known: VerifiedConfig;
-  /** The history of each restart that `onRestart` has got. After a restore, another one may have its block. */
-  readonly #reported = new Set<string>();
+  /** `onRestart` has got the restarts up to this config. Those of other branches are forgotten, because a liar may make up any number. */
+  #reported: VerifiedConfig;
 
   constructor(options: SurveyOptions<S>) {
     this.#options = options;
     this.#configs = new ConfigTree(options.crypto, options.root);
     this.#known = options.root;
+    this.#reported = options.root;
   }
 
   async survey(purpose: Purpose, signal: AbortSignal | undefined): Promise<Survey<S>> {
@@ -145,9 +153,9 @@ export class Surveyor<S extends Source> {
     const { onRestart } = this.#options;
     if (onRestart === undefined) return;
     for (const restart of config.restarts ?? []) {
-      const { history } = configAt(config, restart.block + 1);
-      if (this.#reported.has(history)) continue;
-      this.#reported.add(history);
+      const restarted = configAt(config, restart.block + 1);
+      if (descendsFrom(this.#reported, restarted)) continue;
+      this.#reported = restarted;
       onRestart(restart);
     }
   }

@@ -32,13 +32,24 @@ export function requireBlock(
   const block = parseRawDataBlock(bytes);
   const audited = auditBlock(crypto, config, bytes, block);
   if (typeof audited !== 'string') return requireAnchored(anchor, config, block!, audited.head);
+  throw rejectBlock(crypto, config, bytes, audited);
+}
+
+/** Finds the reason for which `auditBlock` has refused a block with the error `why`. */
+export function rejectBlock(
+  crypto: Crypto,
+  config: ChannelConfig,
+  bytes: Uint8Array,
+  why: string,
+): Rejection {
+  const block = parseRawDataBlock(bytes);
   const dataHash = block && crypto.dataHash(block.data);
-  if (block === undefined || dataHash === undefined) throw new Rejection('damaged', audited);
+  if (block === undefined || dataHash === undefined) return new Rejection('damaged', why);
   if (!equalBytes(dataHash, block.header.dataHash) || !crypto.envelopeIds(block.data))
-    throw new Rejection('forged', audited);
-  if (checkChannelName(config, block.data)) throw new Rejection('other-chain', audited);
+    return new Rejection('forged', why);
+  if (checkChannelName(config, block.data)) return new Rejection('other-chain', why);
   const own = attempt(() => channelConfig(crypto, bytes));
-  throw rejectCertificate(config, block, audited, own?.sequence);
+  return rejectCertificate(config, block, why, own?.sequence);
 }
 
 /** As `auditHeader` and `keepToAnchor`. */

@@ -16,15 +16,18 @@
  * - `other-chain`: it names another network, channel or log.
  * - `unproven`: the verifier lacks the evidence for any other reason, as when it does not know the signers.
  */
-export type Reason =
-  | 'other-members'
-  | 'incomplete'
-  | 'abandoned'
-  | 'replaced'
-  | 'forged'
-  | 'damaged'
-  | 'other-chain'
-  | 'unproven';
+export type Reason = (typeof reasons)[number];
+
+const reasons = [
+  'other-members',
+  'incomplete',
+  'abandoned',
+  'replaced',
+  'forged',
+  'damaged',
+  'other-chain',
+  'unproven',
+] as const;
 
 /** `reason` is for programs, and `why` for people. */
 export type Rejected = { readonly ok: false; readonly reason: Reason; readonly why: string };
@@ -43,4 +46,16 @@ export class Rejection extends Error {
 export function toRejected(error: unknown): Rejected {
   const reason = error instanceof Rejection ? error.reason : 'damaged';
   return { ok: false, reason, why: (error as Error).message };
+}
+
+/**
+ * The reason of a request that has failed with one of these errors at each orderer; undefined if no verifier has rejected
+ * an answer. It is `unproven` unless all have the same, so that a faulty orderer cannot choose it.
+ */
+export function commonReason(errors: readonly unknown[]): Reason | undefined {
+  // The errors of TLS have a member of the same name.
+  const found = new Set(
+    errors.map((error) => reasons.find((each) => each === Object(error).reason)),
+  );
+  return found.size > 1 ? 'unproven' : [...found][0];
 }

@@ -409,3 +409,52 @@ t.test(
     t.same(await readAll(light, await light.current(), 1), chain.blocks.slice(1));
   },
 );
+
+t.test('light client: an error has the reason for which an answer is rejected', async (t) => {
+  const chain = hardened();
+  const [lost, madeUp] = [chain.fork().extend(5), chain.fork().restart().extend()];
+  chain.extend().restart().extend(2);
+  const reasonFor = async (from: number, block: Uint8Array, ofChain = chain) => {
+    const light = open(ofChain, [{ ...sourceOf(ofChain, 1), blocks: async () => [block] }]);
+    return readAll(light, await light.current(), from).catch((error) => error.reason);
+  };
+  const forged = encodeBlock({ ...parseBlock(chain.blocks[4]!)!, data: [empty] });
+  t.equal(await reasonFor(4, forged), 'forged');
+  t.equal(await reasonFor(4, chain.blocks[4]!.subarray(0, 99)), 'damaged');
+  t.equal(await reasonFor(4, chain.blocks[5]!), 'unproven', 'a valid block in another place');
+  for (const from of [3, 5]) t.equal(await reasonFor(from, lost.blocks[from]!), 'abandoned');
+  t.equal(await reasonFor(2, madeUp.blocks[2]!), 'unproven', 'no consenter has signed a restart');
+
+  const cutOff = { ...sourceOf(chain, 1), configs: async () => [chain.blocks[3]!.subarray(9)] };
+  t.equal(
+    await open(chain, [cutOff])
+      .current()
+      .catch(({ reason }) => reason),
+    'damaged',
+  );
+  t.equal(
+    await open(chain, [cutOff, hanging(2)])
+      .current()
+      .catch(({ reason }) => reason),
+    'unproven',
+  );
+  const unanswered = open(chain, [hanging(1)]).current();
+  t.equal(await unanswered.catch(({ reason }) => reason), undefined);
+});
+
+t.test(
+  'light client: remembers the restarts of one branch, however many a liar shows',
+  async (t) => {
+    const chain = hardened();
+    const [first, second] = [chain.fork().restart(), chain.fork().extend().restart()];
+    const [source, named] = [sourceOf(first, 1), [] as number[]];
+    const onRestart = ({ block }: { readonly block: number }) => void named.push(block);
+    const root = rootOf(crypto, chain.genesis);
+    const light = new LightClient({ crypto, root, sources: [source], runtime, onRestart });
+    for (const shown of [first, first, chain, first, second, first]) {
+      Object.assign(source, sourceOf(shown, 1));
+      await light.current();
+    }
+    t.strictSame(named, [2, 3, 2]);
+  },
+);

@@ -2,7 +2,7 @@
 import t, { type Test } from 'tap';
 import { sleep } from '../../base/waits.ts';
 import { Client } from '../../client/client.ts';
-import { parseBlock } from '../../ledger/block.ts';
+import { encodeBlock, parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
 import { transactionIdOf } from '../support/fake-port.ts';
 import { members } from '../support/model-chain.ts';
@@ -268,4 +268,36 @@ t.test('client: an orderer adds no member to a header or a block', async (t) => 
     return new Response((await response.text()).replaceAll('{"', '{"more":1,"'), { headers });
   });
   t.strictSame(await read(), truth);
+});
+
+t.test('client: an error has the reason that all answers have', async (t) => {
+  const chain = hardened();
+  const lost = chain.fork().extend(4);
+  const { client, lie, handlers, urls } = await start(t, chain.extend().restart().extend(2));
+  const serve = (ids: readonly number[], block: Uint8Array) => {
+    const headers = { 'content-type': 'application/x-protobuf' };
+    for (const id of ids) lie(id, /blocks\/4$/, () => new Response(block, { headers }));
+  };
+  const forged = encodeBlock({ ...parseBlock(chain.blocks[4]!)!, data: [envelopeAt(chain, 1)] });
+  serve([1, 2, 3, 4], forged);
+  t.equal(
+    await client()
+      .blockBytes(4)
+      .catch(({ reason }) => reason),
+    'forged',
+  );
+  serve([1, 2, 3, 4], lost.blocks[4]!);
+  t.equal(
+    await client()
+      .blockBytes(4)
+      .catch(({ reason }) => reason),
+    'abandoned',
+  );
+  handlers.delete(urls[3]!);
+  t.equal(
+    await client()
+      .blockBytes(4)
+      .catch(({ reason }) => reason),
+    'unproven',
+  );
 });

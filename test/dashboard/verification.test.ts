@@ -187,6 +187,13 @@ const lies: readonly Lie[] = [
   },
 ];
 
+/** All other lies are `forged`. */
+const otherReasons: Record<string, string> = {
+  'another block 0': 'other-chain',
+  'an omitted config': 'unproven',
+  'another previous block': 'unproven',
+};
+
 t.test('verification: each lie fails at its step', { skip: skipReason() }, async (t) => {
   const { page, errors } = await openTab(t);
   for (const { title, step, address = blockPage, path, change } of lies) {
@@ -202,6 +209,8 @@ t.test('verification: each lie fails at its step', { skip: skipReason() }, async
     const firstFault = Object.entries(states).find(([, state]) => state !== 'passed');
     t.strictSame(firstFault, [step, 'failed'], title);
     t.match(verdict, /^Failed/);
+    const reason = otherReasons[title] ?? 'forged';
+    t.match(await page.locator('main').textContent(), `(${reason}).`, title);
     await page.unrouteAll();
   }
   t.strictSame(errors, []);

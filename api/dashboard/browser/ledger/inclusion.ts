@@ -10,6 +10,7 @@ import {
   parseSerializedIdentity,
 } from '../../../../ledger/envelope.ts';
 import { equalBytes } from '../../../../ledger/protobuf.ts';
+import { type Reason, Rejection } from '../../../../ledger/verify/rejection.ts';
 import type { HeaderJson, ListedTransactionJson, PlaceJson } from '../../../json-types.ts';
 import { formatCount, plural } from '../format.ts';
 import type { StepResult } from '../steps.ts';
@@ -31,9 +32,14 @@ export type ShownTransaction = {
 
 export const passed = (text: string): StepResult => ({ state: 'passed', text });
 
-export function expectSame(name: string, shown: unknown, derived: unknown): void {
+export function expectSame(
+  name: string,
+  shown: unknown,
+  derived: unknown,
+  reason: Reason = 'forged',
+): void {
   if (shown !== derived)
-    throw new Error(`${name} on this page is ${shown}, but the block has ${derived}`);
+    throw new Rejection(reason, `${name} on this page is ${shown}, but the block has ${derived}`);
 }
 
 export function checkRows(rows: ShownRows | undefined, { data }: Block): StepResult {
@@ -68,7 +74,10 @@ export function checkTransaction(
   expectSame('the time', place.time ?? null, header.time);
   const stored = Number.isInteger(place.index) ? data[place.index] : undefined;
   if (stored === undefined || !equalBytes(stored, envelope)) {
-    throw new Error(`the block does not have the bytes on this page at index ${place.index}`);
+    throw new Rejection(
+      'forged',
+      `the block does not have the bytes on this page at index ${place.index}`,
+    );
   }
   expectSame('the id', id, toHex(computeEnvelopeId(crypto.sha256, stored)));
   return passed(

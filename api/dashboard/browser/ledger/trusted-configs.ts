@@ -56,9 +56,10 @@ export async function readConfig(root: VerifiedConfig, number: number, signal: A
 export async function readNewestConfig(trust: Trust, signal: AbortSignal) {
   const root = (await readTrusted(trust, signal)).config;
   const { lastConfigBlock } = await getJson<ChainJson>('v1/chain', signal);
-  if (!isBlockNumber(lastConfigBlock)) throw new Error('the orderer names no config block');
+  if (!isBlockNumber(lastConfigBlock))
+    throw new Rejection('unproven', 'the orderer names no config block');
   if (Number(lastConfigBlock) < root.block)
-    throw new Error(`this orderer lacks block ${root.block} of the anchor`);
+    throw new Rejection('unproven', `this orderer lacks block ${root.block} of the anchor`);
   return readConfig(root, Number(lastConfigBlock), signal);
 }
 

@@ -5,6 +5,7 @@
 
 import { fromBase64, fromHex, toHex } from '../../../../base/text.ts';
 import { HashLinks } from '../../../../client/light/hash-links.ts';
+import { VerificationError } from '../../../../client/light/source.ts';
 import {
   type Block,
   encodeBlock,
@@ -100,7 +101,7 @@ export async function verify(
     const block = parseBlock(
       isGenesis ? anchor.genesis.bytes : await getBlockBytes(Number(shown.block.number), signal),
     );
-    if (block === undefined) throw new Error('the block is not canonically encoded');
+    if (block === undefined) throw new Rejection('damaged', 'the block is not canonically encoded');
     end(checkHashes(shown, block));
 
     await begin('link');
@@ -120,7 +121,8 @@ export async function verify(
     await begin('creator');
     end(checkCreator(transaction.envelope));
   } catch (error) {
-    const message = `${(error as Error).message}${error instanceof Rejection ? ` (${error.reason})` : ''}`;
+    const hasReason = error instanceof Rejection || error instanceof VerificationError;
+    const message = `${(error as Error).message}${hasReason ? ` (${error.reason})` : ''}`;
     const text = `${message.charAt(0).toUpperCase()}${message.slice(1).replace(/\.?$/, '.')}`;
     const isInterrupted = error instanceof RequestError || error instanceof PasteError;
     end({ state: isInterrupted ? 'interrupted' : 'failed', text });
@@ -134,7 +136,7 @@ async function followLinks(anchor: Anchor, { header }: Block, signal: AbortSigna
   if (!unproved || configs[findConfigRow(configs, number) + 1]!.block > number + linksMax)
     return unproved;
   const linked = await new HashLinks(crypto, configs).hashAt(ownOrderer, number, signal);
-  expectSame('the hash', toHex(headerHash(crypto.sha256, header)), linked);
+  expectSame('the hash', toHex(headerHash(crypto.sha256, header)), linked, 'unproven');
   return undefined;
 }
 
@@ -151,15 +153,21 @@ function describeRoot({ config }: Anchor, { isPasted }: Trust): StepResult {
 
 function checkHashes({ block: json, name }: Shown, { header, data }: Block): StepResult {
   const hash = toHex(headerHash(crypto.sha256, header));
-  expectSame('the number', json.number, `${header.number}`);
-  expectSame('the previous hash', json.previousHash, toHex(header.previousHash));
-  expectSame('the data hash', json.dataHash, toHex(header.dataHash));
-  expectSame('the hash', json.hash, hash);
+  // A header that has its own hash may be genuine: a restore may have replaced the block since the page was loaded.
+  const reason =
+    toHex(hashOfHeader(Number(json.number), json)) === json.hash ? 'unproven' : 'forged';
+  expectSame('the number', json.number, `${header.number}`, reason);
+  expectSame('the previous hash', json.previousHash, toHex(header.previousHash), reason);
+  expectSame('the data hash', json.dataHash, toHex(header.dataHash), reason);
+  expectSame('the hash', json.hash, hash, reason);
   if (name !== hash && name !== json.number) {
-    throw new Error(`block ${name} was requested, but this is block ${json.number}`);
+    throw new Rejection(
+      'unproven',
+      `block ${name} was requested, but this is block ${json.number}`,
+    );
   }
   if (!equalBytes(hashData(crypto.sha256, data), header.dataHash)) {
-    throw new Error('the transactions do not have the data hash of the header');
+    throw new Rejection('forged', 'the transactions do not have the data hash of the header');
   }
   expectSame('the number of transactions', json.count, data.length);
   return passed(
@@ -167,19 +175,24 @@ function checkHashes({ block: json, name }: Shown, { header, data }: Block): Ste
   );
 }
 
+const hashOfHeader = (number: number, { previousHash, dataHash }: HeaderJson): Uint8Array =>
+  headerHash(crypto.sha256, {
+    number,
+    previousHash: fromHex(previousHash) ?? empty,
+    dataHash: fromHex(dataHash) ?? empty,
+  });
+
 async function checkLink({ header }: Block, signal: AbortSignal): Promise<StepResult> {
   const number = header.number - 1;
   const name = `block ${formatCount(number)}`;
   try {
     const json = await getJson<HeaderJson>(`v1/blocks/${number}/header`, signal);
-    const previousHash = fromHex(json.previousHash) ?? empty;
-    const hash = headerHash(crypto.sha256, {
-      number,
-      previousHash,
-      dataHash: fromHex(json.dataHash) ?? empty,
-    });
+    const hash = hashOfHeader(number, json);
     if (!equalBytes(hash, header.previousHash))
-      throw new Error(`the header of ${name} does not have the previous hash of this block`);
+      throw new Rejection(
+        'unproven',
+        `the header of ${name} does not have the previous hash of this block`,
+      );
     return passed(`The header of ${name} has the hash ${shorten(toHex(hash))}.`);
   } catch (error) {
     if (!hasCode(error, 'pruned')) throw error;
@@ -204,7 +217,7 @@ function checkCertificate(
   const metadata = metadataOf(json);
   const bytes = encodeBlock({ ...block, metadata });
   const certificate = parseCertificate(metadata);
-  if (!certificate) throw new Error('the certificate is not canonically encoded');
+  if (!certificate) throw new Rejection('damaged', 'the certificate is not canonically encoded');
   const { config: after }: ChainHead = isGenesis
     ? readGenesis(crypto, bytes).head
     : requireBlock(crypto, anchor, config, bytes);
@@ -218,7 +231,10 @@ function checkCertificate(
   if (!isConfig) expectSame('the rule for writers', json.writers, config.settings.writers);
   const derived = describeBlock(json, isGenesis ? undefined : config, isConfig ? bytes : undefined);
   if (details !== undefined && JSON.stringify(details) !== JSON.stringify(derived)) {
-    throw new Error('the signers or the config on this page are not those of the verified blocks');
+    throw new Rejection(
+      'forged',
+      'the signers or the config on this page are not those of the verified blocks',
+    );
   }
   if (isGenesis) return passed('Block 0 needs no signatures: its hash is trusted.');
   if (after.restarts?.at(-1)?.block === block.header.number)
