@@ -1,5 +1,6 @@
 /** Checks what an orderer says about a transaction or a header against a verified block. All throw a ResponseError. */
 import { readContent } from '../api/envelope-content.ts';
+import { checkJsonText } from '../api/json-text.ts';
 import type {
   ContentJson,
   HeaderJson,
@@ -60,12 +61,12 @@ export async function readPlace(
 export function describeListed(
   chain: CurrentChain,
   block: StoredBlock,
-  { id, index, dataError }: ListedTransactionJson,
+  { id, index }: ListedTransactionJson,
   form: TransactionQuery['decode'],
 ): ListedTransactionJson {
   const { envelope, place } = requireInBlock(chain, block, id, index);
-  const { data, ...content } = describeContent(chain, envelope, dataError ? undefined : form);
-  return { id, index, ...content, block: place, ...(dataError ? { dataError } : form && { data }) };
+  const { content, data } = readOwnContent(chain, envelope);
+  return { id, index, ...content, block: place, ...(form && decodeData(data, form)) };
 }
 
 function requireInBlock(chain: CurrentChain, block: StoredBlock, id: string, index: number) {
@@ -83,21 +84,29 @@ function findInBlock({ number, hash, time, envelopes }: StoredBlock, index: numb
 
 /** The members that `?decode=` adds to a transaction. */
 export function describeContent(
-  { trust }: CurrentChain,
+  chain: CurrentChain,
   envelope: Uint8Array,
-  form: TransactionQuery['decode'],
+  form: NonNullable<TransactionQuery['decode']>,
 ): ContentJson {
-  const { content, data } = readContent(envelope, (creator) => ({
-    ...describeCreator(trust.crypto.sha256, creator),
-  }));
-  if (form === undefined) return content;
-  const decoded = attempt(() => {
-    if (form === 'base64') return toBase64(data);
-    const text = new TextDecoder('utf-8', { fatal: true, ignoreBOM: form === 'text' }).decode(data);
-    return form === 'text' ? text : parseExactJson(text);
-  });
-  if (decoded === undefined) throw new ResponseError(`the data of the transaction is not ${form}`);
-  return { ...content, data: decoded };
+  const { content, data } = readOwnContent(chain, envelope);
+  const decoded = decodeData(data, form);
+  if ('data' in decoded) return { ...content, ...decoded };
+  throw new ResponseError(`the data of the transaction is not ${form}`);
+}
+
+const readOwnContent = ({ trust }: CurrentChain, envelope: Uint8Array) =>
+  readContent(envelope, (creator) => ({ ...describeCreator(trust.crypto.sha256, creator) }));
+
+/** Has the result that a correct orderer gives. */
+function decodeData(bytes: Uint8Array, form: NonNullable<TransactionQuery['decode']>) {
+  if (form === 'base64') return { data: toBase64(bytes) };
+  const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+  const text = attempt(() => decoder.decode(bytes));
+  if (text === undefined) return { dataError: 'The data is not UTF-8.' };
+  if (form === 'text') return { data: text };
+  const checked = checkJsonText(text);
+  if (checked.kind === 'json') return { data: parseExactJson(checked.text) };
+  return { dataError: `The data ${checked.defect}.` };
 }
 
 /** A receipt brings its own configs, and so would verify offline even if a restart has abandoned its block. */

@@ -3,44 +3,13 @@
  * that would round numbers, and change the hash that a client may have of them.
  */
 import { isUtf8 } from 'node:buffer';
+import { checkJsonText, type JsonData } from '../json-text.ts';
 import { toBuffer } from './text.ts';
-
-/** Many parsers reject deeper values, and would lose a whole list because of one transaction. */
-const jsonDepthMax = 64;
-
-export type JsonData =
-  /** `text`: without a byte order mark. */
-  | { readonly kind: 'json'; readonly text: string }
-  /** `defect` completes a sentence about the data. `cause` is the message of the parser. */
-  | { readonly kind: 'invalid'; readonly defect: string; readonly cause?: string };
 
 /** Submissions and `decode=json` share this check, so all data that was accepted as JSON can be read as JSON. */
 export function checkJsonData(data: Uint8Array): JsonData {
   if (!isUtf8(data)) return { kind: 'invalid', defect: 'is not UTF-8' };
-  const text = toBuffer(data)
-    .toString()
-    .replace(/^\ufeff/, '');
-  if (isDeeperThan(text, jsonDepthMax))
-    return { kind: 'invalid', defect: `is nested more than ${jsonDepthMax} levels deep` };
-  try {
-    JSON.parse(text);
-    return { kind: 'json', text };
-  } catch (error) {
-    return { kind: 'invalid', defect: 'is not JSON', cause: (error as Error).message };
-  }
-}
-
-function isDeeperThan(json: string, depthMax: number): boolean {
-  let depth = 0;
-  let isInString = false;
-  for (let at = 0; at < json.length && depth <= depthMax; at++) {
-    const character = json[at];
-    if (character === '"') isInString = !isInString;
-    else if (isInString) at += character === '\\' ? 1 : 0;
-    else if (character === '[' || character === '{') depth++;
-    else if (character === ']' || character === '}') depth--;
-  }
-  return depth > depthMax;
+  return checkJsonText(toBuffer(data).toString());
 }
 
 /** `number`: from 1, as an editor counts. */

@@ -174,3 +174,32 @@ t.test('exact JSON: only numbers that would change become strings, in any place'
   t.throws(() => parseExactJson('{12345678901234567890:1}'), SyntaxError);
   t.equal(parseExactJson(JSON.stringify('\n'.repeat(3_000_000))), '\n'.repeat(3_000_000));
 });
+
+t.test('decode: the client finds out itself whether data has the form', async (t) => {
+  const { main, url, clientWith } = await start(t);
+  const deep = `${'['.repeat(65)}${']'.repeat(65)}`;
+  const texts = ['{"pay":10}', '\ufeff1', '\ufeff\ufeff1', '{"pay":', deep];
+  const envelopes = [...texts, Uint8Array.of(0xff)].map((data) =>
+    createEnvelope({ channel: 'main', signer, data }),
+  );
+  main.extend(...envelopes);
+  const lying = (members: object) =>
+    clientWith(async (target, init) => {
+      const response = await fetch(target, init as RequestInit);
+      if (!target.includes('transactions?')) return response;
+      const items = (await response.json()) as object[];
+      return Response.json(items.map((item) => ({ ...item, ...members })));
+    });
+  for (const decode of ['base64', 'text', 'json'] as const) {
+    const list = async (client: Client) => {
+      const items = [];
+      for await (const { data, dataError } of client.transactions({ from: 1, decode }))
+        items.push({ data, dataError });
+      return items;
+    };
+    const truth = await list(new Client({ orderers: [url] }));
+    t.equal(truth.length, envelopes.length);
+    for (const lie of [{ dataError: 'Call us.' }, { data: 1, dataError: undefined }])
+      t.strictSame(await list(lying(lie)), truth);
+  }
+});
