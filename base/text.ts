@@ -1,4 +1,4 @@
-/** Converts bytes to hex and base64 and back, without any Node API. */
+/** Converts bytes to hex and base64 and back, and checks texts, without any Node API. */
 
 const digits = new TextEncoder().encode('0123456789abcdef');
 const decoder = new TextDecoder();
@@ -44,4 +44,12 @@ export function fromBase64(text: string): Uint8Array | undefined {
   const bytes = new Uint8Array(binary.length);
   for (let index = 0; index < bytes.length; index++) bytes[index] = binary.charCodeAt(index);
   return bytes;
+}
+
+/** Throws a TypeError for half of a surrogate pair. UTF-8 has no form for it, and encoders would silently replace it. */
+export function requireEncodable(name: string, text: string): string {
+  if (!/\p{Surrogate}/u.test(text)) return text;
+  throw new TypeError(
+    `${name} has half of a surrogate pair, as a text that was cut within an emoji`,
+  );
 }

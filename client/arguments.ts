@@ -2,6 +2,7 @@
  * Checks arguments of applications in plain JavaScript, where the compiler does not: an object in place
  * of bytes would be ordered as zeros, and a missing `http://` would only show as a failed request.
  */
+import { requireEncodable } from '../base/text.ts';
 
 export function requireBytes(name: string, value: unknown): Uint8Array {
   const { BYTES_PER_ELEMENT: size } = (value ?? {}) as { readonly BYTES_PER_ELEMENT?: number };
@@ -9,15 +10,11 @@ export function requireBytes(name: string, value: unknown): Uint8Array {
   throw new TypeError(`${name} must be a Uint8Array`);
 }
 
-/** The bytes that are ordered. UTF-8 has no form for half of a surrogate pair, and encoders would replace it. */
+/** The bytes that are ordered. */
 export function toDataBytes(data: Uint8Array | string): Uint8Array {
   if ((data as unknown) instanceof ArrayBuffer) return new Uint8Array(data as never);
   if (typeof data !== 'string') return requireBytes('data that is not a string', data);
-  if (/\p{Surrogate}/u.test(data))
-    throw new TypeError(
-      'data has half of a surrogate pair, as a text that was cut within an emoji',
-    );
-  return new TextEncoder().encode(data);
+  return new TextEncoder().encode(requireEncodable('data', data));
 }
 
 /** The number 17 would give another nonce than the text '17'. An empty key mostly comes from a missing value. */

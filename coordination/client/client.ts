@@ -1,7 +1,7 @@
 /** The TypeScript client of the coordination service. It needs a gateway, not a ZooKeeper. */
 import { JuteWriter, readText } from '../wire/jute.ts';
 import { childPath, parentOf, systemPaths } from '../wire/paths.ts';
-import { type AclEntry, codes, opcodes, readAcl, type Stat, writeAcl } from '../wire/protocol.ts';
+import { type AclEntry, codes, opcodes, readAcl, type Stat } from '../wire/protocol.ts';
 import * as recipes from './recipes.ts';
 import * as requests from './requests.ts';
 import type { ClientSession } from './session.ts';
@@ -146,7 +146,7 @@ export class CoordinationClient {
     options: { readonly version?: number } = {},
   ): Promise<void> {
     const body = requests.writeVersion(
-      writeAcl(requests.beginWithPath(path), acl),
+      requests.writeCheckedAcl(requests.beginWithPath(path), acl),
       options.version,
     );
     await this.#session.request({ opcode: opcodes.setAcl, path, isWrite: true, body });

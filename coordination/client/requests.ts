@@ -1,7 +1,9 @@
 /** The requests for single nodes, and their replies. `client.ts` describes them. */
+import { requireEncodable } from '../../base/text.ts';
 import { type JuteReader, JuteWriter, readText } from '../wire/jute.ts';
 import { isValidPath, parentOf } from '../wire/paths.ts';
 import {
+  type AclEntry,
   anyVersion,
   codes,
   createFlags,
@@ -33,9 +35,14 @@ export function beginWithPath(path: string, suffix = ''): JuteWriter {
 }
 
 function writeData(writer: JuteWriter, data: NodeData): JuteWriter {
-  if (typeof data === 'string') return writer.text(data);
+  if (typeof data === 'string') return writer.text(requireEncodable('data', data));
   if (data instanceof Uint8Array) return writer.buffer(data);
   throw new TypeError('the data of a node must be a Uint8Array or a string');
+}
+
+export function writeCheckedAcl(writer: JuteWriter, acl: readonly AclEntry[]): JuteWriter {
+  for (const { id } of acl) requireEncodable('the id in an ACL', id);
+  return writeAcl(writer, acl);
 }
 
 export function writeVersion(writer: JuteWriter, version: number = anyVersion): JuteWriter {
@@ -58,7 +65,7 @@ function encodeCreate(path: string, data: NodeData, options: CreateOptions): Enc
     throw new TypeError(
       '`ephemeral`, `container` and `ttlMs` exclude each other; so do `container` and `sequential`',
     );
-  const body = writeAcl(writeData(beginWithPath(path, sequential ? '0' : ''), data), acl);
+  const body = writeCheckedAcl(writeData(beginWithPath(path, sequential ? '0' : ''), data), acl);
   if (container)
     return { opcode: opcodes.createContainer, path, body: body.int(createFlags.container) };
   if (ttlMs !== undefined) {
