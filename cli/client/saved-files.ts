@@ -1,9 +1,8 @@
 /** Reads the files that people give to `verbatim verify`, and reports why one is rejected. */
 import { attempt } from '../../base/attempt.ts';
 import { findJson } from '../../base/mailed-text.ts';
-import { type Rejected, Rejection, toRejected } from '../../ledger/verify/rejection.ts';
+import { type Rejected, Rejection } from '../../ledger/verify/rejection.ts';
 import { decodeText } from '../../orderer/files/text-file.ts';
-import { printJson } from '../terminal/output.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
 import { describeRejected, verificationFailure } from './block-source.ts';
 import { openInput } from './envelopes.ts';
@@ -41,13 +40,12 @@ export function requireOk<Verdict extends { readonly ok: true } | Rejected>(verd
   return verdict as Exclude<Verdict, Rejected>;
 }
 
-/** Runs a command, and turns its `Rejection` into a Failure that ends with the reason. `isJson`: also print the verdict. */
-export async function reportingRejection(isJson: boolean | undefined, run: () => Promise<void>) {
+/** Runs a command, and turns its `Rejection` into a Failure that ends with the reason. Standard output stays empty, because scripts take what is there for verified. */
+export async function reportingRejection(run: () => Promise<void>) {
   try {
     await run();
   } catch (error) {
     if (!(error instanceof Rejection)) throw error;
-    if (isJson) printJson(toRejected(error));
     // The message may quote the file, which anybody may have written.
     const why = escapeForTerminal(Buffer.from(error.message));
     throw verificationFailure(describeRejected({ reason: error.reason, why }));

@@ -41,7 +41,7 @@ export const verifyAnchor = new Command('anchor')
   .addOption(genesisOption())
   .addHelpText('after', exampleHelp('verbatim verify anchor main.anchor --genesis genesis.block'))
   .action((file, { genesis }) =>
-    reportingRejection(false, async () => {
+    reportingRejection(async () => {
       const anchor = readGivenAnchor(file);
       const root = genesis === undefined ? findOwnAnchor(anchor.channel) : readAnchorFile(genesis);
       const blocks = configsUpTo(anchor).map(({ bytes }) => bytes);

@@ -68,7 +68,7 @@ export const getPolicy = getCommand('policy')
   )
   .addHelpText('after', exampleHelp('verbatim get policy > policy'))
   .action(({ genesis, block, for: file }) =>
-    reportingRejection(false, async () => {
+    reportingRejection(async () => {
       const text =
         file === undefined ? undefined : await readSavedText('proof', file, proofBytesMax);
       const client = await openClient(readTrustedGenesis(genesis));

@@ -38,7 +38,7 @@ export const verifyProofCommand = new Command('proof')
   .option('--json', 'print JSON')
   .addHelpText('after', exampleHelp('verbatim verify proof event.tlog-proof --policy policy'))
   .action((file, flags) =>
-    reportingRejection(flags.json, async () => {
+    reportingRejection(async () => {
       const policy = await readSavedText('policy', flags.policy, policyBytesMax);
       const proof = await readSavedText('proof', file, proofBytesMax);
       const envelope =

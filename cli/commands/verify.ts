@@ -54,7 +54,7 @@ const receipt = verifyCommand('receipt')
   .option('--json', 'print JSON')
   .addHelpText('after', exampleHelp('verbatim get receipt 5f0c… | verbatim verify receipt'))
   .action((file, { genesis, json }) =>
-    reportingRejection(json, async () => {
+    reportingRejection(async () => {
       const input = await readJson('receipt', file);
       const verdict = requireOk(verifyReceipt(nodeCrypto, input, readTrustedGenesis(genesis)));
       const { signatures, n, block, index, faultModel } = verdict;
@@ -81,7 +81,7 @@ const evidence = verifyCommand('evidence')
   .argument('[file]', 'one item or a list, in JSON (default: standard input)')
   .addHelpText('after', exampleHelp('verbatim get evidence | verbatim verify evidence'))
   .action((file, { genesis }) =>
-    reportingRejection(false, async () => {
+    reportingRejection(async () => {
       const items = [await readJson('list of evidence', file)].flat();
       let rejected: Rejected | undefined;
       for (const item of items) {
@@ -112,7 +112,7 @@ const block = verifyCommand('block')
   )
   .addHelpText('after', exampleHelp('verbatim get block 1 --raw | verbatim verify block'))
   .action((files, { genesis }) =>
-    reportingRejection(false, async () => {
+    reportingRejection(async () => {
       const anchor = readAnchor(nodeCrypto, readTrustedGenesis(genesis));
       let { head } = readGenesis(nodeCrypto, anchor.genesis.bytes);
       // A block from before the anchor may be proved only by the links of those that follow it.
@@ -171,7 +171,7 @@ const chain = verifyCommand('chain')
     ),
   )
   .action(({ genesis, from, since, policy }) =>
-    reportingRejection(false, async () => {
+    reportingRejection(async () => {
       if (since !== undefined)
         return verifySince(since, readTrustedGenesis(genesis), { from, policy });
       if (policy !== undefined) throw new Failure('usage', '--policy needs --since.');

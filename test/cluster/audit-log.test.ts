@@ -134,8 +134,8 @@ t.test('audit log: a restore is noticed by the follower and by a checkpoint', as
     verbatim get receipt ${id} > lost.json`);
   t.match(attempt('verbatim verify proof lost.tlog-proof --policy policy --json'), {
     status: 6,
-    stdout: /"reason": ?"other-members"/,
-    stderr: /get policy --for/,
+    stdout: /^$/,
+    stderr: /get policy --for.*\(other-members\)/s,
   });
   shell(`verbatim get policy --for lost.tlog-proof > lost-policy
     verbatim verify proof lost.tlog-proof --policy lost-policy`);

@@ -102,7 +102,7 @@ t.test('verify chain: a folder may have copies, and the files of its system', as
   t.match(await verifyChain(folder, genesis, () => {}), { head: { height: 4 } });
 });
 
-t.test('verify: the commands end with the reason, and --json prints it', async (t) => {
+t.test('verify: the commands end with the reason, and --json prints nothing', async (t) => {
   const home = await makeTempFolder(t);
   const [trusted, given] = [join(home, 'trusted'), join(home, 'given')];
   writeFileSync(trusted, anchorOf(restored.blocks));
@@ -114,7 +114,7 @@ t.test('verify: the commands end with the reason, and --json prints it', async (
   };
   const result = await verify('receipt', JSON.stringify(receiptOf(lost)), '--json');
   t.match(result, { code: 6, stderr: /restart at block 2 \(abandoned\)\.\n$/ });
-  t.match(JSON.parse(result.stdout), { ok: false, reason: 'abandoned' });
+  t.equal(result.stdout, '');
   t.match(await verify('block', Buffer.from(restored.blocks[3]!).toString()), {
     code: 6,
     stderr: /as text.*\(damaged\)\.\n$/,
