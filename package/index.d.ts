@@ -1389,7 +1389,9 @@ type Rejected = {
  * - `other-chain`: it names another network, channel or log.
  * - `unproven`: the verifier lacks the evidence for any other reason, as when it does not know the signers.
  */
-type Reason = 'other-members' | 'incomplete' | 'abandoned' | 'replaced' | 'forged' | 'damaged' | 'other-chain' | 'unproven';
+type Reason = (typeof reasons)[number];
+
+declare const reasons: readonly ['other-members', 'incomplete', 'abandoned', 'replaced', 'forged', 'damaged', 'other-chain', 'unproven'];
 
 /**
  * Verifies a receipt against a trusted block 0 or anchor. `receipt` may be any JSON value: invalid input

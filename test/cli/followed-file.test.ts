@@ -4,7 +4,13 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import t, { type Test } from 'tap';
 import { FollowedFile, type Line } from '../../cli/client/followed-file.ts';
-import { firstPosition, readPosition, writePosition } from '../../cli/client/followed-position.ts';
+import {
+  type FollowedPosition,
+  firstPosition,
+  readPosition,
+  writePosition,
+} from '../../cli/client/followed-position.ts';
+import { root } from '../support/sources.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 t.jobs = 8;
@@ -185,4 +191,19 @@ t.test('followed file: a replaced file continues, unless its lines were changed'
     fs.writeFileSync(file, text);
     t.throws(() => readPosition(file, 'key'), /does not hold a position/);
   }
+});
+
+t.test('format 20 (first commit 27b97627): a stored position continues its log', async (t) => {
+  const folder = await makeTempFolder(t);
+  const vector = join(root, 'test/vectors/released/followed-log-20.json');
+  const files: Record<string, string> = JSON.parse(fs.readFileSync(vector, 'utf8'));
+  for (const [name, text] of Object.entries(files)) fs.writeFileSync(join(folder, name), text);
+  const [path, positionFile] = [join(folder, 'app.log'), join(folder, 'app.position')];
+  fs.appendFileSync(path, '{"event":"logout"}\n');
+  const store = (position: FollowedPosition) => writePosition(positionFile, 'app', position);
+  const file = new FollowedFile(path, readPosition(positionFile, 'app')!, store);
+  const submitted: Line[] = [];
+  while (await file.advance(async (lines) => void submitted.push(...lines)));
+  await file.close();
+  t.same(submitted, [{ bytes: Buffer.from('{"event":"logout"}'), number: 3, fileIndex: 1 }]);
 });
