@@ -1,10 +1,9 @@
 /** `verbatim get proof | checkpoint | policy`. `verify-log.ts` has their counterparts under `verbatim verify`. */
 import { Command, Option } from 'commander';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
-import { empty } from '../../ledger/protobuf.ts';
 import { Rejection } from '../../ledger/verify/rejection.ts';
 import { parsePolicy } from '../../proofs/policy.ts';
-import { formatProof, parseProof, proofBytesMax } from '../../proofs/proof.ts';
+import { proofBytesMax } from '../../proofs/proof.ts';
 import { verificationFailure } from '../client/block-source.ts';
 import { genesisOption, readTrustedGenesis } from '../client/connection.ts';
 import { openClient, openProvingClient } from '../client/readers.ts';
@@ -22,9 +21,8 @@ export const getProof = getCommand('proof')
   .option('--without-envelope', 'include only its hash, for parsers whose lines end at 64 KiB')
   .addHelpText('after', exampleHelp('verbatim get proof 5f0c… > event.tlog-proof'))
   .action(async (id, { genesis, withoutEnvelope }) => {
-    // Only the envelope shows that the proof is for this ID, so it is fetched in any case.
-    const proof = await (await clientFor(genesis)).proof(id);
-    process.stdout.write(withoutEnvelope ? formatProof(parseProof(proof), empty) : proof);
+    const client = await clientFor(genesis);
+    process.stdout.write(await client.proof(id, { envelope: !withoutEnvelope }));
   });
 
 export const getCheckpoint = getCommand('checkpoint')

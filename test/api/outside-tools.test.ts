@@ -6,6 +6,7 @@ import { privateKeyPemOfSeed } from '../../ledger/ed25519-seed.ts';
 import { identifyLog } from '../../proofs/chain-policy.ts';
 import { formatCheckpoint, parseCheckpoint } from '../../proofs/checkpoint.ts';
 import { isRefusal, type LogReads } from '../../proofs/log-reads.ts';
+import { parseProof, verifyProof } from '../../proofs/proof.ts';
 import { formatNote } from '../../proofs/signed-note.ts';
 import { whenAvailable } from '../proofs/log-group.ts';
 import { entriesOf, rootOf } from '../proofs/model-log.ts';
@@ -141,3 +142,24 @@ t.test(
     t.ok((await client.proof(ids[1]![0]!)).endsWith(`\n\n${parts.checkpoint}`));
   },
 );
+
+t.test('client: a proof without its envelope has short lines, and is for its ID', async (t) => {
+  const chain = createChain(1);
+  chain.extend('x'.repeat(60_000));
+  const { urls, ids } = await serveLog(t, chain);
+  const [client, id] = [clientOf(chain, urls), ids[2]![0]!];
+  const [whole, policy] = [await client.proof(id), await client.policy()];
+  const short = await client.proof(id, { envelope: false });
+  t.ok(short.length < 2_000);
+  t.match(verifyProof(crypto, short, policy), { reason: 'incomplete' });
+  t.match(verifyProof(crypto, short, policy, parseProof(whole).envelope), { ok: true, id });
+  const other = (await client.prove(ids[1]![0]!)).envelope;
+  t.match(verifyProof(crypto, short, policy, other), { reason: 'forged' });
+  const swapping = new Client({
+    orderers: urls,
+    retryMs: 0,
+    trust: { crypto, genesis: chain.blocks[0]! },
+    fetch: (url, init) => fetch(url.replace(id, ids[1]![0]!), init as RequestInit),
+  });
+  await t.rejects(swapping.proof(id, { envelope: false }), /for another transaction/);
+});

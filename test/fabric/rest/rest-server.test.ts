@@ -78,8 +78,11 @@ t.test('REST: channels under the rules of Fabric have receipts and whole chains'
   writeFileSync(genesisFile, genesis);
   const run = (words: readonly string[], input?: string) =>
     verbatim(words, { VERBATIM_API: orderers.join(','), VERBATIM_HOME: network.home }, input);
-  const submitted = await run(['submit', '--msp-folder', folder, '--msp', msp], 'second');
+  const byKey = ['--msp-folder', folder, '--msp', msp, '--idempotency-key'];
+  const submitted = await run(['submit', ...byKey, 'order-17'], 'second');
   t.match(submitted, { code: 0, stdout: /^[0-9a-f]{64} {2}block 2, index 0\n$/ });
+  t.match(await run(['get', 'tx', '--data', ...byKey, 'order-17']), { code: 0, stdout: 'second' });
+  t.match(await run(['get', 'tx', ...byKey, 'order-18']), { code: 1, stderr: /has this key/ });
   const got = await run(['get', 'receipt', submitted.stdout.slice(0, 64)]);
   const verified = await run(['verify', 'receipt', '--genesis', genesisFile], got.stdout);
   t.match(verified, { code: 0, stdout: 'block 2, index 0: 3 of 4 signatures valid\n' });
