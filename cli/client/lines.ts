@@ -5,6 +5,7 @@
 import { succeeds } from '../../base/attempt.ts';
 import { utf16Encoding } from '../../orderer/files/text-file.ts';
 import { Failure } from '../terminal/failure.ts';
+import { describePacked } from './file-kinds.ts';
 
 /** Maximum size of one line: no orderer accepts a larger request. */
 export const lineBytesMax = 32 << 20;
@@ -61,13 +62,13 @@ export function splitLines(bytes: Buffer): Buffer[] {
 
 /** Throws a Failure if the first bytes of an input show that it is not text in lines of UTF-8 or a code page. */
 export function checkEncoding(start: Buffer, name: string): void {
+  const packed = describePacked(start);
+  if (packed !== undefined) throw new Failure('usage', `${name} ${packed}.`);
   if (utf16Encoding(start) !== undefined)
     throw new Failure(
       'usage',
       `${name} is UTF-16 text. Convert it to UTF-8: iconv -f UTF-16 -t UTF-8.`,
     );
-  if (start[0] === 0x1f && start[1] === 0x8b)
-    throw new Failure('usage', `${name} is compressed. Pipe it through zcat.`);
   // In UTF-16, a line feed has a zero byte beside it, which other characters may lack.
   if (start.includes('\0\n') || /\n\0(?!\0\0\0)/.test(start.toString('latin1')))
     throw zeroBytes(name);

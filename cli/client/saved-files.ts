@@ -6,26 +6,42 @@ import { decodeText } from '../../orderer/files/text-file.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
 import { describeRejected, verificationFailure } from './block-source.ts';
 import { openInput } from './envelopes.ts';
+import { describeMisfit } from './file-kinds.ts';
 
 /** A receipt has a whole block and all configs. Twice this many bytes still fit into a string. */
 export const receiptBytesMax = 250 << 20;
 
-/** Reads a file, or standard input. `what`: such as "proof". */
-export async function readSavedBytes(what: string, file: string | undefined, bytesMax: number) {
-  const chunks: Buffer[] = [];
-  let length = 0;
-  for await (const chunk of openInput(file)) {
-    length += chunk.length;
-    if (length > bytesMax)
-      throw new Rejection('damaged', `${file ?? 'the input'} is too large for a ${what}`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks);
-}
+/** The files that one command reads. */
+export class SavedFiles {
+  /** Sentences about those that look as if they cannot be read. Only a verifier finds out whether that is so. */
+  readonly misfits: string[] = [];
 
-/** UTF-16 takes twice the room. The verifiers undo all other changes of editors and mail programs. */
-export const readSavedText = async (what: string, file: string | undefined, lengthMax: number) =>
-  decodeText(await readSavedBytes(what, file, 2 * lengthMax));
+  /** Reads a file, or standard input. `kinds`: what it may be, such as "proof". */
+  async readBytes(kinds: readonly string[], file: string | undefined, bytesMax: number) {
+    const chunks: Buffer[] = [];
+    let length = 0;
+    for await (const chunk of openInput(file)) {
+      length += chunk.length;
+      if (length > bytesMax) {
+        const article = /^[aeiou]/.test(kinds[0]!) ? 'an' : 'a';
+        throw new Rejection(
+          'damaged',
+          `${file ?? 'the input'} is too large for ${article} ${kinds.join(' or ')}`,
+        );
+      }
+      chunks.push(chunk);
+    }
+    const bytes = Buffer.concat(chunks);
+    const misfit = describeMisfit(bytes, kinds);
+    if (misfit !== undefined) this.misfits.push(`${file ?? 'The input'} ${misfit}`);
+    return bytes;
+  }
+
+  /** UTF-16 takes twice the room. The verifiers undo all other changes of editors and mail programs. */
+  async readText(kinds: readonly string[], file: string | undefined, lengthMax: number) {
+    return decodeText(await this.readBytes(kinds, file, 2 * lengthMax));
+  }
+}
 
 /** The JSON of a receipt or of evidence, which may have been mailed. */
 export function parseSavedJson(text: string): unknown {
@@ -41,13 +57,15 @@ export function requireOk<Verdict extends { readonly ok: true } | Rejected>(verd
 }
 
 /** Runs a command, and turns its `Rejection` into a Failure that ends with the reason. Standard output stays empty, because scripts take what is there for verified. */
-export async function reportingRejection(run: () => Promise<void>) {
+export async function reportingRejection(run: (files: SavedFiles) => Promise<void>) {
+  const files = new SavedFiles();
   try {
-    await run();
+    await run(files);
   } catch (error) {
     if (!(error instanceof Rejection)) throw error;
     // The message may quote the file, which anybody may have written.
-    const why = escapeForTerminal(Buffer.from(error.message));
+    const sentences = [error.message, ...(error.reason === 'damaged' ? files.misfits : [])];
+    const why = escapeForTerminal(Buffer.from(sentences.join('. ')));
     throw verificationFailure(describeRejected({ reason: error.reason, why }));
   }
 }

@@ -6,7 +6,6 @@ import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { anchorBytesMax, anchorId, encodeAnchor, readAnchor } from '../../ledger/verify/anchor.ts';
 import { requireConfigs } from '../../ledger/verify/block-rejection.ts';
 import { Rejection, toRejected } from '../../ledger/verify/rejection.ts';
-import { readBoundedFile } from '../../orderer/files/stored-file.ts';
 import { findOwnAnchor, readAnchorFile, trustedBytes } from '../client/anchors.ts';
 import { confirmChain } from '../client/chain-survey.ts';
 import { genesisOption, ordererUrls, readTrustedGenesis } from '../client/connection.ts';
@@ -41,8 +40,13 @@ export const verifyAnchor = new Command('anchor')
   .addOption(genesisOption())
   .addHelpText('after', exampleHelp('verbatim verify anchor main.anchor --genesis genesis.block'))
   .action((file, { genesis }) =>
-    reportingRejection(async () => {
-      const anchor = readGivenAnchor(file);
+    reportingRejection(async (saved) => {
+      const bytes = await saved.readBytes(
+        ['anchor', 'block'],
+        file,
+        armoredBytesMax(anchorBytesMax),
+      );
+      const anchor = parseGivenAnchor(file, bytes);
       const root = genesis === undefined ? findOwnAnchor(anchor.channel) : readAnchorFile(genesis);
       const blocks = configsUpTo(anchor).map(({ bytes }) => bytes);
       const trusted = readAnchor(nodeCrypto, root ? trustedBytes(root) : blocks[0]!);
@@ -62,8 +66,8 @@ export const verifyAnchor = new Command('anchor')
     }),
   );
 
-function readGivenAnchor(file: string): VerifiedConfig {
-  const bytes = readBoundedFile(file, armoredBytesMax(anchorBytesMax));
+function parseGivenAnchor(file: string, bytes: Uint8Array): VerifiedConfig {
+  if (bytes.length === 0) throw new Rejection('damaged', `${file} is empty`);
   try {
     return rootOf(nodeCrypto, bytes);
   } catch (error) {

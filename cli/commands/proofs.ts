@@ -7,7 +7,7 @@ import { proofBytesMax } from '../../proofs/proof.ts';
 import { verificationFailure } from '../client/block-source.ts';
 import { genesisOption, readTrustedGenesis } from '../client/connection.ts';
 import { openClient, openProvingClient } from '../client/readers.ts';
-import { readSavedText, reportingRejection } from '../client/saved-files.ts';
+import { reportingRejection } from '../client/saved-files.ts';
 import { exampleHelp, integerParser, printRestarts } from '../terminal/output.ts';
 
 const getCommand = (name: string) => new Command(name).addOption(genesisOption());
@@ -66,9 +66,11 @@ export const getPolicy = getCommand('policy')
   )
   .addHelpText('after', exampleHelp('verbatim get policy > policy'))
   .action(({ genesis, block, for: file }) =>
-    reportingRejection(async () => {
+    reportingRejection(async (saved) => {
       const text =
-        file === undefined ? undefined : await readSavedText('proof', file, proofBytesMax);
+        file === undefined
+          ? undefined
+          : await saved.readText(['proof', 'checkpoint'], file, proofBytesMax);
       const client = await openClient(readTrustedGenesis(genesis));
       const reading = text === undefined ? client.policy(block) : client.policyFor(text);
       const policy = await reading.catch((error) => {

@@ -21,11 +21,10 @@ import { provenTransactionJson, provenTransactionLines } from '../client/proven-
 import { openClient } from '../client/readers.ts';
 import {
   parseSavedJson,
-  readSavedBytes,
-  readSavedText,
   receiptBytesMax,
   reportingRejection,
   requireOk,
+  type SavedFiles,
 } from '../client/saved-files.ts';
 import { exampleHelp, printJson, printRestarts } from '../terminal/output.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
@@ -38,11 +37,11 @@ export const verifyProofCommand = new Command('proof')
   .option('--json', 'print JSON')
   .addHelpText('after', exampleHelp('verbatim verify proof event.tlog-proof --policy policy'))
   .action((file, flags) =>
-    reportingRejection(async () => {
-      const policy = await readSavedText('policy', flags.policy, policyBytesMax);
-      const proof = await readSavedText('proof', file, proofBytesMax);
+    reportingRejection(async (saved) => {
+      const policy = await saved.readText(['policy'], flags.policy, policyBytesMax);
+      const proof = await saved.readText(['proof'], file, proofBytesMax);
       const envelope =
-        flags.envelope === undefined ? undefined : await readEnvelope(flags.envelope);
+        flags.envelope === undefined ? undefined : await readEnvelope(saved, flags.envelope);
       const verdict = requireOk(verifyProof(nodeCrypto, proof, policy, envelope));
       const { witnesses } = parsePolicy(nodeCrypto.sha256, policy);
       const ordererKeys = [...witnesses.values()].map(({ publicKey }) => ed25519Pem(publicKey));
@@ -64,8 +63,8 @@ export const verifyProofCommand = new Command('proof')
     }),
   );
 
-async function readEnvelope(file: string): Promise<Uint8Array> {
-  const bytes = await readSavedBytes('envelope', file, 2 * proofBytesMax);
+async function readEnvelope(saved: SavedFiles, file: string): Promise<Uint8Array> {
+  const bytes = await saved.readBytes(['envelope'], file, 2 * proofBytesMax);
   return fromBase64(tidyLines(decodeText(bytes)).join('')) ?? bytes;
 }
 
@@ -77,15 +76,21 @@ type SinceOptions = {
 };
 
 /** `file` has a checkpoint, a proof or a receipt. Throws a `Rejection` unless today's chain has what it states. */
-export async function verifySince(file: string, genesis: Uint8Array, options: SinceOptions) {
+export async function verifySince(
+  saved: SavedFiles,
+  file: string,
+  genesis: Uint8Array,
+  options: SinceOptions,
+) {
   const { from } = options;
-  const text = await readSavedText('checkpoint, proof or receipt', file, receiptBytesMax);
-  const policy = options.policy && (await readSavedText('policy', options.policy, policyBytesMax));
+  const text = await saved.readText(['checkpoint', 'proof', 'receipt'], file, receiptBytesMax);
+  const policy =
+    options.policy && (await saved.readText(['policy'], options.policy, policyBytesMax));
   const client =
     from === undefined
       ? await openClient(genesis)
       : createClient(ordererUrls([parseUrl(from)]), genesis);
-  if (text.trimStart().startsWith('{') || findJson(text)?.includes('"genesisHash"')) {
+  if (/^\s*\{\s*"/.test(text) || findJson(text)?.includes('"genesisHash"')) {
     if (text.length <= proofBytesMax && isMeantAsProof(text))
       throw new Rejection('damaged', 'the file has a proof and a receipt: save each by itself');
     await verifyKeptReceipt(client, parseSavedJson(text), genesis);

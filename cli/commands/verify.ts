@@ -21,11 +21,10 @@ import { channelOption, genesisOption, readTrustedGenesis } from '../client/conn
 import { provenTransactionJson, provenTransactionLines } from '../client/proven-transaction.ts';
 import {
   parseSavedJson,
-  readSavedBytes,
-  readSavedText,
   receiptBytesMax,
   reportingRejection,
   requireOk,
+  type SavedFiles,
 } from '../client/saved-files.ts';
 import { Failure } from '../terminal/failure.ts';
 import { describeFaultModel, exampleHelp, printJson, printRestarts } from '../terminal/output.ts';
@@ -54,8 +53,8 @@ const receipt = verifyCommand('receipt')
   .option('--json', 'print JSON')
   .addHelpText('after', exampleHelp('verbatim get receipt 5f0c… | verbatim verify receipt'))
   .action((file, { genesis, json }) =>
-    reportingRejection(async () => {
-      const input = await readJson('receipt', file);
+    reportingRejection(async (saved) => {
+      const input = await readJson(saved, 'receipt', file);
       const verdict = requireOk(verifyReceipt(nodeCrypto, input, readTrustedGenesis(genesis)));
       const { signatures, n, block, index, faultModel } = verdict;
       const proven = { ...verdict, envelope: Buffer.from((input as Receipt).envelope, 'base64') };
@@ -73,16 +72,19 @@ const receipt = verifyCommand('receipt')
     }),
   );
 
-const readJson = async (what: string, file: string | undefined): Promise<unknown> =>
-  parseSavedJson(await readSavedText(what, file, receiptBytesMax));
+const readJson = async (
+  saved: SavedFiles,
+  what: string,
+  file: string | undefined,
+): Promise<unknown> => parseSavedJson(await saved.readText([what], file, receiptBytesMax));
 
 const evidence = verifyCommand('evidence')
   .description('verify evidence: an orderer or a counter signed contradictory messages')
   .argument('[file]', 'one item or a list, in JSON (default: standard input)')
   .addHelpText('after', exampleHelp('verbatim get evidence | verbatim verify evidence'))
   .action((file, { genesis }) =>
-    reportingRejection(async () => {
-      const items = [await readJson('list of evidence', file)].flat();
+    reportingRejection(async (saved) => {
+      const items = [await readJson(saved, 'list of evidence', file)].flat();
       let rejected: Rejected | undefined;
       for (const item of items) {
         const verdict = verifyEvidence(nodeCrypto, item, readTrustedGenesis(genesis));
@@ -112,7 +114,7 @@ const block = verifyCommand('block')
   )
   .addHelpText('after', exampleHelp('verbatim get block 1 --raw | verbatim verify block'))
   .action((files, { genesis }) =>
-    reportingRejection(async () => {
+    reportingRejection(async (saved) => {
       const anchor = readAnchor(nodeCrypto, readTrustedGenesis(genesis));
       let { head } = readGenesis(nodeCrypto, anchor.genesis.bytes);
       // A block from before the anchor may be proved only by the links of those that follow it.
@@ -120,7 +122,7 @@ const block = verifyCommand('block')
       const lines: string[] = [];
       let described = '';
       for (const file of files.length > 0 ? files : [undefined]) {
-        const bytes = await readSavedBytes('block', file, blockBytesMax);
+        const bytes = await saved.readBytes(['block'], file, blockBytesMax);
         const storedBlock = parseSavedBlock(file ?? 'the input', bytes);
         const { number, previousHash } = storedBlock.header;
         if (isUnproved && !equalBytes(previousHash, head.tip)) break;
@@ -171,9 +173,9 @@ const chain = verifyCommand('chain')
     ),
   )
   .action(({ genesis, from, since, policy }) =>
-    reportingRejection(async () => {
+    reportingRejection(async (saved) => {
       if (since !== undefined)
-        return verifySince(since, readTrustedGenesis(genesis), { from, policy });
+        return verifySince(saved, since, readTrustedGenesis(genesis), { from, policy });
       if (policy !== undefined) throw new Failure('usage', '--policy needs --since.');
       const verified = await verifyChain(from, readTrustedGenesis(genesis), (_, number) => {
         if (process.stderr.isTTY && number % 1_000 === 0)

@@ -270,7 +270,7 @@ function malformed(field: string): never {
   throw new Error(`the receipt is malformed: ${field}`);
 }
 
-/** The path of the first member in which `actual` differs from `expected`. Throws if one is missing, or of another type. */
+/** The path of the first member in which `actual` differs from `expected`. Throws if one is missing, unknown or of another type. */
 function findDifference(expected: unknown, actual: unknown, path: string): string | undefined {
   if (typeof actual !== typeof expected) malformed(path);
   if (typeof expected !== 'object' || expected === null)
@@ -285,5 +285,11 @@ function findDifference(expected: unknown, actual: unknown, path: string): strin
     );
     if (mismatch !== undefined) return mismatch;
   }
-  return Object.keys(actual as object).length === names.length ? undefined : path;
+  const added = Object.keys(actual as object).find((name) => !Object.hasOwn(expected, name));
+  if (added === undefined) return undefined;
+  if (Array.isArray(expected)) return path;
+  // A database or a person may have added it in good faith, but a reader would take it for verified.
+  throw new Error(
+    `${path} has the member ${JSON.stringify(added.slice(0, 40))}, which no signature covers: remove it`,
+  );
 }

@@ -99,6 +99,10 @@ t.test('input: gives the lines that were meant, or names the cause', async (t) =
     ['a\rb\n', /carriage return/],
     ['{"a":1}\uFEFF{"b":2}\n', /Line 1 .* byte order mark inside/],
     [gzipSync('a\n'), /compressed/],
+    ['BZh61AY&SY\n', /bzcat/],
+    [Buffer.from('28b52ffd0458110000610a55c8cc1e', 'hex'), /zstdcat/],
+    ['{\\rtf1\\ansi\na\\\nb}', /rich text/],
+    [Buffer.from('fffe0000610000000a000000', 'hex'), /UTF-32/],
   ];
   for (const text of ['a', 'a\nb\n', 'a\r\nb', '\n', '日本\n語\n']) {
     const littleEndian = Buffer.from(text, 'utf16le');

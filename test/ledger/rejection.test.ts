@@ -1,6 +1,7 @@
 /** The reasons for which receipts, blocks and anchors are rejected, by the library and by the commands. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import t from 'tap';
 import { toHex } from '../../base/text.ts';
 import { verifyChain } from '../../cli/client/block-source.ts';
@@ -50,7 +51,7 @@ t.test('receipt: each rejection has its reason', async (t) => {
     ['forged', { ...receipt, signatures: falseSignatures }],
     ['forged', { ...receipt, signatures: falseSignatures }, anchorOf(restored.blocks)],
     ['forged', { ...receipt, id: '00'.repeat(32) }],
-    ['forged', { ...receipt, amount: 1000 }],
+    ['damaged', { ...receipt, amount: 1000 }],
     ['damaged', { ...receipt, metadataValue: receipt.metadataValue.slice(1) }],
     ['damaged', { ...receipt, channel: undefined }],
     ['damaged', JSON.stringify(receipt)],
@@ -125,4 +126,28 @@ t.test('verify: the commands end with the reason, and --json prints nothing', as
     code: 6,
     stderr: /cut off.*\(damaged\)/,
   });
+});
+
+t.test('verify: names a file that is packed, wrapped or of another kind', async (t) => {
+  const home = await makeTempFolder(t);
+  const [trusted, given] = [join(home, 'trusted'), join(home, 'given')];
+  writeFileSync(trusted, genesis);
+  const receipt = JSON.stringify(receiptOf(lost));
+  const anchor = Buffer.from(anchorOf(restored.blocks)).toString();
+  const cases = [
+    ['receipt', gzipSync(receipt), /given is compressed/],
+    ['receipt', JSON.stringify({ ...receiptOf(lost), _id: 7 }), /member "_id"/],
+    ['receipt', anchor, /given is an anchor/],
+    ['receipt', restored.blocks[1]!, /given is a block/],
+    ['block', receipt, /given is a receipt/],
+    ['anchor', JSON.stringify(anchor), /jq -r/],
+    ['anchor', '', /given is empty/],
+  ] as const;
+  for (const [command, content, stderr] of cases) {
+    writeFileSync(given, content);
+    const args = ['verify', command, given, '--genesis', trusted];
+    const result = await verbatim(args, { VERBATIM_HOME: home });
+    t.match(result, { code: 6, stderr });
+    t.match(result.stderr, /\(damaged\)\.\n$/);
+  }
 });
