@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { Command } from 'commander';
 import { witnessedNumber } from '../../client/light/witnesses.ts';
 import { administer, openAdministration, surveyNetwork } from '../channel/administration.ts';
+import { describeUnfitLimit, findLimit } from '../channel/disk-limit.ts';
 import {
   addChannel,
   fetchChannelLists,
@@ -84,6 +85,8 @@ const add = changeCommand('add')
         (config, joined) => {
           if (!config.settings.hardened)
             console.log(describeMissingSettings(config.settings, restRemedy(name)));
+          const unfit = describeUnfitLimit(config, findLimit(administration));
+          if (unfit !== undefined) console.log(unfit);
           return listInstances(administration, config, joined);
         },
       );

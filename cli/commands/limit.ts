@@ -6,7 +6,7 @@ import { configsUpTo } from '../../client/light/configs.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { accessTo, administer, type Survey, surveyNetwork } from '../channel/administration.ts';
 import { changeConfig, checkChange, fetchConfig } from '../channel/config-change.ts';
-import { type ChannelFit, fitChannels, writeLimit } from '../channel/disk-limit.ts';
+import { type ChannelFit, fitChannel, writeLimit } from '../channel/disk-limit.ts';
 import { confirmFinalChanges, describeFinalChanges } from '../channel/final-changes.ts';
 import { fetchConfigs, fetchFurtherChannels } from '../channel/network-channels.ts';
 import { findInstalledFolders, listOrdererFolders } from '../machine/unit.ts';
@@ -35,14 +35,15 @@ export const limitCommand = changeCommand('limit')
   .option('--yes', 'do not ask on a terminal before pruning is allowed')
   .addHelpText(
     'after',
-    '\nIt allows pruning in all channels, which cannot be undone, and fits their windows to the limit.\nRun it again after adding a channel.',
+    '\nIt allows pruning in all channels, which cannot be undone, and fits their windows to the limit.\nBelow about 0.1 GB for each channel, it also lowers the size of the largest transaction.\nRun it again after adding a channel.',
   )
   .addHelpText('after', exampleHelp('verbatim network limit 500'))
   .action((gigabytes, { key, yes }) =>
     administer(key, async (administration) => {
       const survey = await surveyNetwork(administration);
       const configs = await fetchConfigs(survey, await fetchFurtherChannels(survey));
-      const fits = fitChannels(configs, gigabytes);
+      const limit = { bytes: gigabytes * 1e9, channelCount: configs.length };
+      const fits = configs.map((config) => fitChannel(config, limit));
       if (survey.config.consortium === undefined) await limitAll(survey, fits, gigabytes, yes);
       else await limitOwnOrderer(survey, fits, gigabytes);
     }),
@@ -58,7 +59,8 @@ async function limitAll(
     access: accessTo(survey, index === 0 ? undefined : channel),
     // From the config that is in force when it is submitted.
     create(config: ChannelConfig) {
-      const settings = fitChannels([config], gigabytes / fits.length)[0]!.change;
+      const limit = { bytes: gigabytes * 1e9, channelCount: fits.length };
+      const settings = fitChannel(config, limit).change;
       return settings && { settings };
     },
   }));

@@ -17,6 +17,7 @@ import {
   findAdministrator,
 } from '../channel/config-change.ts';
 import type { NamedCounters } from '../channel/counters.ts';
+import { describeUnfitLimit, findLimit, fitToOwnLimit } from '../channel/disk-limit.ts';
 import {
   checkMembersInModel,
   describeModelChange,
@@ -76,13 +77,17 @@ export const settingsCommand = channelCommand('settings')
       if (requested.faultModel !== undefined) await recordMembers(administration);
       return changed;
     };
-    const { before, writersNote }: Partial<Changed> =
-      assignments.length > 0 ? await administer(flags.key, change) : {};
+    const {
+      before,
+      writersNote,
+      limitNotes = [],
+    }: Partial<Changed> = assignments.length > 0 ? await administer(flags.key, change) : {};
     const config = await readConfig(flags);
     printTable(Object.entries(config.settings).map(([name, value]) => ({ name, value })));
     if (before !== undefined && before.faultModel.name !== config.faultModel.name)
       console.log(`\n${describeModelChange(before.faultModel, config.faultModel)}`);
-    if (before?.settings.pruning === 'forbidden' && requested.pruning === 'allowed')
+    if (limitNotes.length > 0) console.log(`\n${limitNotes.join('\n')}`);
+    else if (before?.settings.pruning === 'forbidden' && requested.pruning === 'allowed')
       console.log(`\n${limitHint}`);
     for (const line of before ? describeNewCounters(before, config) : []) console.log(line);
     if (config.settings.writers === 'anyone') console.log(`\n${anyoneWarning}`);
@@ -112,6 +117,8 @@ type Changed = {
   readonly before: ChannelConfig;
   /** Where the writers come from, if they are listed after the change and were not before. */
   readonly writersNote: string | undefined;
+  /** What the change means for a limit of the disk that the orderers have. */
+  readonly limitNotes: readonly string[];
 };
 
 async function changeSettings(
@@ -131,9 +138,11 @@ async function changeSettings(
     if (requested[name] && !previous[name]) await requireSupport(access, name);
   if (faultModel !== 'byzantine' && previous.faultModel === 'byzantine')
     await requireSupport(access, 'faultModel');
+  const limit = findLimit(access);
+  const fit = fitToOwnLimit(before, requested, limit);
   let writersNote: string | undefined;
   const createChange: CreateChange = async (config) => {
-    const settings = withFittingBatches(requested, config.settings);
+    const settings = withFittingBatches({ ...fit?.change, ...requested }, config.settings);
     const consenters =
       requested.faultModel === 'hybrid' && (await listCounters(access, config, counters));
     const change = { settings, ...(consenters && { consenters }) };
@@ -152,7 +161,9 @@ async function changeSettings(
   if (finalChanges.length > 0) await checkChange(access, createChange);
   await confirmFinalChanges(finalChanges, yes);
   await changeConfig(access, createChange);
-  return { before, writersNote };
+  const after = { ...before, settings: { ...previous, ...requested } };
+  const unfit = describeUnfitLimit(after, limit);
+  return { before, writersNote, limitNotes: fit?.notes ?? (unfit ? [unfit] : []) };
 }
 
 /** The consenters for the fault model `hybrid`. Undefined if the config lists their counters already. */
@@ -221,6 +232,11 @@ export function parseSettings(assignments: readonly string[]): Partial<ChannelSe
 
 function parseSetting(assignment: string): [string, string | number | boolean] {
   const [name = '', value = ''] = assignment.split(/=(.*)/s, 2);
+  if (/^(ledger\.)?keepGigabytes$/.test(name))
+    throw new Failure(
+      'usage',
+      `keepGigabytes is a setting of each orderer. Run \`verbatim network limit ${value}\`, which sets it and fits the channels to it.`,
+    );
   if (!Object.hasOwn(defaultSettings, name)) {
     const names = Object.keys(defaultSettings).join(', ');
     throw new Failure('usage', `Unknown setting "${name}". Settings: ${names}. ${manualHint}`);

@@ -18,6 +18,7 @@ import {
   chainStart,
   dueShare,
   type Position,
+  paidBytesOf,
   positionOf,
   reminderIndex,
   shareOfKeptBlocks,
@@ -64,6 +65,8 @@ type Newest = {
   readonly state: Position;
   readonly end: Position;
   readonly bytes: number;
+  /** False if this gateway has neither written it nor compared it with its own tree. It then postpones no further one. */
+  readonly isCompared: boolean;
   /** The position of its last piece or reminder. */
   reminded: Position;
 };
@@ -99,7 +102,13 @@ export class Publisher {
     this.#first = positionOf(port.appliedChain);
     this.#published = new PublishedSnapshots(port.credentials.crypto, port.credentials.creator);
     if (port.appliedChain.head.height === chainStart.height)
-      this.#newest = { state: chainStart, end: chainStart, reminded: chainStart, bytes: 0 };
+      this.#newest = {
+        state: chainStart,
+        end: chainStart,
+        reminded: chainStart,
+        bytes: 0,
+        isCompared: false,
+      };
   }
 
   /** True if the orderers may prune blocks that the newest snapshot in the chain needs. */
@@ -107,7 +116,15 @@ export class Publisher {
     const { appliedChain } = this.#port;
     const { hardened } = appliedChain.head.config.settings;
     const since = (hardened ? this.#newest?.reminded : this.#newest?.state) ?? this.#first;
-    return shareOfKeptBlocks(appliedChain, since) >= 1;
+    return shareOfKeptBlocks(appliedChain, since) >= 1 || this.#isBeyondLimits;
+  }
+
+  /** True if the chain has grown so much since the newest snapshot began that a limit of the disk may delete it. */
+  get #isBeyondLimits(): boolean {
+    const { head, byteCount } = this.#port.appliedChain;
+    const [newest, { settings }] = [this.#newest, head.config];
+    if (newest === undefined || !settings.hardened || settings.pruning !== 'allowed') return false;
+    return byteCount - newest.state.byteCount >= paidBytesOf(settings, newest.bytes);
   }
 
   get #hasCaughtUp(): boolean {
@@ -168,7 +185,8 @@ export class Publisher {
     const newest = this.#newest;
     if (!this.#hasCaughtUp || this.#isReminding || !appliedChain.head.config.settings.hardened)
       return;
-    if (!newest?.bytes || shareOfKeptBlocks(appliedChain, newest.reminded) < reminderShare) return;
+    if (!newest?.isCompared || shareOfKeptBlocks(appliedChain, newest.reminded) < reminderShare)
+      return;
     const { height } = newest.state;
     const reminder = { session: 0, height, index: reminderIndex, digest: empty, bytes: empty };
     this.#isReminding = true;
@@ -182,9 +200,12 @@ export class Publisher {
     if (!this.#hasCaughtUp || this.#isStarting || this.#isTurnTaken) return;
     const isWriting = this.#turn?.gateway === sequencer.gateway && sequencer.waitingMs > 0;
     if (isWriting || !allowsPruning(appliedChain)) return;
+    const newest = this.#newest;
     const isDue =
-      this.#newest === undefined ||
-      shareOfKeptBlocks(appliedChain, this.#newest.end, this.#newest.bytes) >= dueShare ||
+      newest === undefined ||
+      shareOfKeptBlocks(appliedChain, newest.end, newest.isCompared ? newest.bytes : 0) >=
+        dueShare ||
+      this.#isBeyondLimits ||
       (this.#needsCorrection && performance.now() - this.#correctedAtMs >= correctionIntervalMs);
     if (!isDue) return;
     if (this.#needsCorrection) this.#correctedAtMs = performance.now();
@@ -250,9 +271,8 @@ export class Publisher {
     this.#needsCorrection = turn === undefined || !isSameSource(snapshot, turn);
     if (turn === undefined || this.#needsCorrection) return;
     const end = positionOf(this.#port.appliedChain);
-    // A snapshot that this gateway has not compared with its own tree postpones no further one.
     const isCompared = turn.digest !== undefined || turn.gateway === this.#port.sequencer.gateway;
-    const newest = { state: turn.position, end, reminded: end, bytes: isCompared ? turn.bytes : 0 };
+    const newest = { state: turn.position, end, reminded: end, bytes: turn.bytes, isCompared };
     this.#newest = newest;
     const { gateway, height, digest } = snapshot;
     void turn.digest?.then((ownDigest) => {

@@ -9,7 +9,9 @@ import { type Identity, readIdentity, writeIdentity } from '../wire/protocol.ts'
 import { type Limits, readLimits, writeLimits } from './limits.ts';
 import { type Node, readNode, writeNode } from './tree.ts';
 
-const magic = 0x565a4b31;
+/** Each bundle begins with this. */
+export const bundlePrefix = Buffer.from('VZK1');
+const magic = bundlePrefix.readInt32BE();
 export const bundleHeaderBytes = 36;
 
 /**

@@ -77,7 +77,7 @@ export type PreviousSettings = Pick<ChannelSettings, 'faultModel'> & Switches;
 const mebibyte = 1024 * 1024;
 
 /** Bytes reserved for the batch header, if a batch contains a single envelope. */
-const batchHeaderBytes = 1024;
+export const batchHeaderBytes = 1024;
 
 export const defaultSettings: ChannelSettings = {
   window: 256,

@@ -3,18 +3,37 @@
  * ledger keeps two windows of blocks (`pruner.ts`), and the journal the batches of up to two windows. All orderers must
  * have the same window, so the administrator's command derives it from the limit, and no orderer does so alone.
  */
-import { type ChannelSettings, defaultSettings } from '../../ledger/config/settings.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import {
+  batchHeaderBytes,
+  type ChannelSettings,
+  defaultSettings,
+} from '../../ledger/config/settings.ts';
 
 /** The settings that follow from the limit. */
-export type Windows = Pick<
-  ChannelSettings,
-  'window' | 'checkpointInterval' | 'depth' | 'blockBytesPreferred'
->;
+export const windowNames = [
+  'window',
+  'checkpointInterval',
+  'depth',
+  'blockBytesPreferred',
+  'envelopeBytesMax',
+] as const;
+
+export type Windows = Pick<ChannelSettings, (typeof windowNames)[number]>;
+
+/** All that decides how much of a disk a channel needs. */
+export type Sizing = { readonly settings: ChannelSettings; readonly ordererCount: number };
+
+export const sizingOf = ({ settings, consenters }: ChannelConfig): Sizing => ({
+  settings,
+  ordererCount: consenters.length,
+});
 
 const mebibyte = 2 ** 20;
 /** The lowest window that a channel accepts (`ledger/config/transition.ts`). */
 const windowMin = 8;
-const blockBytesMin = 128 << 10;
+/** The sizes to which blocks and transactions shrink if the lowest window is not enough. */
+const smallBlockBytes = [512 << 10, 256 << 10, 128 << 10];
 /** LevelDB's log and upper tables, the configs, and the newest tiles of the Merkle tree. */
 const smallFilesBytes = 3 * mebibyte;
 /** For the records, the index and the Merkle tree of blocks, and for the unused ends of the journal's files. */
@@ -31,49 +50,41 @@ export const journalFileBytes = (shareBytes: number): number =>
 
 /** Pruning begins this far below the limit, which leaves room for what arrives meanwhile. */
 export const headroomOf = (limitBytes: number): number =>
-  Math.min(2e9, Math.max(limitBytes / 10, Math.min(limitBytes / 4, 32e6)));
+  Math.min(2e9, Math.max(limitBytes / 10, Math.min(0.4 * limitBytes, 128e6)));
 
-/** The most that a channel under full load cannot delete, if no block has more than `blockBytes`. */
-function keptBytesMax(
-  { window, checkpointInterval, duplicateWindow, blockEnvelopesMax }: ChannelSettings,
-  ordererCount: number,
-  blockBytes: number,
-  shareBytes: number,
-): number {
+/** A transaction that is larger than `blockBytesPreferred` has a block of its own. */
+const largestBlockOf = ({ blockBytesPreferred, envelopeBytesMax }: ChannelSettings): number =>
+  Math.max(blockBytesPreferred, envelopeBytesMax);
+
+/** The most that a channel under full load cannot delete. */
+function keptBytesMax({ settings, ordererCount }: Sizing, shareBytes: number): number {
+  const { window, checkpointInterval, duplicateWindow, blockEnvelopesMax } = settings;
   const ledgerBlocks = 2 * window + checkpointInterval;
   // Each orderer has up to half a window of undecided batches, and admits no more than about 16.
   const journalBlocks = 2 * window + ordererCount * Math.min(window / 2, 16);
   const files = blockFileBytes(shareBytes) + partialJournalFiles * journalFileBytes(shareBytes);
-  const summary = 36 * Math.max(duplicateWindow, window * blockEnvelopesMax);
-  const blocks = overheadFactor * (ledgerBlocks + journalBlocks) * blockBytes;
-  return blocks + files + summary + smallFilesBytes;
+  const blocks = overheadFactor * (ledgerBlocks + journalBlocks) * largestBlockOf(settings);
+  // Without `hardened` there is no summary, and the remembered transactions stay whole.
+  const remembered = settings.hardened
+    ? 36 * Math.max(duplicateWindow, window * blockEnvelopesMax)
+    : duplicateWindow * settings.envelopeBytesMax;
+  return blocks + files + remembered + smallFilesBytes;
 }
 
-/** True if the share suffices while no transaction is larger than a full block. */
-export const fitsShare = (
-  settings: ChannelSettings,
-  ordererCount: number,
-  shareBytes: number,
-  blockBytes = settings.blockBytesPreferred,
-): boolean => keptBytesMax(settings, ordererCount, blockBytes, shareBytes) <= 0.9 * shareBytes;
+/** True if the share suffices for all transactions that the channel accepts. */
+export const fitsShare = (sizing: Sizing, shareBytes: number): boolean =>
+  keptBytesMax(sizing, shareBytes) <= 0.9 * shareBytes;
 
-/** A transaction that is larger than `blockBytesPreferred` has a block of its own. */
-export const largestBlockOf = ({
-  blockBytesPreferred,
-  envelopeBytesMax,
-}: ChannelSettings): number => Math.max(blockBytesPreferred, envelopeBytesMax);
-
-/** The smallest share that suffices, rounded up to 10 MB. */
-export function smallestShare(settings: ChannelSettings, ordererCount: number, blockBytes: number) {
+/** The smallest share that suffices with these settings, rounded up to 10 MB. */
+export function smallestShare(sizing: Sizing): number {
   let shareBytes = 1e7;
-  while (!fitsShare(settings, ordererCount, shareBytes, blockBytes))
-    shareBytes = 1e7 * Math.ceil((1.01 * shareBytes) / 1e7);
+  while (!fitsShare(sizing, shareBytes)) shareBytes = 1e7 * Math.ceil((1.01 * shareBytes) / 1e7);
   return shareBytes;
 }
 
 /**
- * Ever smaller settings, beginning with these. Blocks first shrink to one batch, then the window is halved, and only the
- * smallest window gets blocks below the largest transaction. No step changes which transactions are accepted or remembered.
+ * Ever smaller settings, beginning with these. Blocks first shrink to one batch, and then the window is halved. Only
+ * with the lowest window do blocks shrink further, and the largest transaction with them.
  */
 function stepsDownFrom(first: ChannelSettings): ChannelSettings[] {
   const steps = [first];
@@ -84,35 +95,60 @@ function stepsDownFrom(first: ChannelSettings): ChannelSettings[] {
     const checkpointInterval = Math.min(first.checkpointInterval, window / 4);
     add({ window, checkpointInterval, depth: Math.min(first.depth, window / 2) });
   }
-  for (let bytes = steps.at(-1)!.blockBytesPreferred >> 1; bytes >= blockBytesMin; bytes >>= 1)
-    add({ blockBytesPreferred: bytes });
+  for (const bytes of smallBlockBytes)
+    add({
+      blockBytesPreferred: Math.min(bytes, first.blockBytesPreferred),
+      envelopeBytesMax: Math.min(bytes, first.envelopeBytesMax),
+    });
   return steps;
 }
 
-export const windowsOf = (settings: ChannelSettings): Windows => {
-  const { window, checkpointInterval, depth, blockBytesPreferred } = settings;
-  return { window, checkpointInterval, depth, blockBytesPreferred };
-};
+/** `envelopeBytesMax` as it was before a very small limit lowered it. */
+function usualEnvelopeBytes(settings: ChannelSettings): number {
+  const { window, blockBytesPreferred, envelopeBytesMax, batchBytesMax } = settings;
+  const isLowered =
+    window <= windowMin &&
+    smallBlockBytes.includes(envelopeBytesMax) &&
+    blockBytesPreferred <= envelopeBytesMax;
+  return isLowered ? batchBytesMax - batchHeaderBytes : envelopeBytesMax;
+}
+
+export const windowsOf = (settings: ChannelSettings): Windows =>
+  Object.fromEntries(windowNames.map((name) => [name, settings[name]])) as Windows;
 
 export const haveSameWindows = (a: ChannelSettings, b: ChannelSettings): boolean =>
-  JSON.stringify(windowsOf(a)) === JSON.stringify(windowsOf(b));
+  windowNames.every((name) => a[name] === b[name]);
 
 /**
- * The largest settings that fit the share, or else the smallest ones. Those that an earlier limit has lowered rise
+ * The settings among which a limit chooses, the largest first. Those that an earlier limit has lowered rise
  * again, up to the defaults. Those that an operator has chosen are only lowered.
  */
-export function fitToShare(
-  settings: ChannelSettings,
-  ordererCount: number,
-  shareBytes: number,
-): ChannelSettings {
-  const blockBytesPreferred = Math.min(defaultSettings.blockBytesPreferred, settings.blockBytesMax);
-  const usual = stepsDownFrom({ ...settings, ...windowsOf(defaultSettings), blockBytesPreferred });
+function stepsFor(settings: ChannelSettings): ChannelSettings[] {
+  const envelopeBytesMax = usualEnvelopeBytes(settings);
+  const usual = stepsDownFrom({
+    ...settings,
+    ...windowsOf(defaultSettings),
+    blockBytesPreferred: Math.min(defaultSettings.blockBytesPreferred, settings.blockBytesMax),
+    envelopeBytesMax,
+  });
   const isDerived = usual.some((step) => haveSameWindows(step, settings));
-  const steps = isDerived ? usual : stepsDownFrom(settings);
-  return (
-    steps.find((step) => fitsShare(step, ordererCount, shareBytes, largestBlockOf(step))) ??
-    steps.find((step) => step.window <= windowMin && fitsShare(step, ordererCount, shareBytes)) ??
-    steps.at(-1)!
-  );
+  return isDerived ? usual : stepsDownFrom({ ...settings, envelopeBytesMax });
 }
+
+/** The largest settings that fit the share. Undefined if none do. */
+export const fitToShare = ({ settings, ordererCount }: Sizing, shareBytes: number) =>
+  stepsFor(settings).find((step) => fitsShare({ settings: step, ordererCount }, shareBytes));
+
+/** The smallest share for which `fitToShare` finds settings, and the smallest that lowers no `envelopeBytesMax`. */
+export function lowestShares({ settings, ordererCount }: Sizing) {
+  const steps = stepsFor(settings);
+  const whole = steps.findLast((step) => step.envelopeBytesMax === steps[0]!.envelopeBytesMax)!;
+  return {
+    bytes: smallestShare({ settings: steps.at(-1)!, ordererCount }),
+    forLargestTransactions: smallestShare({ settings: whole, ordererCount }),
+  };
+}
+
+/** The command that sets this limit, for messages. */
+export const limitCommandFor = (limitBytes: number): string =>
+  `\`verbatim network limit ${Math.round(limitBytes) / 1e9}\``;

@@ -1,11 +1,19 @@
 /**
  * Finds the blocks that gateways of the coordination service need, by the rules of `coordination/chain/kept-blocks.ts`.
  *
- * Nothing is verified here, because a false piece gains its writer nothing: whoever may write can already push a
- * snapshot out of the duplicate window, and fill the disk with that window.
+ * Nothing is verified here, because a writer's false snapshot cannot be told from a true one without the tree. But only
+ * the bytes that were really written as snapshots can keep blocks beyond the limit of the disk (`selectUnpaid`).
  */
-import { recentBytesOf, snapshotDistanceBytesMax } from '../../coordination/chain/kept-blocks.ts';
-import { parseBundle, parseSnapshotOperation } from '../../coordination/state/operations.ts';
+import {
+  paidBytesOf,
+  recentBytesOf,
+  snapshotDistanceBytesMax,
+} from '../../coordination/chain/kept-blocks.ts';
+import {
+  bundlePrefix,
+  parseBundle,
+  parseSnapshotOperation,
+} from '../../coordination/state/operations.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { headerViews, parseEnvelope } from '../../ledger/envelope.ts';
@@ -14,8 +22,6 @@ import type { BlockNumber } from '../../ledger/types.ts';
 
 const blocksPerRead = 256;
 const bytesPerRead = 1 << 20;
-/** Each bundle begins with this. */
-const bundlePrefix = Buffer.from('VZK1');
 
 function bundlesIn(block: Uint8Array) {
   if (!Buffer.from(block.buffer, block.byteOffset, block.length).includes(bundlePrefix)) return [];
@@ -24,6 +30,29 @@ function bundlesIn(block: Uint8Array) {
     const headers = envelope && headerViews(envelope.payload);
     return (headers && parseBundle(headers.data)) ?? [];
   });
+}
+
+type Bundles = ReturnType<typeof bundlesIn>;
+
+const piecesIn = (bundles: Bundles) =>
+  bundles
+    .flatMap(({ operations }) => operations.map(parseSnapshotOperation))
+    .filter((operation) => operation?.kind === 'snapshotPiece');
+
+/** Reads the blocks from this one on, and returns the height up to which it has read. */
+async function readBundles(
+  store: Store,
+  from: BlockNumber,
+  onBundles: (number: BlockNumber, bundles: Bundles) => void,
+): Promise<number> {
+  let next = from;
+  for (const { height } = store; next < height; ) {
+    const blocks = await store.blocks(next, blocksPerRead, bytesPerRead);
+    for (const [index, block] of blocks.entries()) onBundles(next + index, bundlesIn(block));
+    // A damaged block is passed over.
+    next += Math.max(1, blocks.length);
+  }
+  return next;
 }
 
 export class GatewayBlocks {
@@ -37,6 +66,9 @@ export class GatewayBlocks {
   #newestSnapshotBlock = 0;
   /** For each block with pieces, ascending: the block that announced the earliest of their snapshots. */
   #pieces: { readonly block: BlockNumber; readonly snapshotBlock: BlockNumber }[] = [];
+  /** The bytes in the pieces of each block that has any, from the oldest block up to `#weighedHeight`. */
+  readonly #pieceBytes = new Map<BlockNumber, number>();
+  #weighedHeight = 0;
 
   constructor(store: Store) {
     this.#store = store;
@@ -75,32 +107,46 @@ export class GatewayBlocks {
     )?.number;
   }
 
+  /** The last of these points up to which the limit of a disk may delete blocks, although gateways ask for them. */
+  async selectUnpaid(
+    points: readonly PruningPoint[],
+    settings: ChannelSettings,
+  ): Promise<BlockNumber | undefined> {
+    const store = this.#store;
+    if ((points[0]?.bytes ?? 0) < paidBytesOf(settings, 0)) return undefined;
+    const from = Math.max(this.#weighedHeight, store.oldest);
+    this.#weighedHeight = await readBundles(store, from, (number, bundles) => {
+      const bytes = piecesIn(bundles).reduce((sum, piece) => sum + piece.bytes.length, 0);
+      if (bytes > 0) this.#pieceBytes.set(number, bytes);
+    });
+    let pieceBytes = 0;
+    for (const [number, bytes] of this.#pieceBytes) {
+      if (number < store.oldest) this.#pieceBytes.delete(number);
+      else pieceBytes += bytes;
+    }
+    return points.findLast(({ bytes }) => bytes >= paidBytesOf(settings, pieceBytes))?.number;
+  }
+
   /** Reads the blocks from this one on, each only once. */
   async #scan(from: BlockNumber): Promise<void> {
     const store = this.#store;
     const first = Math.max(from, store.oldest);
     this.#pieces = this.#pieces.filter(({ block }) => block >= first);
-    this.#scannedHeight = Math.max(this.#scannedHeight, first);
-    for (const { height } = store; this.#scannedHeight < height; ) {
-      const blocks = await store.blocks(this.#scannedHeight, blocksPerRead, bytesPerRead);
-      for (const [index, block] of blocks.entries()) this.#read(this.#scannedHeight + index, block);
-      // A damaged block is passed over.
-      this.#scannedHeight += Math.max(1, blocks.length);
-    }
+    const next = Math.max(this.#scannedHeight, first);
+    this.#scannedHeight = await readBundles(store, next, (number, bundles) =>
+      this.#read(number, bundles),
+    );
   }
 
-  #read(number: BlockNumber, block: Uint8Array): void {
+  #read(number: BlockNumber, bundles: Bundles): void {
+    if (bundles.length > 0) this.#newestBundleBlock = number;
     let earliest = number;
-    for (const { operations } of bundlesIn(block)) {
-      this.#newestBundleBlock = number;
-      for (const piece of operations.map(parseSnapshotOperation)) {
-        if (piece?.kind !== 'snapshotPiece') continue;
-        const snapshotBlock = piece.height - 1;
-        if (!(snapshotBlock >= this.#store.oldest && snapshotBlock < number)) continue;
-        earliest = Math.min(earliest, snapshotBlock);
-        if (piece.digest.length > 0)
-          this.#newestSnapshotBlock = Math.max(this.#newestSnapshotBlock, snapshotBlock);
-      }
+    for (const piece of piecesIn(bundles)) {
+      const snapshotBlock = piece.height - 1;
+      if (!(snapshotBlock >= this.#store.oldest && snapshotBlock < number)) continue;
+      earliest = Math.min(earliest, snapshotBlock);
+      if (piece.digest.length > 0)
+        this.#newestSnapshotBlock = Math.max(this.#newestSnapshotBlock, snapshotBlock);
     }
     if (earliest < number) this.#pieces.push({ block: number, snapshotBlock: earliest });
   }

@@ -20,6 +20,7 @@ import type { BlockNumber } from '../../ledger/types.ts';
 import type { TransparencyLog } from '../../proofs/log/transparency-log.ts';
 import { findBlockBeforeWindow } from '../blocks/duplicate-window.ts';
 import type { Services } from '../services/services.ts';
+import type { Sizing } from './disk-budget.ts';
 import { GatewayBlocks } from './gateway-blocks.ts';
 import type { Summaries } from './summaries.ts';
 
@@ -33,14 +34,12 @@ export type PruningResult =
   | NeededBlocks;
 
 /** The channel needs this many newest blocks, and this many transactions before them. */
-export type NeededBlocks = {
+export type NeededBlocks = Sizing & {
   readonly kind: 'needed';
   readonly blocks: number;
   readonly transactions: number;
   /** True if older blocks stay only for the coordination service. */
   readonly isForGateways: boolean;
-  readonly settings: ChannelSettings;
-  readonly ordererCount: number;
 };
 
 export type PrunerDependencies = Pick<
@@ -84,7 +83,7 @@ export class Pruner {
       if (due.length > 0) this.#warnOnce();
       return { kind: 'forbidden' };
     }
-    const oldest = await this.#selectOldest(due, config);
+    const oldest = await this.#selectOldest(due, config, Number.isFinite(retention.bytes));
     if (typeof oldest !== 'number') return oldest;
     // The record of a block outlasts its damage.
     const [first] = await store.records(oldest, 1);
@@ -101,6 +100,7 @@ export class Pruner {
   async #selectOldest(
     due: readonly PruningPoint[],
     { settings, consenters }: ChannelConfig,
+    isForDisk: boolean,
   ): Promise<BlockNumber | PruningResult> {
     const { store, summaries } = this.#dependencies;
     const lastUpTo = (limit: BlockNumber) => due.findLast(({ number }) => number <= limit)?.number;
@@ -118,7 +118,9 @@ export class Pruner {
 
     const limit = Math.min(summaries.nextHeight - 1, store.durableHeight - 2 * settings.window);
     const settled = due.filter(({ number }) => number <= limit);
-    const wanted = await this.#gatewayBlocks.selectOldest(settled, firstNeeded, settings);
+    const wanted =
+      (await this.#gatewayBlocks.selectOldest(settled, firstNeeded, settings)) ??
+      (isForDisk ? await this.#gatewayBlocks.selectUnpaid(settled, settings) : undefined);
     if (wanted === undefined) {
       const isForGateways = settled.length > 0;
       return { ...needsWhole, blocks: 2 * settings.window, transactions: 0, isForGateways };

@@ -71,7 +71,7 @@ export async function fetchTree(
   return fetchSnapshot(remote, { credentials, snapshotFolder: await makeTempFolder(t) }, 1);
 }
 
-/** Returns a function that deletes all that an orderer with `hardened` may. Each block begins a file. */
+/** Returns a function that deletes all that an orderer with `hardened` may for the limit of its disk. Each block begins a file. */
 export function pruneHardened(chain: MemoryChain, settings: ChannelSettings): () => Promise<void> {
   let points: PruningPoint[] = [];
   const store = {
@@ -95,7 +95,10 @@ export function pruneHardened(chain: MemoryChain, settings: ChannelSettings): ()
     const firstRemembered = Math.max(0, settled - settings.duplicateWindow);
     // One file at a time, as for a ledger that is just above its limit.
     for (const point of points.filter(({ number }) => number <= settled)) {
-      if (!(await gatewayBlocks.selectOldest([point], firstRemembered, settings))) break;
+      const oldest =
+        (await gatewayBlocks.selectOldest([point], firstRemembered, settings)) ??
+        (await gatewayBlocks.selectUnpaid([point], settings));
+      if (oldest === undefined) break;
       chain.oldest = point.number;
     }
   };

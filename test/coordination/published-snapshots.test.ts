@@ -95,6 +95,22 @@ t.test('published snapshots: with hardened, large writes keep no duplicate windo
   t.ok(await fetchTree(t, chain), 'the last snapshot stays within the duplicate window');
 });
 
+t.test(
+  'published snapshots: the tree outlasts a limit of the disk that is far too small',
+  async (t) => {
+    const sizes = { duplicateWindow: 100_000, blockBytesPreferred: 10_000 };
+    const { chain, client, gateway } = await startWriter(t, { ...hardened, ...sizes });
+    const prune = pruneHardened(chain, gateway.follower.appliedChain.head.config.settings);
+    await client.create('/large', 'x'.repeat(300_000));
+    for (let count = 1; count <= 120; count++) {
+      await client.set('/counter', 'x'.repeat(count % 3 === 0 ? 100_000 : 10));
+      await prune();
+      if (count % 20 === 0) t.ok((await fetchTree(t, chain))?.state.tree.get('/large'), `${count}`);
+    }
+    t.ok(chain.oldest > 0);
+  },
+);
+
 t.test('published snapshots: no orderer can forge or hide one', async (t) => {
   const { chain, client, write } = await startWriter(t);
   await client.create('/balance', 'genuine');

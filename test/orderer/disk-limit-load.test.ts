@@ -1,6 +1,5 @@
 /** Several times the limit of the disk is written, in huge and in tiny transactions. */
-import { readdirSync, statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { diskFolder } from '../../base/io/disk.ts';
@@ -18,22 +17,14 @@ import { DiskLimit } from '../../orderer/host/rest/disk-limit.ts';
 import { Pruner } from '../../orderer/pruning/pruner.ts';
 import { until } from '../deployment/tools.ts';
 import { verbatim } from '../support/command-line.ts';
+import { sizeOf } from '../support/folder-size.ts';
 import { SignedChain } from '../support/signed-chain.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 import { namedEnvelope, nextBlock } from '../support/unsigned-chain.ts';
 
-/** Of all files in the folder. */
-function sizeOf(folder: string): number {
-  return readdirSync(folder, { withFileTypes: true }).reduce((sum, entry) => {
-    const path = join(folder, entry.name);
-    if (entry.isDirectory()) return sum + sizeOf(path);
-    return sum + (statSync(path, { throwIfNoEntry: false })?.size ?? 0);
-  }, 0);
-}
-
 /** Each transaction is decided before the next one is sent, so each has a block of its own. */
 async function write(base: string, bytes: number): Promise<void> {
-  const body = 'x'.repeat(600_000);
+  const body = 'x'.repeat(500_000);
   for (let left = bytes; left > 0; ) {
     const response = await fetch(`${base}/v1/transactions?wait=decided`, { method: 'POST', body });
     const text = await response.text();
@@ -65,11 +56,11 @@ t.test('disk limit: one command frees the space at once, and it stays free', asy
   t.match(await run('network', 'limit', '0.08'), { code: 0, stdout: /at most 0.08 GB/ });
   await until(async () => sizeOf(home) <= limitBytes && (await warning()) === '');
   const { height } = await fetchChain(url);
-  t.match(await run('network', 'limit', '0.06'), { code: 0 });
-  t.match(readSettingsFile(file), { ledger: { keepGigabytes: 0.06 } });
+  t.match(await run('network', 'limit', '0.07'), { code: 0 });
+  t.match(readSettingsFile(file), { ledger: { keepGigabytes: 0.07 } });
   for (let round = 0; round < 2; round++) {
-    await write(url, 60e6);
-    await until(() => sizeOf(home) <= 60e6);
+    await write(url, 70e6);
+    await until(() => sizeOf(home) <= 70e6);
     t.pass(`${sizeOf(home)} bytes after round ${round}`);
   }
   await supervise(network).stop([1]);

@@ -2,7 +2,7 @@
 import { mkdirSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
-import { defaultSettings } from '../../ledger/config/settings.ts';
+import { type ChannelSettings, defaultSettings } from '../../ledger/config/settings.ts';
 import { DiskLimit } from '../../orderer/host/rest/disk-limit.ts';
 import { DiskMeter } from '../../orderer/host/rest/disk-meter.ts';
 import type { PruningResult } from '../../orderer/pruning/pruner.ts';
@@ -18,6 +18,7 @@ function setSize(file: string, megabytes: number): void {
 type Channel = {
   size: number;
   readonly needed?: number;
+  settings?: Partial<ChannelSettings>;
   obstacle?: 'forbidden' | 'damaged' | 'stopped' | 'failing' | undefined;
 };
 
@@ -27,7 +28,7 @@ const need = {
   ...{ settings: defaultSettings, ordererCount: 4 },
 } as const;
 
-/** The limit is 100 MB, so pruning begins at 75 MB. */
+/** The limit is 125 MB, so pruning begins at 75 MB. */
 async function createLimit(t: Test, channels: readonly Channel[], freeBytes = 1e12) {
   const home = await makeTempFolder(t);
   const logged: unknown[] = [];
@@ -44,9 +45,16 @@ async function createLimit(t: Test, channels: readonly Channel[], freeBytes = 1e
         return { kind: 'pruned' };
       };
       const isRunning = channel.obstacle !== 'stopped';
-      return { name: `c${index}`, folder, pruneOldest: isRunning ? pruneOldest : undefined };
+      const settings = { ...defaultSettings, ...channel.settings };
+      const readSizing = async () => ({ settings, ordererCount: 4 });
+      return {
+        name: `c${index}`,
+        folder,
+        readSizing,
+        pruneOldest: isRunning ? pruneOldest : undefined,
+      };
     });
-  const setting = { bytes: 100e6 };
+  const setting = { bytes: 125e6 };
   const limit = new DiskLimit({
     limitBytes: () => setting.bytes,
     channels: list,
@@ -79,6 +87,11 @@ t.test('disk limit: one step deletes the whole excess, so that a slow disk keeps
   const channel = { size: 190 };
   await (await createLimit(t, [channel])).limit.enforce();
   t.equal(channel.size, 75);
+  const equal = [{ size: 90 }, { size: 90 }, { size: 15 }];
+  const { limit } = await createLimit(t, equal);
+  await limit.enforce();
+  await limit.enforce();
+  t.match(equal, [{ size: 30 }, { size: 30 }, { size: 15 }], 'one step for each large channel');
 });
 
 t.test('disk limit: it follows its setting while the orderer runs', async (t) => {
@@ -86,7 +99,7 @@ t.test('disk limit: it follows its setting while the orderer runs', async (t) =>
   setting.bytes = Number.POSITIVE_INFINITY;
   t.strictSame(await settle(), { sizes: [900], causes: undefined });
   setting.bytes = 500e6;
-  t.strictSame(await settle(), { sizes: [450], causes: [] });
+  t.strictSame(await settle(), { sizes: [372], causes: [] });
 });
 
 t.test('disk limit: no channel loses blocks for a larger one that is out of order', async (t) => {
@@ -111,13 +124,37 @@ t.test('disk limit: status, metric and log say why it does not hold', async (t) 
   ]);
   t.strictSame((await settle()).causes, ['pruning-forbidden', 'blocks-needed']);
   const detail =
-    /allows 100 MB.* stores 130 MB.* c0 .*forbids pruning.* c1 .*768 blocks.* 1000 trans/;
+    /allows 125 MB.* stores 130 MB.* c0 .*forbids pruning.* c1 .*768 blocks.* 1000 trans/;
   t.match(limit.warnings, [{ code: 'disk-limit', detail }]);
   await settle();
   t.strictSame(logged, [limit.warnings[0]?.detail]);
 
   const small = await createLimit(t, [{ size: 40 }], 59e6);
   t.strictSame(await small.settle(), { sizes: [40], causes: ['small-disk'] });
+});
+
+t.test('disk limit: it names the command before unfit settings let it be exceeded', async (t) => {
+  const usual = { pruning: 'allowed', hardened: true } as const;
+  const channel: Channel = { size: 1, settings: usual };
+  const channels = [channel];
+  const { limit, settle, logged, setting } = await createLimit(t, channels);
+  const warningAt = async (bytes: number) => {
+    setting.bytes = bytes;
+    await limit.checkSettings();
+    await settle();
+    return limit.warnings[0]?.detail;
+  };
+  t.match(await warningAt(50e6), /c0 has settings .* run `verbatim network limit 0.05`/);
+  t.match(logged, [/`verbatim network limit 0.05`/]);
+  t.strictSame((await settle()).causes, ['settings-unfit']);
+  t.match(await warningAt(1e6), /`verbatim network limit 0.04`, which sets the lowest limit/);
+  t.equal(await warningAt(4e9), undefined);
+  channel.settings = { pruning: 'allowed' };
+  t.match(await warningAt(4e9), /hardened=true --channel c0`, and then `verbatim network limit 4`/);
+  channel.settings = usual;
+  channels.push({ size: 1, settings: { hardened: true } });
+  t.match(await warningAt(9e9), /c1 forbids pruning.* run `verbatim network limit 9`/);
+  t.equal(await warningAt(Number.POSITIVE_INFINITY), undefined);
 });
 
 t.test(

@@ -1,5 +1,5 @@
 import t, { type Test } from 'tap';
-import { writeBundleHeader } from '../../coordination/state/operations.ts';
+import { writeBundleHeader, writeOperation } from '../../coordination/state/operations.ts';
 import { JuteWriter } from '../../coordination/wire/jute.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
@@ -16,14 +16,19 @@ const header = { gateway: 1, number: 1, height: 1, clockMs: 1 };
 const bundle = Buffer.from(writeBundleHeader(new JuteWriter(), header).finish()).toString();
 
 /** Each block has its number as its time, and two envelopes. Block 15 is a config, and block 35 has a gateway's bundle. */
-const chain = new SignedChain(1);
-while (chain.height < 100) {
-  if (chain.height === 15) chain.reconfigure(1);
-  else chain.extend('a', chain.height === 35 ? bundle : `no ${bundle}`);
+function createChain(bundle: string): SignedChain {
+  const chain = new SignedChain(1);
+  while (chain.height < 100) {
+    if (chain.height === 15) chain.reconfigure(1);
+    else chain.extend('a', chain.height === 35 ? bundle : `no ${bundle}`);
+  }
+  return chain;
 }
+const usualChain = createChain(bundle);
 
 type Case = Retention & {
   readonly settings?: Partial<ChannelSettings>;
+  readonly chain?: SignedChain;
   readonly damaged?: number;
   /** The time of a second call. */
   readonly laterMs?: number;
@@ -42,6 +47,7 @@ async function prune(
     ageMs = Infinity,
     bytes = Infinity,
     settings,
+    chain = usualChain,
     damaged,
     laterMs,
     laterSettings,
@@ -161,6 +167,32 @@ t.test('pruner: the duplicate window stays whole while a gateway has written to 
   const settings = { ...hardened, duplicateWindow: 110 };
   t.match(await prune(t, { bytes: 1, signed: 100, settings }), { oldest: 20 });
 });
+
+t.test(
+  'pruner: only the bytes of snapshots keep blocks beyond the limit of the disk',
+  async (t) => {
+    // Two windows of full blocks have 16 bytes.
+    const settings = { ...hardened, duplicateWindow: 1_000, blockBytesPreferred: 1 };
+    const oldestWith = async (pieceBytes: number, retention: Retention = { bytes: 1 }) => {
+      const [digest, bytes] = [new Uint8Array(), new Uint8Array(pieceBytes)];
+      const piece = {
+        kind: 'snapshotPiece',
+        session: 0,
+        height: 2,
+        index: 0,
+        digest,
+        bytes,
+      } as const;
+      const data = writeOperation(writeBundleHeader(new JuteWriter(), header), piece).finish();
+      const chain = createChain(Buffer.from(data).toString());
+      return (await prune(t, { ...retention, signed: 100, settings, chain })).oldest;
+    };
+    t.equal(await oldestWith(0), 80);
+    t.equal(await oldestWith(1), 50);
+    t.equal(await oldestWith(3), 0);
+    t.equal(await oldestWith(0, { ageMs: 1 }), 0, 'their age is no reason');
+  },
+);
 
 t.test('pruner: a damaged block that need not be kept does not stop it', async (t) => {
   for (const damaged of [19, 30]) t.match(await prune(t, { ageMs: 70, damaged }), { oldest: 30 });

@@ -16,6 +16,7 @@ import { findSigner, loadOrdererKeys } from '../../files/identity.ts';
 import { unpackProposal } from '../../files/introduction.ts';
 import { checkFoldersWritable, explainStartError } from '../../files/start-error.ts';
 import { FileError, readStoredFile } from '../../files/stored-file.ts';
+import { sizingOf } from '../../pruning/disk-budget.ts';
 import { hasForeignFiles } from '../../recovery/incarnation.ts';
 import { limitBytesOf, type OrdererConfig } from '../../settings/config.ts';
 import { transportOpener } from '../../transport/open-transport.ts';
@@ -95,7 +96,8 @@ export async function openRestChannel(
       async (key, proposal) => admitsNewcomer(newest(), key, proposal),
     ),
   };
-  return { dependencies, calls: { pruneOldest: opened.pruneOldest } };
+  const readSizing = async () => sizingOf(newest());
+  return { dependencies, calls: { pruneOldest: opened.pruneOldest, readSizing } };
 }
 
 /** Throws a FileError if the file is missing, or holds no block 0 or anchor. */

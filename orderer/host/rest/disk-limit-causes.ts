@@ -1,5 +1,11 @@
 /** Why `ledger.keepGigabytes` may not hold, and the sentences that tell an operator. */
-import { fitsShare, largestBlockOf, smallestShare } from '../../pruning/disk-budget.ts';
+import {
+  fitsShare,
+  limitCommandFor,
+  lowestShares,
+  type Sizing,
+  smallestShare,
+} from '../../pruning/disk-budget.ts';
 import type { NeededBlocks } from '../../pruning/pruner.ts';
 import type { DiskUse } from './disk-meter.ts';
 
@@ -15,6 +21,8 @@ export type Obstacle = {
 /** `kind` is the label `cause` of a metric. */
 export type LimitCause =
   | Obstacle
+  /** With its settings, this channel can come to need more than its share. */
+  | { readonly kind: 'settings-unfit'; readonly name: string; readonly sizing: Sizing }
   | { readonly kind: 'pruning-behind' }
   | { readonly kind: 'small-disk'; readonly freeBytes: number }
   | { readonly kind: 'not-measured'; readonly why: string };
@@ -44,6 +52,8 @@ export function describeCauses(
 
 function describeCause(cause: LimitCause, limit: Limit): string {
   switch (cause.kind) {
+    case 'settings-unfit':
+      return `Channel ${cause.name} ${describeUnfit(cause.sizing, cause.name, limit)}.`;
     case 'pruning-behind':
       return 'Old blocks are being deleted: wait until that has ended.';
     case 'small-disk':
@@ -62,15 +72,37 @@ function describeCause(cause: LimitCause, limit: Limit): string {
   }
 }
 
-const limitCommand = ({ bytes }: Limit): string =>
-  `\`verbatim network limit ${Number((bytes / 1e9).toPrecision(12))}\``;
+/** What makes the limit hold for a channel whose settings do not fit it. */
+function remedyForSettings(
+  sizing: Sizing,
+  channel: string,
+  { bytes, channelCount }: Limit,
+): string {
+  const { settings } = sizing;
+  const hardened = { ...sizing, settings: { ...settings, hardened: true } };
+  const bytesMin = channelCount * lowestShares(hardened).bytes;
+  const first = settings.hardened
+    ? ''
+    : `\`verbatim network settings hardened=true --channel ${channel}\`, and then `;
+  return bytes < bytesMin
+    ? `run ${first}${limitCommandFor(bytesMin)}, which sets the lowest limit that can hold`
+    : `run ${first}${limitCommandFor(bytes)}, which fits the channel to the limit`;
+}
+
+function describeUnfit(sizing: Sizing, channel: string, limit: Limit): string {
+  const problem =
+    sizing.settings.pruning === 'forbidden'
+      ? 'forbids pruning, and so will outgrow the limit'
+      : `has settings with which it can need ${size(smallestShare(sizing))}`;
+  return `${problem}: ${remedyForSettings(sizing, channel, limit)}`;
+}
 
 function describeObstacle(obstacle: Obstacle, limit: Limit): string {
   switch (obstacle.kind) {
     case 'blocks-needed':
       return describeNeed(obstacle.need, obstacle.channel.name, limit);
     case 'pruning-forbidden':
-      return `forbids pruning: raise the limit, or run ${limitCommand(limit)}, which allows it for good`;
+      return `forbids pruning: raise the limit, or run ${limitCommandFor(limit.bytes)}, which allows it for good`;
     case 'damaged-block':
       return 'deletes nothing until a damaged block is repaired from another orderer: run `verbatim scrub`';
     case 'channel-stopped':
@@ -83,19 +115,12 @@ function describeObstacle(obstacle: Obstacle, limit: Limit): string {
 }
 
 function describeNeed(need: NeededBlocks, channel: string, limit: Limit): string {
-  const { blocks, transactions, settings, ordererCount, isForGateways } = need;
+  const { blocks, transactions, settings, isForGateways } = need;
   if (!settings.hardened)
-    return `must keep its newest ${blocks} blocks and the ${transactions} transactions before them, because it lacks the setting hardened: run \`verbatim network settings hardened=true --channel ${channel}\`, and then ${limitCommand(limit)}`;
-  const shareBytes = limit.bytes / limit.channelCount;
-  if (!fitsShare(settings, ordererCount, shareBytes))
-    return `must keep its newest ${blocks} blocks: run ${limitCommand(limit)}, which fits that number to the limit`;
+    return `must keep its newest ${blocks} blocks and the ${transactions} transactions before them, because it lacks the setting hardened: ${remedyForSettings(need, channel, limit)}`;
+  if (!fitsShare(need, limit.bytes / limit.channelCount))
+    return `must keep its newest ${blocks} blocks: ${remedyForSettings(need, channel, limit)}`;
   if (isForGateways)
-    return 'must keep the newest snapshots of the coordination tree, and the blocks after them: keep a gateway running, which writes newer ones, or raise the limit';
-  const bytes =
-    limit.channelCount * smallestShare(settings, ordererCount, largestBlockOf(settings));
-  const otherwise =
-    bytes > limit.bytes
-      ? `If transactions have more than ${settings.blockBytesPreferred} bytes, run ${limitCommand({ ...limit, bytes })}`
-      : 'If that does not help, raise the limit';
-  return `must keep its configs, and the files that have its newest ${blocks} blocks: wait until that many further blocks are ordered. ${otherwise}`;
+    return 'must keep the newest snapshots of the coordination tree, and the blocks after them: raise the limit by four times the size of the tree. If the tree is small, a writer sends false snapshots: remove it with `verbatim network writers remove`';
+  return `must keep its configs, and the files that have its newest ${blocks} blocks: wait until that many further blocks are ordered. If that does not help, raise the limit`;
 }

@@ -2,14 +2,15 @@
  * Keeps all that the channels of an orderer store within `ledger.keepGigabytes`. It measures their files,
  * and lets the largest channel delete its oldest blocks. The pruner never deletes blocks that
  * the channel needs, so the limit has no influence on the blocks that an orderer builds. Where the limit does
- * not hold, the status, a metric and the log have the cause.
+ * not hold, the status, a metric and the log have the cause. They also say so in advance if the settings of a
+ * channel do not fit the limit, because only the administrator can change those.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { WarningJson } from '../../../api/json-types.ts';
 import { gauge, type Metric } from '../../../base/metrics/metric.ts';
 import type { Log } from '../../observability/log.ts';
 import { describeError } from '../../observability/log-output.ts';
-import { headroomOf } from '../../pruning/disk-budget.ts';
+import { fitsShare, headroomOf, type Sizing } from '../../pruning/disk-budget.ts';
 import type { PruningResult } from '../../pruning/pruner.ts';
 import { describeCauses, type LimitCause, type Obstacle } from './disk-limit-causes.ts';
 import { DiskMeter, type DiskUse } from './disk-meter.ts';
@@ -19,6 +20,8 @@ export type LimitedChannel = {
   readonly folder: string;
   /** See `Pruner.pruneOldest`. Undefined while the channel does not run. */
   readonly pruneOldest: ((bytes: number) => Promise<PruningResult>) | undefined;
+  /** From its config in force. Undefined while the channel does not run. */
+  readonly readSizing?: (() => Promise<Sizing>) | undefined;
 };
 
 export type DiskLimitOptions = {
@@ -41,6 +44,7 @@ const stepBytesMax = 256 << 20;
 const pauseMs = { changing: 100, still: 1_000, perMeasuringMs: 10, max: 5_000 } as const;
 /** Closer to the limit than this, a burst could pass it within the longer pause. */
 const nearBytes = 200e6;
+const settingsCheckIntervalMs = 1_000;
 /** A cause that comes and goes is logged once in this time. */
 const logIntervalMs = 600_000;
 
@@ -53,7 +57,10 @@ export class DiskLimit {
   #limitBytes: number;
   #usedBytes: number | undefined;
   #measuringMs = 0;
-  /** Why the limit does not hold; empty if it does. */
+  /** Why the limit does not hold, by the last measurement; empty if it does. */
+  #measuredCauses: readonly LimitCause[] = [];
+  #unfitChannels: readonly LimitCause[] = [];
+  /** Those of both lists that are reported. */
   #causes: readonly LimitCause[] = [];
 
   constructor(options: DiskLimitOptions) {
@@ -61,8 +68,20 @@ export class DiskLimit {
     this.#limitBytes = options.limitBytes();
   }
 
-  /** Calls `enforce` until `stop` is called. */
+  /** Calls `enforce` and `checkSettings` until `stop` is called. A slow channel delays only the checks. */
   async run(): Promise<void> {
+    await Promise.all([this.#keepEnforcing(), this.#keepCheckingSettings()]);
+  }
+
+  async #keepCheckingSettings(): Promise<void> {
+    const { signal } = this.#stopping;
+    while (!signal.aborted) {
+      await this.checkSettings();
+      await sleep(settingsCheckIntervalMs, undefined, { signal }).catch(() => {});
+    }
+  }
+
+  async #keepEnforcing(): Promise<void> {
     const { signal } = this.#stopping;
     while (!signal.aborted) {
       const before = this.#usedBytes;
@@ -78,12 +97,32 @@ export class DiskLimit {
     this.#stopping.abort();
   }
 
+  /** Finds the channels with whose settings the limit can be exceeded later. */
+  async checkSettings(): Promise<void> {
+    const limitBytes = this.#options.limitBytes();
+    const channels = Number.isFinite(limitBytes) ? this.#options.channels() : [];
+    const check = async ({ name, readSizing }: LimitedChannel): Promise<LimitCause[]> => {
+      const sizing = await readSizing?.().catch(() => undefined);
+      if (sizing === undefined) return [];
+      // If the only channel forbids pruning, the limit is reported as a setting without effect.
+      const isUnfit =
+        sizing.settings.pruning === 'forbidden'
+          ? channels.length > 1
+          : !fitsShare(sizing, limitBytes / channels.length);
+      return isUnfit ? [{ kind: 'settings-unfit', name, sizing }] : [];
+    };
+    this.#unfitChannels = (await Promise.all(channels.map(check))).flat();
+    this.#limitBytes = limitBytes;
+    this.#report(this.#measuredCauses);
+  }
+
   /** Measures, and prunes one channel if that is due. True if it has deleted blocks. */
   async enforce(): Promise<boolean> {
     const limitBytes = this.#options.limitBytes();
     this.#limitBytes = limitBytes;
     if (!Number.isFinite(limitBytes)) {
-      [this.#usedBytes, this.#causes] = [undefined, []];
+      [this.#usedBytes, this.#unfitChannels] = [undefined, []];
+      this.#report([]);
       return false;
     }
     let channels: MeasuredChannel[];
@@ -102,7 +141,7 @@ export class DiskLimit {
     const causes: LimitCause[] = [];
     if (usedBytes > limitBytes) {
       // A channel that keeps only what it needs still deletes a file now and then. The earlier cause stays true.
-      const earlier = this.#causes.filter((cause) => 'channel' in cause);
+      const earlier = this.#measuredCauses.filter((cause) => 'channel' in cause);
       causes.push(...(obstacles ?? earlier));
       if (causes.length === 0) causes.push({ kind: 'pruning-behind' });
     } else if (usedBytes + freeBytes < limitBytes) causes.push({ kind: 'small-disk', freeBytes });
@@ -121,8 +160,13 @@ export class DiskLimit {
       .sort((a, b) => b.use.total - a.use.total);
   }
 
-  #report(causes: readonly LimitCause[]): void {
+  #report(measured: readonly LimitCause[]): void {
     if (this.#stopping.signal.aborted) return;
+    this.#measuredCauses = measured;
+    // What a channel is found to keep already names the remedy.
+    const causes = measured.some((cause) => 'channel' in cause)
+      ? measured
+      : [...measured, ...this.#unfitChannels];
     const nowMs = performance.now();
     const isNew = ({ kind }: LimitCause): boolean =>
       !this.#causes.some((cause) => cause.kind === kind) &&
@@ -136,7 +180,7 @@ export class DiskLimit {
   }
 
   get warnings(): WarningJson[] {
-    if (this.#causes.length === 0) return [];
+    if (this.#causes.length === 0 || !Number.isFinite(this.#limitBytes)) return [];
     const channelCount = this.#options.channels().length;
     const limit = { bytes: this.#limitBytes, channelCount };
     const detail = describeCauses(this.#causes, limit, this.#usedBytes);
@@ -172,16 +216,33 @@ async function pruneLargest(
 ): Promise<Obstacle[] | undefined> {
   const obstacles: Obstacle[] = [];
   for (const [index, channel] of channels.entries()) {
-    const lead = channel.use.total - (channels[index + 1]?.use.total ?? 0);
     // With the files of blocks, their records and index entries go, too. Those of tiny blocks take more than the files.
     const shareOfFiles = channel.use.blocks / Math.max(1, channel.use.ledger);
-    const bytes = Math.min(shareOfFiles * Math.min(excess, lead), stepBytesMax);
+    const bytes = Math.min(
+      shareOfFiles * partOfExcess(channels.slice(index), excess),
+      stepBytesMax,
+    );
     const obstacle = await pruneChannel(channel, bytes);
     if (obstacle === undefined) return undefined;
     obstacles.push(obstacle);
     if (obstacle.kind !== 'blocks-needed' && obstacle.kind !== 'pruning-forbidden') break;
   }
   return obstacles;
+}
+
+/**
+ * What the first of these channels must delete, so that the largest ones end at the same size and the excess is gone.
+ * Deleting only its lead over the next one would take many steps, in which busy channels outgrow the limit.
+ */
+function partOfExcess(channels: readonly MeasuredChannel[], excess: number): number {
+  const sizes = channels.map(({ use }) => use.total);
+  let [sum, level] = [0, 0];
+  for (const [index, size] of sizes.entries()) {
+    sum += size;
+    level = (sum - excess) / (index + 1);
+    if (level >= (sizes[index + 1] ?? 0)) break;
+  }
+  return sizes[0]! - level;
 }
 
 async function pruneChannel(

@@ -89,6 +89,7 @@ function startDiskLimit(
         name,
         folder,
         pruneOldest: running?.calls.pruneOldest,
+        readSizing: running?.calls.readSizing,
       })),
     readFreeBytes: () => readDiskSpace(home)?.freeBytes,
     log,

@@ -1,0 +1,105 @@
+/** The limit of the disk at four real orderers: set by hand, shared by two channels, and in a consortium. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import t from 'tap';
+import { createBenchNetwork } from '../../bench/rest/network.ts';
+import { logFileIn } from '../../cli/machine/launch.ts';
+import { apiUrl, channelUrl, ordererHome } from '../../cli/network/home.ts';
+import { readSettingsFile, settingsFile } from '../../cli/network/orderer-settings.ts';
+import { until } from '../deployment/tools.ts';
+import { verbatim } from '../support/command-line.ts';
+import { foundConsortium } from '../support/consortium.ts';
+import { sizeOf } from '../support/folder-size.ts';
+
+/** Eight clients for each URL send transactions of one size, until the sum is ordered. */
+async function write(urls: readonly string[], eachBytes: number, bytes: number): Promise<void> {
+  const body = 'x'.repeat(eachBytes);
+  let left = bytes;
+  const keepWriting = async (url: string): Promise<void> => {
+    while (left > 0) {
+      const response = await fetch(`${url}/v1/transactions?wait=decided`, { method: 'POST', body });
+      const text = await response.text();
+      if (response.ok) left -= eachBytes;
+      else if ([429, 503, 504].includes(response.status)) await sleep(20);
+      else throw new Error(text);
+    }
+  };
+  await Promise.all(urls.flatMap((url) => Array.from({ length: 8 }, () => keepWriting(url))));
+}
+
+t.test('disk limit: one that is set by hand holds, also after a channel is added', async (t) => {
+  const own = await createBenchNetwork({ writers: 'anyone', durability: 'sync' });
+  t.teardown(() => own.close());
+  const { network } = own;
+  const homes = network.orderers.map((id) => ordererHome(network.home, id));
+  const urls = network.orderers.map((id) => apiUrl(network, id));
+  const run = (...args: string[]) => verbatim(args, { VERBATIM_HOME: network.home });
+  const untilStatus = (isRight: (text: string) => boolean) =>
+    until(async () => isRight((await run('status')).stdout));
+  const requireLimit = async (limitBytes: number, load: Promise<unknown>): Promise<void> => {
+    let peak = 0;
+    const timer = setInterval(() => {
+      peak = Math.max(peak, ...homes.map(sizeOf));
+    }, 50);
+    await load.finally(() => clearInterval(timer));
+    await until(() => homes.every((home) => sizeOf(home) <= limitBytes));
+    t.pass(`limit ${limitBytes}, and at most ${peak} bytes on the way`);
+    await untilStatus((text) => !text.includes('keepGigabytes'));
+  };
+  for (const file of homes.map(settingsFile))
+    writeFileSync(
+      file,
+      JSON.stringify({ ...readSettingsFile(file), ledger: { keepGigabytes: 0.05 } }),
+    );
+  await own.start();
+  t.match(await run('network', 'settings', 'keepGigabytes=0.05'), {
+    code: 2,
+    stderr: '`verbatim network limit 0.05`',
+  });
+  t.match(await run('network', 'settings', 'pruning=allowed'), {
+    code: 0,
+    stdout: /newest 16 blocks.*\nIt rejects transactions of more than 262144 bytes/,
+  });
+  await requireLimit(50e6, write(urls, 50_000, 80e6));
+  await t.rejects(write(urls.slice(0, 1), 1e6, 1), /too-large/);
+  t.match(await run('network', 'limit', '0.11'), { code: 0 });
+  await requireLimit(110e6, write(urls, 1e6, 110e6));
+
+  t.match(await run('network', 'channels', 'add', 'trade', '--writers', 'anyone'), {
+    code: 0,
+    stdout: /channel trade, the orderers can exceed .* `verbatim network limit 0.11`/,
+  });
+  await untilStatus((text) => text.includes('`verbatim network limit 0.11`'));
+  t.match(
+    readFileSync(logFileIn(homes[0]!), 'utf8'),
+    /has settings .* `verbatim network limit 0.11`/,
+  );
+  t.match(await run('network', 'limit', '0.05'), { code: 2, stderr: 'at least 0.08 GB' });
+  t.match(await run('network', 'limit', '0.11'), { code: 0 });
+  const both = urls.flatMap((url) => [url, channelUrl(url, 'trade')]);
+  await requireLimit(110e6, write(both, 260_000, 110e6));
+  t.match(await run('network', 'settings', '--channel', 'trade', 'window=256'), {
+    code: 0,
+    stdout: '`verbatim network limit 0.11`',
+  });
+});
+
+t.test('disk limit: in a consortium, it prints the proposals with which it holds', async (t) => {
+  const { servers, agree } = await foundConsortium(t);
+  const alpha = servers[0]!;
+  const apply = async (args: readonly string[]) =>
+    alpha.require(['apply', await agree(args, servers)]);
+  await apply(['channel', 'trade']);
+  const { code, stdout } = await alpha.run(['network', 'limit', '0.08']);
+  t.not(code, 0);
+  const proposals = [...stdout.matchAll(/^ {2}verbatim propose (.*)/gm)];
+  t.equal(proposals.length, 2, stdout);
+  for (const [, args] of proposals) await apply(args!.split(' '));
+  t.match(await alpha.run(['network', 'limit', '0.08']), { code: 0, stdout: 'at most 0.08 GB' });
+  t.match(await servers[1]!.run(['network', 'limit', '500']), { code: 0 }, 'no window is raised');
+  const lines = Array.from({ length: 1_700 }, (_, index) => `${index}`.padEnd(50_000, 'x'));
+  await alpha.require(['submit', '--lines'], `${lines.join('\n')}\n`);
+  await until(() => sizeOf(alpha.home) <= 80e6);
+  t.ok(sizeOf(servers[2]!.home) > 85e6, 'a member without a limit keeps all');
+  t.notMatch(await alpha.require(['status']), 'keepGigabytes');
+});
