@@ -194,6 +194,7 @@ async function open(
         return { damage: [...host.checkFiles(), ...damage], repaired };
       },
     },
+    readWarnings: () => host.status().warnings,
     ...participation,
     names: [admin.listen.host, hostname()],
     getTls: credentials.ofHttpServer('admin', logs('orderer.admin')),

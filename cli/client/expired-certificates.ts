@@ -10,7 +10,7 @@ import { readCredentials } from './credentials.ts';
 
 const chainLengthMax = 8;
 
-function isExpiry(error: unknown): boolean {
+export function isExpiry(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
   const inner = error instanceof AggregateError ? error.errors : [error.cause];
   return errorCode(error) === 'CERT_HAS_EXPIRED' || inner.some(isExpiry);
@@ -20,15 +20,29 @@ function isExpiry(error: unknown): boolean {
 export async function findExpiredCertificate(url: string): Promise<string | undefined> {
   if (!url.startsWith('https:') || !(await fetchCluster(url).then(() => false, isExpiry)))
     return undefined;
-  const expiresAtMs = await readExpiryMs(new URL(url)).catch(() => Number.NaN);
+  return describeExpiryAt(
+    url,
+    attempt(() => readCredentials().ca),
+  );
+}
+
+/** The same for a URL to which a request has failed for that reason. */
+export async function describeExpiryAt(
+  url: string,
+  ca: string | Buffer | undefined,
+): Promise<string> {
+  const expiresAtMs = await readExpiryMs(new URL(url), ca).catch(() => Number.NaN);
   const event =
     expiresAtMs < Date.now() ? `expired at ${new Date(expiresAtMs).toJSON()}` : 'has expired';
   return `a certificate in the chain of ${new URL(url).origin} ${event}`;
 }
 
 /** The earliest expiry in the chain. Nothing is sent after the handshake, so the certificate need not be trusted. */
-async function readExpiryMs({ hostname, port }: URL): Promise<number> {
-  const [host, ca] = [withoutBrackets(hostname), attempt(() => readCredentials().ca)];
+async function readExpiryMs(
+  { hostname, port }: URL,
+  ca: string | Buffer | undefined,
+): Promise<number> {
+  const host = withoutBrackets(hostname);
   const socket = connect({
     host,
     port: Number(port || 443),

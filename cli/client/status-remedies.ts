@@ -1,6 +1,7 @@
 /** What `verbatim status` advises for each failure. The advice is the command's own, because an orderer may lie or be outdated. */
 import type { WarningJson } from '../../api/json-types.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { expiryRemedy } from '../../orderer/host/certificate-expiry.ts';
 
 type Config = Pick<ChannelConfig, 'kind' | 'consortium'> | undefined;
 
@@ -28,14 +29,22 @@ function commandsOf(config: Config, ids: readonly number[]) {
   };
 }
 
-/** `hasQuorum`: the other orderers are enough to order a change. */
-export function remedyForUnreachable(ids: readonly number[], hasQuorum: boolean, config: Config) {
+/** The failure and its remedy. `hasQuorum`: the other orderers are enough to order a change. */
+export function describeSilent(ids: readonly number[], hasQuorum: boolean, config: Config): string {
   const { start, replace, restartWithout } = commandsOf(config, ids);
-  const first = `Start ${ids.length > 1 ? 'them' : 'it'} with \`${start}\` or as a service, and check the addresses and the firewall.`;
+  const failure =
+    ids.length > 1
+      ? `The orderers ${ids.join(', ')} do not respond. Start them`
+      : `Orderer ${ids[0]} does not respond. Start it`;
+  const first = `${failure} with \`${start}\` or as a service, and check the addresses and the firewall.`;
   return hasQuorum
     ? `${first} If a machine or a disk is lost, run \`${replace}\` (docs/backup.md, "A lost disk").`
     : `${first} If they are lost for good, restore them from their backups, or run \`${restartWithout}\` (docs/backup.md, "Lost machines").`;
 }
+
+/** `why` is from `expired-certificates.ts`. */
+export const describeExpired = (id: number, why: string): string =>
+  `Orderer ${id} cannot be asked: ${why}. ${expiryRemedy}`;
 
 const readLog = 'If that stays, its log has the cause.';
 
@@ -82,8 +91,11 @@ const remediesByWarning: Readonly<Record<WarningJson['code'], string>> = {
   'memory-limit': '',
 };
 
-export const remedyForWarning = ({ code }: WarningJson): string =>
-  Object.hasOwn(remediesByWarning, code) ? remediesByWarning[code] : '';
+/** The warning of an orderer, and its remedy. */
+export function describeWarning(id: number, { code, detail }: WarningJson): string {
+  const remedy = Object.hasOwn(remediesByWarning, code) ? remediesByWarning[code] : '';
+  return `Orderer ${id}: ${detail} ${remedy}`.trimEnd();
+}
 
 /** Fabric's channels are never pruned. */
 export const remedyForLowDisk = (config: Config): string =>

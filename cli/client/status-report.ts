@@ -8,10 +8,11 @@ import { escapeForTerminal } from '../terminal/terminal-text.ts';
 import { describeSentToken } from './credentials.ts';
 import type { NetworkStatus, OrdererStatus } from './orderer-states.ts';
 import {
+  describeExpired,
+  describeSilent,
+  describeWarning,
   remedyForChecks,
   remedyForLowDisk,
-  remedyForUnreachable,
-  remedyForWarning,
 } from './status-remedies.ts';
 
 type Reachable = Extract<OrdererStatus, { readonly role: unknown }>;
@@ -120,16 +121,12 @@ function describeUnreachable({ states, config }: NetworkStatus): string[] {
   const unreachable = states.filter(({ readiness }) => readiness === 'unreachable');
   // An orderer whose certificate has expired runs, and votes.
   const expired = unreachable.flatMap(({ id, why }) =>
-    why === undefined ? [] : `Orderer ${id} cannot be asked: ${why}. ${expiryRemedy}`,
+    why === undefined ? [] : describeExpired(id, why),
   );
   const ids = unreachable.flatMap(({ id, why }) => (why === undefined ? id : []));
   if (ids.length === 0) return expired;
   const hasQuorum = states.length - ids.length >= (config?.faultModel.quorum ?? 0);
-  const failure =
-    ids.length > 1
-      ? `The orderers ${ids.join(', ')} do not respond`
-      : `Orderer ${ids[0]} does not respond`;
-  return [...expired, `${failure}. ${remedyForUnreachable(ids, hasQuorum, config)}`];
+  return [...expired, describeSilent(ids, hasQuorum, config)];
 }
 
 function notesOf(state: Reachable, config: NetworkStatus['config'], nowMs: number): string[] {
@@ -143,7 +140,7 @@ function notesOf(state: Reachable, config: NetworkStatus['config'], nowMs: numbe
   return [
     state.readiness !== 'ready' &&
       `Orderer ${id} is not ready: ${why ?? state.readiness}. ${remedyForChecks(failedChecks, config)}`,
-    ...warnings.map((each) => `Orderer ${id}: ${each.detail} ${remedyForWarning(each)}`.trimEnd()),
+    ...warnings.map((each) => describeWarning(id, each)),
     leftMs <= expiryWarningMs &&
       `Orderer ${id}: One of its certificates ${leftMs > 0 ? 'expires' : 'expired'} at ${certificateExpires}. ${expiryRemedy}`,
     isDiskLow &&

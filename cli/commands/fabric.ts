@@ -28,6 +28,7 @@ import {
   findOrganisation,
   peerEnvironment,
 } from '../fabric/peer-environment.ts';
+import { failureNotes } from '../fabric/status-notes.ts';
 import { requireHosts } from '../machine/addresses.ts';
 import { faultModelIn } from '../machine/network-file.ts';
 import { idsUpTo, orderersMax, requireOrdererCount } from '../machine/orderer-ids.ts';
@@ -250,6 +251,7 @@ async function fetchNotes(): Promise<string[]> {
     isSameUser: states[at]?.counter?.isSameUser,
   }));
   return [
+    ...failureNotes(network, states),
     ...missingSettingNotes(
       states.filter(({ state }) => state === 'ready'),
       fabricRemedy,

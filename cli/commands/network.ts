@@ -6,6 +6,7 @@ import { fetchMembers } from '../channel/administration.ts';
 import { fetchInstallations } from '../client/installations.ts';
 import { fetchNetworkStatus } from '../client/orderer-states.ts';
 import { urlsOf } from '../client/responders.ts';
+import { describeSilent } from '../client/status-remedies.ts';
 import { faultModelNotes, statusNotes } from '../client/status-report.ts';
 import { requireHosts, withoutBrackets } from '../machine/addresses.ts';
 import { faultModelIn } from '../machine/network-file.ts';
@@ -254,8 +255,13 @@ async function fetchRows() {
 async function fetchNotes(): Promise<string[]> {
   const network = openNetwork(networkHome());
   const urls = network.orderers.map((id) => apiUrl(network, id));
-  const status = await fetchNetworkStatus(urls, { withReasons: true }).catch(() => undefined);
-  if (status?.config === undefined) return [describeFaultModel(faultModelIn(network))];
+  const recordedModel = describeFaultModel(faultModelIn(network));
+  const status = await fetchNetworkStatus(urls, { withReasons: true }).catch((error) =>
+    // A Failure has a more exact cause, such as expired certificates.
+    error instanceof Failure ? error.message : describeSilent(network.orderers, false, undefined),
+  );
+  if (typeof status === 'string') return [status, recordedModel];
+  if (status.config === undefined) return [...statusNotes(status, Date.now()), recordedModel];
   const { settings } = status.config;
   return [
     ...statusNotes(status, Date.now()),

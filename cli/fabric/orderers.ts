@@ -3,6 +3,8 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describeFailedChecks, type readinessOf } from '../../fabric/operations/health.ts';
 import { readToken } from '../../orderer/files/tls-files.ts';
+import { describeExpiryAt, isExpiry } from '../client/expired-certificates.ts';
+import { describeExpired } from '../client/status-remedies.ts';
 import { faultModelIn } from '../machine/network-file.ts';
 import { fetchReadiness } from '../network/health.ts';
 import { clientsFile, tokenFile } from '../network/home.ts';
@@ -20,6 +22,7 @@ import {
   operationsPort,
   ordererFolder,
   ordererPort,
+  ordererTlsRoot,
   restPort,
 } from './home.ts';
 import {
@@ -127,13 +130,16 @@ export function participationClient(network: FabricNetwork, id: number): Partici
   return new ParticipationClient(adminAddress(network, id), tls);
 }
 
+export type FabricState = OrdererState &
+  Pick<ChannelState, 'faultModel' | 'strictBlocks' | 'hardened' | 'counter' | 'warnings'> & {
+    readonly failedChecks?: readonly string[];
+  };
+
 export async function fetchFabricState(
   network: FabricNetwork,
   id: number,
   channel = network.channel,
-): Promise<
-  OrdererState & Pick<ChannelState, 'faultModel' | 'strictBlocks' | 'hardened' | 'counter'>
-> {
+): Promise<FabricState> {
   try {
     const client = participationClient(network, id);
     const info = await client.find(channel);
@@ -158,8 +164,14 @@ export async function fetchFabricState(
       strictBlocks,
       hardened,
       counter,
+      warnings: state.warnings,
+      failedChecks: state.checks.filter(({ pass }) => !pass).map(({ name }) => name),
     };
   } catch (error) {
-    return { state: 'unreachable', why: (error as Error).message };
+    const why = (error as Error).message;
+    if (!isExpiry(error)) return { state: 'unreachable', why };
+    const ca = readFileSync(ordererTlsRoot(network.home));
+    const expiry = await describeExpiryAt(`https://${adminAddress(network, id)}`, ca);
+    return { state: 'unreachable', why, deadEnd: describeExpired(id, expiry) };
   }
 }

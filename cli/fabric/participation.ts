@@ -6,6 +6,7 @@ import type {
   RestartAnswerJson,
   ScrubStepJson,
   VotedBlocksJson,
+  WarningJson,
 } from '../../api/json-types.ts';
 import type { Check } from '../../api/port.ts';
 import { attempt } from '../../base/attempt.ts';
@@ -37,7 +38,11 @@ export type ChannelInfo = {
 };
 
 /** The state that only Verbatim's orderers report, beside Fabric's `ChannelInfo`. */
-export type ChannelState = RestartState & { readonly checks: readonly Check[] };
+export type ChannelState = RestartState & {
+  readonly checks: readonly Check[];
+  /** Version 0.4 reports none. */
+  readonly warnings?: readonly WarningJson[] | undefined;
+};
 
 /** True if the orderer needs a counter, and reaches one that the config does not let it use. */
 export const reachesUnusableCounter = ({ faultModel, counter }: ChannelState): boolean =>
@@ -244,10 +249,8 @@ export class ParticipationClient {
     } catch (error) {
       const reason =
         errorCode(error) === 'ECONNREFUSED' ? 'nothing listens there' : (error as Error).message;
-      throw new Failure(
-        'unreachable',
-        `The orderer at ${this.address} does not answer: ${reason}.`,
-      );
+      const message = `The orderer at ${this.address} does not answer: ${reason}.`;
+      throw Object.assign(new Failure('unreachable', message), { cause: error });
     } finally {
       await client.destroy();
     }

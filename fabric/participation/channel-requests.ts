@@ -1,5 +1,6 @@
 /** The requests of the participation API about channels: list, join, update, remove, fetch a block. */
 import type { IncomingMessage } from 'node:http';
+import type { WarningJson } from '../../api/json-types.ts';
 import { ParticipationError } from '../../api/port.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { channelNameError } from '../../ledger/fabric/config-map.ts';
@@ -15,6 +16,8 @@ export type ParticipationContext = {
   readonly crypto: Crypto;
   /** Submits an envelope of type CONFIG_UPDATE. Returns the reason if it is refused. */
   readonly updateConfig: (channel: Channel, envelope: Uint8Array) => Promise<string | undefined>;
+  /** Those of the whole orderer, such as of certificates that expire. */
+  readonly readWarnings: () => readonly WarningJson[];
   /** Of a request. */
   readonly bodyBytesMax: number;
 };

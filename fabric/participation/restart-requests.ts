@@ -2,7 +2,7 @@
  * The resource `/participation/v1/channels/<name>/restart`, which Fabric's orderers do not have.
  * `verbatim fabric network restart` continues a channel with it (`docs/backup.md`):
  *
- *     GET    the state of this orderer with its readiness checks, as JSON
+ *     GET    the state of this orderer with its readiness checks and warnings, as JSON
  *     POST   signs the restart block in the form's file `block`, or a new one if that is empty. In the
  *            fault model `hybrid`, `?counters=<key>:<instance>,…` are those that a new block lists.
  *            With `?sign=false` it only returns the block that it would sign
@@ -64,7 +64,9 @@ export function restartMethods(
     const result = await run().catch(({ message }: Error) => message);
     if (typeof result === 'string') throw new ApiError(409, result);
     const isState = part === undefined && !(result instanceof Uint8Array);
-    const body = isState ? { ...result, checks: channel.health.checks } : result;
+    const body = isState
+      ? { ...result, checks: channel.health.checks, warnings: context.readWarnings() }
+      : result;
     return { status: 200, headers: { 'Cache-Control': 'no-store' }, body };
   };
   const takeUpload = async (

@@ -9,6 +9,8 @@ import { warning } from '../../api/json-types.ts';
 import type { NetworkStatus, OrdererStatus } from '../../cli/client/orderer-states.ts';
 import { remediesByCheck } from '../../cli/client/status-remedies.ts';
 import { statusNotes } from '../../cli/client/status-report.ts';
+import type { FabricState } from '../../cli/fabric/orderers.ts';
+import { describeFailures } from '../../cli/fabric/status-notes.ts';
 import { defaultSettings } from '../../ledger/config/settings.ts';
 import { describeCauses, type LimitCause } from '../../orderer/host/rest/disk-limit-causes.ts';
 import { loadConfig } from '../../orderer/settings/config.ts';
@@ -75,6 +77,21 @@ t.test('status: has a remedy for each failure that it finds itself', async (t) =
   }
 });
 
+t.test("status: Fabric's has a remedy for each state of an orderer", async (t) => {
+  const failures: Record<Exclude<FabricState['state'], 'ready' | 'stopped'>, object[]> = {
+    'not joined': [{}],
+    'not ready': [{ isOpening: true }, { isOpening: false }, { failedChecks: ['quorum'] }],
+    recovering: [{ failedChecks: ['recovering'] }],
+    unreachable: [{}],
+  };
+  for (const [state, variants] of Object.entries(failures))
+    for (const variant of variants) {
+      const report = { id: 3, state: state as FabricState['state'], why: '', ...variant };
+      t.match(describeFailures([report], 1), { length: 1, 0: remedy }, state);
+    }
+  t.strictSame(describeFailures([{ id: 3, state: 'ready', why: '' }], 1), []);
+});
+
 t.test('status: has a remedy for each warning of an orderer', async (t) => {
   const use = { total: 0, ledger: 0, blocks: 0, journal: 0, aside: 0 };
   const channel = { name: 'main', folder: '.', use };
@@ -87,6 +104,7 @@ t.test('status: has a remedy for each warning of an orderer', async (t) => {
     }),
   );
   const causes: Record<Exclude<LimitCause['kind'], 'blocks-needed'>, object> = {
+    'settings-unfit': { name: 'main', sizing: { settings: hardened, ordererCount: 4 } },
     'pruning-behind': {},
     'small-disk': { freeBytes: 1 },
     'not-measured': { why: 'EIO' },
@@ -162,5 +180,9 @@ t.test(
       code: 4,
       stderr: new RegExp(`Orderer 1 cannot be asked: .*${expiry}.\\nReplace its files`),
     });
+    const networkStatus = () => verbatim(['network', 'status'], { VERBATIM_HOME: home });
+    t.match(await networkStatus(), { code: 1, stdout: `${expiry}.\nReplace its files` });
+    server.close();
+    t.match(await networkStatus(), { code: 1, stdout: 'Start it with `verbatim network up`' });
   },
 );

@@ -30,6 +30,7 @@ async function start(t: Test, changes: Partial<ParticipationOptions> = {}) {
     registrar,
     crypto: nodeCrypto,
     updateConfig: async () => undefined,
+    readWarnings: () => [],
     bodyBytesMax: 1_048_576,
     enabled: true,
     names: ['orderer.example.com'],
