@@ -48,6 +48,7 @@ const longTests = [
   'cluster/consortium-conversion',
   'cluster/consortium-interrupted-recovery',
   'cluster/consortium-interruptions',
+  'cluster/consortium-limit',
   'cluster/consortium-restart',
   'cluster/consortium-server',
   'cluster/coordination-clients',

@@ -1,4 +1,4 @@
-/** The limit of the disk at four real orderers: set by hand, shared by two channels, and in a consortium. */
+/** The limit of the disk at four real orderers: set by hand, and shared by two channels. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
@@ -8,7 +8,6 @@ import { apiUrl, channelUrl, ordererHome } from '../../cli/network/home.ts';
 import { readSettingsFile, settingsFile } from '../../cli/network/orderer-settings.ts';
 import { until } from '../deployment/tools.ts';
 import { verbatim } from '../support/command-line.ts';
-import { foundConsortium } from '../support/consortium.ts';
 import { sizeOf } from '../support/folder-size.ts';
 
 /** Eight clients for each URL send transactions of one size, until the sum is ordered. */
@@ -82,24 +81,4 @@ t.test('disk limit: one that is set by hand holds, also after a channel is added
     code: 0,
     stdout: '`verbatim network limit 0.11`',
   });
-});
-
-t.test('disk limit: in a consortium, it prints the proposals with which it holds', async (t) => {
-  const { servers, agree } = await foundConsortium(t);
-  const alpha = servers[0]!;
-  const apply = async (args: readonly string[]) =>
-    alpha.require(['apply', await agree(args, servers)]);
-  await apply(['channel', 'trade']);
-  const { code, stdout } = await alpha.run(['network', 'limit', '0.08']);
-  t.not(code, 0);
-  const proposals = [...stdout.matchAll(/^ {2}verbatim propose (.*)/gm)];
-  t.equal(proposals.length, 2, stdout);
-  for (const [, args] of proposals) await apply(args!.split(' '));
-  t.match(await alpha.run(['network', 'limit', '0.08']), { code: 0, stdout: 'at most 0.08 GB' });
-  t.match(await servers[1]!.run(['network', 'limit', '500']), { code: 0 }, 'no window is raised');
-  const lines = Array.from({ length: 1_700 }, (_, index) => `${index}`.padEnd(50_000, 'x'));
-  await alpha.require(['submit', '--lines'], `${lines.join('\n')}\n`);
-  await until(() => sizeOf(alpha.home) <= 80e6);
-  t.ok(sizeOf(servers[2]!.home) > 85e6, 'a member without a limit keeps all');
-  t.notMatch(await alpha.require(['status']), 'keepGigabytes');
 });
