@@ -102,7 +102,9 @@ export function fitToOwnLimit(
 /** After a change of a channel. Undefined if the orderers have no limit, or if it holds. */
 export function describeUnfitLimit(config: ChannelConfig, limit: Limit | undefined) {
   if (limit === undefined || holdsIn(config, limit)) return undefined;
-  return `With the settings of channel ${config.channel}, the orderers can exceed their limit for the disk. To fit all channels to it, run ${limitCommandFor(limit.bytes)}.`;
+  const sizing = { ...sizingOf(config), settings: { ...config.settings, hardened: true } };
+  const bytes = Math.max(limit.bytes, limit.channelCount * lowestShares(sizing).bytes);
+  return `With the settings of channel ${config.channel}, the orderers can exceed their limit for the disk. For a limit that holds, run ${limitCommandFor(bytes)}.`;
 }
 
 /**
