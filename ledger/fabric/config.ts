@@ -1,6 +1,18 @@
 /**
  * The config of a channel by the rules of Hyperledger Fabric (common.Config). All orderers and peers
  * must reach the same verdict about it.
+ *
+ * This folder decides as Fabric v3.1.5 does, but is stricter in these cases:
+ *
+ * - It refuses encodings that no protobuf encoder produces, unknown fields in the config tree, and BFT options with
+ *   which Fabric's own orderers could not continue.
+ * - It allows 100,000 elements in a config, 10,000 rules in a policy, 1,000 signatures of an update or block, and
+ *   certificates of 64 KiB.
+ * - It rejects keys and signatures that are not whole bytes, Ed25519 points of small order, and signatures of Idemix
+ *   members.
+ *
+ * A certificate is judged at the second after it became valid, so the verdict depends on no clock. Admission checks
+ * its expiry.
  */
 import { parseBlock } from '../block.ts';
 import type { CounterEntry } from '../counters.ts';

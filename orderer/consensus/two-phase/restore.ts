@@ -1,6 +1,10 @@
 /**
  * The state with which a replica enters an epoch, or continues it after a restart (protocol.md §7). The
  * journal gives back the links, the proofs and the last report. The decisions follow from them.
+ *
+ * A primary proposes only in view 0 of an empty journal, and in a view that it has begun since its start, because it
+ * may have sent proposals without a record. The process can also end between the journal and the counter. So the
+ * chain of the counter's last vote stays in the journal until a stable checkpoint covers it.
  */
 
 import { firstPosition } from '../../../counter/counter.ts';
