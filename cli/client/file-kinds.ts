@@ -35,25 +35,34 @@ const wrappedKinds: readonly (readonly [RegExp, string])[] = [
   [/^ *1\t.*\n *2\t/, 'has line numbers. Remove them'],
 ];
 
-/** The files of the verifiers: what marks each, and what to do with it. A proof has a checkpoint in it, and so comes first. */
-const ownKinds = {
-  proof: [/c2sp\.org\/tlog-proof/, 'is a proof, which `verbatim verify proof` takes'],
-  policy: [/^log verbatim\/log\//m, 'is a policy, which --policy takes'],
-  checkpoint: [/^verbatim\/log\//m, 'is a checkpoint, which `verbatim verify chain --since` takes'],
-  receipt: [/"genesisHash":/, 'is a receipt, which `verbatim verify receipt` takes'],
-  anchor: [/BEGIN VERBATIM ANCHOR/, 'is an anchor, which `verbatim verify anchor` takes'],
-  block: [undefined, 'is a block, which `verbatim verify block` takes'],
-} as const;
+/** The texts of the verifiers, with what marks each, and what takes it. A proof has a checkpoint in it, and so comes first. */
+const textKinds = [
+  { kind: 'proof', mark: /c2sp\.org\/tlog-proof/, taker: '`verbatim verify proof`' },
+  { kind: 'policy', mark: /^log verbatim\/log\//m, taker: '--policy' },
+  {
+    kind: 'checkpoint',
+    mark: /^verbatim\/log\/\S+\s+\d+$/m,
+    taker: '`verbatim verify chain --since`',
+  },
+  { kind: 'receipt', mark: /"genesisHash":/, taker: '`verbatim verify receipt`' },
+  { kind: 'anchor', mark: /BEGIN VERBATIM ANCHOR/, taker: '`verbatim verify anchor`' },
+];
+const blockKind = { kind: 'block', taker: '`verbatim verify block`' };
 
 /** Only so much of a file is searched. */
 const searchedBytes = 16 << 10;
 
+export const withArticle = (noun: string): string =>
+  `${/^[aeiou]/.test(noun) ? 'an' : 'a'} ${noun}`;
+
 /** Why a verifier may be unable to read a file. Undefined if it looks like one of the expected kinds, or like none. */
 export function describeMisfit(bytes: Buffer, expected: readonly string[]): string | undefined {
-  const text = decodeText(bytes.subarray(0, searchedBytes));
+  const isBlock = parseRawDataBlock(bytes) !== undefined;
+  // The transactions in a block may have any text.
+  const text = isBlock ? '' : decodeText(bytes.subarray(0, searchedBytes));
   const wrapped = describePacked(bytes) ?? wrappedKinds.find(([mark]) => mark.test(text))?.[1];
-  const [kind = '', [, description] = []] =
-    Object.entries(ownKinds).find(([, [mark]]) => mark?.test(text) ?? parseRawDataBlock(bytes)) ??
-    [];
-  return wrapped ?? (expected.includes(kind) ? undefined : description);
+  if (wrapped !== undefined) return wrapped;
+  const found = isBlock ? blockKind : textKinds.find(({ mark }) => mark.test(text));
+  if (found === undefined || expected.includes(found.kind)) return undefined;
+  return `is ${withArticle(found.kind)}, which ${found.taker} takes`;
 }

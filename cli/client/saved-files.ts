@@ -6,7 +6,7 @@ import { decodeText } from '../../orderer/files/text-file.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
 import { describeRejected, verificationFailure } from './block-source.ts';
 import { openInput } from './envelopes.ts';
-import { describeMisfit } from './file-kinds.ts';
+import { describeMisfit, withArticle } from './file-kinds.ts';
 
 /** A receipt has a whole block and all configs. Twice this many bytes still fit into a string. */
 export const receiptBytesMax = 250 << 20;
@@ -23,11 +23,8 @@ export class SavedFiles {
     for await (const chunk of openInput(file)) {
       length += chunk.length;
       if (length > bytesMax) {
-        const article = /^[aeiou]/.test(kinds[0]!) ? 'an' : 'a';
-        throw new Rejection(
-          'damaged',
-          `${file ?? 'the input'} is too large for ${article} ${kinds.join(' or ')}`,
-        );
+        const what = withArticle(kinds.join(' or '));
+        throw new Rejection('damaged', `${file ?? 'the input'} is too large for ${what}`);
       }
       chunks.push(chunk);
     }
