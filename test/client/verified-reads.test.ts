@@ -275,7 +275,7 @@ t.test('client: an error has the reason that all answers have', async (t) => {
   const lost = chain.fork().extend(4);
   const { client, lie, handlers, urls } = await start(t, chain.extend().restart().extend(2));
   const serve = (ids: readonly number[], block: Uint8Array) => {
-    const headers = { 'content-type': 'application/x-protobuf' };
+    const headers = { 'content-type': 'application/octet-stream' };
     for (const id of ids) lie(id, /blocks\/4$/, () => new Response(block, { headers }));
   };
   const forged = encodeBlock({ ...parseBlock(chain.blocks[4]!)!, data: [envelopeAt(chain, 1)] });
