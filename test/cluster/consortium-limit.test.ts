@@ -17,9 +17,10 @@ t.test('disk limit: in a consortium, it prints the proposals with which it holds
   for (const [, args] of proposals) await apply(args!.split(' '));
   t.match(await alpha.run(['network', 'limit', '0.08']), { code: 0, stdout: 'at most 0.08 GB' });
   t.match(await servers[1]!.run(['network', 'limit', '500']), { code: 0 }, 'no window is raised');
-  const lines = Array.from({ length: 850 }, (_, index) => `${index}`.padEnd(100_000, 'x'));
+  const lines = Array.from({ length: 400 }, (_, index) => `${index}`.padEnd(128_000, 'x'));
   await alpha.require(['submit', '--lines'], `${lines.join('\n')}\n`);
-  await until(() => sizeOf(alpha.home) <= 80e6);
-  t.ok(sizeOf(servers[2]!.home) > 85e6, 'a member without a limit keeps all');
+  // The transactions and the journals together exceed the size at which pruning begins.
+  await until(() => sizeOf(alpha.home) < 400 * 128_000);
+  t.ok(sizeOf(servers[2]!.home) > 400 * 128_000, 'a member without a limit keeps all');
   t.notMatch(await alpha.require(['status']), 'keepGigabytes');
 });
