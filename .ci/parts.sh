@@ -1,7 +1,7 @@
 # The parts of CI: what each runs, and when. `.ci/run` reads this file.
 
 constant_parts=(check promises history protocol core mutants cluster)
-other_parts=(simulations operations consortium deployment manual bench package native verbs built)
+other_parts=(simulations features operations consortium deployment manual bench package native verbs built)
 
 promise_tests=(cluster/{upgrade,released-formats,power-cuts})
 operation_tests=(
@@ -9,12 +9,23 @@ operation_tests=(
   cluster/{lost-orderers,network-channels,operator-restart,other-languages,pruning,remote-administration}
   cluster/{killed-commands,two-chains,unreadable-files,zookeeper-migration}
 )
+# Slow tests of single features. The promises have other tests, which stay in the constant parts.
+feature_tests=(
+  backup/commands cli/{anchor-files,cli,fabric.test,network,submit-lines,supervisor}
+  coordination/{import-ensemble,zookeeper-comparison} dashboard/{connection,members,ordering,pages,reference}
+  fabric/{ingress,main,renewed-key,rest/} fabric/channels/{operation,providers,registrar}
+  fabric/network/{change-consenters,create-network} ledger/store/migration
+  orderer/{channel-threads,disk-limit-load,start-errors} scrub/every-file
+  cluster/{access,applications,audit-log,channels,coordination-clients,coordination-gateway,fabric-envelopes}
+  cluster/{fabric-fault-models,fabric-hsm,network.test,restored-service,scrub,tcp}
+)
+simulator_tests=(simulation/{costs,enumeration/part,simulate})
 consortium_tests=(cluster/consortium cluster/manual-consortium)
 bench_tests=(cluster/bench bench/fabric)
 package_tests=(ci/record ci/release ci/workflows)
 covered_tests=(consensus twins counter/counter)
 
-files_of() { printf 'test/%s*.test.ts ' "$@"; }
+files_of() { printf 'test/%s*.test.ts ' "${@%.test}"; }
 
 # One of `other_parts` runs when one of its triggers has changed. A folder stands for its files without pages (.md)
 # and test files (.test.ts), which are named apart. `test/ci/triggers.test.ts` fails if a part uses any other file.
@@ -25,7 +36,8 @@ common_triggers='
   .ci/parts.sh .ci/set-up.sh .npmrc package.json package-lock.json tsconfig.json
   test/run.ts test/support test/fabric test/ledger test/vectors'
 declare -A triggers_of=(
-  [simulations]='test/consensus test/proofs test/simulation test/twins'
+  [simulations]="$(files_of "${simulator_tests[@]}") test/consensus test/proofs test/simulation test/twins"
+  [features]="$(files_of "${feature_tests[@]}") test/cluster test/coordination test/dashboard"
   [operations]="$(files_of "${operation_tests[@]}") test/cluster test/coordination test/dashboard test/examples
     test/killed-commands docs/examples docs/zookeeper-migration.md"
   [consortium]="$(files_of "${consortium_tests[@]}") test/cluster docs/consortium.md"
@@ -65,13 +77,16 @@ part_check() {
 part_promises() { tests 'upgrade, released formats and power cuts' npm test -- "${promise_tests[@]}"; }
 part_core() {
   local others=(cluster/ deployment/ "${bench_tests[@]}" "${package_tests[@]}" "${covered_tests[@]}")
+  others+=("${feature_tests[@]}" "${simulator_tests[@]}")
   tests 'the consensus core, with its branch coverage' npm run --silent coverage
   tests 'the other tests that run side by side' npm test -- --all "${others[@]/#/--except=}"
 }
 part_cluster() {
-  local others=("${promise_tests[@]}" "${operation_tests[@]}" "${consortium_tests[@]}" "${bench_tests[@]}" cluster/manual)
+  local others=("${promise_tests[@]}" "${operation_tests[@]}" "${consortium_tests[@]}" "${bench_tests[@]}")
+  others+=("${feature_tests[@]}" cluster/manual)
   tests 'tests of real orderers, one at a time' npm test -- cluster/ "${others[@]/#/--except=}"
 }
+part_features() { tests 'commands, dashboard, Fabric and other features' npm test -- "${feature_tests[@]}"; }
 part_operations() { tests 'procedures of operators, one at a time' npm test -- "${operation_tests[@]}"; }
 part_consortium() { tests 'a consortium, and its guide as pasted' npm test -- "${consortium_tests[@]}"; }
 part_deployment() { tests 'the files for deployment' npm test -- deployment/; }
@@ -90,6 +105,7 @@ part_protocol() {
   step 'the first round of the enumeration' npm run --silent enumerate -- --except large-lists
 }
 part_simulations() {
+  tests 'the simulator itself' npm test -- "${simulator_tests[@]}"
   step '10,000 schedules of twins' npm run --silent twins
   step '120 simulation runs' npm run --silent sim -- --seeds 1..120 --fault-model mixed
   step '30 runs with a transparency log' npm run --silent sim -- --seeds 1..30 --profile proofs --fault-model mixed

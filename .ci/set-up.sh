@@ -28,7 +28,7 @@ set_up() {
   command -v c++ >/dev/null || command -v clang++ >/dev/null || packages+=(g++)
   # The addon has the provider `verbs` only if it is built with these headers.
   packages+=(libibverbs-dev librdmacm-dev)
-  if runs promises core cluster operations consortium deployment manual bench package mutants; then
+  if runs promises core cluster features operations consortium deployment manual bench package mutants; then
     # Network namespaces, and disks that lose power.
     packages+=(iproute2 xfsprogs)
     # ZooKeeper as the reference of the coordination service, and its clients. The package `zookeeper`
