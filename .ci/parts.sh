@@ -13,7 +13,7 @@ operation_tests=(
 feature_tests=(
   backup/commands cli/{anchor-files,cli,fabric.test,network,submit-lines,supervisor}
   coordination/{import-ensemble,zookeeper-comparison} dashboard/{connection,members,ordering,pages,reference}
-  fabric/{ingress,main,renewed-key,rest/} fabric/channels/{operation,providers,registrar}
+  fabric/{ingress,main.test,renewed-key,rest/} fabric/channels/{operation,providers,registrar}
   fabric/network/{change-consenters,create-network} ledger/store/migration
   orderer/{channel-threads,disk-limit-load,start-errors} scrub/every-file
   cluster/{access,applications,audit-log,channels,coordination-clients,coordination-gateway,fabric-envelopes}
@@ -33,18 +33,20 @@ files_of() { printf 'test/%s*.test.ts ' "${@%.test}"; }
 # Each part imports or starts most of the product, so all of the product is a trigger of each.
 common_triggers='
   api base bench cli client coordination counter deploy fabric ledger native orderer package proofs rdma-binding
-  .ci/parts.sh .ci/set-up.sh .npmrc package.json package-lock.json tsconfig.json
+  .ci/parts.sh .ci/set-up.sh .npmrc package.json package-lock.json tsconfig.json docs/examples
   test/run.ts test/support test/fabric test/ledger test/vectors'
 declare -A triggers_of=(
   [simulations]="$(files_of "${simulator_tests[@]}") test/consensus test/proofs test/simulation test/twins"
-  [features]="$(files_of "${feature_tests[@]}") test/cluster test/coordination test/dashboard"
+  [features]="$(files_of "${feature_tests[@]}") test/api test/cli test/cluster test/conformance test/coordination
+    test/dashboard test/deployment test/orderer test/recovery test/scrub test/simulation
+    docs/audit-log.md docs/other-languages.md"
   [operations]="$(files_of "${operation_tests[@]}") test/cluster test/coordination test/dashboard test/examples
-    test/killed-commands docs/examples docs/zookeeper-migration.md"
+    test/killed-commands docs/zookeeper-migration.md"
   [consortium]="$(files_of "${consortium_tests[@]}") test/cluster docs/consortium.md"
   [deployment]="$(files_of deployment/) test/deployment Dockerfile LICENSE
     docs/coordination-deployment.md docs/fault-models.md docs/monitoring.md"
   [manual]="$(files_of cluster/manual) test/cluster
-    README.md docs/backup.md docs/coordination-deployment.md docs/operations.md"
+    docs/backup.md docs/coordination-deployment.md docs/operations.md docs/tour.md"
   [bench]="$(files_of "${bench_tests[@]}") test/coordination"
   [package]="$(files_of "${package_tests[@]}") test/ci test/deployment test/package
     .ci/run .ci/release.mjs .github .gitignore CHANGELOG.md"
