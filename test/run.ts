@@ -9,10 +9,11 @@
  * Test files are run by `node`, which takes half the time of the `tap` command.
  */
 import { spawn } from 'node:child_process';
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { root } from './support/sources.ts';
 import { failuresOf, skipReasonsOf, type Totals, totalsOf } from './support/tap-output.ts';
 
 /** In containers with a CPU quota, `availableParallelism` can be too high. */
@@ -22,141 +23,10 @@ const jobsPerCore = 1.5;
 /** Tests that need the native addons. `npm run test:portable` skips them. */
 const nativeTests = /^(rdma-binding|cluster|ledger\/bulk)\/|transport-(shm|tcp)|p256-verifier/;
 
-/** Without these, `npm test` stays under ten minutes on two slow cores. */
-const longTests = [
-  'api/client-retries',
-  'backup/commands',
-  'bench/fabric',
-  'cli/anchor-files',
-  'cli/cli',
-  'cli/fabric',
-  'cli/followed-file',
-  'cli/network',
-  'cli/other-machines',
-  'cli/submit-lines',
-  'cli/supervisor',
-  'cluster/access',
-  'cluster/answered-transactions',
-  'cluster/applications',
-  'cluster/audit-log',
-  'cluster/backup',
-  'cluster/bench',
-  'cluster/bench-coordination',
-  'cluster/budget',
-  'cluster/channels',
-  'cluster/consortium-access',
-  'cluster/consortium-conversion',
-  'cluster/consortium-interrupted-recovery',
-  'cluster/consortium-interruptions',
-  'cluster/consortium-limit',
-  'cluster/consortium-restart',
-  'cluster/consortium-server',
-  'cluster/coordination-clients',
-  'cluster/coordination-commands',
-  'cluster/coordination-faults',
-  'cluster/coordination-gateway',
-  'cluster/dashboard',
-  'cluster/disk-damage',
-  'cluster/disk-limit',
-  'cluster/scrub',
-  'scrub/every-file',
-  'cluster/fabric',
-  'cluster/fabric-envelopes',
-  'cluster/fabric-expiry',
-  'cluster/fabric-fault-models',
-  'cluster/fabric-hsm',
-  'cluster/fabric-restart',
-  'cluster/fault-models',
-  'cluster/four-hosts',
-  'cluster/hosts',
-  'cluster/hybrid',
-  'cluster/interrupted-changes',
-  'cluster/killed-commands',
-  'cluster/killed-commands-fabric',
-  'cluster/killed-commands-running',
-  'cluster/lost-orderers',
-  'cluster/manual',
-  'cluster/manual-by-hand',
-  'cluster/manual-consortium',
-  'cluster/manual-hybrid',
-  'cluster/manual-interruptions',
-  'cluster/manual-quick-start',
-  'cluster/network-channels',
-  'cluster/operator-restart',
-  'cluster/other-languages',
-  'cluster/power-cuts',
-  'cluster/pruning',
-  'cluster/reconfiguration',
-  'cluster/released-formats',
-  'cluster/remote-administration',
-  'cluster/restart-after-restore',
-  'cluster/restored-copies',
-  'cluster/restored-service',
-  'cluster/tcp',
-  'cluster/tcp-fallback',
-  'cluster/two-chains',
-  'cluster/unreadable-files',
-  'cluster/upgrade',
-  'cluster/zookeeper-migration',
-  'consensus/core-simulation',
-  'consensus/lockstep',
-  'coordination/import-ensemble',
-  'coordination/limits',
-  'coordination/zookeeper-comparison',
-  'dashboard/connection',
-  'dashboard/members',
-  'dashboard/ordering',
-  'dashboard/pages',
-  'dashboard/reference',
-  'dashboard/verification',
-  'deployment/compose',
-  'deployment/member',
-  'deployment/fabric',
-  'deployment/gateway-unit',
-  'deployment/helm',
-  'deployment/helm-objects',
-  'deployment/helm-upgrade',
-  'deployment/proxies',
-  'fabric/channels/interruptions',
-  'fabric/channels/operation',
-  'fabric/channels/providers',
-  'fabric/channels/registrar',
-  'fabric/channels/spare-copies',
-  'fabric/host',
-  'fabric/ingress',
-  'fabric/main',
-  'fabric/network/change-consenters',
-  'fabric/network/create-network',
-  'fabric/network/orderer-checks',
-  'fabric/renewed-key',
-  'fabric/rest/key-connections',
-  'fabric/rest/rest-server',
-  'fuzz/fuzz',
-  'ledger/audit',
-  'ledger/fabric/properties',
-  'ledger/store/crash',
-  'ledger/store/database',
-  'ledger/store/migration',
-  'orderer/byzantine-peer',
-  'orderer/channel-threads',
-  'orderer/disk-limit-load',
-  'orderer/start-errors',
-  'reconfiguration/updates/fabric-updates',
-  'reconfiguration/updates/hazards-in-order',
-  'reconfiguration/updates/own-updates',
-  'recovery/damaged-files',
-  'simulation/byzantine/impact',
-  'simulation/catch-up',
-  'simulation/costs',
-  'simulation/crash',
-  'simulation/enumeration/part',
-  'simulation/reconfigure',
-  'simulation/regression-case',
-  'simulation/restart-lies',
-  'simulation/restart-run',
-  'simulation/simulate',
-  'simulation/spare-copies',
-].map((name) => `${name}.test.js`);
+/** The names of test files and folders. */
+const longTests = readFileSync(join(root, 'test/long-tests.txt'), 'utf8').match(/^[^#\n]+/gm) ?? [];
+const isLong = (file: string): boolean =>
+  longTests.some((name) => file.startsWith(name.endsWith('/') ? name : `${name}.test.js`));
 
 const here = import.meta.dirname;
 const { positionals: filters, values: flags } = parseArgs({
@@ -193,13 +63,13 @@ function testFiles(): string[] {
   return readdirSync(here, { recursive: true, encoding: 'utf8' })
     .filter((file) => file.endsWith('.test.js'))
     .filter((file) => !(isPortable && nativeTests.test(file)))
-    .filter((file) => !(skipsLongTests && longTests.includes(file)))
+    .filter((file) => !(skipsLongTests && isLong(file)))
     .filter((file) => file.startsWith('vm/') === isInVm)
     .filter((file) => runsBuiltTests || !file.startsWith('built/'))
     .filter((file) => filters.length === 0 || filters.some((word) => file.includes(word)))
     .filter((file) => !flags.except.some((word) => file.includes(word)))
     .sort()
-    .sort((a, b) => Number(longTests.includes(b)) - Number(longTests.includes(a)));
+    .sort((a, b) => Number(isLong(b)) - Number(isLong(a)));
 }
 
 /** Kills a test file's process group, including processes that it left behind. */
@@ -297,9 +167,7 @@ const failedFiles = [...outcomes].filter(([, outcome]) => outcome.failed > 0).ma
 if (failedFiles.length > 0) console.log(`\nFailed: ${failedFiles.sort().join(', ')}`);
 if (files.length === 0) console.log(`No test file matches ${filters.join(' ')}.`);
 if (skipsLongTests && !isInVm)
-  console.log(
-    `${longTests.length} long test files were left out: \`npm test -- --all\` runs them.`,
-  );
+  console.log('The files in test/long-tests.txt were left out: `npm test -- --all` runs them.');
 console.log(`${sumOf('skipped')} skipped`);
 console.log(`${passed} passed, ${failed} failed`);
 finish(failed > 0 || passed === 0 ? 1 : 0);

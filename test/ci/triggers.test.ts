@@ -49,6 +49,9 @@ function pathsIn(text: string, files: ReadonlySet<string>): string[] {
 }
 
 function filesUsedBy(path: string, files: ReadonlySet<string>): string[] {
+  // The runner reads a list of long tests, which changes only their order in CI.
+  if (path === 'test/run.ts')
+    return sourceByPath.get(path)!.imports.flatMap(({ to }) => pathsIn(to, files));
   // The scripts in .ci/ name the files of all parts.
   if (path.endsWith('.sh') && !path.startsWith('.ci/')) {
     const script = readProjectFile(path).replace(/^\s*#.*/gm, '');

@@ -1,6 +1,7 @@
 /** Checks that every mutant can be applied. `npm run mutants` runs the tests against them. */
 
-import { existsSync, readFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { SeededRandom } from '../simulation/seeded-random.ts';
@@ -24,9 +25,9 @@ t.test('mutants: the IDs are unique', async (t) => {
 });
 
 t.test('mutants: each has checks, and `npm test` runs the tests that a mutant names', async (t) => {
-  const longTests = /const longTests = \[([^\]]+)\]/.exec(
-    readFileSync(join(root, 'test/run.ts'), 'utf8'),
-  )![1]!;
+  const env = { ...process.env, VERBATIM_PORTABLE: '' };
+  const args = [join(root, 'out/test/run.js'), '--list'];
+  const quickTests = execFileSync(process.execPath, args, { env, encoding: 'utf8' }).split('\n');
   const programs = allMutants.flatMap((mutant) => checksFor(mutant).map(({ program }) => program));
   t.strictSame(
     programs.filter((program) => !existsSync(join(root, 'out', program))),
@@ -34,7 +35,7 @@ t.test('mutants: each has checks, and `npm test` runs the tests that a mutant na
   );
   const named = allMutants.flatMap(({ tests = [] }) => tests);
   t.strictSame(
-    named.filter((name) => longTests.includes(`'${name}'`)),
+    named.filter((name) => !quickTests.includes(`${name}.test.js`)),
     [],
   );
 });
