@@ -17,7 +17,7 @@ feature_tests=(
   fabric/network/{change-consenters,create-network} ledger/store/migration
   orderer/{channel-threads,disk-limit-load,start-errors} scrub/every-file
   cluster/{access,applications,audit-log,channels,coordination-clients,coordination-gateway,fabric-envelopes}
-  cluster/{fabric-fault-models,fabric-hsm,network.test,restored-service,scrub,tcp}
+  cluster/{disk-limit,fabric-expiry,fabric-fault-models,fabric-hsm,network.test,restored-service,scrub,tcp}
 )
 simulator_tests=(simulation/{costs,enumeration/part,simulate})
 consortium_tests=(cluster/consortium cluster/manual-consortium)
