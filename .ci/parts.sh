@@ -34,7 +34,7 @@ files_of() { printf 'test/%s*.test.ts ' "${@%.test}"; }
 common_triggers='
   api base bench cli client coordination counter deploy fabric ledger native orderer package proofs rdma-binding
   .ci/parts.sh .ci/set-up.sh .npmrc package.json package-lock.json tsconfig.json docs/examples
-  test/run.ts test/support test/fabric test/ledger test/vectors'
+  test/run.ts test/support test/deployment/tools.ts test/fabric test/ledger test/vectors'
 declare -A triggers_of=(
   [simulations]="$(files_of "${simulator_tests[@]}") test/consensus test/proofs test/simulation test/twins"
   [features]="$(files_of "${feature_tests[@]}") test/api test/cli test/cluster test/conformance test/coordination
