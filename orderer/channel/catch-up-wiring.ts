@@ -43,7 +43,7 @@ export function createCatchUp(
     const isValid = await blocks.installState(certificate, state);
     if (!isValid || port.isClosed()) return;
     const dropped = payload.life.onStateTransfer(certificate.sequence);
-    payload.dropObsoleteUnsigned(dropped);
+    payload.dropObsoleteBeforeSigning(dropped);
     // An own batch may have been stale in one of the skipped sequences.
     if (epoch.config.settings.strictBlocks)
       stages.admission.resubmitter.add(ownBatches.takeBack(dropped));

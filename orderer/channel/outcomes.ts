@@ -88,7 +88,7 @@ export class Outcomes {
     const { obsolete: proposedWithoutEffect, stale, rejection } = assembled;
     if (rejection !== undefined) ownBatches.onRejected(proposedWithoutEffect, rejection);
     const storedAndObsolete = payload.life.onOrdered(assembled);
-    payload.dropObsoleteUnsigned(storedAndObsolete);
+    payload.dropObsoleteBeforeSigning(storedAndObsolete);
     // Own batches are found by their numbers. So an obsolete one must be gone before another with its number counts.
     admission.resubmitter.add(ownBatches.takeBack(stale));
     admission.resubmitter.add(ownBatches.takeBack(storedAndObsolete));

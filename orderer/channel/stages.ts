@@ -216,7 +216,7 @@ export class Stages {
     const options = { ...this.#options, ...settings, undecidedBatchesMax: settings.window / 2 };
     return new OwnBatches(options, this.pool, this.gathering, {
       highestEffectiveNumber: () => this.blocks.state.highestNumberOf(own),
-      isSigning: () => this.payload.hasUnsignedBatches,
+      isSigning: () => this.payload.isSigning,
       encode: (number, unsealed, searchedHeight) => {
         const configSequence = settings.strictBlocks ? searchedHeight : sequence;
         return encodeBatch(bulk, epoch.id, { ...own, number, configSequence }, unsealed);

@@ -31,7 +31,7 @@ export class PayloadStage {
   readonly #attestations: Attestations;
   readonly #fetcher: BatchFetcher;
   /** Own batches that wait for their signature, oldest first. They are not in the store, so no peer can get them. */
-  #unsigned: Batch[] = [];
+  #beingSigned: Batch[] = [];
 
   constructor(options: PayloadOptions, dependencies: PayloadDependencies) {
     const { transport, port, timers, trace } = dependencies;
@@ -82,17 +82,17 @@ export class PayloadStage {
     return this.#store.unordered.size > 0;
   }
 
-  get hasUnsignedBatches(): boolean {
-    return this.#unsigned.length > 0;
+  get isSigning(): boolean {
+    return this.#beingSigned.length > 0;
   }
 
   /** Signs an own batch, sends it to all orderers, and journals it. */
   publish(batch: Batch): void {
-    this.#unsigned.push(batch);
+    this.#beingSigned.push(batch);
     signBatch(this.#options, this.#dependencies, batch, () => {
       // It has become obsolete meanwhile.
-      if (this.#unsigned[0] !== batch) return;
-      this.#unsigned.shift();
+      if (this.#beingSigned[0] !== batch) return;
+      this.#beingSigned.shift();
       this.#broadcast(batch);
       // The store journals it.
       const stored = this.#store.add(batch, this.#store.originAccounts[this.#options.self]!);
@@ -101,12 +101,12 @@ export class PayloadStage {
   }
 
   /**
-   * Gives up the unsigned batches that can no longer take effect, and adds them to `obsolete`. After the loss of its
-   * disk, an orderer can find their numbers taken by batches that it had sealed before.
+   * Gives up the batches that wait for their signature and can no longer take effect, and adds them to `obsolete`. After
+   * the loss of its disk, an orderer can find their numbers taken by batches that it had sealed before.
    */
-  dropObsoleteUnsigned(obsolete: Reference[]): void {
-    if (this.#unsigned.length === 0) return;
-    this.#unsigned = this.#unsigned.filter(({ reference }) => {
+  dropObsoleteBeforeSigning(obsolete: Reference[]): void {
+    if (this.#beingSigned.length === 0) return;
+    this.#beingSigned = this.#beingSigned.filter(({ reference }) => {
       const isUseful = this.#dependencies.port.canTakeEffect(reference);
       if (!isUseful) obsolete.push(reference);
       return isUseful;

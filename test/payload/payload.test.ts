@@ -11,9 +11,9 @@ t.test('payload: an own batch is not sent, journalled or served before it is sig
   const { payload, steps } = createReplica({ signer });
   const { batch, digest } = createBatch({ origin: 1 });
   payload.publish(batch);
-  t.strictSame([steps, payload.get(digest), payload.hasUnsignedBatches], [[], undefined, true]);
+  t.strictSame([steps, payload.get(digest), payload.isSigning], [[], undefined, true]);
   await open[0]!.answer(signature);
-  t.strictSame([steps, payload.hasUnsignedBatches], [['broadcast', 'journal'], false]);
+  t.strictSame([steps, payload.isSigning], [['broadcast', 'journal'], false]);
 });
 
 t.test('payload: an unsigned batch is given up if another one takes its number', async (t) => {
@@ -23,7 +23,7 @@ t.test('payload: an unsigned batch is given up if another one takes its number',
   for (const { batch } of batches) payload.publish(batch);
   effective.add(1);
   const obsolete: Reference[] = [];
-  payload.dropObsoleteUnsigned(obsolete);
+  payload.dropObsoleteBeforeSigning(obsolete);
   t.strictSame(obsolete, [batches[0]!.reference]);
   for (const { answer } of open) await answer(signature);
   t.strictSame(
