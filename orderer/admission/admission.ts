@@ -3,7 +3,7 @@
  * in this order: one pass over the bytes (shape, channel, size, type, writer), the signature,
  * duplicates under way or in the chain, room in the pool. Rejected envelopes are not stored
  * anywhere. A config envelope is validated against the config in force and gets a batch of its own.
- * All this happens in one call, unless a list must wait for a worker thread or the next epoch.
+ * All this happens in one call, unless a list must wait for another thread, the ledger or the next epoch.
  *
  * One instance serves all epochs of a channel, so that a waiting client gets its response even if
  * the config changes meanwhile. Next steps: `own-batches.ts` seals the open batch, and `answers.ts` lets the
@@ -12,8 +12,8 @@
 
 import type { RejectionCode } from '../../api/json-types.ts';
 import type { SubmitOptions } from '../../api/port.ts';
-import { countExactItems, countItems } from '../../ledger/envelope.ts';
-import { admitRows, hasValidRow, scanList } from './admit-rows.ts';
+import { countExactItems, countItems, encodeList, splitList } from '../../ledger/envelope.ts';
+import { admitRows, checkSignatures, scanList } from './admit-rows.ts';
 import { Answers } from './answers.ts';
 import type { ChainLookup, ChainView } from './chain-lookup.ts';
 import type { AdmissionDependencies } from './dependencies.ts';
@@ -117,51 +117,64 @@ export class Admission {
     });
   }
 
-  /** Awaits nothing, unless the channel is between two epochs, or another thread verifies the signatures. */
+  /**
+   * Awaits nothing, unless the channel is between two epochs, or another thread verifies the signatures. If the epoch
+   * ends during that verification, the loop checks the lists again, because the next config may have other writers.
+   */
   async #admitTogether(submissions: readonly Submission[]): Promise<void> {
     const lists = submissions.map(({ list }) => list);
     const list = lists.length === 1 ? lists[0]! : Buffer.concat(lists);
-    while (this.#pause !== undefined) await this.#countAsIncoming(list, this.#pause.over);
-    const dependencies = this.#dependencies;
-    const { rows, signatureVerifiers } = dependencies;
-    const count = scanList(dependencies, list);
-    if (count < 0) {
-      for (const { resolve } of submissions) resolve(undefined);
-      return;
-    }
+    for (;;) {
+      while (this.#pause !== undefined) await this.#countAsIncoming(list, this.#pause.over);
+      const dependencies = this.#dependencies;
+      const count = scanList(dependencies, list);
+      if (count < 0) {
+        for (const { resolve } of submissions) resolve(undefined);
+        return;
+      }
+      const obstacle = this.#findObstacle(submissions);
+      if (obstacle !== undefined) return this.#rejectAll(submissions, count, obstacle);
 
-    let obstacle = this.#findObstacle(submissions);
-    /** For each envelope, 1 if its signature is valid. Undefined if none has to be verified. */
-    let verdicts: Uint8Array | undefined;
-    // Lists of strangers have no valid row, and so take no room in the queue of the verifiers.
-    if (obstacle === undefined && signatureVerifiers !== undefined && hasValidRow(rows, count)) {
-      const verification = signatureVerifiers.verify('clients', list);
-      if (verification instanceof Promise) {
-        verdicts = await this.#countAsIncoming(list, verification);
-        // The next config may have other writers.
-        if (this.#hasEnded(dependencies)) return this.#admitTogether(submissions);
-        // Other lists have overwritten `rows` meanwhile, and may have filled the pool.
-        scanList(dependencies, list);
-        obstacle = this.#findObstacle(submissions);
-      } else if (verification === undefined) obstacle = 'pool-full';
-      else verdicts = verification;
-    }
+      const check = checkSignatures(dependencies, list, count);
+      if (check.kind === 'queue-full') return this.#rejectAll(submissions, count, 'pool-full');
+      if (check.kind === 'done')
+        return this.#admitChecked(submissions, list, count, check.verdicts);
 
+      const verdicts = await this.#countAsIncoming(list, check.laterVerdicts);
+      if (this.#hasEnded(dependencies)) continue;
+      // Other lists have overwritten the scanned rows meanwhile, and may have filled the pool.
+      scanList(dependencies, list);
+      const newObstacle = this.#findObstacle(submissions);
+      if (newObstacle !== undefined) return this.#rejectAll(submissions, count, newObstacle);
+      return this.#admitChecked(submissions, list, count, verdicts);
+    }
+  }
+
+  /** `list` is the one that was scanned last. `verdicts`: see `SignatureCheck`. */
+  #admitChecked(
+    submissions: readonly Submission[],
+    list: Uint8Array,
+    count: number,
+    verdicts: Uint8Array | undefined,
+  ): void {
+    const result = this.#createResult(submissions, count);
+    admitRows(this.#dependencies, list, count, submissions, verdicts, result);
+    // The clients begin to wait only after this turn. That misses nothing: a batch remembers its stage.
+    this.#dependencies.runTurn();
+    this.#answerEach(submissions, result);
+  }
+
+  #rejectAll(submissions: readonly Submission[], count: number, code: RejectionCode): void {
+    const result = this.#createResult(submissions, count);
+    for (let row = 0; row < count; row++) result.reject(row, code);
+    this.#answerEach(submissions, result);
+  }
+
+  /** An empty result for the list that was scanned last. */
+  #createResult(submissions: readonly Submission[], count: number): SubmissionResult {
     const isAwaited = submissions.some(({ options }) => options.wait === 'certified');
-    const envelopeIds = rows.envelopeId.slice(0, 32 * count);
-    const result = new SubmissionResult(envelopeIds, count, isAwaited, this.#chainView);
-    if (obstacle === undefined) {
-      admitRows(dependencies, list, count, submissions, verdicts, result);
-      // The clients begin to wait only after this turn. That misses nothing: a batch remembers its stage.
-      dependencies.runTurn();
-    } else for (let row = 0; row < count; row++) result.reject(row, obstacle);
-
-    let from = 0;
-    for (const submission of submissions) {
-      const to = from + submission.count;
-      this.#answer(submission, submissions.length === 1 ? result : result.slice(from, to));
-      from = to;
-    }
+    const envelopeIds = this.#dependencies.rows.envelopeId.slice(0, 32 * count);
+    return new SubmissionResult(envelopeIds, count, isAwaited, this.#chainView);
   }
 
   /** Why all envelopes of these submissions are rejected now, if they are. */
@@ -191,16 +204,40 @@ export class Admission {
     }
   }
 
-  /** Possible duplicates are looked up in the ledger first. */
-  #answer(submission: Submission, result: SubmissionResult): void {
-    const unresolved = result.takeUnresolved();
-    if (unresolved === undefined) this.#answers.answer(submission, result);
-    else {
-      const dependencies = this.#dependencies;
-      const hasEnded = () => this.#hasEnded(dependencies);
-      admitPossibleDuplicates(dependencies, submission, unresolved, result, hasEnded)
-        .then(() => this.#answer(submission, result))
-        .catch(submission.reject);
+  /** Gives each client its part of the result. Possible duplicates are looked up in the ledger first. */
+  #answerEach(submissions: readonly Submission[], joined: SubmissionResult): void {
+    let from = 0;
+    for (const submission of submissions) {
+      const to = from + submission.count;
+      const result = submissions.length === 1 ? joined : joined.slice(from, to);
+      const unresolved = result.takeUnresolved();
+      if (unresolved === undefined) this.#answers.answer(submission, result);
+      else this.#answerAfterLookup(submission, unresolved, result).catch(submission.reject);
+      from = to;
     }
+  }
+
+  async #answerAfterLookup(
+    submission: Submission,
+    unresolved: ReadonlyMap<number, RejectionCode | undefined>,
+    result: SubmissionResult,
+  ): Promise<void> {
+    const dependencies = this.#dependencies;
+    const hasEnded = () => this.#hasEnded(dependencies);
+    const outdatedRows = await admitPossibleDuplicates(
+      dependencies,
+      submission,
+      unresolved,
+      result,
+      hasEnded,
+    );
+    if (outdatedRows.length > 0) {
+      // They were validated under a config that is no longer in force, so they take the whole way again.
+      const envelopes = splitList(submission.list)!;
+      const list = encodeList(outdatedRows.map((row) => envelopes[row]!));
+      const options = { wait: 'admitted', timeoutMs: submission.options.timeoutMs } as const;
+      result.adopt(outdatedRows, (await this.submit(list, options, submission.searchedHeight))!);
+    }
+    this.#answers.answer(submission, result);
   }
 }

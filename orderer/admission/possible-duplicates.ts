@@ -20,14 +20,17 @@ export function mayBePruned({ searchedHeight }: Submission, chain: ChainLookup):
   return searchedHeight !== undefined && searchedHeight < chain.firstSearchable();
 }
 
-/** `defects`: the rows to look up, each with the code that rejects it if the chain lacks it. */
+/**
+ * `defects`: the rows to look up, each with the code that rejects it if the chain lacks it. If the epoch ends during the
+ * lookups, it returns the rows that the chain lacks, which the next config must validate. Otherwise it returns none.
+ */
 export async function admitPossibleDuplicates(
   dependencies: AdmissionDependencies,
   submission: Submission,
   defects: ReadonlyMap<number, RejectionCode | undefined>,
   result: SubmissionResult,
   hasEpochEnded: () => boolean,
-): Promise<void> {
+): Promise<readonly number[]> {
   const { chain, rows } = dependencies;
   const { list, options } = submission;
   const searchedHeight = chain.storedHeight();
@@ -42,16 +45,11 @@ export async function admitPossibleDuplicates(
     if (defect === undefined) result.reject(row, code, place);
     else result.reject(row, defect);
   }
-  if (newRows.length === 0) return;
-  if (hasEpochEnded()) {
-    // The rows were validated under the previous config. This code tells clients to submit them again.
-    for (const row of newRows) result.reject(row, 'pool-full');
-    return;
-  }
+  if (newRows.length === 0 || hasEpochEnded()) return newRows;
   // Blocks may have been pruned during the lookups.
   if (mayBePruned(submission, chain)) {
     for (const row of newRows) result.reject(row, 'pruned');
-    return;
+    return [];
   }
   // Other lists have overwritten `rows` meanwhile.
   scanList(dependencies, list);
@@ -68,4 +66,5 @@ export async function admitPossibleDuplicates(
     } else admitConfig(dependencies, list, row, result, true);
   }
   dependencies.runTurn();
+  return [];
 }

@@ -97,6 +97,22 @@ export class SubmissionResult {
     return part;
   }
 
+  /** Takes over the result of a list that consisted of these rows, in this order. */
+  adopt(rows: readonly number[], part: SubmissionResult): void {
+    for (const { from, to, pending } of part.runs) {
+      // Rows that were neighbours in that list need not be neighbours in this one.
+      let start = from;
+      for (let at = from; at < to; at++) {
+        if (at + 1 < to && rows[at + 1] === rows[at]! + 1) continue;
+        this.addRun(rows[start]!, rows[at]! + 1, pending);
+        start = at + 1;
+      }
+    }
+    for (const [at, exception] of part.#exceptions ?? []) this.#setException(rows[at]!, exception);
+    for (const pending of part.pendingBatches())
+      pending.isCertificateAwaited ||= this.isCertificateAwaited;
+  }
+
   get admittedCount(): number {
     return this.count - this.rejectedCount;
   }

@@ -1,3 +1,4 @@
+import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import { ClientSignal } from '../../api/http/client-signal.ts';
 import type { TransactionStage } from '../../api/json-types.ts';
@@ -196,6 +197,47 @@ t.test('admission: a duplicate is found after its block has left the window', as
   t.match(result?.item(0), { status: 'certified', place: { block: 1, index: 0 } });
   t.match(result?.item(1), { code: 'identity-conflict', place: { block: 2, index: 0 } });
 });
+
+t.test(
+  'admission: the next config judges what was being looked up when an epoch ended',
+  async (t) => {
+    const chain = [envelope('old')];
+    const { admission } = createAdmission({}, chain);
+    // The rows after a possible duplicate wait for the ledger, too.
+    const nonces = ['old', 'a', 'b', 'forged', 'c'];
+    const envelopes = nonces.map((nonce) => envelope(nonce)).toSpliced(2, 0, Uint8Array.of(1));
+    const submitted = admission.submit(encodeList(envelopes), {
+      wait: 'certified',
+      timeoutMs: 60_000,
+    });
+    admission.pause();
+    const signatureVerifiers = { verify: () => Uint8Array.of(1, 1, 0, 1) };
+    const next = createAdmission({ signatureVerifiers }, chain);
+    admission.resume(next.dependencies);
+    await setImmediate();
+    t.match(next.pool.openBatch, { count: 3, isCertificateAwaited: true });
+    t.equal(admission.waiters, 1);
+    next.pool.openBatch.advanceTo('certified');
+    const result = (await submitted)!;
+    t.match(
+      envelopes.map((_, row) => result.item(row)),
+      [
+        { duplicate: true, place: { block: 1 } },
+        { kind: 'admitted', duplicate: false },
+        { code: 'bad-envelope' },
+        { kind: 'admitted', duplicate: false },
+        { code: 'bad-signature' },
+        { kind: 'admitted', duplicate: false },
+      ],
+    );
+    const runs = result.runs.map(({ from, to }) => [from, to]);
+    t.strictSame(runs, [
+      [1, 2],
+      [3, 4],
+      [5, 6],
+    ]);
+  },
+);
 
 t.test('admission: an unverified signature is not reported as bad', async (t) => {
   let isFull = true;
