@@ -55,7 +55,7 @@ export interface BlocksPort extends CertificationPort {
   getBatch(digest: Digest): Batch | undefined;
   /** The next decided sequence needs the payload of these batches. */
   onMissing(references: readonly Reference[]): void;
-  /** Returns true if `onCertified` is wanted for this sequence, before earlier blocks have their certificates. */
+  /** Returns true if a client waits for the certificate of this sequence. */
   onAssembled(sequence: AssembledSequence): boolean;
   /**
    * The ledger has another certified block with this number. Nothing more is assembled, because the

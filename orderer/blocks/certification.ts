@@ -31,7 +31,7 @@ export type CertificationDependencies = Pick<
   };
 
 export interface CertificationPort {
-  /** The block of a sequence for which a client waits is certified. Earlier blocks may still lack theirs. */
+  /** The block of this sequence is certified. It comes once, before `onAppended`. Earlier blocks may still lack their certificates. */
   onCertified(sequence: Assembly): void;
   /** The block of this sequence, and all before it, are certified and in the ledger. */
   onAppended(sequence: Assembly): void;
@@ -48,16 +48,22 @@ export interface CertificationPort {
   isRecovering(): boolean;
 }
 
+/** A sequence whose block is not in the ledger yet. */
+type Unappended = {
+  readonly sequence: Assembly;
+  /** True if it has a request with `wait=certified` at this orderer. */
+  readonly isAwaited: boolean;
+  isCertified: boolean;
+};
+
 export class Certification {
   readonly #dependencies: CertificationDependencies;
   readonly demand: SignatureDemand;
   readonly signer: BlockSigner;
   readonly #pace: SigningPace;
   readonly #certifier: Certifier;
-  /** Sequences that are assembled and not certified, oldest first. */
-  readonly #uncertified: Assembly[] = [];
-  /** The uncertified sequences that have a request with `wait=certified` at this orderer. */
-  readonly #awaited: Assembly[] = [];
+  /** Oldest first. */
+  readonly #unappended: Unappended[] = [];
   /** Sequences that are certified and not durable, oldest first. */
   readonly #undurable: Assembly[] = [];
   /** Number of blocks up to the newest one that a response has reported as certified. */
@@ -115,14 +121,12 @@ export class Certification {
   /** Adds the next sequence, after its block if it has one. `isAwaited`: a client waits for its certificate. */
   addSequence(sequence: Assembly, isAwaited: boolean): void {
     this.#hasNews = true;
-    this.#uncertified.push(sequence);
-    if (isAwaited) this.#awaited.push(sequence);
+    this.#unappended.push({ sequence, isAwaited, isCertified: false });
   }
 
   /** A state transfer has passed all sequences that were added. */
   forgetSequences(): void {
-    this.#uncertified.length = 0;
-    this.#awaited.length = 0;
+    this.#unappended.length = 0;
     this.#undurable.length = 0;
   }
 
@@ -158,19 +162,8 @@ export class Certification {
     if (!this.#hasNews) return;
     this.#hasNews = false;
     this.signer.signUrgent();
-    this.#certifyAwaited();
     this.#appendCertified();
-  }
-
-  /** Certifies the blocks for which clients wait, whether or not earlier ones are certified. */
-  #certifyAwaited(): void {
-    for (let next = this.#awaited[0]; next !== undefined; next = this.#awaited[0]) {
-      if (!this.#certifier.tryCertify(next.height - 1)) return;
-      this.#awaited.shift();
-      this.#dependencies.signatureFile?.flush();
-      this.#answeredHeight = next.height;
-      this.#dependencies.port.onCertified(next);
-    }
+    this.#certifyAwaited();
   }
 
   /** Appends blocks to the ledger, up to the first that lacks a certificate. */
@@ -186,12 +179,30 @@ export class Certification {
       if (block.buffer !== undefined) bufferPool.release(block.buffer);
     }
     this.#dependencies.signatureFile?.flush();
-    while (this.#uncertified[0] !== undefined && this.#uncertified[0].height <= store.height) {
-      const certified = this.#uncertified.shift() as Assembly;
-      this.#undurable.push(certified);
-      port.onAppended(certified);
+    for (let next = this.#unappended[0]; next !== undefined; next = this.#unappended[0]) {
+      if (next.sequence.height > store.height) break;
+      this.#unappended.shift();
+      this.#undurable.push(next.sequence);
+      if (!next.isCertified) this.#reportCertified(next);
+      port.onAppended(next.sequence);
     }
     this.#reportDurable();
+  }
+
+  /** Certifies the blocks for which clients wait, although an earlier block keeps them out of the ledger. */
+  #certifyAwaited(): void {
+    for (const next of this.#unappended) {
+      if (!next.isAwaited || next.isCertified) continue;
+      if (!this.#certifier.tryCertify(next.sequence.height - 1)) return;
+      this.#dependencies.signatureFile?.flush();
+      this.#answeredHeight = next.sequence.height;
+      this.#reportCertified(next);
+    }
+  }
+
+  #reportCertified(unappended: Unappended): void {
+    unappended.isCertified = true;
+    this.#dependencies.port.onCertified(unappended.sequence);
   }
 
   #reportDurable(): void {

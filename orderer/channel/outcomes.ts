@@ -1,4 +1,4 @@
-/** Tells the other stages what has become of a decided sequence: it is assembled, certified, and appended. */
+/** Tells the other stages what has become of a decided sequence: it is assembled, and then appended. */
 import type { Admission } from '../admission/admission.ts';
 import type { CarrierWatch } from '../admission/carrier-watch.ts';
 import type { Gathering } from '../admission/gathering.ts';
@@ -32,6 +32,7 @@ export class Outcomes {
   readonly #stages: AffectedStages;
   readonly #batchTimer: BatchTimer;
   readonly #metrics: Services['metrics'];
+  /** After a start, the sequences of the journal are certified again. The statistics leave them out. */
   readonly #heightAtStart: number;
 
   constructor(
@@ -45,9 +46,9 @@ export class Outcomes {
     this.#heightAtStart = store.height;
   }
 
-  /** Returns true if `onCertified` is to be called for this sequence, even while earlier blocks lack their certificates. */
+  /** Returns true if a client waits for the certificate of this sequence. */
   onAssembled(assembled: AssembledSequence): boolean {
-    const { journalCompactor, ownBatches, deliver } = this.#stages;
+    const { journalCompactor, ownBatches } = this.#stages;
     const { sequence, state, effective, hasDuplicates, block } = assembled;
     const dropped = this.#dropBatchesWithoutEffect(assembled);
     if (state !== '') journalCompactor.appendState(sequence);
@@ -56,30 +57,24 @@ export class Outcomes {
     this.#releaseSpareCopies(assembled);
     this.#continueOrder(assembled, dropped);
     this.#metrics.count('sequences');
-    // With readers, all blocks are certified at once and in order. Clients are then answered by `onAppended`, so that
-    // they find their block in the ledger.
-    return isCertificateAwaited && !deliver.hasReaders;
-  }
-
-  /** The block has its certificate, and may not be in the ledger yet. This answers the clients with `wait=certified`. */
-  onCertified({ effective }: Assembly): void {
-    this.#stages.ownBatches.onCertified(effective);
-    // Otherwise the latency could count for a second that has passed.
-    this.#stages.advanceStatistics();
-    this.#batchTimer.onAnswered(effective);
+    return isCertificateAwaited;
   }
 
   /** The block, and all before it, are in the ledger. */
   onAppended({ sequence, height, effective }: Assembly): void {
-    const { payload, ownBatches, deliver } = this.#stages;
+    const { payload, deliver } = this.#stages;
     payload.life.onAppended(effective, sequence);
-    // Does nothing for the batches that `onCertified` has had.
-    ownBatches.onCertified(effective);
     this.#stages.advanceStatistics();
-    // After a start, the sequences of the journal are certified again.
-    if (height <= this.#heightAtStart) this.#batchTimer.onDropped(effective);
-    else this.#batchTimer.onCertified(effective);
+    if (height > this.#heightAtStart) this.#batchTimer.onAppended(effective);
     deliver.notifySubscribers();
+  }
+
+  /** Records how long the batches of this sequence took until their certificate. */
+  recordLatency({ height, effective }: Assembly): void {
+    // Otherwise the latency could count for a second that has passed.
+    this.#stages.advanceStatistics();
+    if (height > this.#heightAtStart) this.#batchTimer.onCertified(effective);
+    else this.#batchTimer.onDropped(effective);
   }
 
   /** Returns the batches that can never take effect now, some of them twice. Own envelopes in them are admitted again. */

@@ -28,9 +28,13 @@
  *
  * At the origin, and a few ticks later at the others:
  *  16. `Certifier.tryCertify`      blocks/certifier.ts            verifies a quorum of signatures: the certificate
- *  17. `Outcomes.onCertified`      channel/outcomes.ts            ends the wait of the client
- *  18. `Answers.answer`            admission/answers.ts           resolves the promise for which step 1 waits
- *  19. `Certification.advance`     blocks/certification.ts        appends the block to the ledger, for its readers
+ *  17. `Certification.advance`     blocks/certification.ts        appends the block to the ledger, unless an earlier one
+ *                                                                 lacks its certificate. It reports the certificate anyway
+ *
+ * At the origin:
+ *  18. `OwnBatches.onCertified`    admission/own-batches.ts       advances the `PendingBatch` for which the client waits
+ *  19. `Answers.answer`            admission/answers.ts           resolves the promise of step 3. Steps 2 and 1 make the
+ *                                                                 response of its result
  *
  * If the key is in a device, steps 7 and 15 end in a later turn (`signing/signing-queue.ts`).
  */
@@ -343,7 +347,10 @@ export class Stages {
           getBatch: (digest) => this.payload.get(digest),
           onMissing: (references) => this.payload.fetch(references, [], true),
           onAssembled: (sequence) => outcomes.onAssembled(sequence),
-          onCertified: (sequence) => outcomes.onCertified(sequence),
+          onCertified: (sequence) => {
+            this.ownBatches.onCertified(sequence.effective);
+            outcomes.recordLatency(sequence);
+          },
           onAppended: (sequence) => outcomes.onAppended(sequence),
           // For the core, a sequence is certified once its block is durable. It may then sign a checkpoint,
           // whose state must be in the journal, too.

@@ -44,7 +44,7 @@ export class BatchTimer {
   }
 
   /** The certificate of these batches is verified. They may reach the ledger a little later. */
-  onAnswered(references: readonly Reference[]): void {
+  onCertified(references: readonly Reference[]): void {
     for (const { origin, digest, count } of references) {
       const startMs = this.#startsMs.get(digest);
       if (startMs === undefined) continue;
@@ -55,8 +55,7 @@ export class BatchTimer {
   }
 
   /** These batches are in the ledger. */
-  onCertified(references: readonly Reference[]): void {
-    this.onAnswered(references);
+  onAppended(references: readonly Reference[]): void {
     for (const { count } of references) {
       this.#metrics.statistics.countTransactions(count);
       this.#metrics.count('envelopes', count);

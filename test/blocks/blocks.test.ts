@@ -198,6 +198,7 @@ t.test(
         heights.push(height);
         return false;
       },
+      onCertified: () => undefined,
       onAppended: () => undefined,
       onDurable: () => undefined,
       isRecovering: () => true,
