@@ -25,7 +25,8 @@ import {
 } from './certification.ts';
 import { ChannelState } from './channel-state.ts';
 import { DuplicateWindow, readNewestEnvelopeIds } from './duplicate-window.ts';
-import { StaleBatches, type StaleBatchesDependencies } from './stale-batches.ts';
+import { createStaleBatches } from './earlier-versions.ts';
+import type { StaleBatches, StaleBatchesDependencies } from './stale-batches.ts';
 
 export type BlocksOptions = CertificationOptions & {
   readonly checkpointInterval: number;
@@ -114,9 +115,7 @@ export class BlocksStage {
       const { duplicateWindow, blockEnvelopesMax } = options;
       this.duplicates = new DuplicateWindow(dependencies.bulk, duplicateWindow, blockEnvelopesMax);
     }
-    this.#staleBatches = options.strictBlocks
-      ? new StaleBatches(options, dependencies, this.duplicates)
-      : undefined;
+    this.#staleBatches = createStaleBatches(options, dependencies, this.duplicates);
     this.#assembler = new Assembler(
       dependencies,
       this.duplicates,

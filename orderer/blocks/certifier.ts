@@ -7,7 +7,7 @@
 import { joinBytes } from '../../ledger/allocate-bytes.ts';
 import { type SignerName, signedBytes, signerHeader } from '../../ledger/certificate.ts';
 import { type PublicKey, verifyEach } from '../../ledger/crypto-interface.ts';
-import { epochNonce, nonceBytes } from '../../ledger/epoch-nonce.ts';
+import { nonceBytes } from '../../ledger/epoch-nonce.ts';
 import { equalBytes, hasBytesAt } from '../../ledger/protobuf.ts';
 import type { BlockSignature } from '../../ledger/types.ts';
 import type { ReplicaId } from '../consensus/types.ts';
@@ -15,6 +15,7 @@ import type { EquivocationDetector } from '../evidence/equivocation.ts';
 import type { Services } from '../services/services.ts';
 import type { DecidedBlock } from './assembler.ts';
 import type { BlockSigner, OwnSignature } from './block-signer.ts';
+import { findRequiredNonce } from './earlier-versions.ts';
 import {
   noSignature,
   readSignatureFrame,
@@ -105,7 +106,7 @@ export class Certifier {
       signerHeader(signatory, new Uint8Array(nonceBytes)).slice(0, -nonceBytes),
     );
     this.#headerBytesMax = nonceBytes + Math.max(0, ...this.#prefixes.map(({ length }) => length));
-    this.#requiredNonce = options.strictBlocks ? epochNonce(dependencies.epoch.id) : undefined;
+    this.#requiredNonce = findRequiredNonce(options, dependencies.epoch.id);
     this.#nextNumber = height;
   }
 

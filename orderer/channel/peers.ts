@@ -5,11 +5,11 @@ import { areOfEpoch } from '../../ledger/verify/evidence-scope.ts';
 import type { ConsensusStatus } from '../consensus/status.ts';
 import type { ReplicaId } from '../consensus/types.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
-import { fastPathProtocolMin } from '../encoding/protocol-versions.ts';
 import { type Equivocation, EquivocationDetector } from '../evidence/equivocation.ts';
 import { ConsensusReporter } from '../observability/consensus-reporter.ts';
 import type { PeerId } from '../transport/transport.ts';
 import type { ChannelDependencies } from './dependencies.ts';
+import { knowsSignatureDemand } from './earlier-versions.ts';
 
 /**
  * The transport replaces each TCP connection at this age, to renew its keys (`transport/connections.ts`). It takes one
@@ -79,20 +79,9 @@ export class Peers {
   sendDemand(to: readonly PeerId[], frame: Uint8Array): void {
     const { transport } = this.#dependencies;
     for (const peer of to) {
-      if (transport.isConnected(peer) && transport.peerInfo(peer).protocol >= fastPathProtocolMin)
+      if (transport.isConnected(peer) && knowsSignatureDemand(this.#dependencies, peer))
         transport.send(peer, frameKinds.signatureDemand, frame);
     }
-  }
-
-  /** Names each of these peers that is not connected, or speaks an earlier protocol. */
-  findVersionObstacles(peers: readonly PeerId[], protocolMin: number): string[] {
-    const { transport, epoch } = this.#dependencies;
-    return peers.flatMap((peer) => {
-      const name = `orderer ${epoch.config.consenters[peer]?.id}`;
-      if (!transport.isConnected(peer)) return `${name} is not connected`;
-      const { protocol } = transport.peerInfo(peer);
-      return protocol < protocolMin ? `${name} runs an earlier version` : [];
-    });
   }
 
   /**

@@ -11,14 +11,10 @@ import {
   type ProposalRejection,
 } from '../../ledger/updates/proposed-update.ts';
 import type { ReplicaId } from '../consensus/types.ts';
-import {
-  earlierConsentersMax,
-  largeChannelProtocolMin,
-  versionGateOf,
-} from '../encoding/protocol-versions.ts';
 import { findRestartObstacle } from '../epoch/restart-pace.ts';
 import { createLedgerClock } from '../runtime/ledger-clock.ts';
 import type { ChannelDependencies } from './dependencies.ts';
+import { findVersionObstacle } from './earlier-versions.ts';
 import type { Peers } from './peers.ts';
 
 /** How far the clocks of other orderers may be ahead of the local one, ms. */
@@ -44,7 +40,9 @@ export class ProposedConfigs {
     return this.#check(
       envelope,
       'client',
-      (next) => this.#findVersionObstacle(next, this.#peers.others) ?? findCounterMismatch(next),
+      (next) =>
+        findVersionObstacle(this.#dependencies, next, this.#peers.others) ??
+        findCounterMismatch(next),
     );
   }
 
@@ -62,7 +60,7 @@ export class ProposedConfigs {
     const { transport } = this.#dependencies;
     return this.#check(envelope, 'peer', (next) => {
       const obstacles = vouchers.map((peer) =>
-        this.#findVersionObstacle(next, transport.isConnected(peer) ? [peer] : []),
+        findVersionObstacle(this.#dependencies, next, transport.isConnected(peer) ? [peer] : []),
       );
       return obstacles.includes(undefined) ? undefined : obstacles[0];
     });
@@ -89,30 +87,5 @@ export class ProposedConfigs {
         findRestartObstacle(configs.upTo(epoch.config.block), next, timeMs) ?? findObstacle(next),
       source === 'peer' ? epoch.timeMs : timeMs,
     );
-  }
-
-  #findVersionObstacle(next: NextConfig, peers: readonly ReplicaId[]): string | undefined {
-    return this.#findSizeObstacle(next, peers) ?? this.#findSettingObstacle(next, peers);
-  }
-
-  /** An earlier version would find a config with more consenters invalid, and stay in this epoch. */
-  #findSizeObstacle(next: NextConfig, peers: readonly ReplicaId[]): string | undefined {
-    const isLarge = ({ consenters }: NextConfig) => consenters.length > earlierConsentersMax;
-    const { config } = this.#dependencies.epoch;
-    // A consortium has no earlier version, and a member must not block a change by staying away.
-    if (!isLarge(next) || isLarge(config) || config.consortium !== undefined) return undefined;
-    const obstacles = this.#peers.findVersionObstacles(peers, largeChannelProtocolMin);
-    if (obstacles.length === 0) return undefined;
-    return `a channel can get more than ${earlierConsentersMax} consenters only while all orderers run a version that supports them: ${obstacles.join(', ')}`;
-  }
-
-  /** A setting that earlier versions do not know needs the support of these peers. */
-  #findSettingObstacle(next: NextConfig, peers: readonly ReplicaId[]): string | undefined {
-    const gate = versionGateOf(next.settings);
-    const current = versionGateOf(this.#dependencies.epoch.config.settings);
-    if (gate === undefined || gate.protocolMin <= (current?.protocolMin ?? 0)) return undefined;
-    const obstacles = this.#peers.findVersionObstacles(peers, gate.protocolMin);
-    if (obstacles.length === 0) return undefined;
-    return `${gate.setting} can be set to ${next.settings[gate.setting]} only while all orderers run a version that knows it: ${obstacles.join(', ')}`;
   }
 }

@@ -60,6 +60,7 @@ import { createTrace } from '../observability/epoch-trace.ts';
 import { encodeBatch } from '../payload/batch.ts';
 import { BatchBuffer } from '../payload/batch-buffer.ts';
 import { verifiersOf } from '../payload/batch-verifier.ts';
+import { configSequenceField } from '../payload/earlier-versions.ts';
 import { PayloadStage } from '../payload/payload.ts';
 import type { RecoveredState } from '../recovery/journal-replay.ts';
 import { JournalCompactor } from '../replica/journal-compactor.ts';
@@ -218,11 +219,12 @@ export class Stages {
     const { settings, sequence } = epoch.config;
     const own = { origin: this.#options.self, incarnation: this.#options.incarnation };
     const options = { ...this.#options, ...settings, undecidedBatchesMax: settings.window / 2 };
+    const headRules = { strictBlocks: settings.strictBlocks, configSequence: sequence };
     return new OwnBatches(options, this.pool, this.gathering, {
       highestEffectiveNumber: () => this.blocks.state.highestNumberOf(own),
       isSigning: () => this.payload.isSigning,
       encode: (number, unsealed, searchedHeight) => {
-        const configSequence = settings.strictBlocks ? searchedHeight : sequence;
+        const configSequence = configSequenceField(headRules, searchedHeight);
         return encodeBatch(bulk, epoch.id, { ...own, number, configSequence }, unsealed);
       },
       publish: (batch, isCertificateAwaited) => {

@@ -10,7 +10,7 @@
  *     5  supports the fault models `crash` and `hybrid`
  *     6  supports 64 consenters, and smaller rings between many (`transport/memory-budget.ts`)
  *     7  tells in the handshake which size of rings all its channels allow (`transport/link-sizes.ts`)
- *     8  may send a batch before it has signed it (`payload/origin-signature.ts`)
+ *     8  may send a batch before it has signed it (`payload/earlier-versions.ts`)
  *     9  supports the channel setting `strictBlocks`, signs every batch, answers echoes (`replica/round-timer.ts`),
  *        and tells its read index (`deliver/read-index.ts`)
  *    10  supports the channel setting `proofs`, and cosigns checkpoints of its log (`proofs/log/messages.ts`)

@@ -31,7 +31,7 @@
  *   is blamed for it only while it is *acknowledged*: so many attest it that the primary can get it.
  *
  * Before `begin`, the state of a stored batch is `unsigned`. Only a batch of an earlier version stays in that
- * state (`origin-signature.ts`).
+ * state (`earlier-versions.ts`).
  */
 
 import { comesBefore } from '../consensus/references.ts';

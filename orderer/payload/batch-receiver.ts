@@ -7,7 +7,6 @@
 import { areAllValid } from '../../ledger/bulk/bulk.ts';
 import { computeEnvelopeId, isConfigEnvelope } from '../../ledger/envelope.ts';
 import type { BatchId, Reference } from '../consensus/types.ts';
-import { signedBatchProtocolMin } from '../encoding/protocol-versions.ts';
 import type { PayloadRecord, PeerId } from '../transport/transport.ts';
 import type { Attestations } from './attestations.ts';
 import {
@@ -21,7 +20,8 @@ import {
 import type { BatchFetcher } from './batch-fetcher.ts';
 import type { BatchLife } from './batch-life.ts';
 import { type Account, type BatchStore, hasRoom, type StoredBatch } from './batch-store.ts';
-import { mayHaveUnsigned, verifyOrigin } from './origin-signature.ts';
+import { namesAnotherConfig, type UnsignedBatches } from './earlier-versions.ts';
+import { verifyOrigin } from './origin-signature.ts';
 import type { PayloadDependencies, PayloadOptions } from './port.ts';
 
 type ReceiverParts = {
@@ -29,6 +29,7 @@ type ReceiverParts = {
   readonly life: BatchLife;
   readonly fetcher: BatchFetcher;
   readonly attestations: Attestations;
+  readonly unsigned: UnsignedBatches;
 };
 
 export class BatchReceiver {
@@ -51,15 +52,13 @@ export class BatchReceiver {
       hash2: envelopesHash,
     }: Pick<PayloadRecord, 'bytes' | 'split' | 'hash2'>,
   ): boolean {
-    const { bulk, transport } = this.#dependencies;
+    const { bulk } = this.#dependencies;
     const received = readBatch(bulk, this.#options.epoch, bytes, this.#options, envelopesHash);
     if (received?.split !== envelopesOffset || received.reference.origin !== peer) return false;
     const outcome = this.#receive(peer, received, 'push');
-    if (outcome === 'done') return true;
-    if (outcome === 'unsigned' && transport.peerInfo(peer).protocol >= signedBatchProtocolMin)
-      return false;
-    // The push counts as an offer. An origin of an earlier version signs its batch when that is requested.
-    this.#parts.fetcher.onOffer(received.reference, peer, 0);
+    if (outcome === 'unsigned') return this.#parts.unsigned.onPush(peer, received.reference);
+    // The push counts as an offer, so the batch is requested when there is room.
+    if (outcome === 'no-room') this.#parts.fetcher.onOffer(received.reference, peer, 0);
     return true;
   }
 
@@ -68,21 +67,12 @@ export class BatchReceiver {
    * The request need not be open any more, because a slow link may take longer than the fetcher waits.
    */
   onResponse(peer: PeerId, bytes: Uint8Array): boolean {
-    const { bulk, port } = this.#dependencies;
+    const { bulk } = this.#dependencies;
     const received = readBatch(bulk, this.#options.epoch, bytes, this.#options);
     if (received === undefined) return false;
     if (this.#receive(peer, received, 'response') !== 'unsigned') return true;
-    if (!mayHaveUnsigned(this.#options)) return false;
-    // Either the origin or the sender is faulty, and this replica cannot tell which.
-    if (signatureOf(received).length > 0) port.report('unproven-batch');
-    const { reference } = received;
-    if (!this.#parts.fetcher.isVoted(reference)) return true;
-    const stored = this.#store(received, this.#parts.store.originAccounts[reference.origin]!);
-    if (stored === undefined) return true;
-    this.#parts.fetcher.onArrived(reference, false);
-    port.onVotable(reference, stored.batch.isConfig ? 'config' : 'batches');
-    port.scheduleTurn();
-    return true;
+    const account = this.#parts.store.originAccounts[received.reference.origin]!;
+    return this.#parts.unsigned.onResponse(received, () => this.#store(received, account));
   }
 
   /** Restores a batch from the journal. */
@@ -109,7 +99,7 @@ export class BatchReceiver {
     received: ReceivedBatch,
     way: 'push' | 'response',
   ): 'done' | 'no-room' | 'unsigned' {
-    const { store, life, fetcher } = this.#parts;
+    const { store, life, fetcher, unsigned } = this.#parts;
     const { port } = this.#dependencies;
     const { reference } = received;
     if (!this.#isWanted(received)) return 'done';
@@ -126,27 +116,22 @@ export class BatchReceiver {
     const isNeeded = fetcher.isNeeded(reference);
     const isVoted = isNeeded && fetcher.isVoted(reference);
     if (fetcher.onArrived(reference, way === 'push')) port.scheduleTurn();
-    const unsigned = store.get(reference.digest);
+    unsigned.addSignature(received);
     const stored = this.#store(received, account);
     if (stored === undefined) {
       this.#explain('batch rejected', 'an envelope is malformed or not admissible', reference);
       life.reject(reference);
       return 'done';
     }
-    if (stored === unsigned) {
-      writeSignature(stored.batch, signatureOf(received));
-      store.journal(stored);
-    }
     life.begin(stored);
     if (isNeeded && store.get(reference.digest) === stored) life.onNeeded(stored, isVoted);
     return 'done';
   }
 
-  #isWanted({ reference, configSequence }: ReceivedBatch): boolean {
-    const { strictBlocks } = this.#options;
+  #isWanted(received: ReceivedBatch): boolean {
+    const { reference } = received;
     let reason: string;
-    if (!strictBlocks && configSequence !== this.#options.configSequence)
-      reason = 'it was sealed under another config';
+    if (namesAnotherConfig(this.#options, received)) reason = 'it was sealed under another config';
     else if (!this.#parts.store.isMissing(reference.digest))
       reason = 'it is stored or was rejected';
     else if (!this.#dependencies.port.canTakeEffect(reference))

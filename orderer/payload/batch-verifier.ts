@@ -6,10 +6,10 @@
 
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import type { ReplicaId } from '../consensus/types.ts';
-import { acknowledgementProtocolMin } from '../encoding/protocol-versions.ts';
 import type { Attestations } from './attestations.ts';
 import type { Batch } from './batch.ts';
 import type { StoredBatch } from './batch-store.ts';
+import { omitsAttestations } from './earlier-versions.ts';
 import type { PayloadDependencies, PayloadOptions } from './port.ts';
 import { VerificationSchedule } from './verification-schedule.ts';
 
@@ -75,22 +75,16 @@ export class BatchVerifier {
     return this.#countHolders(batch) > faultModel.b;
   }
 
-  /**
-   * Call for a batch that is valid here. True if the primary can have it, whatever its origin does. An orderer of an
-   * earlier version attests no batch that it has seen in a proposal, so its attestation is not waited for.
-   */
+  /** Call for a batch that is valid here. True if the primary can have it, whatever its origin does. */
   isAcknowledged(batch: Batch): boolean {
     const { n, self, faultModel } = this.#options;
-    const { transport } = this.#dependencies;
     const { origin, digest } = batch.reference;
     const attesters = this.#attestations.attestersOf(digest);
-    const isEarlier = (peer: ReplicaId): boolean =>
-      peer !== self &&
-      transport.isConnected(peer) &&
-      transport.peerInfo(peer).protocol < acknowledgementProtocolMin;
     let count = 0;
-    for (let replica = 0; replica < n; replica++)
-      if (replica === origin || attesters.includes(replica) || isEarlier(replica)) count++;
+    for (let replica = 0; replica < n; replica++) {
+      const isHolder = replica === origin || attesters.includes(replica);
+      if (isHolder || (replica !== self && omitsAttestations(this.#dependencies, replica))) count++;
+    }
     return count >= acknowledgementsMin(faultModel);
   }
 

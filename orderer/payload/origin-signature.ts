@@ -2,11 +2,6 @@
  * Every batch carries the signature of its origin over the batch ID, and is stored only if that is valid
  * (protocol.md §3.2). So any replica that holds a batch can give it to any other, and no replica can make a batch in
  * the name of another. In the fault model `crash` no replica would, so batches are not signed there.
- *
- * Orderers before protocol 9 may have voted for a batch whose origin never signed it, and such a vote outlasts
- * their upgrade. So in an epoch without the setting `strictBlocks`, a copy without a valid signature is stored as
- * `unsigned` if it comes from the journal, or if b+1 replicas have voted for it. It only serves to complete
- * their proposal: it is never attested, never proposed, and bans no replica.
  */
 
 import { type Batch, encodeBatchId, signatureOf, writeSignature } from './batch.ts';
@@ -46,9 +41,4 @@ export function verifyOrigin(
   if (signature.length === 0 || !keys[origin]!.verify(batchId, signature)) return false;
   equivocationDetector.observe(origin, batchId, signature);
   return true;
-}
-
-/** True if correct replicas may hold batches without a valid signature in this epoch. */
-export function mayHaveUnsigned({ faultModel, strictBlocks }: PayloadOptions): boolean {
-  return faultModel.name === 'byzantine' && !strictBlocks;
 }

@@ -18,6 +18,7 @@ import { BatchLife } from './batch-life.ts';
 import { BatchReceiver } from './batch-receiver.ts';
 import { BatchServer } from './batch-server.ts';
 import { BatchStore } from './batch-store.ts';
+import { UnsignedBatches } from './earlier-versions.ts';
 import { signBatch } from './origin-signature.ts';
 import type { PayloadDependencies, PayloadOptions } from './port.ts';
 
@@ -30,6 +31,7 @@ export class PayloadStage {
   readonly #store: BatchStore;
   readonly #attestations: Attestations;
   readonly #fetcher: BatchFetcher;
+  readonly #unsigned: UnsignedBatches;
   /** Own batches that wait for their signature, oldest first. They are not in the store, so no peer can get them. */
   #beingSigned: Batch[] = [];
 
@@ -58,6 +60,7 @@ export class PayloadStage {
     this.#store = store;
     this.#attestations = attestations;
     this.#fetcher = fetcher;
+    this.#unsigned = new UnsignedBatches(options, dependencies, store, fetcher);
     this.server = new BatchServer(options, dependencies, store, attestations);
     this.life = life;
     this.receiver = new BatchReceiver(options, dependencies, {
@@ -65,6 +68,7 @@ export class PayloadStage {
       life,
       fetcher,
       attestations,
+      unsigned: this.#unsigned,
     });
   }
 
@@ -147,17 +151,19 @@ export class PayloadStage {
   fetch(references: readonly Reference[], voters: readonly ReplicaId[], areVoted: boolean): void {
     const { port } = this.#dependencies;
     for (const reference of references) {
-      const stored = this.#store.get(reference.digest);
       if (!port.canTakeEffect(reference)) port.onVotable(reference, 'any');
-      else if (stored === undefined) this.#request(reference, voters, areVoted);
-      else if (!isSameReference(stored.batch.reference, reference)) continue;
-      else if (stored.state !== 'unsigned') this.life.onNeeded(stored, areVoted, voters);
-      else if (!areVoted) this.#request(reference, voters, areVoted);
-      else {
-        this.#store.keepForWindow(stored);
-        port.onVotable(reference, stored.batch.isConfig ? 'config' : 'batches');
-      }
+      else this.#provide(reference, voters, areVoted);
     }
+  }
+
+  #provide(reference: Reference, voters: readonly ReplicaId[], areVoted: boolean): void {
+    const stored = this.#store.get(reference.digest);
+    const isAlias = stored !== undefined && !isSameReference(stored.batch.reference, reference);
+    if (isAlias) return;
+    if (areVoted && this.#unsigned.allowVotes(stored)) return;
+    if (this.#store.isMissing(reference.digest)) this.#request(reference, voters, areVoted);
+    // A batch that is neither missing nor stored is known to be invalid.
+    else if (stored !== undefined) this.life.onNeeded(stored, areVoted, voters);
   }
 
   /**
@@ -166,7 +172,6 @@ export class PayloadStage {
    */
   #request(reference: Reference, voters: readonly ReplicaId[], areVoted: boolean): void {
     const { digest, origin } = reference;
-    if (!this.#store.isMissing(digest)) return;
     const known = [
       this.#dependencies.port.primary(),
       ...this.#attestations.attestersOf(digest),

@@ -138,8 +138,8 @@ export const knownBugs: readonly Mutant[] = [
   {
     id: 'M19',
     bug: 'accepts a batch whose envelopes were validated under another config',
-    file: 'orderer/payload/batch-receiver',
-    was: '!strictBlocks && configSequence !== this.#options.configSequence',
+    file: 'orderer/payload/earlier-versions',
+    was: '!rules.strictBlocks && configSequence !== rules.configSequence',
     becomes: 'false',
     tests: ['payload/batch-receiver'],
   },

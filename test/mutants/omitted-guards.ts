@@ -177,15 +177,15 @@ export const omittedGuards: readonly Mutant[] = [
   {
     id: 'M289',
     bug: 'stores an unsigned copy for which too few replicas have voted',
-    file: 'orderer/payload/batch-receiver',
-    was: '!this.#parts.fetcher.isVoted(reference)',
+    file: 'orderer/payload/earlier-versions',
+    was: '!this.#fetcher.isVoted(reference)',
     becomes: 'false',
     tests: ['payload/batch-receiver'],
   },
   {
     id: 'M290',
     bug: 'stores an unsigned copy although all replicas of the epoch sign',
-    file: 'orderer/payload/origin-signature',
+    file: 'orderer/payload/earlier-versions',
     was: ' && !strictBlocks',
     becomes: '',
     tests: ['payload/batch-receiver'],

@@ -24,8 +24,8 @@ export const rareCases: readonly Mutant[] = [
     id: 'M304',
     bug: 'counts the signature of a block that names another chain',
     file: 'orderer/blocks/certifier',
-    was: 'this.#requiredNonce = options.strictBlocks',
-    becomes: 'this.#requiredNonce = false',
+    was: 'findRequiredNonce(options, dependencies.epoch.id)',
+    becomes: 'undefined',
     tests: ['blocks/certifier'],
   },
   {
