@@ -29,6 +29,7 @@ import { membershipOf } from './log-membership.ts';
 import { ObserverMode } from './observer-mode.ts';
 import { OperatorRestart } from './operator-restart.ts';
 import { OwnCounter } from './own-counter.ts';
+import { appendRestartBlockAtStart } from './restart-blocks.ts';
 import { RollbackGuard } from './rollback-guard.ts';
 
 const lostVotes = 'other orderers received votes that it has lost';
@@ -145,8 +146,9 @@ export class EpochManager {
     const ledgerConfigBlock = await this.configs.load(crypto, store);
     this.configs.requireAnchored(this.#environment.anchored ?? [], store.height);
     await this.summaries.load();
+    const ledger = { ...this.#environment, configs: this.configs };
     const isRestarted =
-      restartBlock !== undefined && (await this.restart.applyAtStart(restartBlock));
+      restartBlock !== undefined && (await appendRestartBlockAtStart(ledger, restartBlock));
     const configBlock = isRestarted ? restartBlock : ledgerConfigBlock;
     if (this.#isClosed) return;
     const ledgerEpoch = configBlock === undefined ? this.#genesisEpoch : this.#epochOf(configBlock);

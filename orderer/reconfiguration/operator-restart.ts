@@ -6,7 +6,7 @@
  * Before that, the blocks that only journals have are certified (`restart/restart-plan.ts`).
  * Then running orderers are restarted in two rounds. First each one is told of the block (`expect`, or
  * `fabric/channels/restart-block.ts`), and votes no more in the old epoch. Then the block is appended, by
- * `append` or as a copy from another orderer.
+ * `append` or as a copy from another orderer. An orderer that does not run needs no rounds (`restart-blocks.ts`).
  */
 import { toHex } from '../../base/text.ts';
 import {
@@ -23,17 +23,16 @@ import {
   restartSignerSet,
 } from '../../ledger/config/operator-restart.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
-import type { NewBlock } from '../../ledger/store/store.ts';
 import { whenDurable } from '../../ledger/store/when-durable.ts';
 import { verifyBlocks } from '../../ledger/verify/verify-blocks.ts';
 import type { Channel } from '../channel/channel.ts';
 import type { Epoch } from '../epoch/epoch.ts';
 import { BlockKeeper } from '../restart/block-keeper.ts';
 import type { Services } from '../services/services.ts';
-import { appendRun } from '../verification/received-blocks.ts';
 import type { FetchGuard } from './fetch-guard.ts';
 import { hasVotingQuorum } from './observer-mode.ts';
 import type { OwnCounter } from './own-counter.ts';
+import { appendRestartBlocks, notARestart } from './restart-blocks.ts';
 
 export type OperatorRestartDependencies = Pick<
   Services,
@@ -48,7 +47,6 @@ export type OperatorRestartDependencies = Pick<
 };
 
 const nonceBytes = 24;
-const notARestart = 'the block is not a restart of this chain under its current config';
 
 export class OperatorRestart {
   readonly #dependencies: OperatorRestartDependencies;
@@ -143,12 +141,11 @@ export class OperatorRestart {
   }
 
   /**
-   * The second round: verifies and appends the next blocks of the chain. Those that the ledger has are
-   * compared and skipped. Resolves to the first error, and only when the blocks are durable: the administrator
+   * The second round. Resolves to the first error, and only when the blocks are durable: the administrator
    * then forgets the restart block, and would sign another one if a power cut took this one back.
    */
   async append(blocks: readonly Uint8Array[]): Promise<string | undefined> {
-    const error = this.#appendAll(blocks);
+    const error = appendRestartBlocks(this.#dependencies, this.#dependencies.channel(), blocks);
     await whenDurable(this.#dependencies.store);
     return error;
   }
@@ -166,23 +163,6 @@ export class OperatorRestart {
     return this.append([bytes]);
   }
 
-  #appendAll(blocks: readonly Uint8Array[]): string | undefined {
-    const { crypto, store } = this.#dependencies;
-    const channel = this.#dependencies.channel();
-    for (const bytes of blocks) {
-      const header = parseRawDataBlock(bytes)?.header;
-      if (header === undefined) return 'a block is not canonically encoded';
-      const { number } = header;
-      if (number >= store.height) {
-        const error = this.#appendNext(bytes, (block) => channel.append(block));
-        if (error !== undefined) return error;
-      } else if (store.conflictsWith({ number, headerHash: headerHash(crypto.sha256, header) })) {
-        return `this orderer has another block ${number}`;
-      }
-    }
-    return undefined;
-  }
-
   /** Call when an epoch begins. True if its block was announced: this orderer may vote in it. */
   onEpoch({ id, config }: Epoch): boolean {
     const { crypto, log } = this.#dependencies;
@@ -193,34 +173,6 @@ export class OperatorRestart {
     const height = config.block + 1;
     log({ level: 'warn', message: 'channel restarted by the administrators', height });
     return true;
-  }
-
-  /**
-   * Both rounds at once, for a block that an operator has put into the folder before the start.
-   * Resolves when it is durable, so that votes of the new epoch that are lost later are recognised as
-   * lost. False if the block is rejected.
-   */
-  async applyAtStart(bytes: Uint8Array): Promise<boolean> {
-    const { crypto, configs, store, log } = this.#dependencies;
-    const block = parseBlock(bytes);
-    const why =
-      block !== undefined && isOperatorRestart(crypto, configs.newest, block)
-        ? this.#appendNext(bytes, (next) => store.append(next))
-        : notARestart;
-    if (why !== undefined) {
-      log({ level: 'warn', message: 'restart block rejected', why });
-      return false;
-    }
-    const { height } = store;
-    log({ level: 'warn', message: 'channel restarted by the administrators', height });
-    await whenDurable(store);
-    return true;
-  }
-
-  #appendNext(bytes: Uint8Array, append: (block: NewBlock) => void): string | undefined {
-    const { crypto, configs, store } = this.#dependencies;
-    const run = verifyBlocks({ crypto, config: configs.newest }, store.height, [bytes]);
-    return appendRun(run, { crypto, configs }, store, append);
   }
 
   get hasVotingQuorum(): boolean {
