@@ -1,6 +1,7 @@
 /**
- * Pool of memory chunks for groups that wait to be written. Chunks are reused, because the first
- * access to a new page costs microseconds.
+ * Pool of memory chunks for groups that wait to be written. A direct write needs memory that is aligned to pages, which
+ * Node gives only as a WebAssembly memory (`base/io/direct-io.ts`). Each of those reserves gigabytes of address space
+ * until the garbage collector frees it. So a group cannot have one of its own, and chunks are reused.
  */
 import type { Folder } from '../../base/io/disk.ts';
 
@@ -29,7 +30,6 @@ export class Arena {
     return this.#free.pop()!;
   }
 
-  /** The chunks released last are acquired first: their pages are probably in the CPU cache. */
   release(chunks: readonly Chunk[]): void {
     for (const chunk of chunks) this.#free.push(chunk);
   }

@@ -30,6 +30,17 @@
  * - A valid batch that is *late* is attested, which offers it to the replicas that lack it. From then on the primary
  *   is blamed for it only while it is *acknowledged*: so many attest it that the primary can get it.
  *
+ * Two limits explain most conditions below:
+ *
+ * - The *window* W. The numbers of an origin's batches take effect in any order, but at most W above the highest one
+ *   that has. With W = 256 and batch 10 as the highest, batch 266 *can take effect next*. Batch 300 *can take effect*
+ *   only later, so it cannot become `ready` yet. A second batch with the number 10 never can, and is `obsolete`.
+ *   The journal keeps a batch until the end of the window of sequences that was open when it was written. One that is
+ *   needed for longer is written again at a checkpoint (`onCheckpoint`).
+ * - The *registers*. A replica attests a batch by writing its ID into a register at each peer, which the origin and the
+ *   number select (`attestations.ts`). A register holds one ID. If two batches need the same one, as number 7 of two
+ *   incarnations does, one waits until the other can no longer take effect (`#attest`).
+ *
  * Before `begin`, the state of a stored batch is `unsigned`. Only a batch of an earlier version stays in that
  * state (`earlier-versions.ts`).
  */

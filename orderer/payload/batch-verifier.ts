@@ -14,8 +14,8 @@ import type { PayloadDependencies, PayloadOptions } from './port.ts';
 import { VerificationSchedule } from './verification-schedule.ts';
 
 /**
- * `unknown`: the batch may be verified again later. `left-to-the-block`: so may this config, but a proposal with it
- * gets a vote even now. All replicas validate a config once more when it is decided, at the agreed time.
+ * `unknown`: the batch may be verified again later. `left-to-the-block`: a config is not valid here now, but a proposal
+ * with it gets a vote; `#validateConfig` gives the reason.
  */
 export type Verdict = 'valid' | 'invalid' | 'unknown' | 'left-to-the-block';
 
@@ -156,10 +156,16 @@ export class BatchVerifier {
   }
 
   /**
-   * The verdict on a config depends on this replica's clock and connections, so it never proves its origin faulty.
-   * In the fault model `hybrid`, the vote of a single correct replica can bind all later views, and the config
-   * may have been valid by the clock of that replica. So the others must be able to vote for it, too, unless
-   * their verdict is one that changes with time.
+   * The verdict on a config depends on this replica's clock and connections. So a rejection never proves the origin
+   * faulty, and normally this replica only withholds its vote, and validates the config again later.
+   *
+   * In the fault model `hybrid` that could stop the channel. Suppose that the request for a config expires just after
+   * one correct replica has voted for it. That single vote can bind all later views to the proposal, while the other
+   * replicas would reject it for ever. So they vote for it, too. That is safe, because all replicas validate a decided
+   * config once more at the agreed time, and make no block of an invalid one (`blocks/assembler.ts`).
+   *
+   * That second validation does not look for hazards, or for a restart that comes too soon. So for these two
+   * rejections, which can change with time, a replica withholds its vote in `hybrid`, too.
    */
   #validateConfig(batch: Batch, voters: readonly ReplicaId[]): Verdict {
     const { origin, digest } = batch.reference;

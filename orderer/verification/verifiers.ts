@@ -1,7 +1,7 @@
 /**
- * Selects who verifies a request. No request waits for the start of a thread: while none runs, the calling thread
- * verifies. So it does, too, while other threads of the process have all places (`verifier-places.ts`). A
- * thread is started only for a load that keeps the present verifiers busy.
+ * Selects the thread that verifies a request. A thread is started only for a load that keeps the present verifiers
+ * busy, and only while the process has fewer than its limit of them (`verifier-places.ts`). No request waits for that:
+ * as long as none of these threads runs, the calling thread verifies.
  */
 import { budget } from '../../base/limits/budget.ts';
 import { LocalVerifier } from './local-verifier.ts';
