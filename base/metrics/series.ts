@@ -1,7 +1,6 @@
 /**
- * Counters and histograms that are updated for each transaction. A series is found by one map for each
- * label, and an update changes only numbers, in 10 ns. prom-client's own classes build a key from the
- * labels in each update, which was measured at 600 ns, and gRPC makes five updates for a transaction.
+ * Counters and histograms. Unlike prom-client's own classes, they bound the number of series, take one value for many
+ * transactions at once, and keep a sample of the values for StatsD.
  */
 import type { Labels, MetricValue } from './metric.ts';
 
@@ -78,14 +77,11 @@ export class HistogramSeries {
   }
 }
 
-/** Has a child for each value of the next label, or the series if no label is left. */
-type LabelNode<Series> = { readonly children: Map<string, LabelNode<Series>>; series?: Series };
-
 export class SeriesTable<Series> {
   readonly all: Series[] = [];
   readonly #labelNames: readonly string[];
   readonly #create: (labels: Labels) => Series;
-  readonly #root: LabelNode<Series> = { children: new Map() };
+  readonly #byValues = new Map<string, Series>();
 
   constructor(labelNames: readonly string[], create: (labels: Labels) => Series) {
     this.#labelNames = labelNames;
@@ -95,22 +91,15 @@ export class SeriesTable<Series> {
 
   /** The series with these label values, in the order of the names. Callers may keep it. */
   with(...values: readonly string[]): Series {
-    let node: LabelNode<Series> | undefined = this.#root;
-    for (const value of values) node = node?.children.get(value);
-    return node?.series ?? this.#add(...values);
-  }
-
-  #add(...values: readonly string[]): Series {
+    const key = JSON.stringify(values);
+    const known = this.#byValues.get(key);
+    if (known !== undefined) return known;
     if (this.all.length >= seriesMax && values.some((value) => value !== 'other'))
       return this.with(...values.map(() => 'other'));
-    let node = this.#root;
-    for (const value of values) {
-      if (!node.children.has(value)) node.children.set(value, { children: new Map() });
-      node = node.children.get(value)!;
-    }
     const labels = this.#labelNames.map((name, index) => [name, values[index] ?? '']);
-    node.series = this.#create(Object.fromEntries(labels));
-    this.all.push(node.series);
-    return node.series;
+    const series = this.#create(Object.fromEntries(labels));
+    this.#byValues.set(key, series);
+    this.all.push(series);
+    return series;
   }
 }
