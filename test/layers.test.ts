@@ -208,7 +208,7 @@ const layers: Readonly<Record<string, Rule>> = {
     types: services,
   },
   'orderer/recovery/': { imports: [...formats, 'base/io/', 'node:'], types: services },
-  'orderer/journal/': { imports: ['node:zlib', 'ledger/bulk/', 'base/io/'] },
+  'orderer/journal/': { imports: ['node:assert', 'node:zlib', 'ledger/bulk/', 'base/io/'] },
   'orderer/evidence/': { imports: [...formats, 'base/io/'] },
   // It chooses the protocol of an epoch.
   'orderer/epoch/': {

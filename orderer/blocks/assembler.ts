@@ -4,6 +4,7 @@
  * that follow. All correct replicas assemble the same blocks. Next step: `certification.ts`.
  */
 
+import { strict as assert } from 'node:assert';
 import { allocateBytes } from '../../ledger/allocate-bytes.ts';
 import { headerDer } from '../../ledger/block.ts';
 import type { AssembledBlock } from '../../ledger/bulk/bulk.ts';
@@ -128,7 +129,9 @@ export class Assembler {
     const stale = effective.filter(({ digest }) => staleDigests.has(digest));
     const batches = effective
       .filter(({ digest }) => !staleDigests.has(digest))
-      .map(({ digest }) => port.getBatch(digest) as Batch);
+      .map(
+        ({ digest }) => port.getBatch(digest) ?? assert.fail('a batch that takes effect is stored'),
+      );
     const [first] = batches;
     if (first === undefined)
       return { decision, effective, stale, block: undefined, hasDuplicates: false };

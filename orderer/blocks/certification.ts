@@ -8,6 +8,7 @@
  * its own still lack signatures, and its block is not in the ledger yet. The certificate of its block
  * covers those blocks too, by the hash chain.
  */
+import { strict as assert } from 'node:assert';
 import { encodeBlockPrefix, encodeBlockSuffix } from '../../ledger/block.ts';
 import { certificateMetadata } from '../../ledger/certificate.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';
@@ -121,6 +122,8 @@ export class Certification {
   /** Adds the next sequence, after its block if it has one. `isAwaited`: a client waits for its certificate. */
   addSequence(sequence: Assembly, isAwaited: boolean): void {
     this.#hasNews = true;
+    const last = this.#unappended.at(-1)?.sequence.sequence ?? -1;
+    if (sequence.sequence <= last) assert.fail('sequences are added in order');
     this.#unappended.push({ sequence, isAwaited, isCertified: false });
   }
 

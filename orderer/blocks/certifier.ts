@@ -4,6 +4,7 @@
  * of its block or of one shortly before it is asked for, and only while the block lacks a quorum.
  */
 
+import { strict as assert } from 'node:assert';
 import { joinBytes } from '../../ledger/allocate-bytes.ts';
 import { type SignerName, signedBytes, signerHeader } from '../../ledger/certificate.ts';
 import { type PublicKey, verifyEach } from '../../ledger/crypto-interface.ts';
@@ -222,6 +223,7 @@ export class Certifier {
     signer: ReplicaId,
     added: BlockSignature,
   ) {
+    if (signers.includes(signer)) assert.fail('a replica counts once towards a certificate');
     signers.push(signer);
     signatures.push(added);
     this.#dependencies.signatureFile?.add(block.number, signers, signatures);
@@ -295,6 +297,7 @@ export class Certifier {
     if (uncertified === undefined) return undefined;
     if (!this.#isComplete(uncertified)) this.#verifyBlocks(0, blocksPerVerificationMax);
     if (!this.tryCertify(this.#nextNumber)) return undefined;
+    if (uncertified.block.number !== this.#nextNumber) assert.fail('blocks are taken in order');
     this.#uncertified.shift();
     this.#unverified.shift();
     this.#nextNumber++;

@@ -7,6 +7,7 @@
  * As a rule the event loop waits for the write, and the callbacks follow in the same call;
  * `base/io/urgent-writes.ts` gives the reasons and the exceptions.
  */
+import { strict as assert } from 'node:assert';
 import type { Arena } from './arena.ts';
 import { Group, groupSize, markers, recordHeaderBytes } from './group.ts';
 import type { Journal } from './journal.ts';
@@ -176,6 +177,7 @@ export class JournalWriter implements Journal {
   };
 
   #write(group: Group): void {
+    if (this.#writing !== undefined) assert.fail('one write runs at a time');
     this.#writing = group;
     this.#writeStartedAt = this.#options.clock();
     let pending: Promise<void> | undefined;

@@ -5,6 +5,7 @@
  * Each start reads the needed files to their ends. So that an orderer with many channels starts in
  * seconds, the files of a quiet channel can be small; they grow when they fill quickly.
  */
+import { strict as assert } from 'node:assert';
 import type { DiskFile } from '../../base/io/disk.ts';
 import type { Arena } from './arena.ts';
 import { Group, groupSize, type Marker, type Stamp } from './group.ts';
@@ -125,6 +126,7 @@ export class SegmentLog {
 
   #writeToActive(group: Group, size: number): Promise<void> | undefined {
     const active = this.#active;
+    if (active.end + size > active.bytes) assert.fail('a group fits into its segment');
     const trimmedCount = this.#trimmed.length;
     const pieces = group.seal({
       serial: active.serial,

@@ -45,6 +45,7 @@
  * state (`earlier-versions.ts`).
  */
 
+import { strict as assert } from 'node:assert';
 import { comesBefore } from '../consensus/references.ts';
 import type { Attestation, BatchId, Digest, Reference, ReplicaId } from '../consensus/types.ts';
 import type { Attestations } from './attestations.ts';
@@ -104,6 +105,7 @@ export class BatchLife {
 
   /** Begins the life of a batch that has just been stored with the signature of its origin. */
   begin(stored: StoredBatch): void {
+    if (stored.state !== 'unsigned') assert.fail('the life of a batch begins once');
     const { self, verify } = this.#options;
     const { reference, isConfig } = stored.batch;
     if (reference.origin === self || (verify === 'none' && !isConfig)) this.#enter(stored, 'valid');
@@ -137,7 +139,7 @@ export class BatchLife {
   /** Returns the stored batches that have become obsolete by this sequence. */
   onOrdered({ sequence, effective, obsolete: named }: OrderedSequence): Reference[] {
     for (const { digest } of effective) {
-      const stored = this.#store.get(digest)!;
+      const stored = this.#store.get(digest) ?? assert.fail('a batch that takes effect is stored');
       this.#enter(stored, 'ordered');
       this.#store.moveToOriginAccount(stored);
     }

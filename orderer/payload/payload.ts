@@ -6,6 +6,7 @@
  * origin would take a round trip before any replica can vote.
  */
 
+import { strict as assert } from 'node:assert';
 import { isSameReference } from '../consensus/references.ts';
 import type { Attestation, Digest, Reference, ReplicaId } from '../consensus/types.ts';
 import { ByteReader, ByteWriter } from '../encoding/bytes.ts';
@@ -92,6 +93,8 @@ export class PayloadStage {
 
   /** Signs an own batch, sends it to all orderers, and journals it. */
   publish(batch: Batch): void {
+    if (batch.reference.origin !== this.#options.self)
+      assert.fail('an orderer signs only its own batches');
     this.#beingSigned.push(batch);
     signBatch(this.#options, this.#dependencies, batch, () => {
       // It has become obsolete meanwhile.

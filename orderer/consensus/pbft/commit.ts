@@ -47,6 +47,7 @@ export function commit(
   // Others may report a decision of a later view, of which this replica knows nothing else.
   if ((slot.decided ?? digest) !== digest) return;
   if (withholdsCommit(state, slot, prepares)) return;
+  assert(view === state.requestedView, 'a replica does not commit in a view that it has left');
   assert(slot.accepted === digest, 'a replica commits only the proposal it accepted');
   recordPrepared(slot, view, digest);
   out.push({ kind: 'persist', record: { kind: 'prepared', view, sequence, digest } });

@@ -35,7 +35,8 @@ export function prepare(state: Replica, slot: Slot, out: Effect[]): Vote | undef
   if (slot.acceptedView !== view || digest === undefined) return undefined;
   const previous = board.prepares[config.self];
   if (previous?.sequence === sequence && previous.view === view) return previous;
-  const proposal = slot.proposals.get(digest) as Proposal;
+  const proposal = slot.proposals.get(digest);
+  assert(proposal !== undefined, 'a slot keeps the proposal that it has accepted');
   if (!isPayloadReady(state, slot, digest, proposal)) {
     state.blockedSequences.add(sequence);
     const batches = slot.missing.length;
@@ -48,6 +49,7 @@ export function prepare(state: Replica, slot: Slot, out: Effect[]): Vote | undef
     config.trace?.('no vote', { reason, view, sequence });
     return undefined;
   }
+  assert(view === state.requestedView, 'a replica does not vote in a view that it has left');
   state.lastVoted = Math.max(state.lastVoted, sequence);
   assert(previous?.sequence !== sequence || view > previous.view, 'the view of a vote only rises');
   recordPrePrepared(slot, view, digest, proposal);

@@ -1,5 +1,6 @@
 /** Access to the window: the messages (`Board`) and the state (`Slot`) of each sequence. */
 
+import { checkSlotIsUnused } from '../shared/invariants.ts';
 import { findSlot, isInWindow } from '../shared/state.ts';
 import type { Sequence, View } from '../types.ts';
 import type { Board, Replica, Slot } from './state.ts';
@@ -55,6 +56,7 @@ export function getOrCreateSlot(state: Replica, sequence: Sequence): Slot | unde
     decidedAt: 0,
     payloadBytes: 0,
   };
+  checkSlotIsUnused(state, sequence);
   state.slots[sequence % state.config.window] = slot;
   return slot;
 }

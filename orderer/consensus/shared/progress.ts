@@ -76,6 +76,7 @@ export function passTime(state: SharedState, tick: Tick): number {
 /** Call before the effect `decide` of the next sequence. */
 export function recordDecision(state: SharedState, slot: SharedSlot, proposal: Proposal): void {
   const { sequence } = slot;
+  assert(sequence === state.decided + 1, 'decisions are emitted in order, without gaps');
   assert(proposal.sequence === sequence, 'a decided proposal is for its own sequence');
   assert(state.transferTarget === 0, 'no decision is emitted during a state transfer');
   slot.decision = proposal;

@@ -1,6 +1,7 @@
 /** Holds the links of the window, by sequence and head (protocol.md §2). */
 
 import type { CounterVote } from '../../../counter/interface.ts';
+import { checkSlotIsUnused } from '../shared/invariants.ts';
 import { findSlot, isInWindow } from '../shared/state.ts';
 import type { Digest, Sequence } from '../types.ts';
 import type { Link } from './message.ts';
@@ -23,6 +24,7 @@ export function getOrCreateSlot(state: Replica, sequence: Sequence): Slot | unde
     report: undefined,
     decidedHead: undefined,
   };
+  checkSlotIsUnused(state, sequence);
   state.slots[sequence % state.config.window] = slot;
   return slot;
 }
