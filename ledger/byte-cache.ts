@@ -1,6 +1,9 @@
 /**
  * A bounded cache with byte strings as keys. A lookup creates no objects. When `entriesMax` entries
  * are new since the last time, those that were not used since then are dropped.
+ *
+ * A Fabric channel looks up the certificate of each envelope here. As the key of a `Map`, that would be a new string of
+ * about 800 bytes each time, which is about 5 % of the memory that `cluster/budget` allows a list to allocate.
  */
 import { equalBytes } from './protobuf.ts';
 
