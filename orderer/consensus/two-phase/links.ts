@@ -1,4 +1,9 @@
-/** Holds the links of the window, by sequence and head (protocol.md §2). */
+/**
+ * Holds the links of the window, by sequence and head (protocol.md §2).
+ *
+ * A replica keeps the first proposal of its view for each sequence, and only those other links that it has found
+ * missing. A new view removes undecided links, except those of its own chain and of the counter's last vote.
+ */
 
 import type { CounterVote } from '../../../counter/interface.ts';
 import { checkSlotIsUnused } from '../shared/invariants.ts';

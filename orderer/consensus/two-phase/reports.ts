@@ -1,6 +1,9 @@
 /**
  * Records the reports of all counters (protocol.md §3–§5). A report is a vote, a request for a view, and
  * the evidence that the view of its vote has begun.
+ *
+ * A signature is verified only if the report can change the state. Besides new votes in the window, each peer can
+ * cause 16 verifications in a tick, and none after an invalid one.
  */
 
 import type { CounterVote, Report } from '../../../counter/interface.ts';
