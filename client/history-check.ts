@@ -64,7 +64,11 @@ export async function checkHistory(
   const subject = { ...kept, ...signers, isTrusted: own !== undefined };
   if (identifyLog(configs)?.origin !== kept.origin) return rejectOtherLog(subject, configs);
   const isValid = subject.isTrusted || subject.validUnder !== undefined;
-  if (!isValid && !configs.some(({ isRestart }) => isRestart)) return rejectSigners(subject, false);
+  if (!isValid && !configs.some(({ isRestart }) => isRestart)) {
+    // Restored orderers may lack the config with those keys, before any restart shows that. They then give no checkpoint.
+    if (subject.hasStranger) await reader.readCheckpoint();
+    return rejectSigners(subject, false);
+  }
 
   const compared = await compareWithChain(reader, kept, configs.at(-1)!);
   if ('what' in compared) return rejectHistory(subject, compared, configs);

@@ -3,6 +3,7 @@ import t, { type Test } from 'tap';
 import { Client } from '../../client/client.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
+import { unavailable } from '../../proofs/log-reads.ts';
 import { formatProof, verifyProof } from '../../proofs/proof.ts';
 import { LogGroup, whenAvailable } from '../proofs/log-group.ts';
 import { serveLog } from '../proofs/served-log.ts';
@@ -132,4 +133,24 @@ t.test('isInChain: a follower finds the last block that a restore has kept', asy
     ...Array(4).fill(false),
   ]);
   await t.rejects(client.isInChain('3'), TypeError);
+});
+
+t.test('history: restored orderers that wait for their restart call no file forged', async (t) => {
+  const { checkpoint } = await keep(
+    backup
+      .fork()
+      .reconfigure(consentersOf(1, 2, 3, 5))
+      .extend(),
+  );
+  const { urls, orderers } = await serveLog(t, withSigners(backup));
+  const trust = { crypto, genesis: backup.genesis };
+  const client = new Client({ orderers: urls, retryMs: 0, silenceMs: 20_000, trust });
+  t.match(await client.verifySince(checkpoint), { reason: 'forged' });
+  for (const { main, log } of orderers)
+    main.transparencyLog = {
+      readCheckpoint: async () => unavailable('No quorum cosigns.'),
+      proveEntry: (place) => log.proveEntry(place),
+      readTile: (tile) => log.readTile(tile),
+    };
+  await t.rejects(client.verifySince(checkpoint), /No quorum cosigns/);
 });
