@@ -173,8 +173,12 @@ t.test('database: the lines in the README walk the chain, and find a wrong link'
     walk(),
     records.map(({ number, hash, count }) => `${number} ${hash} ${count}\n`).join(''),
   );
+  const documented = await readFile(
+    new URL('../../../../ledger/store/record-keys.ts', import.meta.url),
+    'utf8',
+  );
   for (const key of await readKeys(home))
-    if (!page.includes(`| \`${key.split('/')[0]}`)) t.fail(`${key} is not documented`);
+    if (!documented.includes(` *     ${key.split('/')[0]}`)) t.fail(`${key} is not documented`);
   const level = new Level<string, object>(database, { valueEncoding: 'json' });
   const key = 'block/0000000000000130';
   await level.put(key, { ...(await level.get(key)), previousHash: records[5]!.hash });
