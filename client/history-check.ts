@@ -96,7 +96,7 @@ async function compareWithChain(
 ): Promise<Difference | { readonly text: string; readonly size: number }> {
   const { kind, place } = earlier;
   const lacking = place && {
-    what: `the chain lacks the transaction of the proof, in block ${place.block} at index ${place.index}`,
+    what: `the transaction of the proof is no longer in block ${place.block} at index ${place.index}`,
     block: place.block,
   };
   const neededCount = reader.witnessCount(config);

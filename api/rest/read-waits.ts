@@ -118,7 +118,7 @@ export function atEndOfChain<Result extends HandlerResult>(result: Result): Resu
 }
 
 export function unconfirmedProblem({ height }: Pick<ChannelPort, 'height'>): Problem {
-  const detail = `This orderer has ${height} blocks, and cannot rule out that more are certified.`;
+  const detail = `This orderer has ${height} blocks, and cannot rule out that more are certified. Ask again when it has heard from a quorum of orderers.`;
   return problem('catching-up', detail);
 }
 

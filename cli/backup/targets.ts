@@ -243,7 +243,7 @@ export function selectChannels(
       const cause = kind === 'rest' ? '' : ', or all its channels were removed and joined anew';
       throw new Failure(
         'configuration',
-        `The backup has another chain than ${foreign.file}, so it belongs to another network${cause}. Nothing was changed.`,
+        `The backup has another chain than ${foreign.file}, so it belongs to another network${cause}. Nothing was changed. To restore it, stop that orderer and move its network's folder away, or name an empty folder with --home.`,
       );
     }
     for (const { channel, file } of others) renewed.set(channel, file);

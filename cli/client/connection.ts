@@ -26,6 +26,7 @@ import {
   findNetwork,
   genesisFile,
   isMemberHome,
+  lostNetworkAdvice,
   memberAdvice,
   type Network,
   networkFile,
@@ -71,7 +72,7 @@ export function networkUrls(): string[] {
   if (installed) return [ownApiUrl(installed)];
   throw new Failure(
     'configuration',
-    `There is no network in ${networkHome()}. Start one with \`npm start\`, or set VERBATIM_API to the URL of an orderer.`,
+    `There is no network in ${networkHome()}. Start one with \`npm start\`, or set VERBATIM_API to the URL of an orderer. ${lostNetworkAdvice}`,
   );
 }
 

@@ -192,7 +192,8 @@ function describeFiles({ files, replaced }: RestoreResult): string[] {
   ];
 }
 
-function nextSteps({ targets, networkHome }: RestorePlan, { withoutKeys }: Contents): string[] {
+function nextSteps(plan: RestorePlan, { withoutKeys }: Contents): string[] {
+  const { targets, networkHome, isLostNetwork } = plan;
   const { kind, home, dataFolder } = targets[0]!;
   const command = kind === 'fabric' ? 'verbatim fabric network' : 'verbatim network';
   const isOwnedByRoot = dirname(home) === unitHome && statSync(home).uid === 0;
@@ -208,11 +209,17 @@ function nextSteps({ targets, networkHome }: RestorePlan, { withoutKeys }: Conte
     ...(isOwnedByRoot
       ? [`Give the files to the service: \`chown -R verbatim: ${unitHome}\`.`]
       : []),
-    networkHome !== undefined
-      ? `Start the network with \`${command} up\`.`
-      : startAdvice({ kind, home }, dataFolder),
-    'A restored orderer fetches the later blocks from the others, and votes again after some seconds.',
-    `If too many were restored for that (more than the channel tolerates), nothing is ordered until ${restart}. It says first what that risks.`,
+    ...(isLostNetwork
+      ? [
+          `Run \`${command} restart\`, because no orderer knows what it has voted for since the backup. The command starts the orderers, and says first what it risks.`,
+        ]
+      : [
+          networkHome !== undefined
+            ? `Start the network with \`${command} up\`.`
+            : startAdvice({ kind, home }, dataFolder),
+          'If no more orderers were restored than the channel tolerates (one of four), they fetch the later blocks from the others, and vote again after some seconds.',
+          `If more were restored, nothing is ordered until ${restart}. It says first what that risks.`,
+        ]),
     `Gateways, applications and peers that have seen later blocks must go back, too: docs/backup.md says how.`,
   ];
   return ['What comes next:', ...steps.map((step, index) => `${index + 1}. ${step}`)];

@@ -216,7 +216,7 @@ const replace = changeCommand('replace')
       local: async (network) => {
         requireMember(network, id);
         await replaceOrderer(network, id);
-        return `Orderer ${id} was replaced. The folder of the old one has the ending .old now.`;
+        return `Orderer ${id} was replaced. If the old one had a folder, that has the ending .old now.`;
       },
       other: (config) => replaceConsenter(config, id, readConsenter(address, flags)),
     }),

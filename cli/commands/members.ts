@@ -177,7 +177,10 @@ const restart = changeCommand('restart')
   )
   .addOption(countersOption())
   .addOption(acceptLossOption())
-  .option('--dry-run', 'only say after which block it would continue, and what that risks')
+  .option(
+    '--dry-run',
+    'start the orderers, and only say after which block it would continue, and what that risks',
+  )
   .addHelpText(
     'after',
     exampleHelp('verbatim network restart', 'verbatim network restart --replace 3 4'),

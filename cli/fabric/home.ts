@@ -8,7 +8,14 @@ import type { FabricConfig } from '../../ledger/fabric/config.ts';
 import type { FabricConsenter } from '../../ledger/fabric/values.ts';
 import { formatAddress, withoutBrackets } from '../machine/addresses.ts';
 import { type NetworkBase, readNetworkFile } from '../machine/network-file.ts';
-import { type Access, apiHost, apiPort, networkHome, type Provider } from '../network/home.ts';
+import {
+  type Access,
+  apiHost,
+  apiPort,
+  lostNetworkAdvice,
+  networkHome,
+  type Provider,
+} from '../network/home.ts';
 import { Failure } from '../terminal/failure.ts';
 import type { ChannelOptions } from './config-block.ts';
 import {
@@ -117,7 +124,7 @@ export function openFabricNetwork(home: string): FabricNetwork {
   if (network) return network;
   throw new Failure(
     'configuration',
-    `There is no network of Fabric orderers in ${home}. Create one with \`verbatim fabric network\`.`,
+    `There is no network of Fabric orderers in ${home}. Create one with \`verbatim fabric network\`. ${lostNetworkAdvice}`,
   );
 }
 

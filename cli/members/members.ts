@@ -31,7 +31,13 @@ import {
   type JoiningOrderer,
   type TypedOptions,
 } from './joining-folder.ts';
-import { admitOrderer, changeEntry, describeSetAside, keepOldFolder } from './procedure.ts';
+import {
+  admitOrderer,
+  changeEntry,
+  describeReplaced,
+  describeSetAside,
+  keepOldFolder,
+} from './procedure.ts';
 import { requireInstalled } from './remote-join.ts';
 import { layoutOf, placeOf, step } from './remote-steps.ts';
 
@@ -112,9 +118,8 @@ export async function joinOrderer(
     console.error(`An earlier command had created orderer ${id}, so no further one was created.`);
   endJoining(admitted);
   if (local && command === 'add') return `Orderer ${id} was added.`;
-  if (local)
-    return `Orderer ${id} was replaced. The folder of the old one was renamed to orderer${id}.old.`;
   const { folder } = admitted;
+  if (local) return describeReplaced(id, folder);
   // The orderer may run in this very folder.
   const isCopied = existsSync(ordererKeyFile(folder)) && findLedgerProcess(folder) === undefined;
   const note = isCopied

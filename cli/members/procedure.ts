@@ -140,3 +140,10 @@ export function keepOldFolder(folder: string): void {
   }
   renameSync(folder, oldFolder);
 }
+
+/** The result of a replacement in a local network. An orderer that had lost its folder leaves no old one. */
+export function describeReplaced(id: number, folder: string): string {
+  const oldFolder = `${folder}.old`;
+  const kept = existsSync(oldFolder) ? ` An earlier folder of it is kept as ${oldFolder}.` : '';
+  return `Orderer ${id} was replaced.${kept}`;
+}

@@ -15,6 +15,10 @@ import { operationsPortOffset } from '../machine/ports.ts';
 import { describeInstalled, unitHome } from '../machine/unit.ts';
 import { Failure } from '../terminal/failure.ts';
 
+/** A new network in the place of a lost one would refuse its backup. */
+export const lostNetworkAdvice =
+  'If its folder was lost, create no new one, and run `verbatim restore <backup>`.';
+
 /** The content of `network.json`. */
 export type Network = NetworkBase & {
   /** With `hosts`: `host:port` of the API of orderers that were added or moved, by id. */
@@ -230,6 +234,6 @@ export function openNetwork(home: string): Network {
     );
   throw new Failure(
     'configuration',
-    `There is no network in ${home}. ${describeInstalled(home) ?? 'Create one with `verbatim network init`.'}`,
+    `There is no network in ${home}. ${describeInstalled(home) ?? `Create one with \`verbatim network init\`. ${lostNetworkAdvice}`}`,
   );
 }

@@ -20,7 +20,7 @@ export type LocalCopies = {
 
 /** These hold for every restart, because later blocks may exist on other machines. */
 export const generalRisks = [
-  'Later blocks that were ordered before the loss are abandoned. Their transactions are lost, their receipts no longer match the chain, and new blocks get their numbers.',
+  'If later blocks were ordered that none of these orderers still has, as after a restore of all of them, those blocks are abandoned. Their transactions are lost, their receipts no longer match the chain, and new blocks get their numbers.',
   'Changes of the config in such blocks are undone: keys that they removed are valid again.',
 ];
 

@@ -212,7 +212,7 @@ export class Supervisor {
     if (existsSync(this.folder(id))) return undefined;
     return new Failure(
       'configuration',
-      `The folder of orderer ${id} is missing. Replace the orderer with \`${this.network.replaceCommand} ${id}\`.`,
+      `The folder of orderer ${id} is missing. Restore it from a backup, or, while the others order, replace the orderer with \`${this.network.replaceCommand} ${id}\`.`,
     );
   }
 

@@ -56,7 +56,7 @@ t.test('start: reports an orderer without a folder, and starts the others', asyn
   rmSync(ordererHome(network.home, 3), { recursive: true });
   await t.rejects(supervise(network).launch(network.orderers, launchOptions), {
     message:
-      'The folder of orderer 3 is missing. Replace the orderer with `verbatim network replace 3`.',
+      'The folder of orderer 3 is missing. Restore it from a backup, or, while the others order, replace the orderer with `verbatim network replace 3`.',
   });
   t.strictSame(running(network), [1, 2, 4]);
 });
