@@ -3,9 +3,10 @@
  * caller verifies the blocks.
  */
 
-import { type Call, status as codes, type ServiceError } from '@grpc/grpc-js';
+import { createHash, X509Certificate } from 'node:crypto';
+import { type Call, type Client, status as codes, type ServiceError } from '@grpc/grpc-js';
 import { headerTypes } from '../../ledger/envelope.ts';
-import { concat, FieldReader, getBytes, getUint, uintField } from '../../ledger/protobuf.ts';
+import { concat, empty, FieldReader, getBytes, getUint, uintField } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import type { BlockHeader } from '../../ledger/types.ts';
 import type { RemoteChain } from '../../orderer/reconfiguration/chain-follower.ts';
@@ -13,10 +14,10 @@ import { randomNonce } from '../../orderer/runtime/nonces.ts';
 import { cannotSign, type Purpose, withSignatures } from '../../orderer/signing/orderer-signer.ts';
 import type { OrdererIdentity } from '../settings/local-msp.ts';
 import type { ClientTls } from '../settings/tls-files.ts';
+import { connectToOrderer } from './orderer-connection.ts';
 import { signEnvelope } from './own-envelope.ts';
 import { restoreCertificate } from './peer-signature.ts';
 import { encodeSeekRange, type SeekBound } from './seek-info.ts';
-import { type SharedConnection, shareConnection } from './shared-connection.ts';
 
 export type DeliverClientOptions = {
   /** Host and port, as in the endpoints of the channel config. */
@@ -206,4 +207,47 @@ export class DeliverClient implements RemoteChain {
       call.write(request);
     });
   }
+}
+
+type SharedConnection = {
+  readonly client: Client;
+  /** Of the own TLS certificate, to which requests are bound. Empty without TLS. */
+  readonly certificateHash: Uint8Array;
+  /** Call it after a failure. Later users then connect anew, and do not inherit gRPC's pause before a retry. */
+  retire(): void;
+  /** Each user calls it once. The last one closes the connection. */
+  release(): void;
+};
+
+/** By address and TLS settings, so that channels which trust other authorities share nothing. */
+const offered = new Map<string, { readonly connection: SharedConnection; users: number }>();
+
+/**
+ * Lets the channels of a thread share one connection to each other orderer. At its start every channel asks all
+ * others for their heights, and a TLS handshake costs far more than such a request.
+ */
+function shareConnection(address: string, tls: ClientTls | undefined): SharedConnection {
+  const key = JSON.stringify([address, tls]);
+  const known = offered.get(key);
+  if (known !== undefined) {
+    known.users++;
+    return known.connection;
+  }
+  const connection: SharedConnection = {
+    certificateHash: tls
+      ? createHash('sha256').update(new X509Certificate(tls.certificate).raw).digest()
+      : empty,
+    client: connectToOrderer(address, tls),
+    retire() {
+      if (offered.get(key) === entry) offered.delete(key);
+    },
+    release() {
+      if (--entry.users > 0) return;
+      connection.retire();
+      connection.client.close();
+    },
+  };
+  const entry = { connection, users: 1 };
+  offered.set(key, entry);
+  return connection;
 }

@@ -1,4 +1,6 @@
 /** Collects the envelopes of one turn for the thread of a channel, and waits for their results. */
+
+import { writeVarint } from '../../ledger/protobuf.ts';
 import { queuedBytesMax } from '../../orderer/host/channels/channel-memory.ts';
 import {
   allocateList,
@@ -6,7 +8,6 @@ import {
   releaseBuffer,
 } from '../../orderer/host/channels/list-buffers.ts';
 import type { OnOrderResult, OrderResult } from './channel.ts';
-import { EnvelopeList } from './envelope-list.ts';
 import { unknownOutcomeText } from './order-result.ts';
 
 /** Envelopes that travel to the thread in one message. */
@@ -102,5 +103,39 @@ export class PendingOrders {
       if (result.kind === 'unavailable') this.failures++;
       onResult(result);
     });
+  }
+}
+
+const lengthBytesMax = 8;
+/** The buffer is used again unless a list made it larger than this. */
+const keptBytesMax = 1 << 20;
+
+/**
+ * Collects envelopes as a list, each preceded by its length, for the thread of a channel. They are
+ * copied into one buffer: a buffer for each would cost more in garbage collection than the copy.
+ */
+export class EnvelopeList {
+  #buffer = new Uint8Array(0);
+  #length = 0;
+
+  add(envelope: Uint8Array): void {
+    const needed = this.#length + lengthBytesMax + envelope.length;
+    if (needed > this.#buffer.length) {
+      const larger = new Uint8Array(2 * needed);
+      larger.set(this.#buffer.subarray(0, this.#length));
+      this.#buffer = larger;
+    }
+    this.#length = writeVarint(this.#buffer, this.#length, envelope.length);
+    this.#buffer.set(envelope, this.#length);
+    this.#length += envelope.length;
+  }
+
+  /** Returns the list in a buffer of its own, and begins the next one. */
+  take(allocate = (bytes: number): Uint8Array => new Uint8Array(bytes)): Uint8Array {
+    const list = allocate(this.#length);
+    list.set(this.#buffer.subarray(0, this.#length));
+    this.#length = 0;
+    if (this.#buffer.length > keptBytesMax) this.#buffer = new Uint8Array(0);
+    return list;
   }
 }

@@ -1,16 +1,14 @@
 /** The service orderer.AtomicBroadcast, with what its calls share. */
 import type { Socket } from 'node:net';
 import { type PeerCertificate, TLSSocket } from 'node:tls';
-
 import { BlockFeeds } from './block-feeds.ts';
 import { BroadcastCall, type LimitRate } from './broadcast.ts';
-import { createBroadcastMetrics } from './broadcast-metrics.ts';
 import { type DeliverDependencies, serveDeliver } from './deliver.ts';
-import { createDeliverMetrics } from './deliver-metrics.ts';
 import type { Call, CallHandler } from './http2/call.ts';
 import type { GrpcLimits, GrpcServerOptions } from './options.ts';
 import { RateLimiter } from './rate-limiter.ts';
 import { RecentEnvelopes } from './recent-envelopes.ts';
+import { createBroadcastMetrics, createDeliverMetrics } from './service-metrics.ts';
 import type { SubmissionDependencies } from './submission.ts';
 import { UnreadBlocks } from './unread-blocks.ts';
 

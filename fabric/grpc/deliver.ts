@@ -4,9 +4,12 @@
  */
 
 import { createHash } from 'node:crypto';
+import { accessPolicy, type FabricConfig } from '../../ledger/fabric/config.ts';
+import type { SignedData } from '../../ledger/fabric/msp/msp.ts';
 import { equalBytes, getUint } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
 import { isLeaderless, isServed } from '../channels/channel.ts';
+import { expirationMs } from '../channels/envelope-filters.ts';
 import {
   type Envelope,
   type EnvelopeHeaders,
@@ -17,11 +20,10 @@ import { readSeekInfo, resolveRange, type SeekInfo } from '../channels/seek-info
 import type { BlockFeed, BlockResponse } from './block-feed.ts';
 import type { BlockFeeds } from './block-feeds.ts';
 import { DeliverCall, requestBytesMax } from './deliver-call.ts';
-import type { DeliverMetrics } from './deliver-metrics.ts';
 import type { Call, CallHandler } from './http2/call.ts';
 import type { ServiceOptions } from './options.ts';
-import { createReaderCheck } from './reader-access.ts';
 import { encodeDeliverStatus, malformedMessage, type Status } from './responses.ts';
+import type { DeliverMetrics } from './service-metrics.ts';
 import { signerDetails } from './signer-details.ts';
 import type { UnreadBlocks } from './unread-blocks.ts';
 
@@ -182,4 +184,26 @@ async function findDeniableHeight(
 function isUnavailable({ channel, isClosed }: BlockFeed, { isBestEffort }: SeekInfo): boolean {
   const hasFailed = channel.status === 'failed' || channel.status === 'inactive';
   return isClosed || !isServed(channel) || (!isBestEffort && (hasFailed || isLeaderless(channel)));
+}
+
+/**
+ * Decides whether the client of a Deliver request may read a channel, while the request lasts.
+ * The check returns undefined if the client may read the next block, else the reason.
+ */
+function createReaderCheck(
+  firstConfig: FabricConfig,
+  request: SignedData,
+  hasExpirationChecks: boolean,
+): (config: FabricConfig, nowMs: number) => string | undefined {
+  const expiresAtMs = hasExpirationChecks ? expirationMs(firstConfig, request.identity) : Infinity;
+  /** Of the config under which the policy was evaluated last. */
+  let sequence = -1;
+  return (config, nowMs) => {
+    if (nowMs > expiresAtMs) return 'deliver client identity expired';
+    if (config.sequence === sequence) return undefined;
+    const policy = accessPolicy(config, 'Readers');
+    const reason = config.evaluate(policy, [request]);
+    if (reason === undefined) sequence = config.sequence;
+    return reason;
+  };
 }

@@ -35,11 +35,11 @@ import {
   noSuchChannel,
   toSubmissionResult,
 } from '../channels/order-result.ts';
-import type { BroadcastMetrics } from './broadcast-metrics.ts';
 import type { CallPort } from './http2/call.ts';
 import type { ServiceOptions } from './options.ts';
 import type { RecentEnvelopes } from './recent-envelopes.ts';
 import { malformedMessage } from './responses.ts';
+import type { BroadcastMetrics } from './service-metrics.ts';
 import { type SignerDetails, signerDetails } from './signer-details.ts';
 
 export type SubmissionDependencies = ServiceOptions & {

@@ -1,10 +1,10 @@
 /** The settings of the executable `orderer`: `orderer.yaml` with the keys of Hyperledger Fabric. */
 import { join } from 'node:path';
 import type { HostSettings } from '../../orderer/settings/host-settings.ts';
+import type { TokenSettings } from '../hsm/sessions.ts';
 import { type Address, type Environment, findSettingsFile, SettingsFile } from './settings-file.ts';
 import { readStatsd } from './statsd-settings.ts';
 import { readCluster, readTls } from './tls-settings.ts';
-import { readToken } from './token-settings.ts';
 import { readHost, readRest } from './verbatim-settings.ts';
 
 export type OrdererSettings = Readonly<ReturnType<typeof readOrdererSettings>>;
@@ -153,4 +153,30 @@ function findWarnings(file: SettingsFile): string[] {
         ]),
     ...file.unknownKeys().map((key) => `${key} is unknown and has no effect`),
   ];
+}
+
+const tokenSection = 'General.BCCSP.PKCS11';
+
+/**
+ * Reads `General.BCCSP`, which says whether the key of the orderer's identity is in an HSM. Undefined if it is a file.
+ * `Hash`, `Security`, `SoftwareVerify` and `Immutable` are not read: in Fabric they concern new keys and
+ * verification, and this orderer uses the HSM for neither.
+ */
+function readToken(file: SettingsFile): TokenSettings | undefined {
+  const provider = file.text('General.BCCSP.Default', 'SW');
+  if (provider === 'SW') return undefined;
+  if (provider !== 'PKCS11')
+    throw file.error(`General.BCCSP.Default must be SW or PKCS11, not "${provider}"`);
+  const required = (name: string, value = file.text(`${tokenSection}.${name}`)): string => {
+    if (value !== '') return value;
+    throw file.error(`${tokenSection}.${name} must be set if General.BCCSP.Default is PKCS11`);
+  };
+  const keyIds = file.records(`${tokenSection}.KeyIds`, ['SKI', 'ID']);
+  return {
+    library: required('Library'),
+    label: required('Label'),
+    pin: required('Pin', file.secret(`${tokenSection}.Pin`)),
+    keyIds: new Map(keyIds.map(({ SKI, ID }) => [SKI.toLowerCase(), ID])),
+    altId: file.text(`${tokenSection}.AltID`),
+  };
 }

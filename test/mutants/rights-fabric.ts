@@ -69,7 +69,7 @@ export const fabricRights: readonly Mutant[] = [
   {
     id: 'M137',
     bug: 'Deliver: serves a client that is not a reader',
-    file: 'fabric/grpc/reader-access',
+    file: 'fabric/grpc/deliver',
     was: 'config.evaluate(policy, [request])',
     becomes: 'undefined',
     tests: ['fabric/grpc/deliver'],
@@ -77,7 +77,7 @@ export const fabricRights: readonly Mutant[] = [
   {
     id: 'M138',
     bug: 'Deliver: does not evaluate the policy again under a new config',
-    file: 'fabric/grpc/reader-access',
+    file: 'fabric/grpc/deliver',
     was: 'config.sequence === sequence',
     becomes: 'sequence >= 0',
     tests: ['fabric/grpc/deliver'],
@@ -85,7 +85,7 @@ export const fabricRights: readonly Mutant[] = [
   {
     id: 'M139',
     bug: 'Deliver: serves a client whose certificate has expired',
-    file: 'fabric/grpc/reader-access',
+    file: 'fabric/grpc/deliver',
     was: 'nowMs > expiresAtMs',
     becomes: 'false',
     tests: ['fabric/grpc/deliver'],

@@ -1,11 +1,11 @@
 /** The streams of one connection (RFC 9113, section 5): opens calls, and passes their frames to them. */
-import { Call, type CallLimits, type CallPort, type Method } from './call.ts';
+import { Call, type CallHandler, type CallLimits, type CallPort, type Method } from './call.ts';
 import type { CallLimit } from './call-limit.ts';
 import { protocolFault } from './frame-rules.ts';
 import { type FrameWriter, windowBytesMax } from './frame-writer.ts';
 import { encodeNumber, errorCodes, type Fault, frameTypes } from './frames.ts';
+import type { GrpcStatus } from './grpc-status.ts';
 import type { Request } from './header-reader.ts';
-import { refusedMethod } from './refused-method.ts';
 import { checkRequest, isRequest } from './request-rules.ts';
 
 export type StreamDependencies = {
@@ -175,4 +175,40 @@ export class Streams {
     this.reset(stream, code);
     return this.#port.addOverhead(1);
   }
+}
+
+/** Characters of an unknown path that the response repeats. */
+const pathLengthMax = 256;
+
+const ignoreMessages: CallHandler = { onMessage() {}, onHalfClose() {} };
+
+/**
+ * Answers calls of methods that do not exist.
+ * `path`: undefined if the headers of the request are too large. `methods`: the paths that exist.
+ */
+function refusedMethod(path: string | undefined, methods: Iterable<string>): Method {
+  const status: GrpcStatus =
+    path === undefined
+      ? { code: 'ResourceExhausted', details: 'the headers are too large' }
+      : {
+          code: 'Unimplemented',
+          details: explainUnknownPath(path.slice(0, pathLengthMax), [...methods]),
+        };
+  return {
+    serve(call: Call): CallHandler {
+      call.end(status);
+      return ignoreMessages;
+    },
+    onStart: () => () => {},
+    onReceived() {},
+    onSent() {},
+  };
+}
+
+function explainUnknownPath(path: string, methods: readonly string[]): string {
+  const slash = path.lastIndexOf('/');
+  const [service, method] = [path.slice(1, slash), path.slice(slash + 1)];
+  if (!path.startsWith('/') || slash < 2) return `malformed method name: "${path}"`;
+  const isKnown = methods.some((known) => known.startsWith(`/${service}/`));
+  return isKnown ? `unknown method ${method} for service ${service}` : `unknown service ${service}`;
 }

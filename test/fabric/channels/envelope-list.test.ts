@@ -1,5 +1,5 @@
 import t from 'tap';
-import { EnvelopeList } from '../../../fabric/channels/envelope-list.ts';
+import { EnvelopeList } from '../../../fabric/channels/pending-orders.ts';
 import { encodeList } from '../../../ledger/envelope.ts';
 
 t.test('envelope list: has the bytes of an encoded list, whatever was added before', async (t) => {

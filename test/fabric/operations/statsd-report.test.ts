@@ -1,6 +1,6 @@
 import t from 'tap';
 import { gauge } from '../../../base/metrics/metric.ts';
-import { StatsdReporter } from '../../../fabric/operations/statsd-report.ts';
+import { StatsdReporter } from '../../../fabric/operations/statsd.ts';
 import { MetricRegistry } from '../../../orderer/host/operations/metric-registry.ts';
 
 t.test('statsd report: lines have the names and formats of Fabric’s orderers', async (t) => {
