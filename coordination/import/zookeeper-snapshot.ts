@@ -6,11 +6,11 @@
  *     seal: Adler-32 of all bytes before it long · "/"
  */
 import { gunzipSync } from 'node:zlib';
+import { uncompressBlock } from '../../base/io/snappy-block.ts';
 import { openAclBlob } from '../state/acl.ts';
 import { newNode } from '../state/tree.ts';
 import { JuteReader } from '../wire/jute.ts';
 import { adler32, digestVersion } from './checksums.ts';
-import { isSnappy, uncompressSnappy } from './snappy.ts';
 import {
   missingAcl,
   readOwner,
@@ -103,4 +103,30 @@ function uncompress(file: Buffer): Buffer | string {
   } catch {
     return `${damaged}, or expands to more than 2 GiB`;
   }
+}
+
+const snappyMagic = Buffer.from('\x82SNAPPY\0', 'latin1');
+const snappyHeaderBytes = 16;
+
+export const isSnappy = (bytes: Buffer): boolean =>
+  bytes.subarray(0, snappyMagic.length).equals(snappyMagic);
+
+/**
+ * Reads the stream format of the library snappy-java, in which ZooKeeper may write its snapshots. Throws an Error
+ * if the stream is damaged, or expands to more than `bytesMax`.
+ *
+ *     stream  0x82 "SNAPPY" 0 · version int · lowest version that reads it int · blocks after their lengths
+ */
+export function uncompressSnappy(stream: Buffer, bytesMax: number): Buffer {
+  const blocks: Buffer[] = [];
+  let room = bytesMax;
+  for (let at = snappyHeaderBytes; at < stream.length; ) {
+    const end = at + 4 + stream.readUInt32BE(at);
+    if (end > stream.length) throw new Error('a block of Snappy is incomplete');
+    const block = uncompressBlock(stream.subarray(at + 4, end), room);
+    blocks.push(block);
+    room -= block.length;
+    at = end;
+  }
+  return Buffer.concat(blocks);
 }

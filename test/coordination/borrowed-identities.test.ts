@@ -3,7 +3,7 @@ import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import t from 'tap';
 import { findZooKeeper, startZooKeeper } from '../../bench/coordination/zookeeper.ts';
-import { logIn } from '../../coordination/client/sasl-login.ts';
+import { logIn } from '../../coordination/client/link.ts';
 import { isInIpv6Range, parseIpv6Range } from '../../coordination/state/ipv6.ts';
 import { JuteReader } from '../../coordination/wire/jute.ts';
 import {

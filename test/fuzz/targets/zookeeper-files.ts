@@ -1,9 +1,12 @@
 /** The files of a ZooKeeper that is imported: snapshots, also in Snappy, and transaction logs. */
 import { strict as assert } from 'node:assert';
 import { Replay } from '../../../coordination/import/replay.ts';
-import { isSnappy, uncompressSnappy } from '../../../coordination/import/snappy.ts';
 import { SourceTree } from '../../../coordination/import/source-tree.ts';
-import { parseSnapshot } from '../../../coordination/import/zookeeper-snapshot.ts';
+import {
+  isSnappy,
+  parseSnapshot,
+  uncompressSnappy,
+} from '../../../coordination/import/zookeeper-snapshot.ts';
 import { parseTransaction } from '../../../coordination/import/zookeeper-transactions.ts';
 import { opcodes, openAcl } from '../../../coordination/wire/protocol.ts';
 import { request } from '../../coordination/comparison/request.ts';
