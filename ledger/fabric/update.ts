@@ -17,6 +17,7 @@ import { concat, messageField } from '../protobuf.ts';
 import { proto } from '../protobuf-fields.ts';
 import { applyUpdate } from './authorise.ts';
 import { checkBftConfig, checkBftOperation } from './bft.ts';
+import { hasConsenterIds, hasOrganizationEndpoints } from './capabilities.ts';
 import { accessPolicy, FabricConfig } from './config.ts';
 import { encodeConfig, equalConfigs, parseConfig } from './config-tree.ts';
 import { encodeCountersInForce } from './counters-in-force.ts';
@@ -24,9 +25,9 @@ import { openConfigUpdate, openEnvelope, parseConfigEnvelope } from './envelopes
 import { faultModelPolicyName, findFaultModelPolicy } from './fault-model-policy.ts';
 import { checkMaintenance } from './maintenance.ts';
 import { ConfigError, inContext, Message } from './message.ts';
+import type { Msp } from './msp/msp.ts';
 import { checkRaftConfig, checkRaftIdentities } from './raft-rules.ts';
 import { checkSwitchesKept } from './switch-policies.ts';
-import { checkTransition } from './transition.ts';
 
 export type UpdateFailure = {
   readonly kind: 'rejected';
@@ -196,5 +197,46 @@ export function validateWrappedConfig(
     return update;
   } catch (error) {
     return rejection(status, error);
+  }
+}
+
+/**
+ * Checks the parts of a channel config that must not change from one config to the next.
+ * Throws in Fabric's words if `next` cannot follow `current`.
+ */
+function checkTransition(current: FabricConfig, next: FabricConfig): void {
+  const [before, after] = [current.values, next.values];
+  const [oldType, newType] = [current.consensus.type, next.consensus.type];
+  // The same capabilities allow both changes.
+  if (!hasOrganizationEndpoints(before.capabilities) && oldType !== newType) {
+    throw new ConfigError(`attempted to change consensus type from ${oldType} to ${newType}`);
+  }
+  if (!hasConsenterIds(before.capabilities) && hasConsenterIds(after.capabilities)) {
+    for (const [name, { endpoints }] of after.orderer.organizations) {
+      if (endpoints.length > 0) continue;
+      const error = 'illegal orderer config update detected';
+      throw new ConfigError(`${error}: endpoints of org ${name} are missing`);
+    }
+  }
+  const mspsOf = (organizations: typeof before.orderer.organizations) =>
+    new Map([...organizations].map(([name, { msp }]) => [name, msp]));
+  const orderers = [before, after].map(({ orderer }) => mspsOf(orderer.organizations));
+  checkMspIds('orderer', orderers[0], orderers[1]);
+  if (before.applications !== undefined && after.applications === undefined) {
+    throw new ConfigError('current config has application section, but new config does not');
+  }
+  checkMspIds('application', before.applications, after.applications);
+  if (!before.hasConsortiums && after.hasConsortiums) {
+    throw new ConfigError('current config has no consortiums section, but new config does');
+  }
+}
+
+type Msps = ReadonlyMap<string, Msp> | undefined;
+
+function checkMspIds(kind: string, before: Msps, after: Msps): void {
+  for (const [name, { id }] of before ?? []) {
+    const newId = after?.get(name)?.id ?? id;
+    if (newId === id) continue;
+    throw new ConfigError(`${kind} org ${name} attempted to change MSP ID from ${id} to ${newId}`);
   }
 }

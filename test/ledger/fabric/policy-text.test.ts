@@ -1,5 +1,5 @@
 import t from 'tap';
-import { formatPolicy } from '../../../ledger/fabric/policy-text.ts';
+import { formatPolicy } from '../../../ledger/fabric/bft.ts';
 import { toUtf8 } from '../../../ledger/protobuf.ts';
 
 t.test('policy text: policies are printed as Go prints them', async (t) => {
