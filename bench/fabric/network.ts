@@ -1,4 +1,6 @@
 /** The Fabric network of a benchmark, with our orderers or those of another executable `orderer`. */
+
+import { randomBytes } from 'node:crypto';
 import { appendFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { prepareCounter } from '../../cli/fabric/counters.ts';
@@ -20,13 +22,18 @@ import { idsUpTo } from '../../cli/machine/orderer-ids.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { Supervisor } from '../../cli/supervisor/supervisor.ts';
 import { defaultSocketOf } from '../../counter/process/folder.ts';
+import { encodeFirstBlock } from '../../ledger/config/genesis.ts';
+import type { CounterEntry } from '../../ledger/counters.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { type FabricConfig, fabricConfigOfBlock } from '../../ledger/fabric/config.ts';
+import { encodeConfig } from '../../ledger/fabric/config-tree.ts';
+import { metaPolicy } from '../../ledger/fabric/encode-policy.ts';
+import { faultModelPolicy, faultModelPolicyName } from '../../ledger/fabric/fault-model-policy.ts';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
+import { encodeMessage } from '../../ledger/protobuf-messages.ts';
 import type { ChannelHost } from '../harness/idle.ts';
 import { environmentWithout, requirePid } from '../harness/servers.ts';
 import type { TemporaryHome } from '../harness/temporary-home.ts';
-import { createFirstBlock } from './first-block.ts';
 
 /** A peer has the three ports from this much above the base port on, and its chaincode the next one. */
 const peerPortOffset = 400;
@@ -149,4 +156,34 @@ export async function hostOrderers(
       return supervisors.at(-1)!.waitUntilReady();
     },
   };
+}
+
+/**
+ * The config block with which the orderers of a benchmark join a channel.
+ * `config` for this channel, with these counters in the fault model `hybrid`. A channel of type etcdraft
+ * gets the policy that `configtxgen` writes: Fabric's Raft orderers sign each block alone.
+ */
+function createFirstBlock(
+  { channelGroup, consensus }: FabricConfig,
+  channel: string,
+  counters: readonly CounterEntry[],
+  raftBatchTimeout?: string,
+): Uint8Array {
+  const orderer = channelGroup.groups.get('Orderer')!;
+  const [values, policies] = [new Map(orderer.values), new Map(orderer.policies)];
+  const element = { version: 0, modPolicy: 'Admins' };
+  if (consensus.type === 'etcdraft') {
+    policies.set('BlockValidation', { ...element, policy: metaPolicy('ANY', 'Writers') });
+  }
+  if (consensus.type === 'etcdraft' && raftBatchTimeout !== undefined) {
+    const value = encodeMessage('BatchTimeout', { timeout: raftBatchTimeout });
+    values.set('BatchTimeout', { ...element, value });
+  }
+  if (counters.length > 0) {
+    const policy = faultModelPolicy({ name: 'hybrid', counters });
+    policies.set(faultModelPolicyName, { ...element, policy });
+  }
+  const groups = new Map(channelGroup.groups).set('Orderer', { ...orderer, values, policies });
+  const config = encodeConfig({ sequence: 0, channelGroup: { ...channelGroup, groups } });
+  return encodeFirstBlock({ channel, timestampMs: Date.now(), nonce: randomBytes(24) }, config, 1);
 }

@@ -13,7 +13,7 @@ import t, { type Test } from 'tap';
 import { serveChaincode } from '../../bench/fabric/chaincode.ts';
 import { openLoad } from '../../bench/fabric/gateway-load.ts';
 import { chaincodePortOf, clientIdentity, createNetwork } from '../../bench/fabric/network.ts';
-import { writePeerFiles } from '../../bench/fabric/peer-settings.ts';
+import { writePeerFiles } from '../../bench/fabric/peer.ts';
 import { findFabricPrograms } from '../../bench/fabric/programs.ts';
 import { Results } from '../../bench/harness/load.ts';
 import { blockFile } from '../../cli/fabric/home.ts';
