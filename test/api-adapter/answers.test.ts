@@ -10,7 +10,7 @@ import type { ApiDependencies } from '../../orderer/api-adapter/dependencies.ts'
 import {
   FollowerIndex,
   type FollowerIndexDependencies,
-} from '../../orderer/reconfiguration/follower-index.ts';
+} from '../../orderer/reconfiguration/backlog.ts';
 import { until } from '../support/test-api.ts';
 import { TestCluster } from '../support/test-cluster.ts';
 

@@ -2,7 +2,7 @@ import t from 'tap';
 import { defaultLimits } from '../../api/http/limits.ts';
 import { BlockCache, createSharedCache } from '../../api/rest/block-cache.ts';
 import { streamChain } from '../../api/rest/chain-stream.ts';
-import { HeightWaiters } from '../../api/rest/height-waiters.ts';
+import { HeightWaiters } from '../../api/rest/channel-contexts.ts';
 import { blockEvents } from '../../api/rest/routes/stream.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { FakeChannel, Writer } from '../support/fake-port.ts';

@@ -5,7 +5,7 @@ import { defaultLimits } from '../../api/http/limits.ts';
 import { BlockCache, createSharedCache, type ParsedBlock } from '../../api/rest/block-cache.ts';
 import type { BlockHead } from '../../api/rest/block-head.ts';
 import { streamChain } from '../../api/rest/chain-stream.ts';
-import { HeightWaiters } from '../../api/rest/height-waiters.ts';
+import { HeightWaiters } from '../../api/rest/channel-contexts.ts';
 import { blockHeaders } from '../../api/rest/routes/blocks.ts';
 import { schemas } from '../../api/rest/schemas.ts';
 import { TransactionScan } from '../../api/rest/transaction-scan.ts';
