@@ -3,19 +3,26 @@
  *
  * - state-transfer.ts fetches what this orderer missed
  * - block-repair.ts replaces damaged blocks
- * - send-blocks.ts answers other orderers' requests for blocks
  * - request-throttle.ts limits the answers to other orderers' requests
  */
+
+import type { Store } from '../../ledger/store/store.ts';
 import type { CheckpointCertificate, ReplicaId, Sequence } from '../consensus/types.ts';
 import { ByteReader, toHex } from '../encoding/bytes.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
+import type { BufferPool } from '../runtime/buffer-pool.ts';
 import type { Services } from '../services/services.ts';
 import type { PeerId } from '../transport/transport.ts';
 import { BlockRepair, type BlockRepairDependencies } from './block-repair.ts';
 import { type BlockTarget, type FetchListener, ledgerPort } from './ledger-port.ts';
-import { decodeBlocksRequest } from './peer-source.ts';
+import {
+  type BlockRange,
+  blocksPerResponseMax,
+  decodeBlocksRequest,
+  encodeBlocksResponse,
+  responseBytes,
+} from './peer-source.ts';
 import { RequestThrottle } from './request-throttle.ts';
-import { sendBlocks } from './send-blocks.ts';
 import { encodeStateResponse, StateTransfer } from './state-transfer.ts';
 
 export type CatchUpDependencies = BlockRepairDependencies &
@@ -154,5 +161,29 @@ export class CatchUp {
       sendBlocks(this.#dependencies, range, send),
     );
     return true;
+  }
+}
+
+type SendBlocksDependencies = {
+  readonly store: Pick<Store, 'blocksInto'>;
+  readonly bufferPool: BufferPool;
+};
+
+/**
+ * Answers a request for blocks. The blocks are read and encoded in one buffer of the pool: a new
+ * buffer for each block and response kept the garbage collector busy.
+ * Calls `send` with a frame `blocksResponse`, which is valid only during the call.
+ */
+export async function sendBlocks(
+  { store, bufferPool }: SendBlocksDependencies,
+  { from, to }: BlockRange,
+  send: (frame: Uint8Array) => void,
+): Promise<void> {
+  const buffer = bufferPool.acquire(responseBytes);
+  try {
+    const blocks = await store.blocksInto(from, Math.min(to - from, blocksPerResponseMax), buffer);
+    send(encodeBlocksResponse(from, blocks, buffer));
+  } finally {
+    bufferPool.release(buffer);
   }
 }

@@ -6,6 +6,7 @@
  * while the connections are set up again and the waiting envelopes are validated and sealed again.
  */
 
+import type { CounterEpoch } from '../../counter/interface.ts';
 import { parseBlock } from '../../ledger/block.ts';
 import type { BulkOperations } from '../../ledger/bulk/bulk.ts';
 import { type ChannelConfig, channelConfig, orderOf } from '../../ledger/config/config.ts';
@@ -13,6 +14,7 @@ import type { Crypto } from '../../ledger/crypto-interface.ts';
 import type { EnvelopeRule } from '../../ledger/envelope-rule.ts';
 import type { CodecContext, Protocol } from '../consensus/interface.ts';
 import { VoteBoard } from '../consensus/vote-board.ts';
+import { toHex } from '../encoding/bytes.ts';
 import { type SelectProtocol, selectProtocol } from './select-protocol.ts';
 
 export type Epoch = {
@@ -60,4 +62,14 @@ export function envelopeRuleOf({
     return { channel, envelopeBytesMax, writers: 'anyone', fabricConfig };
   const allowedWriters = settings.writers === 'anyone' ? 'anyone' : writers;
   return { channel, envelopeBytesMax, writers: allowedWriters };
+}
+
+/** The epoch as the trusted counters of the fault model `hybrid` know it. Undefined in the other fault models. */
+export function counterEpochOf({ id, config, sequence }: Epoch): CounterEpoch | undefined {
+  if (config.faultModel.name !== 'hybrid') return undefined;
+  const members = config.consenters.map(({ counter }) => ({
+    key: toHex(counter!.key),
+    instance: toHex(counter!.instance),
+  }));
+  return { channel: config.channel, number: config.block, id: toHex(id), sequence, members };
 }

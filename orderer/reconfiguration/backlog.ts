@@ -3,10 +3,14 @@
  * here before the start, and work that does not advance. Readers and readiness checks ask it, so that
  * an orderer does not deny a certified block, and is not ready while nothing is ordered.
  */
+
+import type { ChannelConfig } from '../../ledger/config/config.ts';
+import type { Consenter } from '../../ledger/config/membership.ts';
 import type { Channel } from '../channel/channel.ts';
 import { type ConsensusStatus, type PeerStatus, reachedByOthers } from '../consensus/status.ts';
 import type { ReplicaId, Sequence } from '../consensus/types.ts';
-import { FollowerIndex, type FollowerIndexDependencies } from './follower-index.ts';
+import { FreshClaims } from '../deliver/fresh-claims.ts';
+import type { Environment } from './environment.ts';
 import { hasVotingQuorum } from './observer-mode.ts';
 
 export type BacklogDependencies = FollowerIndexDependencies & {
@@ -133,4 +137,57 @@ function hasHeardQuorum(channel: Channel): boolean {
  */
 function highestAccepted(consensus: ConsensusStatus): Sequence {
   return Math.max(consensus.accepted, reachedByOthers(consensus, 'accepted'));
+}
+
+export type FollowerIndexDependencies = Pick<
+  Environment,
+  'store' | 'clock' | 'remoteChains' | 'isSelf'
+>;
+
+/** A consenter gives up after one second. */
+const repeatMs = 1_000;
+
+/**
+ * What `deliver/read-index.ts` does, for an orderer that is not a consenter and has only the public
+ * interfaces of the others. It asks the consenters for a height that they have confirmed among themselves.
+ * Its ledger is complete when it has reached the heights of b + 1 of them, of which one is correct.
+ */
+export class FollowerIndex {
+  readonly #config: ChannelConfig;
+  readonly #dependencies: FollowerIndexDependencies;
+  readonly #claims: FreshClaims;
+
+  constructor(config: ChannelConfig, dependencies: FollowerIndexDependencies) {
+    this.#config = config;
+    this.#dependencies = dependencies;
+    this.#claims = new FreshClaims({
+      sourceCount: config.consenters.length,
+      repeatMs,
+      clock: dependencies.clock,
+      ask: (position, round) => this.#ask(position, round),
+    });
+  }
+
+  /** As `ReadIndex.watch`. */
+  watch(): () => boolean {
+    const { store } = this.#dependencies;
+    // The config of a channel that other software orders may have no consenters, and then b is negative.
+    const liarsMax = Math.max(0, this.#config.faultModel.b);
+    const pollClaims = this.#claims.watch();
+    return () => pollClaims().filter((height) => height <= store.height).length > liarsMax;
+  }
+
+  #ask(position: number, round: number): boolean {
+    const { remoteChains, isSelf } = this.#dependencies;
+    const consenter = this.#config.consenters[position] as Consenter;
+    if (isSelf(consenter)) return false;
+    for (const address of remoteChains.addressesOf(consenter)) {
+      const chain = remoteChains.open(address, consenter);
+      void Promise.resolve(chain.confirmedHeight?.())
+        .then((height) => height !== undefined && this.#claims.onAnswer(position, round, height))
+        .catch(() => {}) // The question is repeated.
+        .finally(() => chain.close());
+    }
+    return true;
+  }
 }

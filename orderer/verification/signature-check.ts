@@ -9,6 +9,7 @@ import { creatorOf, parseSerializedIdentity } from '../../ledger/envelope.ts';
 import { type EnvelopeRule, validationCodes } from '../../ledger/envelope-rule.ts';
 import { type FabricConfig, readFabricConfig } from '../../ledger/fabric/config.ts';
 import type { Identity } from '../../ledger/fabric/msp/msp.ts';
+import type { Work } from './verifier.ts';
 
 export type VerifierSetup = {
   readonly rule: EnvelopeRule;
@@ -127,5 +128,30 @@ function findKeyByPolicy(config: FabricConfig): FindKey {
     const creator = creatorOf(payload);
     const identity = creator && config.msps.identity(creator);
     return identity !== undefined && isSatisfiedBy(identity) && identity.key;
+  };
+}
+
+/** Either a client's list, or the lengths and envelopes of a batch. */
+export type SignatureRequest = {
+  readonly lengths: Uint8Array | undefined;
+  readonly bytes: Uint8Array;
+};
+
+/** `slot` stands for a channel. Its `setup` holds for the later requests; undefined frees the slot. */
+type SignatureMessage =
+  | { readonly slot: number; readonly setup: VerifierSetup | undefined }
+  | { readonly slot: number; readonly request: SignatureRequest };
+
+/** The work of `signature-verifier-pool.ts`, in any thread. Its only state is the envelope rule of each channel. */
+export function createSignatureWork(): Work<SignatureMessage, Uint8Array> {
+  const checks = new Map<number, SignatureCheck>();
+  return function* (message) {
+    if ('request' in message) {
+      const { bytes, lengths } = message.request;
+      return yield* checks.get(message.slot)!.verifyInSteps(bytes, lengths);
+    }
+    if (message.setup === undefined) checks.delete(message.slot);
+    else checks.set(message.slot, new SignatureCheck(message.setup));
+    return undefined;
   };
 }

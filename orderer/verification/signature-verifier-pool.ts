@@ -8,8 +8,12 @@
  * takes longer than a signature.
  */
 import type { EnvelopeRule } from '../../ledger/envelope-rule.ts';
-import { SignatureCheck, type VerifierSetup } from './signature-check.ts';
-import { createSignatureWork, type SignatureRequest } from './signature-work.ts';
+import {
+  createSignatureWork,
+  SignatureCheck,
+  type SignatureRequest,
+  type VerifierSetup,
+} from './signature-check.ts';
 import { Verifiers } from './verifiers.ts';
 
 /** Interface for the stages. Simulations have another implementation. */

@@ -1,6 +1,6 @@
 /** A thread of `signature-verifier-pool.ts`. */
 import { nativeBulk } from '../../ledger/bulk/native.ts';
-import { createSignatureWork } from './signature-work.ts';
+import { createSignatureWork } from './signature-check.ts';
 import { serveAsVerifier } from './verifier-thread.ts';
 
 // Loads the addon now, so that the first request does not wait for that.

@@ -1,13 +1,13 @@
 import t from 'tap';
 import { diskFolder } from '../../base/io/disk.ts';
 import { createStore } from '../../ledger/store/disk-store.ts';
+import { sendBlocks } from '../../orderer/catch-up/catch-up.ts';
 import {
   blocksPerResponseMax,
   decodeBlocksResponse,
   encodeBlocksResponse,
   responseBytes,
 } from '../../orderer/catch-up/peer-source.ts';
-import { sendBlocks } from '../../orderer/catch-up/send-blocks.ts';
 import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
 import { openLedger } from '../support/damaged-ledger.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';

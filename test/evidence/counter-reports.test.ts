@@ -1,4 +1,5 @@
 /** Two heads for one vote of a counter are evidence. The reports of a sound counter never are. */
+
 import t from 'tap';
 import { toBase64 } from '../../base/text.ts';
 import type { Report } from '../../counter/interface.ts';
@@ -12,8 +13,7 @@ import {
   verifyEvidence,
 } from '../../ledger/verify/evidence.ts';
 import { areOfEpoch } from '../../ledger/verify/evidence-scope.ts';
-import { counterEpochOf } from '../../orderer/epoch/counter-epoch.ts';
-import { epochFromBlock } from '../../orderer/epoch/epoch.ts';
+import { counterEpochOf, epochFromBlock } from '../../orderer/epoch/epoch.ts';
 import { type Equivocation, EquivocationDetector } from '../../orderer/evidence/equivocation.ts';
 import { ModelChain, members } from '../support/model-chain.ts';
 

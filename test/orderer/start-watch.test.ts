@@ -1,6 +1,6 @@
 import t from 'tap';
 import type { ChannelSummary } from '../../api/port.ts';
-import { watchStart } from '../../orderer/host/rest/start-watch.ts';
+import { watchStart } from '../../orderer/host/rest/channels.ts';
 
 const summaryOf = (pass: boolean): ChannelSummary => ({
   name: 'second',

@@ -24,7 +24,6 @@ import { openRestChannel, type RestCalls, type RestSetup } from './channel-kind.
 import { startUpkeep } from './channel-upkeep.ts';
 import { otherOrderers } from './other-orderers.ts';
 import { channelsFolderOf, createParticipation } from './participation.ts';
-import { watchStart } from './start-watch.ts';
 
 export type RestChannelsOptions = {
   readonly config: OrdererConfig;
@@ -170,5 +169,37 @@ function channelsCheck(channels: readonly ChannelSummary[], isStarting: boolean)
     observed: `${channels.length - unready.length} of ${channels.length} ready`,
     hint:
       unready.length === 0 ? '' : `not ready: ${unready.join(', ')}; /v1/channels has the causes`,
+  };
+}
+
+type ResumedChannel = {
+  readonly channel: { readonly summary: ChannelSummary };
+  /** As `HostedChannel.open`. */
+  readonly opening: Promise<void>;
+};
+
+/** Counts from the opening of a channel, which can take any time on a slow machine or with many channels. */
+const readyWithinMs = 30_000;
+
+/**
+ * Tells whether a channel that the orderer has resumed may still become ready soon. A rolling restart must not
+ * stop the next orderer before this one votes in all channels again.
+ */
+export function watchStart(
+  resumed: readonly ResumedChannel[],
+  now = () => performance.now(),
+): () => boolean {
+  let starting = resumed.map(({ channel, opening }) => {
+    const start = { channel, untilMs: Number.POSITIVE_INFINITY };
+    void opening.then(() => (start.untilMs = now() + readyWithinMs));
+    return start;
+  });
+  const isOver = ({ status, checks }: ChannelSummary): boolean =>
+    passesAll(checks) || status === 'failed' || checks[0]?.name === 'consenter';
+  return () => {
+    starting = starting.filter(
+      ({ channel, untilMs }) => now() <= untilMs && !isOver(channel.summary),
+    );
+    return starting.length > 0;
   };
 }
