@@ -10,8 +10,8 @@ import { readEvents } from './event-reader.ts';
 import { isBlockElsewhere, watchPace } from './lag-check.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
 import { type Fetch, ResponseError, request } from './request.ts';
-import { StallTimer } from './stall-timer.ts';
 import { StreamAttempts } from './stream-attempts.ts';
+import { type LagCheck, type StreamTimeouts, StreamWatch } from './stream-watch.ts';
 
 export type StreamOptions = {
   /** The first block, by number or time. Default: `latest`, the newest one. */
@@ -153,18 +153,6 @@ function followingNumber({ number }: HeaderJson, expected: BlockName): number {
   throw new ResponseError(`received block ${number} instead of ${expected}`);
 }
 
-type Timeouts = {
-  readonly firstByteMs: number;
-  /** Time without data after which `isBehind` is called. */
-  readonly silenceMs: number;
-  readonly stallMs: number;
-  /**
-   * Time with data but no event after which `isBehind` is called. It doubles for the following streams
-   * when it ends one, because the client's own link may be slow.
-   */
-  readonly pace: { blockMs: number };
-};
-
 /**
  * Yields `open` when the orderer responds, then blocks, `idle` when there is no new one, and `end`
  * after the last one. Returns when the orderer asks the client to continue elsewhere. Throws if the
@@ -173,71 +161,33 @@ type Timeouts = {
 async function* readStream(
   fetch: Fetch,
   url: string,
-  { firstByteMs, silenceMs, stallMs, pace }: Timeouts,
-  isBehind: (signal: AbortSignal) => Promise<boolean>,
+  timeouts: StreamTimeouts,
+  isBehind: LagCheck,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<HeaderJson | 'open' | 'idle' | 'end', void, void> {
-  const stall = new StallTimer(signal);
-  const abortIfBehind = async (signal: AbortSignal): Promise<void> => {
-    if (await isBehind(signal)) stall.abort('another orderer has newer blocks');
-  };
-  let eventAt = performance.now();
-  let isChecking = false;
-  /** One check runs at a time, so that a flood of data causes no flood of requests. */
-  const checkProgress = async (isSlow: boolean): Promise<void> => {
-    if (isChecking) return;
-    isChecking = true;
-    if (await isBehind(stall.signal)) {
-      if (isSlow) pace.blockMs *= 2;
-      stall.abort('another orderer has newer blocks');
-    }
-    isChecking = false;
-  };
-  let timeoutMs = firstByteMs;
-  const waitFor = async <T>(data: Promise<T>): Promise<T> => {
-    const received = new AbortController();
-    let checkMs = silenceMs;
-    const check = (): void => {
-      void abortIfBehind(received.signal);
-      checkMs *= 2;
-      timer = setTimeout(check, checkMs);
-    };
-    let timer = setTimeout(check, checkMs);
-    try {
-      return await stall.waitFor(data, timeoutMs);
-    } finally {
-      clearTimeout(timer);
-      received.abort();
-    }
-  };
-  const readChunk = async <T>(data: Promise<T>): Promise<T> => {
-    if (performance.now() - eventAt > pace.blockMs) void checkProgress(true);
-    const chunk = await waitFor(data);
-    timeoutMs = stallMs;
-    return chunk;
-  };
+  const watch = new StreamWatch(timeouts, isBehind, signal);
   try {
-    const { body } = await waitFor(
-      request(url, { fetch, accept: eventStreamType, signal: stall.signal }),
+    const { body } = await watch.waitFor(
+      request(url, { fetch, accept: eventStreamType, signal: watch.signal }),
     );
     if (body === null) throw new ResponseError('the response has no body');
     yield 'open';
-    for await (const { event, data } of readEvents(body, readChunk)) {
+    for await (const { event, data } of readEvents(body, (chunk) => watch.waitForChunk(chunk))) {
       if (event === 'block' || event === 'header') yield parseHeader(data);
       else if (event === 'end') yield 'end';
       else if (event === 'comment') {
-        void checkProgress(false);
+        watch.onIdle();
         yield 'idle';
       } else {
         const { reason } = JSON.parse(data) as { readonly reason?: string };
         if (reason === 'restart' || reason === 'slow') return;
         throw new ResponseError(`the orderer ended the stream: ${reason}`, true);
       }
-      eventAt = performance.now();
+      watch.onEventHandled();
     }
     throw new ResponseError('the stream was interrupted', true);
   } finally {
-    stall.abort('the stream is closed');
+    watch.close();
   }
 }
 
