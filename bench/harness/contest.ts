@@ -19,23 +19,26 @@ export type Figures = Awaited<ReturnType<typeof measureTurn>>;
 export function measureContest(contenders: readonly Contender[], timing: Timing, rounds: number) {
   const services = [...new Set(contenders.map(({ service }) => service))];
   const contendersOf = (service: Service) => contenders.filter((each) => each.service === service);
+  /** The services that have started so far. */
+  const targets = new Map<Service, Target>();
   const firstSeconds = new Map<Contender, Figures>();
 
-  const measureFirstSecond = async (targets: readonly Target[]): Promise<void> => {
-    const target = targets.at(-1)!;
-    const first = contendersOf(services[targets.length - 1]!)[0]!;
+  const measureFirstSecond = async (service: Service, target: Target): Promise<void> => {
+    targets.set(service, target);
+    const first = contendersOf(service)[0]!;
     const entry = loadEntry(target, 'first second', first.turn, coldSecond, 0);
-    firstSeconds.set(first, await measureTurn(entry, target, targets));
+    firstSeconds.set(first, await measureTurn(entry, target, [...targets.values()]));
   };
 
-  const measureWarm = async (targets: readonly Target[]) => {
+  const measureWarm = async () => {
     const entries = contenders.map(({ name, service, turn }) => {
-      const target = targets[services.indexOf(service)]!;
+      const target = targets.get(service)!;
       const warmupSeconds = timing.warmupSeconds / contendersOf(service).length;
       const label = `${turn.clients} clients`;
       const entry = loadEntry({ ...target, name }, label, turn, { ...timing, warmupSeconds });
-      return { ...entry, measure: () => measureTurn(entry, target, targets) };
+      return { ...entry, measure: () => measureTurn(entry, target, [...targets.values()]) };
     });
+    // The results have the order of the entries, which is that of the contenders.
     const results = await measureInTurns(entries, rounds);
     return contenders.map((contender, index) => ({
       service: contender.name,

@@ -32,17 +32,19 @@ export type Target = Pick<StartedService, 'pids' | 'runTurn'> & {
 export async function withServices<Started extends StartedService, T>(
   services: readonly Service<Started>[],
   use: (targets: readonly (Started & Target)[]) => Promise<T>,
-  onStarted?: (targets: readonly Target[]) => Promise<void>,
+  onStarted?: (service: Service, target: Target) => Promise<void>,
 ): Promise<T> {
   const started: Started[] = [];
   const targets: (Started & Target)[] = [];
   try {
-    for (const { name, start } of services) {
+    for (const service of services) {
+      const { name, start } = service;
       showProgress(`Starting ${name} …`);
-      const service = await start();
-      started.push(service);
-      targets.push({ ...service, name, load: await startLoad(service.plans) });
-      await onStarted?.(targets);
+      const running = await start();
+      started.push(running);
+      const target = { ...running, name, load: await startLoad(running.plans) };
+      targets.push(target);
+      await onStarted?.(service, target);
     }
     return await use(targets);
   } finally {
