@@ -44,14 +44,17 @@ t.test('HTTP server: both paths give one answer to an unusual head', async (t) =
 });
 
 t.test('HTTP server: idle connections without a token do not keep out a client', async (t) => {
-  const { url, tcpPort } = await startGuardedApi(t, {}, { limits: { connectionsMax: 40 } });
+  const [connectionsMax, idleCount] = [40, 60];
+  const { url, tcpPort } = await startGuardedApi(t, {}, { limits: { connectionsMax } });
   const idle: RawHttpConnection[] = [];
-  for (let count = 0; count < 60; count++) {
+  for (let count = 0; count < idleCount; count++) {
     idle.push(new RawHttpConnection(tcpPort).send('GET /livez HTTP/1.1\r\nHost: a\r\n\r\n'));
     await idle.at(-1)?.waitFor(/\r\n\r\n/);
   }
   t.equal((await fetch(`${url}/v1/chain`, { headers: bearer('reader') })).status, 200);
-  await until(() => idle.filter(({ socket }) => socket.closed).length === 21);
+  // Each connection beyond the limit has taken the place of an idle one, and so has that of the reader.
+  const closedCount = idleCount + 1 - connectionsMax;
+  await until(() => idle.filter(({ socket }) => socket.closed).length === closedCount);
   for (const { socket } of idle) socket.destroy();
 });
 
@@ -100,9 +103,11 @@ t.test(
       collectGarbage();
       return process.memoryUsage().arrayBuffers;
     };
-    t.ok((await bytesAfter(Buffer.alloc(1))) < 30 << 20);
-    t.ok((await bytesAfter(Buffer.alloc(1_000_000))) < 30 << 20);
-    t.equal(requests.length, 200);
+    // A reader that kept the announced or the received bytes of 100 requests would hold about 100 MiB.
+    const bytesMax = 30 << 20;
+    t.ok((await bytesAfter(Buffer.alloc(1))) < bytesMax);
+    t.ok((await bytesAfter(Buffer.alloc(1_000_000))) < bytesMax);
+    t.equal(requests.length, 2 * 100);
   },
 );
 
@@ -119,6 +124,9 @@ t.test('submission: JSON bodies that wait for their turn are limited together', 
   };
   const submit = (count: number) =>
     Promise.all(Array.from({ length: count }, () => readSubmission({} as never, body, options)));
-  t.has((await submit(5)).slice(3), [{ code: 'schema' }, { code: 'pool-full' }]);
+  // A body that has room is read, and rejected for its nested arrays. The next one has no room.
+  const bodiesWithRoom = Math.floor(options.decodingBytesMax / body.length);
+  const results = await submit(bodiesWithRoom + 1);
+  t.has(results.slice(-2), [{ code: 'schema' }, { code: 'pool-full' }]);
   t.has(await submit(1), [{ code: 'schema' }]);
 });

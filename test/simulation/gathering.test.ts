@@ -36,14 +36,19 @@ async function runClients(counts: readonly number[]) {
 }
 
 t.test('gathering: twelve busy clients mostly share one sequence in a round', async (t) => {
-  const { blocks } = await runClients(Array(12).fill(30));
-  // The pace interval of a simulation is one tick, so each tick splits the clients for a while.
-  t.ok(blocks <= 60, `${blocks} blocks for 30 rounds`);
+  const rounds = 30;
+  const { blocks } = await runClients(Array(12).fill(rounds));
+  // At best a round takes one block, and at worst twelve. The pace interval of a simulation is one tick, and each
+  // tick splits the clients for a while, so the test allows two.
+  t.ok(blocks <= 2 * rounds, `${blocks} blocks for ${rounds} rounds`);
 });
 
 t.test('gathering: a client waits once for those that do not return', async (t) => {
-  const { latenciesMs } = await runClients([20, 10, 10, 10]);
-  const alone = latenciesMs[0]!.slice(10);
+  const shared = 10;
+  const { latenciesMs } = await runClients([2 * shared, shared, shared, shared]);
+  // After the shared rounds, the first client is alone.
+  const alone = latenciesMs[0]!.slice(shared);
   t.ok(Math.max(...alone) <= 5 * writeMs + 1, 'for three sequences and a step of the timer');
-  t.equal(alone.filter((ms) => ms > 2.5 * writeMs).length, 1);
+  const delayed = alone.filter((ms) => ms > 2.5 * writeMs);
+  t.equal(delayed.length, 1, 'it waits for the others only once');
 });
