@@ -10,7 +10,7 @@
  *     signed bytes    text `verbatim/counter-report/1` · replica u32 · view u32 · epoch's digest 32 · votedView u32 ·
  *                     sequence u64 · head 32
  */
-import { decodeHex, FieldReader, FieldWriter, toHex } from './fields.ts';
+import { decodeHex, type FieldReader, FieldWriter, toHex } from './fields.ts';
 import {
   type CounterEpoch,
   type CounterVote,
@@ -87,16 +87,4 @@ export function readReport(reader: FieldReader, isSigned = true): Report {
   const { view, votedView, sequence, head } = readPosition(reader);
   const signature = isSigned ? reader.hex(signatureBytes) : '';
   return { replica, view, votedView, sequence, head, signature };
-}
-
-/** An empty signature takes no bytes. */
-export function encodeReport(report: Report): Uint8Array {
-  return writeReport(new FieldWriter(), report, report.signature !== '').finish();
-}
-
-/** Undefined unless the bytes are exactly one report. It does not verify the signature. */
-export function decodeReport(bytes: Uint8Array, isSigned: boolean): Report | undefined {
-  const reader = new FieldReader(bytes);
-  const report = readReport(reader, isSigned);
-  return reader.isComplete ? report : undefined;
 }

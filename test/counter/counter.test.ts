@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { Counter } from '../../counter/counter.ts';
-import { fromHex, toHex } from '../../counter/fields.ts';
+import { FieldReader, FieldWriter, fromHex, toHex } from '../../counter/fields.ts';
 import {
   type CounterCall,
   type CounterEpoch,
@@ -16,11 +16,11 @@ import {
 import { decodeRequest, encodeAnswer, frameOf } from '../../counter/messages.ts';
 import { platformOf, sha256 } from '../../counter/process/platform.ts';
 import {
-  decodeReport,
-  encodeReport,
   epochDigestOf,
   nextHead,
+  readReport,
   signedBytesOf,
+  writeReport,
 } from '../../counter/report.ts';
 import { root } from '../support/sources.ts';
 import { channel, digestOf, openCounters, platformWith, reportOf, sign } from './counters.ts';
@@ -230,3 +230,15 @@ t.test(
     );
   },
 );
+
+/** An empty signature takes no bytes. */
+function encodeReport(report: Report): Uint8Array {
+  return writeReport(new FieldWriter(), report, report.signature !== '').finish();
+}
+
+/** Undefined unless the bytes are exactly one report. */
+function decodeReport(bytes: Uint8Array, isSigned: boolean): Report | undefined {
+  const reader = new FieldReader(bytes);
+  const report = readReport(reader, isSigned);
+  return reader.isComplete ? report : undefined;
+}
