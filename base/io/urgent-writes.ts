@@ -107,10 +107,14 @@ export function sharedUrgentWrites(): UrgentWrites | undefined {
   return shared.writes;
 }
 
+/** A write has ended early without an error number, as it does when it fills the disk. */
+export class ShortWriteError extends Error {}
+
 /** Throws unless all bytes were written. A negative `written` is an error number. */
 export function requireWritten(written: number, bytes: number): void {
   if (written < 0) throw writeError(written);
-  if (written !== bytes) throw new Error(`only ${written} of ${bytes} bytes were written`);
+  if (written !== bytes)
+    throw new ShortWriteError(`only ${written} of ${bytes} bytes were written`);
 }
 
 /** As `node:fs` reports it. */

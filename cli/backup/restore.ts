@@ -7,6 +7,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { cp, mkdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { diskFolder } from '../../base/io/disk.ts';
+import { ShortWriteError } from '../../base/io/urgent-writes.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import { createStore, openStore } from '../../ledger/store/disk-store.ts';
 import { lockLedger } from '../../ledger/store/ledger-lock.ts';
@@ -164,12 +165,13 @@ export async function restore(
   }
 }
 
-/** A write may also end early without an error number, and LevelDB reports only a text. */
+/** LevelDB gives no code for the errors of the system, but only their texts. */
 function isDiskFull(error: unknown): boolean {
   const { code, message, cause } = error as NodeJS.ErrnoException;
   const isFull =
+    error instanceof ShortWriteError ||
     ['ENOSPC', 'EDQUOT', 'EFBIG'].includes(code ?? '') ||
-    /bytes were written$|No space left|quota exceeded|File too large/.test(message);
+    /No space left|quota exceeded|File too large/.test(message);
   return isFull || (cause !== undefined && isDiskFull(cause));
 }
 

@@ -4,7 +4,7 @@ import { closeSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import t from 'tap';
-import { UrgentWrites } from '../../base/io/urgent-writes.ts';
+import { ShortWriteError, UrgentWrites } from '../../base/io/urgent-writes.ts';
 import { nativeWriteThread, type WriteThread } from '../../native/system.ts';
 
 const page = new Uint8Array(4096).fill(7);
@@ -61,6 +61,7 @@ t.test('urgent writes: errors and short writes reach the caller', async (t) => {
   await t.rejects(createWrites(() => Promise.resolve(-28))(10, 1), full);
   const short = { message: 'only 512 of 4096 bytes were written' };
   await t.rejects(createWrites(() => 512)(10, 1), short);
+  await t.rejects(createWrites(() => 512)(10, 1), ShortWriteError);
   await t.rejects(createWrites(() => Promise.resolve(512))(10, 1), short);
 });
 
