@@ -6,6 +6,7 @@
 const digits = '0123456789abcdef';
 const digitCodes = Uint8Array.from(digits, (digit) => digit.charCodeAt(0));
 
+/** The counter imports nothing, not even `base/text.ts`: it guards against an orderer whose code is subverted. */
 export function toHex(bytes: Uint8Array): string {
   const codes = new Array<number>(2 * bytes.length);
   for (let at = 0; at < bytes.length; at++) {

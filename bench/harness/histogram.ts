@@ -1,6 +1,7 @@
 /**
  * A histogram of durations with buckets less than 1 % wide. Its size does not depend on the length
- * of a run, and histograms of several processes can be added.
+ * of a run, and histograms of several processes can be added. Node's `createHistogram` does not
+ * show its buckets, which that and the correction for omitted requests need.
  */
 
 /** Buckets per doubling. Below twice this value, a bucket is 1 µs wide. */

@@ -109,6 +109,7 @@ export async function broadcast(access: ChannelAccess, envelope: Uint8Array): Pr
   const status = getUint(response, proto.BroadcastResponse.status);
   if (status === success) return;
   const reason = fromUtf8(getBytes(response, proto.BroadcastResponse.info)) || `status ${status}`;
+  // Fabric's protocol has no status for this case, so both sides take its text from one constant.
   if (reason.endsWith(unknownOutcomeText))
     throw new Failure(
       'timeout',

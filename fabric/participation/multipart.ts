@@ -1,4 +1,7 @@
-/** Reads forms of the type `multipart/form-data` (RFC 7578), in which clients upload files. */
+/**
+ * Reads forms of the type `multipart/form-data` (RFC 7578), in which clients upload files. Node's `formData` has one
+ * error for all faults and no limit on the parts, and `osnadmin` shows the texts of Go's reader, which these repeat.
+ */
 
 export type FormPart = {
   readonly name: string;
