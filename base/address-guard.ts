@@ -12,7 +12,7 @@ const subnets = {
   unspecified: ['0.0.0.0/8', '::/128'],
 };
 
-const familyOf = (address: string) => (isIP(address) === 4 ? 'ipv4' : 'ipv6');
+export const familyOf = (address: string) => (isIP(address) === 6 ? 'ipv6' : 'ipv4');
 
 /** A subnet of IPv4 also covers its addresses in the notation of IPv6. */
 function scopeOf(address: string): string | undefined {

@@ -1,6 +1,6 @@
 /**
- * Turns an exception into a value, for calls that are expected to fail and whose error is of no use,
- * such as reading an optional file or parsing text that may be malformed.
+ * Turns an exception into a value, for calls that are expected to fail, such as reading an optional file or parsing
+ * text that may be malformed.
  */
 
 /** The result of `action`; undefined if it throws. A promise that rejects is not caught. */
@@ -21,3 +21,7 @@ export function succeeds(action: () => unknown): boolean {
     return false;
   }
 }
+
+/** The message of whatever was thrown, without its causes. */
+export const messageOf = (error: unknown): string =>
+  error instanceof Error ? error.message : String(error);

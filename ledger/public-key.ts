@@ -22,10 +22,10 @@ export type RawPublicKey = {
  * the end.
  */
 const keyFormats = [
-  { algorithm: 'ed25519', prefix: fromBase64('MCowBQYDK2VwAyEA'), spkiBytes: 44, keyBytes: 32 },
+  { algorithm: 'ed25519', prefix: fromPemBase64('MCowBQYDK2VwAyEA'), spkiBytes: 44, keyBytes: 32 },
   {
     algorithm: 'p256',
-    prefix: fromBase64('MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAE'),
+    prefix: fromPemBase64('MFkwEwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAE'),
     spkiBytes: 91,
     keyBytes: 65,
   },
@@ -40,7 +40,7 @@ const pemPattern = /^\s*-----BEGIN (PUBLIC KEY|CERTIFICATE)-----([\w+/=\s]*)----
  */
 export function parsePublicKey(pem: Uint8Array | string): RawPublicKey | undefined {
   const match = pemPattern.exec(typeof pem === 'string' ? pem : decoder.decode(pem));
-  const der = fromBase64(match?.[2] ?? '');
+  const der = fromPemBase64(match?.[2] ?? '');
   const spki = match?.[1] === 'CERTIFICATE' ? certificateKey(der) : der;
   const format = keyFormats.find(
     ({ prefix, spkiBytes }) =>
@@ -89,8 +89,8 @@ function certificateKey(der: Uint8Array): Uint8Array | undefined {
   return key && der.subarray(at, key.end);
 }
 
-/** Empty if the text is not valid base64. */
-function fromBase64(text: string): Uint8Array {
+/** Unlike `fromBase64`, it accepts line breaks and missing padding. Empty if the text is not base64. */
+function fromPemBase64(text: string): Uint8Array {
   const characters = attempt(() => atob(text)) ?? '';
   const bytes = new Uint8Array(characters.length);
   for (let at = 0; at < bytes.length; at++) bytes[at] = characters.charCodeAt(at);

@@ -1,6 +1,7 @@
 /** The headers of a rate limit, and the address of the client to which it applies. */
 import type { IncomingHttpHeaders } from 'node:http';
 import { BlockList, isIP } from 'node:net';
+import { familyOf } from '../../base/address-guard.ts';
 import { networkOf, withoutMapping } from '../../base/limits/network-of.ts';
 import { windowMs } from './request-counter.ts';
 
@@ -11,8 +12,6 @@ export function rateLimitHeaders(limit: number, count: number): Record<string, s
     'ratelimit-reset': String(windowMs / 1000),
   };
 }
-
-const familyOf = (address: string) => (isIP(address) === 6 ? 'ipv6' : 'ipv4');
 
 /** `ranges`: IP addresses, each with or without the length of a prefix. */
 export function createAddressList(ranges: readonly string[]): BlockList {

@@ -1,7 +1,7 @@
 /** Changes the key, the addresses or the machine of a member's orderer. That member alone approves it. */
 import { existsSync } from 'node:fs';
 import type { VerifiedConfig } from '../../client/light/configs.ts';
-import { type Addresses, hostAndPort } from '../../ledger/config/addresses.ts';
+import { type Addresses, hostAndPort, isSamePlace } from '../../ledger/config/addresses.ts';
 import type { NextConfig } from '../../ledger/config/config.ts';
 import { approvalBytes } from '../../ledger/consortium/approvals.ts';
 import type { Card } from '../../ledger/consortium/card.ts';
@@ -98,8 +98,7 @@ function hasOwnPart(config: NextConfig, { ordererKey, clientKey, addresses }: Ca
     (each) =>
       each.identity === ordererKey &&
       each.clientKey === clientKey &&
-      each.addresses?.api === addresses.api &&
-      each.addresses.transport === addresses.transport,
+      isSamePlace(each.addresses, addresses),
   );
 }
 

@@ -1,6 +1,7 @@
 /** The files of a gateway that are read again when they change: its certificate and its users. */
 import { readFileSync } from 'node:fs';
-import { describeError, type Log } from '../../coordination/chain/log.ts';
+import { messageOf } from '../../base/attempt.ts';
+import type { Log } from '../../coordination/chain/log.ts';
 import type { GatewayTls } from '../../coordination/gateway/listener.ts';
 import { findCertificateFault } from '../../orderer/files/certificate-check.ts';
 import { LiveFiles } from '../../orderer/files/live-files.ts';
@@ -57,6 +58,6 @@ function readUsers(file: string): JaasUsers {
   try {
     return parseJaasUsers(text);
   } catch (error) {
-    throw new Failure('configuration', `${file}: ${describeError(error)}.`);
+    throw new Failure('configuration', `${file}: ${messageOf(error)}.`);
   }
 }

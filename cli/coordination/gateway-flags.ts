@@ -1,6 +1,6 @@
 /** The flags of `verbatim coordination start`. */
 import { Command, InvalidArgumentError } from 'commander';
-import { type Address, parseAddress } from '../../coordination/client/link.ts';
+import { type Address, parseGatewayAddress } from '../../coordination/client/link.ts';
 import { watchBytesCeiling } from '../../coordination/gateway/gateway.ts';
 import { localWordNames } from '../../coordination/gateway/words.ts';
 import { type FlagsOf, integerParser } from '../terminal/output.ts';
@@ -9,7 +9,9 @@ import type { ChainFlags } from './chain-options.ts';
 export type StartFlags = ChainFlags & FlagsOf<typeof startFlags>;
 
 export function parseListen(text: string): Address {
-  const address = parseAddress(/^:?\d+$/.test(text) ? `127.0.0.1:${text.replace(':', '')}` : text);
+  const address = parseGatewayAddress(
+    /^:?\d+$/.test(text) ? `127.0.0.1:${text.replace(':', '')}` : text,
+  );
   if (address !== undefined) return address;
   throw new InvalidArgumentError('It must be an address and a port, such as 127.0.0.1:2181.');
 }

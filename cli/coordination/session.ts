@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import { escapeControls } from '../../coordination/chain/log.ts';
 import { CoordinationClient } from '../../coordination/client/client.ts';
-import { parseAddress } from '../../coordination/client/link.ts';
+import { parseGatewayAddress } from '../../coordination/client/link.ts';
 import { CoordinationError } from '../../coordination/client/types.ts';
 import { Failure } from '../terminal/failure.ts';
 import { exampleHelp, type FlagsOf, integerParser } from '../terminal/output.ts';
@@ -53,7 +53,7 @@ export async function withSession(
   retryMs = 10_000,
 ): Promise<void> {
   const gateways = flags.server.split(',');
-  if (!gateways.every(parseAddress))
+  if (!gateways.every(parseGatewayAddress))
     throw new Failure(
       'usage',
       `"${flags.server}" is not a list of gateways, such as 127.0.0.1:2181,127.0.0.1:2182.`,

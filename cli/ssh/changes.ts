@@ -1,4 +1,6 @@
 /** Changes the orderers by the procedures of `members/`, and does their steps on other machines by ssh. */
+
+import { isSamePlace } from '../../ledger/config/addresses.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
 import { findConsenter, type Survey } from '../channel/administration.ts';
@@ -15,7 +17,7 @@ import { waitForState } from '../supervisor/orderer-state.ts';
 import { Failure } from '../terminal/failure.ts';
 import { ask } from './connection.ts';
 import { chainOf, copySharedFiles } from './machines.ts';
-import { adviseAbout, fetchCard, installAt, isSamePlace, publicKeyIn } from './new-orderer.ts';
+import { adviseAbout, fetchCard, installAt, publicKeyIn } from './new-orderer.ts';
 import { announce, choosePlace, requireAnnounceable, retirePredecessor } from './succession.ts';
 
 /** A move is a replacement on another machine, because no key leaves its machine. */

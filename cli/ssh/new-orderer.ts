@@ -1,7 +1,7 @@
 /** The two steps of a new orderer on another machine: it makes its keys and shows its card, and is then installed. */
 import { createPublicKey } from 'node:crypto';
 import { attempt } from '../../base/attempt.ts';
-import { type Addresses, addressesError } from '../../ledger/config/addresses.ts';
+import { addressesError, isSamePlace } from '../../ledger/config/addresses.ts';
 import type { ConsenterEntry } from '../../ledger/config/membership.ts';
 import { type Card, parseCard } from '../../ledger/consortium/card.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -71,9 +71,6 @@ export async function fetchCard(
     );
   return { id, destination, card, tlsKey: publicKeyIn(answer, destination, 'ec') };
 }
-
-export const isSamePlace = (a: Addresses | undefined, b: Addresses): boolean =>
-  a?.api === b.api && a.transport === b.transport;
 
 /** Two names of one machine give the same key. */
 export function requireOwnMachines(orderers: readonly Omit<NewOrderer, 'tlsKey'>[]): void {

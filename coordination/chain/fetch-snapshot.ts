@@ -9,6 +9,7 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { messageOf } from '../../base/attempt.ts';
 import { isPruned } from '../../client/light/source.ts';
 import { describeCreator } from '../../ledger/creator.ts';
 import { readBlockContent } from '../state/apply.ts';
@@ -16,7 +17,6 @@ import { fromBlob, toBlob } from '../wire/jute.ts';
 import type { AppliedChain } from './applied-chain.ts';
 import type { CurrentChain } from './current-chain.ts';
 import { reminderIndex, snapshotDistanceBytesMax } from './kept-blocks.ts';
-import { describeError } from './log.ts';
 import {
   isLastPiece,
   isSameSource,
@@ -168,7 +168,7 @@ async function download(
     const { appliedChain, digest } = await readSnapshot(file, credentials, position).catch(
       (error) => {
         // An error of the own disk says nothing about the writer.
-        throw error.errno === undefined ? unusable(describeError(error)) : error;
+        throw error.errno === undefined ? unusable(messageOf(error)) : error;
       },
     );
     if (digest !== snapshot.digest) throw unusable('it does not fit the chain');

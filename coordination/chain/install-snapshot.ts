@@ -1,12 +1,13 @@
 /** Puts a snapshot into the gateway's folder: a file that an operator has copied, or an empty tree. */
 import { mkdir, open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { messageOf } from '../../base/attempt.ts';
 import type { ChainBlock } from '../../client/light/light-client.ts';
 import { readBlockContent } from '../state/apply.ts';
 import { AppliedChain } from './applied-chain.ts';
 import { ChainReader, type ChainSources, type CurrentChain } from './current-chain.ts';
 import { type FetchOptions, fetchSnapshot } from './fetch-snapshot.ts';
-import { describeError, escapeControls } from './log.ts';
+import { escapeControls } from './log.ts';
 import { OperatorError } from './operator-error.ts';
 import { readSnapshot, storeSnapshot } from './snapshot-file.ts';
 import { saveSnapshot, snapshotName } from './snapshots.ts';
@@ -49,7 +50,7 @@ export async function installSnapshot(
   const { credentials, snapshotFolder } = options;
   const { appliedChain, digest, signedDigest } = await readSnapshot(source, credentials).catch(
     (error) => {
-      throw new OperatorError(`${source}: ${describeError(error)}`);
+      throw new OperatorError(`${source}: ${messageOf(error)}`);
     },
   );
   if (request.digest !== undefined && ![digest, signedDigest].includes(request.digest))
@@ -112,7 +113,7 @@ function explain(error: unknown): never {
   throw new OperatorError(describe(error));
 }
 
-const describe = (error: unknown): string => escapeControls(describeError(error).slice(0, 400));
+const describe = (error: unknown): string => escapeControls(messageOf(error).slice(0, 400));
 
 /** An orderer's word that it has kept the blocks is not enough: a liar could then forbid `--accept-loss`. */
 async function isTooOld(chain: CurrentChain, height: number): Promise<boolean> {

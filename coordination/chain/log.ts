@@ -5,9 +5,6 @@ export type Log = (
   >,
 ) => void;
 
-export const describeError = (error: unknown): string =>
-  error instanceof Error ? error.message : String(error);
-
 /** For text of an orderer or a client that may reach a terminal. JSON stays valid. */
 export const escapeControls = (text: string): string =>
   text.replace(/\p{Cc}/gu, (each) => `\\u${each.charCodeAt(0).toString(16).padStart(4, '0')}`);

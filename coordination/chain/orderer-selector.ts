@@ -3,9 +3,10 @@
  * sends an invalid block, or lets an envelope wait is left for the next one.
  */
 
+import { messageOf } from '../../base/attempt.ts';
 import type { Source } from '../../client/light/source.ts';
 import type { NodeConnection } from '../../client/node-connection.ts';
-import { describeError, escapeControls, type Log } from './log.ts';
+import { escapeControls, type Log } from './log.ts';
 
 export type OrdererConnection = Pick<
   NodeConnection,
@@ -82,7 +83,7 @@ export class OrdererSelector {
     const attempt = this.#attempt;
     this.#stopFollowing = this.orderer.follow(this.#port.height(), {
       onBlock: (block) => this.#onBlock(attempt, block),
-      onEnd: (error) => this.#leave(attempt, describeError(error)),
+      onEnd: (error) => this.#leave(attempt, messageOf(error)),
     });
     this.#send();
   }
@@ -117,7 +118,7 @@ export class OrdererSelector {
     const [attempt, envelope] = [this.#attempt, this.#envelope];
     if (envelope === undefined) return;
     this.orderer.submit(envelope).catch((error) => {
-      if (envelope === this.#envelope) this.#leave(attempt, describeError(error));
+      if (envelope === this.#envelope) this.#leave(attempt, messageOf(error));
     });
     this.#sentAtHeight = this.#port.height();
     this.#envelopeTimer =

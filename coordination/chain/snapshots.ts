@@ -5,6 +5,7 @@
  */
 import { mkdir, readdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { messageOf } from '../../base/attempt.ts';
 import { AppliedChain, type ChainPosition } from './applied-chain.ts';
 import {
   allowsPruning,
@@ -14,7 +15,7 @@ import {
   positionOf,
   shareOfKeptBlocks,
 } from './kept-blocks.ts';
-import { describeError, type Log } from './log.ts';
+import type { Log } from './log.ts';
 import {
   type Credentials,
   readSnapshot,
@@ -102,7 +103,7 @@ export class Snapshots {
         }
         return appliedChain;
       } catch (error) {
-        this.#log({ level: 'warn', message: 'snapshot not used', file, why: describeError(error) });
+        this.#log({ level: 'warn', message: 'snapshot not used', file, why: messageOf(error) });
       }
     }
     return AppliedChain.initial(this.#credentials.crypto, this.#credentials.genesis);
@@ -181,7 +182,7 @@ export class Snapshots {
 
   #onFailure(error: unknown): void {
     this.failures++;
-    this.#log({ level: 'warn', message: 'snapshot not written', why: describeError(error) });
+    this.#log({ level: 'warn', message: 'snapshot not written', why: messageOf(error) });
   }
 
   /**

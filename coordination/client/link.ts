@@ -24,7 +24,7 @@ import { CoordinationError, type CoordinationOptions } from './types.ts';
 export type Address = { readonly host: string; readonly port: number };
 
 /** `host:port`, `[::1]:port`, or a host with the port 2181. Undefined for other texts. */
-export function parseAddress(text: string): Address | undefined {
+export function parseGatewayAddress(text: string): Address | undefined {
   const [, ipv6, name, digits = '2181'] =
     /^(?:\[([\da-f:.]+)\]|([\w.-]*[a-z_.][\w.-]*))(?::(\d{1,5}))?$/i.exec(text.trim()) ?? [];
   const host = ipv6 ?? name;

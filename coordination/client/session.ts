@@ -7,7 +7,7 @@ import { setMaxListeners } from 'node:events';
 import { type ConnectResponse, passwordBytes } from '../wire/handshake.ts';
 import { JuteReader, JuteWriter } from '../wire/jute.ts';
 import { codes, opcodes, xids } from '../wire/protocol.ts';
-import { type Address, Link, parseAddress } from './link.ts';
+import { type Address, Link, parseGatewayAddress } from './link.ts';
 import { isLarge, limitQuery, sizeError } from './request-limit.ts';
 import { CoordinationError, type CoordinationOptions } from './types.ts';
 
@@ -71,7 +71,7 @@ export class ClientSession {
 
   constructor(options: CoordinationOptions, listener: SessionListener) {
     const { gateways, sessionTimeoutMs = 10_000 } = options;
-    const addresses = Array.isArray(gateways) ? gateways.map(parseAddress) : [];
+    const addresses = Array.isArray(gateways) ? gateways.map(parseGatewayAddress) : [];
     if (addresses.length === 0 || addresses.includes(undefined))
       throw new TypeError("`gateways` must be a list of addresses, such as ['127.0.0.1:2181']");
     if (!(sessionTimeoutMs >= 1 && sessionTimeoutMs < 2 ** 31))

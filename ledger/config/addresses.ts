@@ -10,6 +10,10 @@ export type Addresses = {
   readonly transport: string;
 };
 
+/** Compares the texts, so two names of one machine count as different places. */
+export const isSamePlace = (a: Addresses | undefined, b: Addresses): boolean =>
+  a?.api === b.api && a.transport === b.transport;
+
 /** All orderers must reach one verdict, and `URL` differs between versions of Node. */
 const pattern =
   /^(https?:\/\/)?(?:([A-Za-z0-9][\w.-]{0,252})|\[([0-9A-Fa-f:.]{2,45})\]):([1-9]\d{0,4})$/;

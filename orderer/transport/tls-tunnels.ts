@@ -104,7 +104,7 @@ export class TlsTunnels {
       if (outer.alpnProtocol === protocol) this.#problems.delete(address);
       else outer.destroy(new Error('another server responds: a proxy must pass TLS through'));
     });
-    outer.on('error', (error) => this.#problems.set(address, describeError(error)));
+    outer.on('error', (error) => this.#problems.set(address, describeTlsError(error)));
     join(outer, take);
   }
 
@@ -130,7 +130,7 @@ export class TlsTunnels {
 }
 
 /** Of an error of OpenSSL, only the reason: the rest names its source code. */
-function describeError({ message, code }: NodeJS.ErrnoException): string {
+function describeTlsError({ message, code }: NodeJS.ErrnoException): string {
   return /:SSL routines:[^:]*:([^:]+)/.exec(message)?.[1] ?? (message || String(code));
 }
 

@@ -2,12 +2,14 @@
  * The notices above every page. They are in a live region: a screen reader announces each one when it
  * appears or changes.
  */
+
+import { messageOf } from '../../../base/attempt.ts';
 import { notice } from '../layout.ts';
 import { type Child, h, link, prose } from '../markup.ts';
 import { baseUrl, hasCode, ordererUrl, RequestError, rateLimit, unreachable } from './api.ts';
 import { formatClock } from './format.ts';
 import type { Monitor } from './monitor.ts';
-import { describeError, type Page, signInCodes } from './page.ts';
+import { type Page, signInCodes } from './page.ts';
 import { findWarnings } from './parts/host.ts';
 
 /** The time for which every page shows a new view. */
@@ -27,7 +29,7 @@ export function drawNotices(page: Page, monitor: Monitor, failure: unknown): Chi
       notice(
         'bad',
         `${failureTitle}.`,
-        prose(describeError(failure)),
+        prose(messageOf(failure)),
         age,
         hasCode(failure, unreachable) && ' Trying again …',
       ),

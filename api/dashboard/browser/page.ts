@@ -1,4 +1,6 @@
 /** The type of a page, and the handling of what it loads. */
+
+import { messageOf } from '../../../base/attempt.ts';
 import type { Section } from '../layout.ts';
 import { type Child, element, h, link, prose } from '../markup.ts';
 import { hasCode, RequestError, unreachable } from './api.ts';
@@ -93,7 +95,7 @@ export class Loaded<T> {
 
 export function drawError(error: unknown, status?: Status): Child {
   if (!(error instanceof RequestError)) {
-    return emptyState('This cannot be shown', h('p', describeError(error)));
+    return emptyState('This cannot be shown', h('p', messageOf(error)));
   }
   const oldest = status?.chain.oldest ?? '0';
   const advice = hasCode(error, 'no-such-block', 'no-such-transaction')
@@ -104,9 +106,6 @@ export function drawError(error: unknown, status?: Status): Child {
       ];
   return emptyState(error.title, h('p', prose(error.message)), advice && h('p', advice));
 }
-
-export const describeError = (error: unknown): string =>
-  error instanceof Error ? error.message : `${error}`;
 
 export function emptyState(title: string, ...content: readonly Child[]): Child {
   return element('div.empty', { role: 'status' }, h('p.empty-title', title), content);

@@ -1,4 +1,6 @@
 /** One transaction: its status and place, and what its envelope contains. */
+
+import { messageOf } from '../../../../base/attempt.ts';
 import type { BlockJson, TransactionJson } from '../../../json-types.ts';
 import { badge, button, card, copyable, facts } from '../../layout.ts';
 import { type Child, element, h, link, prose } from '../../markup.ts';
@@ -9,7 +11,7 @@ import type { DecodedTransaction } from '../ledger/decode-transaction.ts';
 import type { Shown } from '../ledger/verify.ts';
 import { loadLedger } from '../load-ledger.ts';
 import type { Status } from '../monitor.ts';
-import { describeError, Loaded, type Page, type PageContext } from '../page.ts';
+import { Loaded, type Page, type PageContext } from '../page.ts';
 import { drawConfig } from '../parts/config.ts';
 import { createPayloadView, drawBytes, drawChaincodeActions } from '../parts/payload.ts';
 import { createProofCard } from '../parts/proof.ts';
@@ -104,7 +106,7 @@ export function createTransactionPage(id: string, context: PageContext): Page {
         ),
       ),
       downloadError !== undefined &&
-        element('p.notice.bad', { role: 'alert' }, describeError(downloadError)),
+        element('p.notice.bad', { role: 'alert' }, messageOf(downloadError)),
     );
 
   function draw(status: Status): Child {

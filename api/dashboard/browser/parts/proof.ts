@@ -1,4 +1,6 @@
 /** The card that verifies the proof of one transaction, and then offers it for download. */
+
+import { messageOf } from '../../../../base/attempt.ts';
 import type { Reason } from '../../../../ledger/verify/rejection.ts';
 import { button, card, notice } from '../../layout.ts';
 import { type Child, element, h, prose } from '../../markup.ts';
@@ -9,7 +11,7 @@ import type { CheckedProof } from '../ledger/check-proof.ts';
 import type { ShownTransaction } from '../ledger/inclusion.ts';
 import { loadLedger } from '../load-ledger.ts';
 import type { Status } from '../monitor.ts';
-import { describeError, type PageContext } from '../page.ts';
+import type { PageContext } from '../page.ts';
 import { PasteError } from '../steps.ts';
 import { invalidTrustText, type Verification } from './verification.ts';
 
@@ -46,7 +48,7 @@ export function createProofCard(
   function drawOutcome(result: Outcome): Child {
     if ('error' in result) {
       const { error, reason } = result;
-      const text = `${describeError(error)}${reason ? ` (${reason})` : ''}`;
+      const text = `${messageOf(error)}${reason ? ` (${reason})` : ''}`;
       if (error instanceof RequestError) return notice('warning', 'No proof.', text);
       if (error instanceof PasteError) return notice('warning', 'Not checked.', text);
       return passingReasons.includes(reason)

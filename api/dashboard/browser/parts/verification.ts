@@ -1,4 +1,6 @@
 /** The card that verifies a block or a transaction in the browser, and shows each step. */
+
+import { messageOf } from '../../../../base/attempt.ts';
 import { badge, card, icon, literalInput, notice, type Tone } from '../../layout.ts';
 import { type Child, element, h, prose } from '../../markup.ts';
 import { baseUrl } from '../api.ts';
@@ -8,7 +10,7 @@ import type { Trust } from '../ledger/trusted-configs.ts';
 import type { Shown } from '../ledger/verify.ts';
 import { loadLedger } from '../load-ledger.ts';
 import type { Status } from '../monitor.ts';
-import { describeError, type PageContext } from '../page.ts';
+import type { PageContext } from '../page.ts';
 import { type StepName, type StepResult, steps } from '../steps.ts';
 import { readStored, writeStored } from '../storage.ts';
 
@@ -69,7 +71,7 @@ export function createVerification({ signal, redraw }: PageContext) {
       const { verify } = await loadLedger();
       await verify(shown, trust, signal, report);
     } catch (error) {
-      report('genesis', { state: 'interrupted', text: describeError(error) });
+      report('genesis', { state: 'interrupted', text: messageOf(error) });
     }
     own.isFinished = true;
     redraw();
