@@ -1,22 +1,25 @@
 /** Gives the installed orderer of a member its credentials and addresses, and runs it. */
-import { existsSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
+import { mkdir, rm } from 'node:fs/promises';
+import { isIP } from 'node:net';
+import { dirname, join } from 'node:path';
 import { roles } from '../../api/access/roles.ts';
+import { attempt } from '../../base/attempt.ts';
 import type { NextConfig } from '../../ledger/config/config.ts';
+import { readKeyPair } from '../../orderer/files/tls-files.ts';
 import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { useCredentialsOf } from '../client/credentials.ts';
-import { formatAddress } from '../machine/addresses.ts';
+import { formatAddress, withoutBrackets } from '../machine/addresses.ts';
+import { writeDurably } from '../machine/durable-files.ts';
 import { ownApiUrl, readFolderConfig } from '../machine/orderer-folder.ts';
 import { withLock } from '../machine/processes.ts';
 import { createOwnClients, orderersName, readClients, writeClients } from '../network/clients.ts';
 import { fetchHeight } from '../network/health.ts';
-import { channelUrl, clientsFile, orderersTokenFile } from '../network/home.ts';
+import { caFile, channelUrl, clientsFile, orderersTokenFile } from '../network/home.ts';
 import { prepareSettings, readSettingsFile, settingsFile } from '../network/orderer-settings.ts';
 import { fetchChannelState } from '../network/orderers.ts';
 import { type Goal, waitForState } from '../supervisor/orderer-state.ts';
 import { apiAddressOf, type OwnPart, ownSettings, tlsFiles } from './install.ts';
-import { provideCertificate } from './own-tls.ts';
 import { findExitReason, startOrderer, stopOrderer } from './service.ts';
 
 /** The API URLs of all orderers but one, by consenter id. A connection by an orderer's key ignores the scheme. */
@@ -115,4 +118,33 @@ export function waitForOwnState(config: OrdererConfig, channel: string | undefin
     return goal.isReached ? state : { ...state, height: undefined };
   };
   return waitForState(config.id, fetchState, goal);
+}
+
+/**
+ * Gives a member's API a certificate from a CA of its own. Only that member's clients need to trust it.
+ * Keeps a certificate that names the hosts of the card and of `ownUrl`, also one that the operator has put there.
+ */
+async function provideCertificate(home: string, card: OwnPart, ownUrl: string): Promise<void> {
+  const needed = [apiAddressOf(card).host, withoutBrackets(new URL(ownUrl).hostname)];
+  const { certificateFile, keyFile } = tlsFiles(home);
+  const found = attempt(() => readKeyPair(certificateFile, keyFile).parsed);
+  if (needed.every((host) => (isIP(host) === 0 ? found?.checkHost(host) : found?.checkIP(host))))
+    return;
+  const { createAuthority, issueCertificate } = await import('../fabric/certificate.ts');
+  const caKeyFile = join(dirname(keyFile), 'ca.key');
+  await mkdir(dirname(keyFile), { recursive: true, mode: 0o700 });
+  // The key is written last, so an interrupted command leaves no key without its certificate.
+  if (![caKeyFile, caFile(home)].every(existsSync)) {
+    const created = await createAuthority({ commonName: `Verbatim CA of ${card.name}` });
+    await writeDurably(caFile(home), created.certificate);
+    await writeDurably(caKeyFile, created.privateKey, { mode: 0o600 });
+  }
+  const authority = {
+    certificate: readFileSync(caFile(home), 'utf8'),
+    privateKey: readFileSync(caKeyFile, 'utf8'),
+  };
+  const hosts = [...new Set([...needed, 'localhost', '127.0.0.1', '::1'])];
+  const pair = await issueCertificate(authority, { commonName: card.name }, { kind: 'tls', hosts });
+  await writeDurably(keyFile, pair.privateKey, { mode: 0o600 });
+  await writeDurably(certificateFile, pair.certificate);
 }

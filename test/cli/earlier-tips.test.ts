@@ -1,7 +1,8 @@
 /** How a restart finds out whether a ledger is the beginning of a longer chain. */
+
 import t from 'tap';
 import { toBase64, toHex } from '../../base/text.ts';
-import { readEarlierTips } from '../../cli/restart/earlier-tips.ts';
+import { readEarlierTips } from '../../cli/restart/choose-chain.ts';
 import type { Shown } from '../../cli/restart/survey-types.ts';
 import { encodeBlock, headerHash } from '../../ledger/block.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';

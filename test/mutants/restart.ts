@@ -484,7 +484,7 @@ export const restartBugs: readonly Mutant[] = [
   {
     id: 'M966',
     bug: 'believes headers that no hash links to the tip',
-    file: 'cli/restart/earlier-tips',
+    file: 'cli/restart/choose-chain',
     was: 'toHex(headerHash(sha256, header)) !== tip',
     becomes: 'false',
     tests: ['simulation/split-restart'],
