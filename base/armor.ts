@@ -39,6 +39,7 @@ export function unarmor(
   // The longest string has 512 MiB.
   if (characters.length >= 500 << 20) return tooLarge;
   const text = new TextDecoder().decode(characters);
+  // The spaces of these lines were dropped, too.
   const [begin, end] = [`-BEGINVERBATIM${label}-`, `-ENDVERBATIM${label}-`];
   const [before = '', ...blocks] = text.split(begin);
   const noBeginning = `the ${name} is cut off: its line with BEGIN is missing`;
@@ -49,6 +50,7 @@ export function unarmor(
     const [body = '', ...after] = block.split(end, 3);
     if (after.length === 0) return `the ${name} is cut off: its line with END is missing`;
     if (after.length > 1) return noBeginning;
+    // The body still has the other dashes of its first and last lines.
     const content = decodeBody(body.replace(/^-{0,8}/, '').split('-', 1)[0]!);
     if (content === undefined) return `the ${name} is damaged: its checksum does not match`;
     total += content.length;
@@ -75,6 +77,8 @@ export function findPublicKeyPem(input: Uint8Array): string | undefined {
 }
 
 const equalsSign = 0x3d;
+/** Mail programs put one of these before each quoted line. */
+const [greaterThanSign, verticalBar] = [0x3e, 0x7c];
 
 /**
  * Drops white space, the marks of quoting, and all but ASCII. That also decodes UTF-16, even in a part of a file. In a
@@ -88,7 +92,7 @@ function keepSignificant(input: string | Uint8Array): Uint8Array {
     let byte = bytes[at]!;
     if (byte === equalsSign && isHexDigit(bytes[at + 1]) && isHexDigit(bytes[at + 2]))
       byte = Number.parseInt(String.fromCharCode(bytes[++at]!, bytes[++at]!), 16);
-    const isMark = byte === 0x3e || byte === 0x7c || byte === equalsSign;
+    const isMark = byte === greaterThanSign || byte === verticalBar || byte === equalsSign;
     if (byte > 0x20 && byte < 0x7f && !isMark) kept[length++] = byte;
   }
   return kept.subarray(0, length);

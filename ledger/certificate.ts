@@ -250,7 +250,8 @@ function parseSignature(bytes: Uint8Array): BlockSignature | undefined {
   const consenter = isIdentity ? 0 : identifier.uint(proto.IdentifierHeader.identifier);
   if (isIdentity) identifier.bytes(proto.SignatureHeader.creator);
   identifier.bytes(proto.SignatureHeader.nonce);
-  const isWellFormed =
-    reader.isFinished && identifier.isFinished && isIdentity === signatureHeader.length > 0;
+  // Each kind of header has its own field.
+  const isInRightField = isIdentity ? signatureHeader.length > 0 : signatureHeader.length === 0;
+  const isWellFormed = reader.isFinished && identifier.isFinished && isInRightField;
   return isWellFormed ? { consenter, identifierHeader, signature } : undefined;
 }

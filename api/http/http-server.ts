@@ -60,6 +60,8 @@ export function createHttpServer(
 ): Server {
   const server = createServer(nodeOptionsOf(limits));
   onRequest(server, guard(onePerConnection(serve)));
+  // Node's own listener is taken off the server, so that each connection can be sorted first: by key handshake or
+  // TLS, then by the version of HTTP, and last by whether `accept` serves it. The rest goes to that listener.
   const [nodeListener] = server.listeners('connection');
   const serveByNode = (socket: Socket): void => void nodeListener?.call(server, socket);
   const serveHttp1 = (socket: Socket, handOver = serveByNode): void =>

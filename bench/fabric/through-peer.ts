@@ -60,12 +60,14 @@ export function measureThroughPeer(
       return warmUp && clients === Math.max(...clientCounts) ? { ...entry, warmUp } : entry;
     });
     const results = await measureInTurns(entries, rounds);
-    return clientCounts.map((clients, load) => ({
+    // The results have the order of the loads.
+    const named = results.map((figures, index) => ({
+      service: loads[index]!.target.name,
+      ...figures,
+    }));
+    return clientCounts.map((clients, row) => ({
       clients,
-      results: targets.map(({ name }, index) => ({
-        service: name,
-        ...results[load * targets.length + index]!,
-      })),
+      results: named.slice(row * targets.length, (row + 1) * targets.length),
     }));
   });
 }

@@ -21,9 +21,11 @@ import { ChainChoice } from './choose-chain.ts';
 import type { Contact, Reply } from './contact.ts';
 import type { ChainEnd, ChannelSurvey, Member, SurveyOptions } from './survey-types.ts';
 
+/** What one address has answered. `end` is undefined if the chain that it shows is invalid. */
 type Found = Pick<Member, 'state' | 'end'> & {
   contact: Contact;
   isSigned: boolean;
+  /** True if all its answers are signed with the key that this config has for the number that it claims. */
   isIn(config: VerifiedConfig): boolean;
 };
 
@@ -35,6 +37,7 @@ export class Surveyor {
   readonly #contacts: readonly Contact[];
   readonly choice: ChainChoice;
   readonly #configs: ConfigTree;
+  /** Those that the last survey has verified. An orderer that names one of them need not show it again. */
   #ends: readonly ChainEnd[] = [];
 
   constructor(options: SurveyOptions, contacts: readonly Contact[]) {
@@ -72,6 +75,7 @@ export class Surveyor {
     });
     const holders = this.choice.choose(shown);
     const end = holders[0] ?? endAt(root);
+    // The config at the end of the chosen chain says who must take part.
     const [members, missing]: [Member[], number[]] = [[], []];
     for (const { id } of end.config.consenters) {
       const own = found.filter(({ state, isIn }) => state.consenter === id && isIn(end.config));

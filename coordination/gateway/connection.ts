@@ -148,6 +148,7 @@ export class Connection implements QueueOwner {
     const { input } = this.#socket;
     const frame = input.next(connectBytesMax);
     if (frame === undefined) return;
+    // Read as the length of a frame, a four-letter word such as `ruok` is far above the limit.
     if (frame === 'too-large') {
       this.#answerWord(input.pending.toString('latin1', 0, 4));
       return;

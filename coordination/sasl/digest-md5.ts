@@ -18,6 +18,7 @@ const tokenBytesMax = 4_096;
 
 export const createNonce = (): string => randomBytes(30).toString('base64');
 
+/** Both patterns are sticky: they match only at their `lastIndex`, and then move it behind the match. */
 const separator = /[\s,]*/y;
 const directive = /([\w-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^\s,"]+))/sy;
 

@@ -48,6 +48,8 @@ function checkStayingConsenters(
  * would stall the channel.
  */
 const restartIntervalMs = 10_000;
+
+/** A consenter that restarts begins a new epoch by giving itself a new nonce of this length. */
 export const restartNonceBytes = 24;
 
 export function checkRestartInterval(
@@ -56,13 +58,17 @@ export function checkRestartInterval(
 ): ConfigRejection | undefined {
   if (lastRestart === undefined || blockTimeMs >= lastRestart.timeMs + restartIntervalMs)
     return undefined;
+  const waitSeconds = Math.ceil((lastRestart.timeMs + restartIntervalMs - blockTimeMs) / 1000);
   return rejection(
     'restart-too-soon',
-    `the last restart was less than ${restartIntervalMs / 1000} s ago, so the next may follow in ${Math.ceil((lastRestart.timeMs + restartIntervalMs - blockTimeMs) / 1000)} s`,
+    `the last restart was less than ${restartIntervalMs / 1000} s ago, so the next may follow in ${waitSeconds} s`,
   );
 }
 
-/** Settings that earlier versions accepted, unless `current` has the same hazard. */
+/**
+ * Why these settings should not be proposed, although earlier versions accepted them. A channel that has the hazard
+ * already may keep it, so that its other settings can still be changed.
+ */
 export function findSettingsHazard(
   next: ChannelSettings,
   current?: ChannelSettings,

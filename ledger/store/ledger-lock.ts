@@ -23,7 +23,11 @@ export async function takeSecondLock(ledger: Folder): Promise<() => Promise<void
 
 /** Call it when the database is open. Rejects with a `LockedLedgerError` if the ledger is in use. */
 export async function completeLock(ledger: Folder): Promise<void> {
-  if ((await ledger.list()).includes(fileNames.reopening)) await (await takeSecondLock(ledger))();
+  // Another process may be reopening its database right now. It then holds the second lock, and this call rejects.
+  if ((await ledger.list()).includes(fileNames.reopening)) {
+    const release = await takeSecondLock(ledger);
+    await release();
+  }
   await linkLockFiles(ledger);
 }
 

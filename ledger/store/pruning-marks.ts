@@ -75,11 +75,13 @@ export async function findUnmarkedRange(
   const oldest = isRecorded ? recorded.oldest : (files.segmentStarts[0] ?? 0);
   if (oldest <= marked.oldest) return undefined;
   const kept = keptBelow(await folder.list(), oldest);
+  // Without the database, the only sign of a lost mark is that kept blocks have marks, and no oldest block has one.
   if (!isRecorded && (marked.oldest > 0 || kept.size === 0)) return undefined;
   // The database may be that of another folder, and must not have any block of this one deleted.
   if (files.segmentOf(oldest - 1) !== undefined && !files.segmentStarts.includes(oldest))
     return undefined;
   const scan = { from: oldest - 1, durableHeight: Number.POSITIVE_INFINITY };
+  // Only the first intact block matters. If it is the one before `oldest`, nothing was pruned.
   for await (const { number, bytes } of files.scan(scan)) {
     if (number < oldest) break;
     // If the first blocks are damaged and have no records either, they count as pruned.

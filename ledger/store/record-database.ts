@@ -38,6 +38,8 @@ const writeKeys = 4096;
 const writeKey = (write: number): string => `write/${write % writeKeys}`;
 const recordsPerDeletion = 512;
 const keysPerCheck = 256;
+/** As the end of a range, it comes after every character that keys have. */
+const afterAll = '~';
 
 export class RecordDatabase {
   readonly #database: KeyValueDatabase;
@@ -61,7 +63,7 @@ export class RecordDatabase {
     await this.#database.readFilesAgain();
     await this.#change(() => this.#requireOwnHead());
     for (let from: string | undefined = ''; from !== undefined; ) {
-      const found = await this.#database.range(from, '~', keysPerCheck);
+      const found = await this.#database.range(from, afterAll, keysPerCheck);
       for (const [key, value] of found) parseValue(key, value);
       from = found.length < keysPerCheck ? undefined : `${found.at(-1)![0]}\0`;
     }
@@ -76,10 +78,11 @@ export class RecordDatabase {
   async #readHead(): Promise<Head | undefined> {
     const [head] = await this.#getMany<Head>([headKey]);
     if (head === undefined) {
-      const others = await this.#database.range('', '~', 1);
+      const others = await this.#database.range('', afterAll, 1);
       if (others.length > 0) throw new DamagedDatabaseError('its head is missing');
       return undefined;
     }
+    // Each of the newest writes must have left its number, or else LevelDB has skipped it.
     const length = Math.min(head.writes, writeKeys);
     const writes = Array.from({ length }, (_, i) => head.writes - i);
     const found = await this.#getMany<{ write: number }>(writes.map(writeKey));
@@ -124,7 +127,7 @@ export class RecordDatabase {
 
   /** The blocks of a list from `from` on: at least the first `count`, if it has that many. */
   async listedBlocks(list: string, from: BlockNumber, count: number): Promise<BlockNumber[]> {
-    const found = await this.#database.range(numberedKey(list, from), `${list}/~`, count);
+    const found = await this.#database.range(numberedKey(list, from), `${list}/${afterAll}`, count);
     return found
       .flatMap(([key, value]) => parseValue<{ blocks: BlockNumber[] }>(key, value).blocks)
       .filter((number) => number >= from);
@@ -137,11 +140,14 @@ export class RecordDatabase {
   add(blocks: readonly FoundBlock[], isSynced = false): Promise<void> {
     return this.#change(async () => {
       let { height, hash, timeMs, newestEntry } = this.#head;
+      // The link to the block before can be checked only if that one is not lost.
       let isHashKnown = newestEntry?.number === height - 1;
       const changes: Change[] = [];
       const lists = new Map<string, BlockNumber[]>();
-      const addTo = (list: string): unknown =>
-        lists.get(list)?.push(height) ?? lists.set(list, [height]);
+      const addTo = (list: string): void => {
+        if (!lists.has(list)) lists.set(list, []);
+        lists.get(list)!.push(height);
+      };
       for (const block of blocks) {
         if (numberOf(block) < height) continue;
         if (numberOf(block) > height) throw new Error(`block ${height} has no record`);

@@ -110,13 +110,17 @@ export class EvidenceFile {
 
   async #replace(bytes: Uint8Array, keepsOld: boolean): Promise<void> {
     const [home, unfinished] = [this.#home, `${evidenceFileName}.new`];
-    let unused = await home.open(unfinished, 'w+');
+    const replacement = await home.open(unfinished, 'w+');
+    // After a failure the new file is closed, and otherwise the old one.
+    let unused = replacement;
     try {
-      if (bytes.length > 0) await unused.write(0, bytes);
-      await unused.sync();
+      if (bytes.length > 0) await replacement.write(0, bytes);
+      await replacement.sync();
       if (keepsOld) await home.rename(evidenceFileName, `${evidenceFileName}.aside`);
       await home.rename(unfinished, evidenceFileName);
-      [this.#file, this.#end, unused] = [unused, bytes.length, this.#file];
+      unused = this.#file;
+      this.#file = replacement;
+      this.#end = bytes.length;
       await home.sync();
     } finally {
       await unused.close();
