@@ -61,7 +61,8 @@ t.test('urgent writes: errors and short writes reach the caller', async (t) => {
   await t.rejects(createWrites(() => Promise.resolve(-28))(10, 1), full);
   const short = { message: 'only 512 of 4096 bytes were written' };
   await t.rejects(createWrites(() => 512)(10, 1), short);
-  await t.rejects(createWrites(() => 512)(10, 1), ShortWriteError);
+  const thrown = await createWrites(() => 512)(10, 1).catch((error: unknown) => error);
+  t.ok(thrown instanceof ShortWriteError);
   await t.rejects(createWrites(() => Promise.resolve(512))(10, 1), short);
 });
 
