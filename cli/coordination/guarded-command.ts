@@ -1,13 +1,14 @@
-/** Runs a command while a lock is held, and ends it with all its descendants when the lock is lost. */
-import { spawn } from 'node:child_process';
+/** Runs a command while a lock is held, and ends it with all its descendants when the lock is lost or its holder is killed. */
 import { once } from 'node:events';
-import { readdirSync } from 'node:fs';
+import { accessSync, constants as fileConstants, readdirSync, statSync } from 'node:fs';
 import { constants } from 'node:os';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { attempt } from '../../base/attempt.ts';
+import { attempt, succeeds } from '../../base/attempt.ts';
 import type { Lock } from '../../coordination/client/types.ts';
+import { spawnDependent } from '../machine/launch.ts';
 import { readProcessStat, signalPid } from '../machine/processes.ts';
-import { errorCode, Failure } from '../terminal/failure.ts';
+import { Failure } from '../terminal/failure.ts';
 
 /**
  * Resolves to the exit code of the command; undefined if the lock was lost. It then got SIGTERM, and
@@ -21,11 +22,11 @@ export async function runUnderLock(
 ): Promise<number | undefined> {
   if (lost.aborted) return undefined;
   const env = { ...process.env, VERBATIM_FENCING_TOKEN: String(token), VERBATIM_LOCK_PATH: path };
+  requireProgram(program);
   // In this process group, so that it keeps the terminal.
-  const child = spawn(program, args, { stdio: 'inherit', env });
-  const exit = once(child, 'exit').catch((error) => {
-    const reason = errorCode(error) === 'ENOENT' ? 'there is no such program' : error.message;
-    throw new Failure('failed', `${program} was not started: ${reason}.`);
+  const child = spawnDependent([...passUnusualVariables(), program, ...args], { env });
+  const exit = once(child, 'exit').catch(({ message }) => {
+    throw new Failure('failed', `${program} was not started: ${message}.`);
   }) as Promise<[number | null, NodeJS.Signals]>;
   const forward = (): void => void child.kill(interrupted.reason);
   if (interrupted.aborted) forward();
@@ -38,6 +39,23 @@ export async function runUnderLock(
   for (const pid of withDescendants(pids)) signalPid(pid, 'SIGKILL');
   await exit;
   return undefined;
+}
+
+/** A shell starts the program, and its exit code for a missing one could also be that of the program. */
+function requireProgram(program: string): void {
+  const folders = (process.env['PATH'] ?? '/usr/bin:/bin').split(':');
+  const places = program.includes('/') ? [program] : folders.map((each) => join(each, program));
+  const files = places.filter((file) => attempt(() => statSync(file).isFile()));
+  if (files.some((file) => succeeds(() => accessSync(file, fileConstants.X_OK)))) return;
+  const reason = files.length === 0 ? 'there is no such program' : 'this user may not execute it';
+  throw new Failure('failed', `${program} was not started: ${reason}.`);
+}
+
+/** That shell drops variables with names such as `log.level`, so `env` sets them again. */
+function passUnusualVariables(): string[] {
+  const unusual = Object.entries(process.env).filter(([name]) => !/^[a-z_]\w*$/i.test(name));
+  const assignments = unusual.map(([name, value]) => `${name}=${value}`);
+  return assignments.length === 0 ? [] : ['/usr/bin/env', '--', ...assignments];
 }
 
 function withDescendants(roots: readonly number[]): number[] {

@@ -1,5 +1,5 @@
 /** Starts programs that outlive the command. Each has a folder with its pid file and its log. */
-import { type SpawnOptions, spawn } from 'node:child_process';
+import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
 import {
   accessSync,
   closeSync,
@@ -45,8 +45,19 @@ export const stopTimeoutMs = 10_000;
 // `read` fails when the command is killed.
 /** The program runs only after the command has written its pid file. */
 const startAfterLine = 'read -r line <&3 && exec "$@" 3<&-';
-/** The program is killed with the command, even if it hangs. A line says that it has ended by itself. */
-const killWithCommand = `(trap '' HUP TERM; read -r line <&3 || kill -KILL $$) >/dev/null 2>&1 & exec "$@" 3<&-`;
+/**
+ * The program and its descendants are killed with the command, even if they hang. A line says that the program has
+ * ended by itself. Each process is stopped first, so that it starts no further one. The shell that waits is no child
+ * of the program, which may wait for all of its children.
+ */
+const killWithCommand = `
+  end() {
+    kill -STOP $1
+    for file in $(grep -ls "^PPid:.$1$" /proc/[0-9]*/status); do file=\${file#/proc/}; end \${file%/status}; done
+    kill -KILL $1
+  }
+  ( (trap '' HUP TERM; read -r line <&3 || end $$) >/dev/null 2>&1 & )
+  exec "$@" 3<&-`;
 
 function spawnWith(script: string, command: readonly string[], options: SpawnOptions) {
   const child = spawn('/bin/sh', ['-c', script, 'sh', ...command], options);
@@ -117,22 +128,28 @@ export function launchProgram({
   child.unref();
 }
 
+type ChildOptions = Pick<SpawnOptions, 'env' | 'uid' | 'gid'>;
+
+/** Starts a program with this command's terminal. If the command is killed, so is the program. */
+export function spawnDependent(command: readonly string[], options: ChildOptions): ChildProcess {
+  const { child, sendLine } = spawnWith(killWithCommand, command, {
+    stdio: ['inherit', 'inherit', 'inherit', 'pipe'],
+    ...options,
+  });
+  return child.on('exit', sendLine);
+}
+
 /**
  * Runs a JavaScript file with this command's terminal and signals, and takes over its exit code. SIGKILL ends both,
  * because a process manager knows only the pid of the command.
  */
 export async function runInForeground(
   args: readonly string[],
-  options: Pick<SpawnOptions, 'env' | 'uid' | 'gid'>,
+  options: ChildOptions,
 ): Promise<void> {
-  const command = [process.execPath, ...nodeOptions, ...args];
-  const { child, sendLine } = spawnWith(killWithCommand, command, {
-    stdio: ['inherit', 'inherit', 'inherit', 'pipe'],
-    ...options,
-  });
+  const child = spawnDependent([process.execPath, ...nodeOptions, ...args], options);
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
     process.on(signal, () => child.kill(signal));
-  child.on('exit', sendLine);
   process.exitCode = await new Promise<number>((onExit) =>
     child.on('close', (code) => onExit(code ?? 1)),
   );

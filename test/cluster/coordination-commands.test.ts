@@ -112,6 +112,21 @@ t.test('coordination commands: a command has ended before its lock passes on', a
   await until(() => !existsSync(`/proc/${holder.line}/fd/0`));
 });
 
+t.test('coordination commands: a command and its children end with a killed holder', async (t) => {
+  const script = 'trap "" TERM HUP; (sleep 600 & echo $$ $!; wait) & wait';
+  const holder = await start('lock', '/killed', '--', 'sh', '-c', script);
+  const findRunning = () => holder.line.split(' ').filter((pid) => existsSync(`/proc/${pid}/fd/1`));
+  t.equal(findRunning().length, 2);
+  holder.child.kill('SIGKILL');
+  await until(() => findRunning().length === 0);
+});
+
+t.test('coordination commands: a command gets variables that a shell cannot name', async (t) => {
+  process.env['log.level'] = 'all';
+  t.equal(await output('lock /variables -- printenv log.level'), 'all\n');
+  delete process.env['log.level'];
+});
+
 t.test('coordination commands: explain wrong use, and have examples', async (t) => {
   const names = 'start import ls get set create rm stat watch lock elect sessions locks'.split(' ');
   for (const help of await Promise.all(names.map((name) => output(`${name} --help`))))
