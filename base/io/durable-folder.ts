@@ -21,7 +21,7 @@ export async function makeDurable(path: string): Promise<void> {
 async function syncTree(path: string): Promise<void> {
   const entry = await lstat(path);
   if (entry.isDirectory()) {
-    const names = await readdir(path);
+    const names = (await readdir(path).catch(ignoreForeign)) ?? [];
     for (let first = 0; first < names.length; first += openFilesMax) {
       const group = names.slice(first, first + openFilesMax);
       await Promise.all(group.map((name) => syncTree(join(path, name))));
@@ -30,12 +30,12 @@ async function syncTree(path: string): Promise<void> {
   if (entry.isDirectory() || entry.isFile()) await syncOwnEntry(path);
 }
 
-/** Ignores what this user cannot read: this program has not created it, and does not need it. */
-async function syncOwnEntry(path: string): Promise<void> {
-  await syncEntry(path).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== 'EACCES') throw error;
-  });
+/** This program has not created what its user cannot read, such as `lost+found` in a volume, and does not need it. */
+function ignoreForeign(error: NodeJS.ErrnoException): undefined {
+  if (error.code !== 'EACCES') throw error;
 }
+
+const syncOwnEntry = (path: string): Promise<void> => syncEntry(path).catch(ignoreForeign);
 
 /** Syncs one file, or the names in one folder. */
 export async function syncEntry(path: string): Promise<void> {

@@ -8,6 +8,7 @@ import { basename, dirname, join } from 'node:path';
 import { makeDurable } from '../../base/io/durable-folder.ts';
 import { introductionFile } from '../../orderer/files/introduction.ts';
 import { writeDurably } from '../machine/durable-files.ts';
+import { volumeEntry } from '../machine/volume-root.ts';
 import { ownCardFile } from '../network/home.ts';
 import { type Contents, type FileEntry, serverFolders } from './archive.ts';
 import { type LocalNetwork, listNames, type OrdererLocation, settingsNames } from './location.ts';
@@ -22,7 +23,7 @@ const shared = 'genesis\\.block|clients\\.json|orderers\\.token|ca\\.pem';
 /** By kind and base: the names that are taken, with everything in them if they are folders. */
 const wanted: Readonly<Record<Contents['kind'], Partial<Record<FileEntry['base'], RegExp>>>> = {
   rest: {
-    orderer: /^((orderer|introduction)\.json|format|key\.pem\.next)$|\.(pem|crt|key)$/,
+    orderer: /^((orderer|introduction)\.json|format|key\.pem\.(next|earlier))$|\.(pem|crt|key)$/,
     parent: new RegExp(`^(${shared})$`),
     network: new RegExp(`^(${shared}|network\\.json|admin|client|channels|orderer\\d+)$`),
   },
@@ -66,7 +67,9 @@ export function listSmallFiles(kind: Contents['kind'], bases: Bases): FileEntry[
 function listBelow(folder: string, path: string): string[] {
   const entry = lstatSync(join(folder, path));
   if (!entry.isDirectory()) return entry.isFile() && entry.size <= fileBytesMax ? [path] : [];
-  const names = listNames(join(folder, path)).filter((name) => !state.test(name));
+  const names = listNames(join(folder, path)).filter(
+    (name) => !state.test(name) && name !== volumeEntry,
+  );
   return names.flatMap((name) => listBelow(folder, `${path}/${name}`));
 }
 

@@ -1,23 +1,21 @@
 /** Creates the folder of a network, with all of its files or not at all. */
-import { existsSync, statSync } from 'node:fs';
-import { chmod, mkdir, readdir, rename, rm } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
-import { makeDurable, syncEntry } from '../../base/io/durable-folder.ts';
+import { existsSync } from 'node:fs';
+import { mkdir, readdir, rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { attempt } from '../../base/attempt.ts';
+import { makeDurable } from '../../base/io/durable-folder.ts';
 import { errorCode, Failure } from '../terminal/failure.ts';
 import { withLock } from './processes.ts';
 import { unfinishedPrefix } from './unfinished-command.ts';
+import {
+  commitFolder,
+  finishFolder,
+  isBeingMoved,
+  listContent,
+  unfinishedFolderOf,
+} from './volume-root.ts';
 
-/** A new ext4 volume has this folder, and still counts as empty. */
-export const volumeEntry = 'lost+found';
-
-/** In the root of a volume: the folder in which the network is created, and then its file until the others have left that folder. */
-const innerName = `${unfinishedPrefix}.init`;
-const completePrefix = `${innerName}.`;
-
-/**
- * Calls `create` with a temporary folder next to `home`, and renames that folder. The root of a volume cannot be
- * replaced, so there the temporary folder is inside. `findNetwork` returns a value if `home` contains a network already.
- */
+/** Calls `create` with a temporary folder. `findNetwork` returns a value if `home` contains a network already. */
 export function createHome(
   home: string,
   findNetwork: (home: string) => unknown,
@@ -25,12 +23,12 @@ export function createHome(
 ): Promise<void> {
   return withLock(`init ${home}`, async () => {
     if (findNetwork(home)) throw new Failure('failed', `${home} already contains a network.`);
-    const names = await readdir(home).catch((): string[] => []);
-    if (names.some((name) => name.startsWith(completePrefix))) {
+    const names = attempt(() => listContent(home)) ?? [];
+    if (names.length > 0 && isBeingMoved(home)) {
       console.error(`An interrupted command had created the network in ${home}, with its options.`);
-      return moveIntoVolume(home);
+      return finishFolder(home);
     }
-    if (names.some((name) => name !== volumeEntry && name !== innerName)) {
+    if (names.length > 0) {
       const advice = names.some((name) => name.startsWith(unfinishedPrefix))
         ? ' If `verbatim restore` was interrupted there, repeat it.'
         : '';
@@ -45,44 +43,20 @@ export function createHome(
         `VERBATIM_HOME has a ~, which only a shell replaces. Write the whole path of your home folder instead of it.`,
       );
     }
-    const isVolume = names.length > 0 || isMountPoint(home);
-    const unfinished = isVolume ? join(home, innerName) : `${home}.unfinished`;
+    const unfinished = unfinishedFolderOf(home);
     try {
       await rm(unfinished, { recursive: true, force: true });
       await makeFolder(unfinished);
       await create(unfinished);
       await makeDurable(unfinished);
-      await (isVolume ? markComplete(home) : rename(unfinished, home));
+      const made = await readdir(unfinished);
+      await commitFolder(home, made.find((name) => name.endsWith('network.json'))!);
     } catch (error) {
       await rm(unfinished, { recursive: true, force: true }).catch(() => {}); // `error` is the one to report
       throw describe(home, error);
     }
-    await (isVolume ? moveIntoVolume(home) : syncEntry(dirname(home)));
+    await finishFolder(home);
   });
-}
-
-const isMountPoint = (folder: string): boolean =>
-  existsSync(folder) && statSync(folder).dev !== statSync(dirname(folder)).dev;
-
-async function markComplete(home: string): Promise<void> {
-  const inner = join(home, innerName);
-  const name = (await readdir(inner)).find((each) => each.endsWith('network.json'))!;
-  await rename(join(inner, name), join(home, `${completePrefix}${name}`));
-}
-
-/** The file of the network gets its name last, so no command finds a network that lacks something. */
-async function moveIntoVolume(home: string): Promise<void> {
-  const inner = join(home, innerName);
-  await syncEntry(home);
-  // The root of a volume may belong to another user, who has then chosen its rights.
-  await chmod(home, 0o700).catch(() => {});
-  for (const name of existsSync(inner) ? await readdir(inner) : [])
-    await rename(join(inner, name), join(home, name));
-  await rm(inner, { recursive: true, force: true });
-  await syncEntry(home);
-  const marked = (await readdir(home)).find((name) => name.startsWith(completePrefix))!;
-  await rename(join(home, marked), join(home, marked.slice(completePrefix.length)));
-  await syncEntry(home);
 }
 
 /**

@@ -6,7 +6,7 @@
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { mkdir, readlink, rename, rm, symlink } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { basename, join } from 'node:path';
 import { makeDurable, syncEntry } from '../../base/io/durable-folder.ts';
 import { toHex } from '../../base/text.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -20,6 +20,14 @@ import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { readTrustedGenesis } from '../client/connection.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { readFolderConfig } from '../machine/orderer-folder.ts';
+import {
+  commitFolder,
+  finishFolder,
+  isBeingMoved,
+  isVolumeRoot,
+  listContent,
+  unfinishedFolderOf,
+} from '../machine/volume-root.ts';
 import { createOrdererFolder } from '../network/create-network.ts';
 import { settingsFile } from '../network/orderer-settings.ts';
 import { type AddRecord, addRecordFor, seedIdFile } from './seed-records.ts';
@@ -39,7 +47,12 @@ export type SeedOptions = {
 export type SeedResult = { readonly id: number; readonly kind: 'first' | 'again' | 'kept' };
 
 /** Has the key that `seedCard` has made, until the orderer has its folder. */
-export const newKeyFile = (home: string): string => `${home}.key.pem`;
+export function newKeyFile(home: string): string {
+  const beside = `${home}.key.pem`;
+  return isVolumeRoot(home) && !existsSync(beside) ? join(home, newKeyName) : beside;
+}
+
+const newKeyName = '.key.pem';
 
 export const readSeedConfig = ({
   home,
@@ -59,7 +72,10 @@ export async function seedOrderer(options: SeedOptions): Promise<SeedResult> {
   const record = nameRecord(genesis, id, hasNewKey ? loadIdentity(newKeyFile(home)) : undefined);
 
   let kind: SeedResult['kind'] = 'kept';
-  if (existsSync(home) && readdirSync(home).length > 0) {
+  if (isBeingMoved(home)) {
+    await finishFolder(home);
+    kind = existsSync(join(home, 'journal')) ? 'first' : 'again';
+  } else if (listContent(home).some((name) => name !== newKeyName)) {
     // A missing record is only a warning here: the folder may have been moved from elsewhere, and starts without one.
     await addRecord(record).catch(({ message }: Error) => onWarning(message));
   } else {
@@ -91,7 +107,8 @@ async function createFolder(
   settings: string,
   addRecord: (folder: string) => Promise<boolean>,
 ): Promise<'first' | 'again'> {
-  const unfinished = `${home}.unfinished`;
+  const unfinished = unfinishedFolderOf(home);
+  let isFirst: boolean;
   try {
     if (!existsSync(unfinished)) await mkdir(unfinished, { mode: 0o700 });
     for (const path of readdirSync(unfinished).map((name) => join(unfinished, name)))
@@ -103,17 +120,18 @@ async function createFolder(
     });
     await linkSettings(unfinished, settings);
     await makeDurable(unfinished);
-    const isFirst = await addRecord(unfinished);
+    isFirst = await addRecord(unfinished);
     if (!isFirst) {
       await rm(join(unfinished, 'journal'), { recursive: true });
       await syncEntry(unfinished);
     }
-    await rename(unfinished, home);
-    await syncEntry(dirname(home));
-    return isFirst ? 'first' : 'again';
-  } finally {
+    await commitFolder(home, basename(settingsFile(home)));
+  } catch (error) {
     await rm(unfinished, { recursive: true, force: true });
+    throw error;
   }
+  await finishFolder(home);
+  return isFirst ? 'first' : 'again';
 }
 
 async function linkSettings(home: string, target: string): Promise<void> {

@@ -10,6 +10,7 @@ import fs, {
 import { syncBuiltinESMExports } from 'node:module';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
+import { makeDurable } from '../../base/io/durable-folder.ts';
 import { replaceFile } from '../../base/io/durable-write.ts';
 import { writeDurably } from '../../cli/machine/durable-files.ts';
 import { initNetwork } from '../../cli/network/create-network.ts';
@@ -101,3 +102,21 @@ t.test('durable files: writers of one file all succeed, and remove abandoned cop
   t.ok([1, 1000, 1_000_000].includes(statSync(file).size));
   t.strictSame(readdirSync(folder).sort(), ['main.anchor', ...others]);
 });
+
+t.test(
+  'durable files: a volume becomes durable for a user who cannot read lost+found',
+  async (t) => {
+    const volume = await makeTempFolder(t);
+    fs.chmodSync(volume, 0o755);
+    fs.mkdirSync(join(volume, 'lost+found'), { mode: 0 });
+    // The folders above it may be closed to the other user.
+    const [previous, user] = [process.cwd(), process.geteuid!()];
+    process.chdir(volume);
+    if (user === 0) process.seteuid!(65534);
+    const result = await makeDurable('.').catch((error: Error) => error);
+    process.seteuid!(user);
+    process.chdir(previous);
+    fs.rmdirSync(join(volume, 'lost+found'));
+    t.equal(result, undefined);
+  },
+);

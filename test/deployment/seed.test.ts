@@ -4,9 +4,11 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { initNetwork } from '../../cli/network/create-network.ts';
 import { type SeedOptions, seedOrderer } from '../../cli/volume/seed.ts';
+import { seedCard } from '../../cli/volume/seed-card.ts';
 import { seedCounter } from '../../cli/volume/seed-counter.ts';
 import { folderRecords, kubernetesRecords } from '../../cli/volume/seed-records.ts';
 import { createCounter, readCounter } from '../../counter/process/folder.ts';
+import { loadIdentity } from '../../orderer/files/identity.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 async function prepare(t: Test) {
@@ -50,6 +52,22 @@ t.test('seed: only the first folder of an orderer has a journal', async (t) => {
   rmSync(home, { recursive: true });
   t.equal(await seed(), 'again');
   t.notOk(existsSync(join(home, 'journal')));
+});
+
+t.test('seed: the root of a new volume counts as empty, and gets all files', async (t) => {
+  const { folder, home, options, seed } = await prepare(t);
+  mkdirSync(join(home, 'lost+found'), { recursive: true });
+  const { key: _, ...withoutKey } = options;
+  const { ordererKey } = await seedCard(withoutKey, undefined);
+  t.strictSame(readdirSync(folder).sort(), ['network', 'orderer', 'records'], 'no key is outside');
+  t.strictSame([await seed({ key: undefined }), await seed({ key: undefined })], ['first', 'kept']);
+  t.equal(loadIdentity(join(home, 'key.pem')).publicKeyPem, ordererKey);
+  t.strictSame(
+    readdirSync(home)
+      .filter((name) => /^\.|journal|lost/.test(name))
+      .sort(),
+    ['journal', 'lost+found'],
+  );
 });
 
 t.test('seed: a failure leaves no folder, and does not use up the first one', async (t) => {
