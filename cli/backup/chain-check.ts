@@ -7,6 +7,7 @@ import { toHex } from '../../base/text.ts';
 import { verifyChainStart } from '../../client/light/chain-start.ts';
 import { lastConfigOf } from '../../client/light/configs.ts';
 import { parseRawDataBlock } from '../../ledger/block.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import type { ChainStart, NewBlock } from '../../ledger/store/store.ts';
 import {
@@ -21,7 +22,12 @@ import type { ChannelEntry } from './archive.ts';
 export type ContentCheck = { add(block: CertifiedBlock): void };
 
 /** What a ledger has to do for a block: continue at `start`, and then append `block`. */
-export type CheckedBlock = { readonly start?: ChainStart | undefined; readonly block: NewBlock };
+export type CheckedBlock = {
+  readonly start?: ChainStart | undefined;
+  readonly block: NewBlock;
+  /** The config that is in force after it. */
+  readonly config: ChannelConfig;
+};
 
 /**
  * Yields block 0 and all blocks from the oldest on. `read` returns the next block of the backup. Throws
@@ -39,7 +45,7 @@ export async function* checkChain(
   };
   const { oldest, height } = channel;
   let { head, newBlock: genesis } = valid(checkGenesis(channel, await read()));
-  yield { block: genesis };
+  yield { block: genesis, config: head.config };
   if (oldest > 1) {
     const kept = valid(await readKeptBlocks(oldest, read));
     const context = { crypto, config: head.config };
@@ -51,13 +57,17 @@ export async function* checkChain(
     const first = valid(auditNextBlock(crypto, start.head, kept.get(oldest)!));
     head = first.head;
     for (const check of checks) check.add(first);
-    yield { start: { ...start, kept: [genesis, ...start.kept] }, block: first.newBlock };
+    yield {
+      start: { ...start, kept: [genesis, ...start.kept] },
+      block: first.newBlock,
+      config: head.config,
+    };
   }
   while (head.height < height) {
     const next = valid(auditNextBlock(crypto, head, await read()));
     head = next.head;
     for (const check of checks) check.add(next);
-    yield { block: next.newBlock };
+    yield { block: next.newBlock, config: head.config };
   }
 }
 

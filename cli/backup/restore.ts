@@ -8,6 +8,7 @@ import { cp, mkdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { diskFolder } from '../../base/io/disk.ts';
 import { ShortWriteError } from '../../base/io/urgent-writes.ts';
+import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { fastestCrypto as crypto } from '../../ledger/crypto/sodium.ts';
 import { createStore, openStore } from '../../ledger/store/disk-store.ts';
 import { lockLedger } from '../../ledger/store/ledger-lock.ts';
@@ -24,6 +25,7 @@ import { Progress } from '../terminal/progress.ts';
 import type { ArchiveReader, ChannelEntry, Contents } from './archive.ts';
 import { checkChain } from './chain-check.ts';
 import { restoreKeptKeys } from './kept-keys.ts';
+import { restoreListedKey } from './listed-key.ts';
 import { LogCheck, restoreLogStart } from './log-start.ts';
 import { planReplacement, type Replacement, replaceLedger } from './replace-ledger.ts';
 import { findWritingStage, writeMissingFiles } from './small-files.ts';
@@ -62,13 +64,19 @@ export async function readChannel(archive: ArchiveReader, channel: ChannelEntry,
   console.error(`Verifying ${height - oldest} blocks of channel "${name}" …`);
   const progress = new Progress(Number.POSITIVE_INFINITY);
   let genesisBlock: Uint8Array | undefined;
+  let newestConfig: ChannelConfig | undefined;
   const read = () => archive.read('block');
   const [tree, log] = [new TreeCheck(channel), new LogCheck(channel)];
   const failure = (why: string) => archive.damage(why);
   const summary = await readSummary(archive, channel);
   const ids = new SummaryCheck(channel, summary, failure);
-  for await (const { start, block } of checkChain(channel, read, failure, [tree, log, ids])) {
+  for await (const { start, block, config } of checkChain(channel, read, failure, [
+    tree,
+    log,
+    ids,
+  ])) {
     genesisBlock ??= block.parts[0];
+    newestConfig = config;
     if (start) await store?.prune(start);
     store?.append(block);
     if (store && store.waitingBytes > waitingBytesMax) await whenDurable(store);
@@ -78,6 +86,7 @@ export async function readChannel(archive: ArchiveReader, channel: ChannelEntry,
   const gap = tree.findGap();
   return {
     genesisBlock: genesisBlock!,
+    config: newestConfig!,
     summary,
     gaps: [...(gap ? [gap] : []), ...log.findGaps(), ...ids.findGaps()],
   };
@@ -113,10 +122,10 @@ export async function restore(
       await requireStopped(target, contents, (unlock) => cleanups.unshift(unlock));
     }
     const [first, ...others] = plan.targets.map((target) => join(scratchOf(target), 'channels'));
-    const gaps: Gap[] = [];
+    const built: BuiltLedger[] = [];
     for (const channel of contents.channels) {
       if (!selection.restored.includes(channel)) await readChannel(archive, channel);
-      else gaps.push(...(await buildLedger(archive, channel, join(first!, channel.name))));
+      else built.push(await buildLedger(archive, channel, join(first!, channel.name)));
     }
     await archive.finish();
     for (const other of others) await cp(first!, other, { recursive: true });
@@ -147,9 +156,13 @@ export async function restore(
         target.dataFolder,
       );
     await writeFiles('settings');
+    const configs = built.map(({ config }) => config);
+    for (const target of plan.targets)
+      written.push(...(await restoreListedKey(files, configs, target)));
     await writeFiles('network');
     keepsRecord = false;
     const replaced = replacements.filter(({ previous }) => previous.length > 0);
+    const gaps = built.flatMap((ledger) => ledger.gaps);
     return { ...selection, gaps, files: written, replaced };
   } catch (error) {
     if (!isDiskFull(error)) throw error;
@@ -220,12 +233,14 @@ async function writeChannelFiles(
   return written;
 }
 
-/** Resolves to what the blocks lack. */
+/** `gaps`: what the blocks lack. `config`: the newest one. */
+type BuiltLedger = { readonly gaps: readonly Gap[]; readonly config: ChannelConfig };
+
 async function buildLedger(
   archive: ArchiveReader,
   channel: ChannelEntry,
   folder: string,
-): Promise<readonly Gap[]> {
+): Promise<BuiltLedger> {
   const home = diskFolder(folder);
   await createStore(home);
   let onFatal!: (error: Error) => void;
@@ -233,12 +248,12 @@ async function buildLedger(
     onFatal = (error) => reject(error.cause ?? error);
   });
   const store = await openStore({ home, crypto, onFatal });
-  const { genesisBlock, summary, gaps } = await Promise.race([
+  const { genesisBlock, summary, gaps, config } = await Promise.race([
     readChannel(archive, channel, store),
     failedWrite,
   ]).finally(() => Promise.race([store.close(), failedWrite]));
   await writeFile(join(folder, 'genesis.block'), genesisBlock);
   await restoreLogStart(folder, channel);
   if (summary !== undefined) await writeSummaryFile(home, summary);
-  return gaps;
+  return { gaps, config };
 }

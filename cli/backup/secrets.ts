@@ -21,7 +21,7 @@ const publicNames =
 const publicPem = /-----BEGIN (CERTIFICATE|PUBLIC KEY|X509 CRL)-----/;
 /** The keys of the orderer, of its client and of TLS, and the tokens. */
 const serverSecrets =
-  /^((client\/|orderer\d+\/)?key\.pem(\.next)?|client\/token|orderers\.token|tls\/(ca|tls)\.key)$/;
+  /^((client\/|orderer\d+\/)?key\.pem(\.next|\.earlier)?|client\/token|orderers\.token|tls\/(ca|tls)\.key)$/;
 
 /** `withheld`: the paths of the files that are left out only because they may be a member's key. */
 export function chooseFiles(

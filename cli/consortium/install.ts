@@ -10,6 +10,7 @@ import type { Card } from '../../ledger/consortium/card.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import { readAnchor } from '../../ledger/verify/anchor.ts';
+import { keyFilesOf } from '../../orderer/files/identity.ts';
 import {
   createChannelFolder,
   genesisFile as genesisName,
@@ -132,4 +133,4 @@ export async function installOrderer(home: string, installation: Installation): 
 export const nextKeyFile = (folder: string): string => `${ordererKeyFile(folder)}.next`;
 
 export const holdsKeyOf = (folder: string, { ordererKey }: Pick<Card, 'ordererKey'>): boolean =>
-  [nextKeyFile(folder), ordererKeyFile(folder)].some((file) => hasKey(file, ordererKey));
+  keyFilesOf(ordererKeyFile(folder)).some((file) => hasKey(file, ordererKey));

@@ -2,8 +2,6 @@
  * Makes this machine run the orderer that a proposal lists with one of its keys. Each step does nothing if it was done
  * before, so an interrupted command is finished by running it again.
  */
-import { rename } from 'node:fs/promises';
-import { syncEntry } from '../../base/io/durable-folder.ts';
 import { descendsFrom, rootOf, type VerifiedConfig } from '../../client/light/configs.ts';
 import type { NextConfig } from '../../ledger/config/config.ts';
 import { foundingBlock } from '../../ledger/consortium/founding.ts';
@@ -13,7 +11,7 @@ import type { OrdererConfig } from '../../orderer/settings/config.ts';
 import { findOwnAnchor, saveOwnAnchor, trustedBytes } from '../client/anchors.ts';
 import { confirmChain, isAccessDenied } from '../client/chain-survey.ts';
 import { useOrdererKey } from '../client/credentials.ts';
-import { writeDurably } from '../machine/durable-files.ts';
+import { useNextKey, writeDurably } from '../machine/durable-files.ts';
 import { ownApiUrl, readFolderConfig } from '../machine/orderer-folder.ts';
 import { listOrdererFolders } from '../machine/unit.ts';
 import { keepsUpMs } from '../members/procedure.ts';
@@ -94,10 +92,7 @@ export async function joinNetwork(
     // A later `join` without a proposal takes the key and the addresses of the orderer from this anchor.
     for (const config of made) await saveOwnAnchor(newestOf(home, config), home);
   }
-  if (hasKey(nextKeyFile(folder), part.ordererKey)) {
-    await rename(nextKeyFile(folder), ordererKeyFile(folder));
-    await syncEntry(folder);
-  }
+  if (hasKey(nextKeyFile(folder), part.ordererKey)) await useNextKey(ordererKeyFile(folder));
   if (target.consortium) await forgetOwner(folder);
   await adoptAddresses(folder, part);
   await provideCredentials(folder, part);

@@ -4,9 +4,7 @@
  */
 
 import { createPublicKey } from 'node:crypto';
-import { renameSync, rmSync, statSync } from 'node:fs';
-import { dirname } from 'node:path';
-import { syncEntry } from '../../base/io/durable-folder.ts';
+import { rmSync, statSync } from 'node:fs';
 import { publicKeyId } from '../../ledger/public-key.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
@@ -16,6 +14,7 @@ import { fetchFurtherChannels } from '../channel/network-channels.ts';
 import { findVoters } from '../channel/rest-voters.ts';
 import { requireKeyProof } from '../client/installations.ts';
 import { findResponders } from '../client/responders.ts';
+import { useNextKey } from '../machine/durable-files.ts';
 import { makeKey, ordererKeyFile } from '../network/create-network.ts';
 import { type Network, ordererHome } from '../network/home.ts';
 import { supervise } from '../network/orderers.ts';
@@ -62,8 +61,7 @@ export async function rekeyOrderer(
   const channels = memberChannels(survey, await fetchFurtherChannels(survey), id);
   await changeEntry(channels, member);
   if (local) {
-    renameSync(`${keyFile}.next`, keyFile);
-    await syncEntry(dirname(keyFile));
+    await useNextKey(keyFile);
     return `Orderer ${id} uses a new key.`;
   }
   if (!isAbsent)

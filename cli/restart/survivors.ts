@@ -114,7 +114,7 @@ function describeRemedy(
   const all = [...lost, ...silent.map(({ id }) => id)].sort((a, b) => a - b).join(' ');
   const lastResort = `\`verbatim network restart --replace ${all}\` gives up the blocks that only it has.`;
   if (local !== undefined)
-    return `${risk}: \`verbatim network status\` and its log show what it lacks. If its key was changed after a backup that was restored, move its key.pem away, and restore it again. Only if its key is lost, ${lastResort}`;
+    return `${risk}: \`verbatim network status\` and its log show what it lacks. If its key was changed after a backup that was restored, restore it from a backup that has the earlier key. Only if its key is lost, ${lastResort}`;
   const start = `${risk}: start it, or add its URL to VERBATIM_API.`;
   return survivors.length === 0 ? start : `${start} If it is lost for good, ${lastResort}`;
 }

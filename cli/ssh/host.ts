@@ -21,7 +21,7 @@ import {
   stopOrderer,
   stopServiceCounter,
 } from '../consortium/service.ts';
-import { writeDurably } from '../machine/durable-files.ts';
+import { useNextKey, writeDurably } from '../machine/durable-files.ts';
 import { asOwner, readFolderConfig } from '../machine/orderer-folder.ts';
 import { probe } from '../machine/probe.ts';
 import { listOrdererFolders, unitFolder, unitHome, unitOrdererOf } from '../machine/unit.ts';
@@ -90,8 +90,7 @@ async function change(message: Message): Promise<void> {
     case 'limit':
       return writeLimit([folder], message.gigabytes);
     case 'use-next-key':
-      await rename(nextKeyFile(folder), ordererKeyFile(folder));
-      return syncEntry(folder);
+      return useNextKey(ordererKeyFile(folder));
     default:
       throw new Failure('usage', `Its verbatim ${version} does not know this request.`);
   }

@@ -4,7 +4,7 @@ import { addressesError } from '../../ledger/config/addresses.ts';
 import { type Card, signCard } from '../../ledger/consortium/card.ts';
 import { parseCounter } from '../../ledger/counters.ts';
 import { generateSigner } from '../../ledger/crypto/node.ts';
-import { loadIdentity } from '../../orderer/files/identity.ts';
+import { keyFilesOf, loadIdentity } from '../../orderer/files/identity.ts';
 import { readTextFile } from '../../orderer/files/text-file.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { Failure } from '../terminal/failure.ts';
@@ -34,6 +34,6 @@ export async function seedCard(
   if (!existsSync(file))
     await writeDurably(file, generateSigner('ed25519').privateKeyPem, { mode: 0o600 });
   // Kubernetes may open the files of a volume to the group of the pod, and an orderer rejects such a key.
-  for (const each of [file, `${file}.next`].filter(existsSync)) chmodSync(each, 0o600);
+  for (const each of keyFilesOf(file).filter(existsSync)) chmodSync(each, 0o600);
   return signCard({ name: `orderer${id}`, addresses, counter }, loadIdentity(file));
 }

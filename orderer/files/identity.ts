@@ -23,10 +23,21 @@ export function loadIdentity(keyFile: string, remedy = 'restore it from a backup
   );
 }
 
-/** The key of an orderer, and its successor in `KEY.next` if there is one; or why they are unusable. */
+/** Has the key that a restored chain lists, if the orderer has got a new one since the backup. */
+export const earlierKeyFileOf = (keyFile: string): string => `${keyFile}.earlier`;
+
+/** The file of an orderer's key, and those of its successor and its predecessor, which are usually missing. */
+export const keyFilesOf = (keyFile: string): string[] => [
+  keyFile,
+  `${keyFile}.next`,
+  earlierKeyFileOf(keyFile),
+];
+
+/** The keys of an orderer, or why they are unusable. */
 export function loadOrdererKeys(keyFile: string, id: number): (Signer | Error)[] {
   const remedy = `restore it from a backup, or create a new orderer: \`verbatim network replace ${id}\``;
-  return [keyFile, ...[`${keyFile}.next`].filter(existsSync)].map((file) => {
+  const files = keyFilesOf(keyFile).filter((file) => file === keyFile || existsSync(file));
+  return files.map((file) => {
     try {
       return loadIdentity(file, remedy);
     } catch (error) {
@@ -36,8 +47,8 @@ export function loadOrdererKeys(keyFile: string, id: number): (Signer | Error)[]
 }
 
 /**
- * The private key of this consenter: the current one, or its successor in `KEY.next`. Undefined if it
- * has another one. Throws if it may be in a file that cannot be read.
+ * The private key of this consenter, from any of the orderer's key files. Undefined if it has another one.
+ * Throws if it may be in a file that cannot be read.
  */
 export function findSigner(
   keyFile: string,

@@ -3,15 +3,14 @@ import { attachmentBytesMax, type KeyIdentity } from '../../../api/key-certifica
 import { AddressGuard } from '../../../base/address-guard.ts';
 import { attempt } from '../../../base/attempt.ts';
 import { createKeyIdentity, createRandomIdentity } from '../../../client/key-connection.ts';
+import { keyFilesOf } from '../../files/identity.ts';
 import { packProposal, type ShownProposal } from '../../files/introduction.ts';
 import { LiveFiles } from '../../files/live-files.ts';
 import { readTextFile } from '../../files/text-file.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
 import { splitAddress } from '../../transport/listen-addresses.ts';
 
-export const keyFilesOf = (keyFile: string): string[] => [keyFile, `${keyFile}.next`];
-
-/** The key and its successor, as far as they can be read. `files/identity.ts` reports the faults of these files. */
+/** The orderer's keys, as far as they can be read. `files/identity.ts` reports the faults of these files. */
 export function readKeyIdentities(keyFile: string, proposal?: ShownProposal): KeyIdentity[] {
   const packed = proposal && packProposal(proposal);
   const attachment = packed && packed.length <= attachmentBytesMax ? packed : undefined;

@@ -9,13 +9,14 @@ import type { Fetch } from '../../../client/request.ts';
 import type { ChannelConfig } from '../../../ledger/config/config.ts';
 import type { Consenter } from '../../../ledger/config/membership.ts';
 import { publicKeyId } from '../../../ledger/public-key.ts';
+import { keyFilesOf } from '../../files/identity.ts';
 import { introductionFile, readIntroduction } from '../../files/introduction.ts';
 import { LiveFiles } from '../../files/live-files.ts';
 import type { Log } from '../../observability/log.ts';
 import type { RemoteChains } from '../../reconfiguration/chain-follower.ts';
 import type { OrdererConfig } from '../../settings/config.ts';
 import { joinAddress } from '../../transport/listen-addresses.ts';
-import { guardOf, keyFilesOf, readKeyIdentities } from './key-identities.ts';
+import { guardOf, readKeyIdentities } from './key-identities.ts';
 import { keyFailureLogger } from './peer-fetch.ts';
 
 export type OtherOrderersOptions = {
