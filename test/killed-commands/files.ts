@@ -18,7 +18,7 @@ export const listNames = (folder: string): string[] =>
 /** Running orderers write temporary files into the folders that are left out. */
 export const findLitter = (folder: string): string[] =>
   listPaths(folder, /^(ledger|journal|mark)$/).filter((path) =>
-    /\.(new|next)$|unfinished|^joining$|^signed-restart/.test(basename(path)),
+    /\.(new|next|[\da-f-]{36})$|unfinished|^joining$|^signed-restart/.test(basename(path)),
   );
 
 /** A line for each file, with its rights and its content, but without keys, tokens and times. */

@@ -7,7 +7,7 @@ import { commandGroups } from '../../cli/commands/command-groups.ts';
 import { root } from '../support/sources.ts';
 import { fabricTables } from './fabric.ts';
 import { changingNoFiles, killedElsewhere } from './other-commands.ts';
-import { runningTables } from './running.ts';
+import { recoveryTables, runningTables } from './running.ts';
 import { stoppedTables } from './stopped.ts';
 
 /** A command with subcommands may have an action of its own. */
@@ -20,7 +20,7 @@ t.test('killed commands: each command is killed by a test, or changes no files',
   const names: string[] = [];
   for (const [name, load] of Object.entries(commandGroups))
     names.push(...listNames((await load()).commands.find((each) => each.name() === name)!, name));
-  const inTables = [...stoppedTables, ...runningTables, ...fabricTables]
+  const inTables = [...stoppedTables, ...runningTables, ...recoveryTables, ...fabricTables]
     .flatMap(({ rows }) => rows)
     .map(({ line }) => names.findLast((name) => `${line} `.startsWith(`${name} `)) ?? line);
   const others = [changingNoFiles, ...Object.values(killedElsewhere)]

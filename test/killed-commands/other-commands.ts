@@ -7,7 +7,7 @@ export const killedElsewhere: Readonly<Record<string, string>> = {
   'cluster/manual-interruptions':
     'host, network move, network attach, network clients copy, network publish',
   'cluster/coordination-faults': 'coordination start',
-  'cluster/killed-commands': 'start, counter run, network start',
+  'cluster/killed-commands': 'start, counter run',
 };
 
 /**
@@ -17,7 +17,7 @@ export const killedElsewhere: Readonly<Record<string, string>> = {
 export const changingNoFiles = `
   network status, network kill, network logs, network channels list, network administrator list, network writers,
   network clients list, fabric network status, fabric network kill, fabric network logs, fabric network env,
-  fabric network clients list, submit, sign, status, probe, counter show, rdma devices, rdma check,
+  fabric network clients list, sign, status, probe, counter show, rdma devices, rdma check,
   get block, get header, get transactions, get tx, get receipt, get evidence, get genesis, get anchor, get proof,
   get checkpoint, get policy, verify receipt, verify evidence, verify block, verify chain, verify anchor, verify proof,
   propose network, propose add, propose remove, propose replace, propose key, propose members, propose channel,

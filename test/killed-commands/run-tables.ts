@@ -10,10 +10,17 @@ import { repeatUntilUnkilled } from '../support/interruptions.ts';
 import { describeFiles, findLitter, listNames } from './files.ts';
 import { createSite, type Row, type Site, type Table } from './site.ts';
 
-async function killAndRepeat(t: Test, site: Site, { line, variables, stride = 1, refusal }: Row) {
+async function killAndRepeat(
+  t: Test,
+  site: Site,
+  { line, variables, stride = 1, stopsAt, refusal }: Row,
+) {
   const last = await repeatUntilUnkilled(
     join(site.outer, 'steps'),
-    (environment) => site.run(line, { ...variables, ...environment }),
+    async (environment) =>
+      stopsAt === undefined
+        ? site.run(line, { ...variables, ...environment })
+        : (await site.start(line, stopsAt, environment)).stop('SIGINT'),
     { VERBATIM_TEST_STRIDE: String(stride) },
   );
   const { code, stdout, stderr, kills, steps } = last;

@@ -1,16 +1,14 @@
 /** The commands that start orderers, or change a network while it runs. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { readdirSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Test } from 'tap';
 import { fingerprintOf } from '../../cli/channel/writers.ts';
+import { readFolderConfig } from '../../cli/machine/orderer-folder.ts';
 import { findNodeProcesses } from '../../cli/machine/processes.ts';
 import { openNetwork } from '../../cli/network/home.ts';
 import { supervise } from '../../cli/network/orderers.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
-import { commandLine } from '../support/command-line.ts';
-import type { Site, Table } from './site.ts';
+import type { Row, Site, Table } from './site.ts';
 
 const fingerprintIn = ({ folder }: Site, file: string): string =>
   fingerprintOf(loadIdentity(join(folder, file)).publicKeyPem);
@@ -26,19 +24,12 @@ const hasOrderers =
 
 /** Leaves the snapshot of a gateway in `@/gateway`. */
 async function runGateway(site: Site): Promise<void> {
-  const line = site.expand('coordination start --listen 127.0.0.1:% --snapshots @/gateway');
-  const gateway = spawn(process.execPath, [commandLine, ...line.split(' ')], {
-    env: { ...process.env, ...site.environment },
-    stdio: ['ignore', 'pipe', 'ignore'],
-  });
-  const exited = once(gateway, 'exit');
-  try {
-    await Promise.race([once(gateway.stdout, 'data'), exited]);
-    await site.require('coordination create /greeting hello --server 127.0.0.1:%');
-  } finally {
-    gateway.kill('SIGINT');
-    await exited;
-  }
+  const gateway = await site.start(
+    'coordination start --listen 127.0.0.1:% --snapshots @/gateway',
+    '\n',
+  );
+  await site.require('coordination create /greeting hello --server 127.0.0.1:%');
+  await gateway.stop('SIGINT');
 }
 
 const newestConfig = (channel: string): string => `newest-config.${channel}.block`;
@@ -73,7 +64,13 @@ const rest: Table = {
       line: 'network settings pruning=allowed',
       check: (t, _, { stdout }) => t.match(stdout, /pruning.*allowed/),
     },
-    { line: 'network limit 1' },
+    {
+      line: 'network limit 1',
+      check(t, { home }) {
+        for (const id of [1, 2, 3, 4])
+          t.equal(readFolderConfig(join(home, `orderer${id}`)).ledger.keepGigabytes, 1);
+      },
+    },
     {
       line: 'network administrator add-spare @/spare.pub',
       stride: 2,
@@ -90,6 +87,15 @@ const rest: Table = {
       line: 'tail --position @/position',
       stride: 4,
       check: async (t, site) => t.equal(await site.require('tail --position @/position'), ''),
+    },
+    {
+      line: 'submit --lines -f @/log --idempotency-key log --position @/log.position',
+      prepare: ({ folder }) => writeFileSync(join(folder, 'log'), 'first\nsecond\n'),
+      check: async (t, site) =>
+        t.strictSame(
+          (await site.require('tail --position @/position --decode text')).match(/first|second/g),
+          ['first', 'second'],
+        ),
     },
     {
       line: 'coordination snapshot @/gateway/last-stop.snapshot --snapshots @/installed',
@@ -116,28 +122,105 @@ const rest: Table = {
       changes: [`-${newestConfig('trade')}`],
       check: async (t, site) => t.notMatch(await site.require('network channels'), /trade/),
     },
-    {
-      line: 'network rekey 1',
-      check: async (t, site) =>
-        t.match(
-          await site.require('network writers'),
-          fingerprintIn(site, 'home/orderer1/key.pem'),
-        ),
-    },
     { line: 'network add', changes: ['+orderer5'], check: hasOrderers(1, 2, 3, 4, 5) },
     { line: 'network remove 5', check: hasOrderers(1, 2, 3, 4) },
     { line: 'network replace 2', changes: ['+orderer2.old'], check: hasOrderers(1, 2, 3, 4) },
     {
       line: 'network down',
-      prepare: (site) => site.require('backup @/backup'),
       check: (t, { home }) => t.strictSame(findNodeProcesses(home), []),
     },
     {
-      line: 'network restart',
-      prepare: (site) => site.require('restore @/backup --orderer 1 2 3 4'),
-      check: (_, site) => site.require('submit', 'data'),
+      line: 'network start --provider tcp',
+      stopsAt: 'are ready',
+      check(t, { home }) {
+        for (const id of [1, 2, 3, 4])
+          t.equal(readFolderConfig(join(home, `orderer${id}`)).transport.provider, 'tcp');
+        t.strictSame(findNodeProcesses(home), []);
+      },
+    },
+  ],
+};
+
+const isOrdering: NonNullable<Row['check']> = async (t, site) => {
+  hasOrderers(1, 2, 3, 4)(t, site);
+  await site.require('network status');
+  await site.require('submit', 'data');
+};
+
+const recovery: Table = {
+  title: 'the recovery of a network',
+  hasRunningOrderers: true,
+  rows: [
+    {
+      line: 'restore @/backup --orderer 1 2 3 4',
+      stride: 8,
+      async prepare(site) {
+        for (const line of [
+          'network up',
+          'backup @/backup',
+          'network rekey 1',
+          'network replace 2',
+          'network down',
+        ])
+          await site.require(line);
+      },
+      check: (t, { home }) =>
+        t.strictSame(
+          [1, 2, 3, 4].filter((id) => existsSync(join(home, `orderer${id}/key.pem.earlier`))),
+          [1, 2],
+          'the orderers with new keys also get those that the backup lists',
+        ),
+    },
+    { line: 'network restart', check: isOrdering },
+    {
+      line: 'network rekey 1',
+      async check(t, site) {
+        t.notOk(existsSync(join(site.home, 'orderer1/key.pem.earlier')));
+        t.match(
+          await site.require('network writers'),
+          fingerprintIn(site, 'home/orderer1/key.pem'),
+        );
+      },
+    },
+    {
+      line: 'network restart --replace 3 4',
+      async prepare(site) {
+        await site.require('network down');
+        for (const id of [3, 4]) rmSync(join(site.home, `orderer${id}`), { recursive: true });
+      },
+      changes: ['+orderer3', '+orderer4'],
+      check: isOrdering,
+    },
+  ],
+};
+
+const hybrid: Table = {
+  title: 'a network with counters',
+  hasRunningOrderers: true,
+  rows: [
+    {
+      line: 'network up --fault-model hybrid',
+      changes: [
+        '+admin',
+        '+client',
+        '+genesis.block',
+        '+network.json',
+        ...[1, 2, 3].flatMap((id) => [`+counter${id}`, `+orderer${id}`]),
+      ],
+      check: (t, { home }) => t.equal(findNodeProcesses(home).length, 6),
+    },
+    {
+      line: 'network channels add trade',
+      changes: ['+channels'],
+      check: (_, site) => site.require('submit --channel trade', 'data'),
+    },
+    {
+      line: 'network settings faultModel=crash --yes',
+      changes: [`+${newestConfig('main')}`],
+      check: async (t, site) => t.match(await site.require('network status'), /Fault model: crash/),
     },
   ],
 };
 
 export const runningTables = [rest];
+export const recoveryTables = [recovery, hybrid];

@@ -1,10 +1,12 @@
 /** The form of the tables of commands, and the folder in which the commands of one table run. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Test } from 'tap';
 import { portsOf } from '../../cli/fabric/orderers.ts';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
-import { type CommandResult, verbatim } from '../support/command-line.ts';
+import { type CommandResult, commandLine, verbatim } from '../support/command-line.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
 
 export type Row = {
@@ -13,6 +15,8 @@ export type Row = {
   readonly variables?: Readonly<Record<string, string>>;
   /** A command with many similar steps is killed at every n-th one. Default: 1. */
   readonly stride?: number;
+  /** A command that runs until Ctrl-C gets that when it has printed this text. */
+  readonly stopsAt?: string;
   /** The error of the last run, if the command was killed after its work, and refuses to do that twice. */
   readonly refusal?: RegExp;
   /** With running orderers: the names that come (`+`) and go (`-`) in the folder of the network. */
@@ -58,5 +62,27 @@ export async function createSite(t: Test) {
     if (code === 0) return stdout;
     throw new Error(`verbatim ${line} ended with ${code}: ${stdout}${stderr}`);
   };
-  return { outer, folder, home, environment, expand, run, require };
+  /** Starts a command that runs until it gets a signal. Resolves when it has printed `text`, or has ended. */
+  const start = async (line: string, text: string, variables: Row['variables'] = {}) => {
+    const child = spawn(process.execPath, [commandLine, ...expand(line).split(' ')], {
+      env: { ...process.env, ...environment, ...variables },
+    });
+    t.teardown(() => void child.kill('SIGKILL'));
+    const output = { stdout: '', stderr: '' };
+    const exited = once(child, 'exit');
+    await new Promise((resolve) => {
+      for (const name of ['stdout', 'stderr'] as const)
+        child[name].on('data', (chunk) => {
+          output[name] += chunk;
+          if (output.stdout.includes(text)) resolve(undefined);
+        });
+      void exited.then(resolve);
+    });
+    const stop = async (signal: NodeJS.Signals): Promise<CommandResult> => {
+      child.kill(signal);
+      return { code: (await exited)[0], ...output };
+    };
+    return { isRunning: child.exitCode === null && child.signalCode === null, stop };
+  };
+  return { outer, folder, home, run, require, start };
 }

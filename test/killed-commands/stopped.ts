@@ -84,6 +84,26 @@ const volumes: Table = {
       check: (t, site) => t.notOk(hasJournal(site, 'again'), 'another volume may not vote'),
     },
     {
+      line: 'seed --home @/volume --settings @/home/orderer1/orderer.json --card',
+      variables: seedVariables,
+      prepare: ({ folder }) => mkdirSync(join(folder, 'volume/lost+found'), { recursive: true }),
+      check: async (t, site, { stdout }) =>
+        t.equal(
+          (
+            await site.run(
+              'seed --home @/volume --settings @/home/orderer1/orderer.json --card',
+              seedVariables,
+            )
+          ).stdout,
+          stdout,
+        ),
+    },
+    {
+      line: 'seed --home @/volume --settings @/home/orderer1/orderer.json --records @/records',
+      variables: seedVariables,
+      check: (t, site) => t.ok(hasJournal(site, 'volume'), 'a new key has never voted'),
+    },
+    {
       line: 'counter create --home @/made',
       refusal: /has a counter already/,
       check(t, { folder }, { stdout }) {
