@@ -15,7 +15,7 @@ async function prepare(t: Test) {
   const folder = await makeTempFolder(t);
   const network = join(folder, 'network');
   const defaults = { channel: 'main', writers: 'listed', durability: 'sync' } as const;
-  await initNetwork(network, { ...defaults, orderers: 1, basePort: 8001 });
+  await initNetwork(network, { ...defaults, orderers: 1, basePort: 8001, provider: 'tcp' });
   const [home, records] = [join(folder, 'orderer'), join(folder, 'records')];
   mkdirSync(records);
   const warnings: string[] = [];

@@ -72,7 +72,7 @@ const volumes: Table = {
       line: 'seed --home @/first --settings @/home/orderer1/orderer.json --records @/records --key @/home/orderer1/key.pem',
       variables: seedVariables,
       async prepare(site) {
-        await site.require('network init --orderers 1');
+        await site.require('network init --orderers 1 --provider tcp');
         mkdirSync(join(site.folder, 'records'));
       },
       check: (t, site) => t.ok(hasJournal(site, 'first')),
