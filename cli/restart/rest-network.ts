@@ -274,8 +274,9 @@ async function startMembers(
 ): Promise<string> {
   const { home, local } = survey;
   if (local !== undefined) {
+    await runMembers(survey, local, lost);
+    // Until they vote, a repeated command finds the channels stopped, and must not take the new orderers for the lost ones.
     joining.forEach(endJoining);
-    await runMembers(survey, local);
     return `${result}, signed by the administrator.`;
   }
   for (const orderer of joining) {
@@ -311,12 +312,17 @@ async function waitUntilReady({ config, members }: CommonChain): Promise<string[
 }
 
 /** Starts the members, and waits until they are ready. Stops those that a restore has taken out of the config. */
-async function runMembers(survey: Survey, local: Network): Promise<void> {
+async function runMembers(survey: Survey, local: Network, lost: readonly number[]): Promise<void> {
   const ids = survey.config.consenters.map(({ id }) => id);
   const supervisor = supervise(local);
   await supervisor.startListening(ids);
   await supervisor.stop(local.orderers.filter((id) => !ids.includes(id)));
-  for (const id of ids) await waitForState(id, () => supervisor.state(id));
+  // A new orderer knows that it is a member only when it has copied the restart block, so it is at no dead end before.
+  const fetchState = async (id: number) => ({
+    ...(await supervisor.state(id)),
+    ...(lost.includes(id) && { deadEnd: undefined }),
+  });
+  for (const id of ids) await waitForState(id, () => fetchState(id));
 }
 
 /** An orderer reads its key again when the restart block begins an epoch. Up to b reports of a wrong key may be lies. */
