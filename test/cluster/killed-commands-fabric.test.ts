@@ -1,5 +1,7 @@
 /** The commands that change a running network for Fabric are killed at their steps, and repeated. */
+import t from 'tap';
 import { fabricTables } from '../killed-commands/fabric.ts';
-import { runTables } from '../killed-commands/run-tables.ts';
+import { runTable } from '../killed-commands/run-table.ts';
 
-runTables(fabricTables);
+for (const table of fabricTables)
+  t.test(`killed commands: ${table.title}`, (t) => runTable(t, table));

@@ -1,5 +1,7 @@
 /** The commands that recover a network, or run counters, are killed at their steps, and repeated. */
-import { runTables } from '../killed-commands/run-tables.ts';
+import t from 'tap';
+import { runTable } from '../killed-commands/run-table.ts';
 import { recoveryTables } from '../killed-commands/running.ts';
 
-runTables(recoveryTables);
+for (const table of recoveryTables)
+  t.test(`killed commands: ${table.title}`, (t) => runTable(t, table));

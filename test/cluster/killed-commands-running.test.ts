@@ -1,5 +1,7 @@
 /** The commands that change a running network are killed at their steps, and repeated. */
-import { runTables } from '../killed-commands/run-tables.ts';
+import t from 'tap';
+import { runTable } from '../killed-commands/run-table.ts';
 import { runningTables } from '../killed-commands/running.ts';
 
-runTables(runningTables);
+for (const table of runningTables)
+  t.test(`killed commands: ${table.title}`, (t) => runTable(t, table));

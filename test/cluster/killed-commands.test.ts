@@ -2,11 +2,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { findNodeProcesses, signalPid } from '../../cli/machine/processes.ts';
-import { runTables } from '../killed-commands/run-tables.ts';
+import { runTable } from '../killed-commands/run-table.ts';
 import { createSite, type Site } from '../killed-commands/site.ts';
 import { stoppedTables } from '../killed-commands/stopped.ts';
 
-runTables(stoppedTables);
+for (const table of stoppedTables)
+  t.test(`killed commands: ${table.title}`, (t) => runTable(t, table));
 
 /** Resolves when the command has printed this text. */
 async function startServer(site: Site, line: string, text: string) {

@@ -12,7 +12,8 @@ export const killedElsewhere: Readonly<Record<string, string>> = {
 
 /**
  * These change no file of their own. In a consortium, a command that reads the chain may move the machine's anchor,
- * and a command of the coordination service may fetch a snapshot. `cli/durable-files` tests how the anchor is written.
+ * and a command of the coordination service may fetch a snapshot. `cli/durable-files` tests how the anchor is written,
+ * and `coordination/import` repeats an interrupted import.
  */
 export const changingNoFiles = `
   network status, network kill, network logs, network channels list, network administrator list, network writers,

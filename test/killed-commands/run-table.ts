@@ -5,7 +5,7 @@
 import { execFileSync } from 'node:child_process';
 import { renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import t, { type Test } from 'tap';
+import type { Test } from 'tap';
 import { repeatUntilUnkilled } from '../support/interruptions.ts';
 import { describeFiles, findLitter, listNames } from './files.ts';
 import { createSite, type Row, type Site, type Table } from './site.ts';
@@ -50,28 +50,20 @@ const listChanges = (before: readonly string[], after: readonly string[]): strin
   ...subtract(before, after).map((name) => `-${name}`),
 ];
 
-export function runTables(tables: readonly Table[]): void {
-  for (const { title, hasRunningOrderers, rows } of tables) {
-    t.test(`killed commands: ${title}`, async (t) => {
-      const site = await createSite(t);
-      if (hasRunningOrderers)
-        t.teardown(() =>
-          Promise.all(['network down', 'fabric network down'].map((line) => site.run(line))),
-        );
-      for (const row of rows) {
-        await t.test(row.line, async (t) => {
-          await row.prepare?.(site);
-          const before = hasRunningOrderers
-            ? listNames(site.home)
-            : await describeWholeRun(site, row);
-          const last = await killAndRepeat(t, site, row);
-          const after = hasRunningOrderers
-            ? listNames(site.home)
-            : await describeFiles(site.folder);
-          t.strictSame(listChanges(before, after).sort(), (row.changes ?? []).toSorted());
-          await row.check?.(t, site, last);
-        });
-      }
+export async function runTable(t: Test, { hasRunningOrderers, rows }: Table): Promise<void> {
+  const site = await createSite(t);
+  if (hasRunningOrderers)
+    t.teardown(() =>
+      Promise.all(['network down', 'fabric network down'].map((line) => site.run(line))),
+    );
+  for (const row of rows) {
+    await t.test(row.line, async (t) => {
+      await row.prepare?.(site);
+      const before = hasRunningOrderers ? listNames(site.home) : await describeWholeRun(site, row);
+      const last = await killAndRepeat(t, site, row);
+      const after = hasRunningOrderers ? listNames(site.home) : await describeFiles(site.folder);
+      t.strictSame(listChanges(before, after).sort(), (row.changes ?? []).toSorted());
+      await row.check?.(t, site, last);
     });
   }
 }
