@@ -4,7 +4,11 @@ import { join } from 'node:path';
 import t from 'tap';
 import { listOrdererFolders } from '../../cli/machine/unit.ts';
 import { createServers, type Server, untilReady } from '../support/consortium.ts';
-import { addressOf, interrupt, requireOrderingInBothChannels } from './consortium-interruptions.ts';
+import {
+  addressOf,
+  interruptFinely,
+  requireOrderingInBothChannels,
+} from './consortium-interruptions.ts';
 
 const { folder, addServer, agree } = await createServers(t);
 const servers = await Promise.all(
@@ -20,31 +24,41 @@ t.test('interruptions: card, approve and join found a network', async (t) => {
   const { stdout } = await alpha.run(['keygen', alpha.key]);
   writeFileSync(publicKey, stdout);
   for (const name of ['orderer.new', 'client']) rmSync(join(alpha.home, name), { recursive: true });
-  const card = await interrupt(alpha, 'card', 'alpha', '--member', publicKey, ...addressOf(alpha));
+  const card = await interruptFinely(
+    alpha,
+    'card',
+    'alpha',
+    '--member',
+    publicKey,
+    ...addressOf(alpha),
+  );
   t.equal(card, readFileSync(alpha.card, 'utf8'));
 
   const file = await agree(['network', ...servers.map(({ card }) => card)], servers.slice(1));
-  t.match(await interrupt(alpha, 'approve', file, '--yes', '--key', alpha.key), /that is enough/);
-  await interrupt(alpha, 'join', file);
+  t.match(
+    await interruptFinely(alpha, 'approve', file, '--yes', '--key', alpha.key),
+    /that is enough/,
+  );
+  await interruptFinely(alpha, 'join', file);
   await Promise.all(servers.slice(1).map((server) => server.require(['join', file])));
   await untilReady(alpha, 4);
 });
 
 t.test('interruptions: apply adds a channel', async (t) => {
   const file = await agree(['channel', 'trade'], [alpha, beta, gamma]);
-  t.match(await interrupt(alpha, 'apply', file), /is in force/);
+  t.match(await interruptFinely(alpha, 'apply', file), /is in force/);
   await requireOrderingInBothChannels(alpha);
 });
 
 t.test('interruptions: rekey changes the key in all channels', async (t) => {
   const before = readOrdererKey(alpha);
-  await interrupt(alpha, 'rekey', '--key', alpha.key);
+  await interruptFinely(alpha, 'rekey', '--key', alpha.key);
   t.not(readOrdererKey(alpha), before);
   await requireOrderingInBothChannels(alpha);
 });
 
 t.test('interruptions: move gives an orderer other ports', async (t) => {
   const other = await addServer('other');
-  t.match(await interrupt(gamma, 'move', '--key', gamma.key, ...addressOf(other)), other.url);
+  t.match(await interruptFinely(gamma, 'move', '--key', gamma.key, ...addressOf(other)), other.url);
   await requireOrderingInBothChannels(gamma);
 });

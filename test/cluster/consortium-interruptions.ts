@@ -5,8 +5,13 @@ import { verbatim } from '../support/command-line.ts';
 import { type Server, untilReady } from '../support/consortium.ts';
 import { runWithInterruptions } from '../support/interruptions.ts';
 
-/** Returns the output of the last run. Throws if it leaves litter on the server, or beside the proposals. */
-export async function interrupt({ home }: Server, ...args: string[]): Promise<string> {
+export const interrupt = ({ home }: Server, ...args: string[]): Promise<string> =>
+  runWithInterruptions(`${home}.steps`, (environment) =>
+    verbatim(args, { ...environment, VERBATIM_HOME: home }),
+  );
+
+/** Also kills at the finer steps. Throws if the command leaves litter on the server, or beside the proposals. */
+export async function interruptFinely({ home }: Server, ...args: string[]): Promise<string> {
   const output = await runWithInterruptions(`${home}.steps`, (environment) =>
     verbatim(args, { ...environment, VERBATIM_HOME: home, VERBATIM_TEST_STRIDE: '1' }),
   );

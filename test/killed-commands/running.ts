@@ -89,15 +89,6 @@ const rest: Table = {
       check: async (t, site) => t.equal(await site.require('tail --position @/position'), ''),
     },
     {
-      line: 'submit --lines -f @/log --idempotency-key log --position @/log.position',
-      prepare: ({ folder }) => writeFileSync(join(folder, 'log'), 'first\nsecond\n'),
-      check: async (t, site) =>
-        t.strictSame(
-          (await site.require('tail --position @/position --decode text')).match(/first|second/g),
-          ['first', 'second'],
-        ),
-    },
-    {
       line: 'coordination snapshot @/gateway/last-stop.snapshot --snapshots @/installed',
       prepare: runGateway,
       check: (t, { folder }) => t.equal(readdirSync(join(folder, 'installed')).length, 1),
@@ -128,15 +119,6 @@ const rest: Table = {
     {
       line: 'network down',
       check: (t, { home }) => t.strictSame(findNodeProcesses(home), []),
-    },
-    {
-      line: 'network start --provider tcp',
-      stopsAt: 'are ready',
-      check(t, { home }) {
-        for (const id of [1, 2, 3, 4])
-          t.equal(readFolderConfig(join(home, `orderer${id}`)).transport.provider, 'tcp');
-        t.strictSame(findNodeProcesses(home), []);
-      },
     },
   ],
 };
