@@ -111,7 +111,9 @@ function explainCreator(proof: CreatorProof, writers: ProvenTransaction['writers
     case 'writer':
       return [];
     case 'key':
-      return ['The key of the creator has signed. That it belongs to this MSP is not proven.'];
+      return [
+        'The key of the creator has signed. The name of its organisation (MSP) is its own claim.',
+      ];
     case 'orderer':
       return ['The author is not proven: an orderer has signed the data for a client.'];
     case 'none':

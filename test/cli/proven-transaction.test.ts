@@ -41,7 +41,7 @@ t.test('proven transaction: says when the creator is not proven', async (t) => {
   const cases: [Partial<ProvenTransaction>, string, RegExp][] = [
     [{ writers: 'anyone' }, 'none', /not proven: the channel accepts transactions of anyone/],
     [{ ordererKeys: [writer.signer.publicKeyPem] }, 'orderer', /not proven: an orderer has signed/],
-    [{ writers: undefined }, 'key', /belongs to this MSP is not proven/],
+    [{ writers: undefined }, 'key', /\(MSP\) is its own claim/],
     [{ writers: undefined, envelope: forged }, 'none', /not proven: .* no signature/],
     [{ writers: undefined, envelope: Buffer.from('x') }, 'none', /not proven: .* no signature/],
   ];
