@@ -210,6 +210,20 @@ t.test('restore: keeps newer keys and earlier ledgers, and the owner of the fold
   t.equal(execFileSync('find', [home, '!', '-uid', String(uid)]).toString(), '');
 });
 
+t.test('restore: each named orderer gets back a key that it has lost', async (t) => {
+  const home = await makeTempFolder(t);
+  await unpackReleased('format-6', home);
+  const run = (...args: string[]) => verbatim(args, { VERBATIM_HOME: home });
+  const file = join(home, 'backup');
+  await run('backup', file, '--orderer', '1');
+  const keyFiles = [1, 3].map((id) => join(home, `orderer${id}/key.pem`));
+  const readKeys = () => keyFiles.map((each) => readFileSync(each, 'utf8'));
+  const keys = readKeys();
+  for (const each of keyFiles) rmSync(each);
+  t.match(await run('restore', file, '--orderer', '1', '3'), { code: 0 });
+  t.strictSame(readKeys(), keys);
+});
+
 t.test(
   'restore: a lost network comes back beside the snapshots of a running gateway',
   async (t) => {
