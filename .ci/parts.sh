@@ -42,7 +42,7 @@ declare -A triggers_of=(
     docs/audit-log.md docs/other-languages.md"
   [operations]="$(files_of "${operation_tests[@]}") test/cluster test/coordination test/dashboard test/examples
     test/killed-commands docs/zookeeper-migration.md"
-  [consortium]="$(files_of "${consortium_tests[@]}") test/cluster docs/consortium.md"
+  [consortium]="$(files_of "${consortium_tests[@]}") test/cluster test/killed-commands docs/consortium.md"
   [deployment]="$(files_of deployment/) test/deployment Dockerfile LICENSE
     docs/coordination-deployment.md docs/fault-models.md docs/monitoring.md"
   [manual]="$(files_of cluster/manual) test/cluster
