@@ -83,14 +83,15 @@ function parse(file, source) {
       continue;
     }
     const [, name] = text.match(/\b(?:type|class|function|const|interface) (\w+)/) ?? [];
-    if (name) declarations.set(name, { comment, text: text.replace(/^export /, '') });
+    // Schemas are not public, and their names are also words in other types, such as `'signature'`.
+    const isSchema = text.includes('/json-schema.ts").Typed<');
+    if (name && !isSchema) declarations.set(name, { comment, text: text.replace(/^export /, '') });
   }
   return { declarations, imports, exports };
 }
 
-/** Splits a declaration file into statements. Only their first and last lines are not indented. */
+/** Splits a declaration file into statements. After its first line, each line of one is indented or begins with `}`. */
 function* statements(source) {
-  const pattern =
-    /(\/\*\*(?:(?!\*\/).)*\*\/\n)?^(\w[^\n]*(?:;|\n(?:[\s}][^\n]*\n)*?\}(?:\)? \| \w+;|;|$)))$/gms;
+  const pattern = /(\/\*\*(?:(?!\*\/).)*\*\/\n)?^(\w[^\n]*(?:\n[ }][^\n]*)*)$/gms;
   for (const [, comment = '', text] of source.matchAll(pattern)) yield { comment, text };
 }

@@ -307,6 +307,12 @@ type KeyAlgorithm = 'ed25519' | Curve;
  */
 type Curve = 'p224' | 'p256' | 'p384' | 'p521';
 
+/** Takes a `CryptoKeyPair` of WebCrypto, for Ed25519 or ECDSA on P-256. The private key need not be extractable. */
+declare function signerFromKeyPair(pair: {
+    readonly publicKey: object;
+    readonly privateKey: object;
+}): Promise<AsyncSigner>;
+
 type StreamOptions = {
     /** The first block, by number or time. Default: `latest`, the newest one. */
     readonly from?: number | Date | 'oldest' | 'latest';
@@ -331,6 +337,34 @@ type StreamOptions = {
     readonly retryMs?: number;
     readonly signal?: AbortSignal;
 };
+
+type ChainVerdict<Verified> = ({
+    readonly ok: true;
+} & Verified) | Rejected;
+
+/** `reason` is for programs, and `why` for people. */
+type Rejected = {
+    readonly ok: false;
+    readonly reason: Reason;
+    readonly why: string;
+};
+
+/**
+ * These four say that the file is genuine:
+ * - `other-members`: it is signed under another config than the one that the verifier was given.
+ * - `incomplete`: it lacks signatures that the policy demands, or its envelope.
+ * - `abandoned`: a restart has replaced the history that it belongs to.
+ * - `replaced`: the chain has another history, and no restart explains that.
+ *
+ * With these four, anybody may have written it:
+ * - `forged`: it is well-formed, but a signature or a hash is false.
+ * - `damaged`: it cannot be read, or the policy or anchor cannot.
+ * - `other-chain`: it names another network, channel or log.
+ * - `unproven`: the verifier lacks the evidence for any other reason, as when it does not know the signers.
+ */
+type Reason = (typeof reasons)[number];
+
+declare const reasons: readonly ['other-members', 'incomplete', 'abandoned', 'replaced', 'forged', 'damaged', 'other-chain', 'unproven'];
 
 /** `genesis`: block 0 in stored form, or the file of an anchor, from a source that the application trusts. */
 type Trust = {
@@ -1010,6 +1044,30 @@ type TransactionQuery = {
     readonly signal?: AbortSignal;
 };
 
+/**
+ * `checkpoint` is today's, which can take the place of the earlier one. The sizes are numbers of transactions. Only the
+ * verdict on a proof has a `place`.
+ *
+ * `isReplaced` is true if the chain lacks what the file states, and the file may be genuine. Only `reason` says whether it
+ * is. `restartBlocks` are the restarts that may have abandoned its history.
+ */
+type HistoryVerdict = (Restarted & {
+    readonly ok: true;
+    readonly checkpoint: string;
+    readonly size: number;
+    readonly earlierSize: number;
+    readonly place?: Place;
+}) | (Rejected & {
+    readonly isReplaced: boolean;
+    readonly restartBlocks?: readonly number[];
+});
+
+/** Position of an envelope: the block's number, and the envelope's index in the block. */
+type Place = {
+    readonly block: BlockNumber;
+    readonly index: number;
+};
+
 /** Evidence as JSON. Bytes are in base64. */
 type Evidence = {
     readonly version: 1;
@@ -1369,30 +1427,6 @@ type ReceiptVerdict = (Restarted & {
     readonly ordererKeys: readonly string[];
 }) | Rejected;
 
-/** `reason` is for programs, and `why` for people. */
-type Rejected = {
-    readonly ok: false;
-    readonly reason: Reason;
-    readonly why: string;
-};
-
-/**
- * These four say that the file is genuine:
- * - `other-members`: it is signed under another config than the one that the verifier was given.
- * - `incomplete`: it lacks signatures that the policy demands, or its envelope.
- * - `abandoned`: a restart has replaced the history that it belongs to.
- * - `replaced`: the chain has another history, and no restart explains that.
- *
- * With these four, anybody may have written it:
- * - `forged`: it is well-formed, but a signature or a hash is false.
- * - `damaged`: it cannot be read, or the policy or anchor cannot.
- * - `other-chain`: it names another network, channel or log.
- * - `unproven`: the verifier lacks the evidence for any other reason, as when it does not know the signers.
- */
-type Reason = (typeof reasons)[number];
-
-declare const reasons: readonly ['other-members', 'incomplete', 'abandoned', 'replaced', 'forged', 'damaged', 'other-chain', 'unproven'];
-
 /**
  * Verifies a receipt against a trusted block 0 or anchor. `receipt` may be any JSON value: invalid input
  * returns a reason and never throws.
@@ -1432,12 +1466,6 @@ type ProofVerdict = (Place & Restarted & {
     readonly timeMs: number;
     readonly checkpoint: CosignedCheckpoint;
 }) | Rejected;
-
-/** Position of an envelope: the block's number, and the envelope's index in the block. */
-type Place = {
-    readonly block: BlockNumber;
-    readonly index: number;
-};
 
 /**
  * Verifies a proof against the text of a trusted policy. Both may have been mailed or pasted. A proof that was made
