@@ -177,7 +177,7 @@ export async function changeEndpoints(
     const settings = createSettings({ ...current[index]!, transport: { provider } }, moved, id);
     await writeJson(settingsFile(ordererHome(moved.home, id)), settings);
   }
-  await writeNetwork(moved.home, moved);
+  if (basePort !== network.basePort) await writeNetwork(moved.home, moved);
   return openNetwork(moved.home);
 }
 
