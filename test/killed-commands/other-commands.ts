@@ -7,8 +7,7 @@ export const killedElsewhere: Readonly<Record<string, string>> = {
   'cluster/manual-interruptions':
     'host, network move, network attach, network clients copy, network publish',
   'cluster/coordination-faults': 'coordination start',
-  'cluster/killed-commands': 'start, counter run, network start',
-  'cli/submit-lines': 'submit',
+  'cluster/killed-commands': 'start, counter run',
 };
 
 /**

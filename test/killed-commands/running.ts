@@ -89,6 +89,15 @@ const rest: Table = {
       check: async (t, site) => t.equal(await site.require('tail --position @/position'), ''),
     },
     {
+      line: 'submit --lines -f @/log --idempotency-key log --position @/log.position',
+      prepare: ({ folder }) => writeFileSync(join(folder, 'log'), 'first\nsecond\n'),
+      check: async (t, site) =>
+        t.strictSame(
+          (await site.require('get transactions --decode text')).match(/first|second/g),
+          ['first', 'second'],
+        ),
+    },
+    {
       line: 'coordination snapshot @/gateway/last-stop.snapshot --snapshots @/installed',
       prepare: runGateway,
       check: (t, { folder }) => t.equal(readdirSync(join(folder, 'installed')).length, 1),
@@ -119,6 +128,23 @@ const rest: Table = {
     {
       line: 'network down',
       check: (t, { home }) => t.strictSame(findNodeProcesses(home), []),
+    },
+  ],
+};
+
+const foreground: Table = {
+  title: 'a network in the foreground',
+  hasRunningOrderers: true,
+  rows: [
+    {
+      line: 'network start --provider tcp',
+      stopsAt: 'are ready',
+      prepare: (site) => site.require('network init --orderers 3 --fault-model crash'),
+      check(t, { home }) {
+        for (const id of [1, 2, 3])
+          t.equal(readFolderConfig(join(home, `orderer${id}`)).transport.provider, 'tcp');
+        t.strictSame(findNodeProcesses(home), []);
+      },
     },
   ],
 };
@@ -205,4 +231,4 @@ const hybrid: Table = {
 };
 
 export const runningTables = [rest];
-export const recoveryTables = [recovery, hybrid];
+export const recoveryTables = [recovery, hybrid, foreground];
