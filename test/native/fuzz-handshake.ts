@@ -14,6 +14,7 @@ import {
   type Identity,
   messageTypes,
 } from '../../orderer/transport/handshake.ts';
+import { handshakesPerHeartbeatMax } from '../../orderer/transport/handshake-budget.ts';
 import { LinkSizes } from '../../orderer/transport/link-sizes.ts';
 import { PendingConnections } from '../../orderer/transport/pending-connections.ts';
 import { type Device, linkTokensBytes, tokenBytes } from '../../rdma-binding/interface.ts';
@@ -36,7 +37,7 @@ const [initiator, tested, acceptor] = identities as [Identity, Identity, Identit
  * answers between two heartbeats, and heartbeats until no connection is pending.
  */
 const pendingMax = 64;
-const answersMax = 64;
+const answersMax = handshakesPerHeartbeatMax;
 const heartbeatsMax = 9;
 
 /**
