@@ -2,6 +2,7 @@
 import type { ClusterJson, MemberJson } from '../../api/json-types.ts';
 import type { Check } from '../../api/port.ts';
 import { describeTolerance } from '../../ledger/fault-model.ts';
+import type { Channel } from '../channel/channel.ts';
 import { roleOf } from '../consensus/status.ts';
 import { newestProtocol } from '../encoding/protocol-versions.ts';
 import { counterStatus, hasCounter } from './counter-status.ts';
@@ -36,6 +37,12 @@ export function clusterStatus(dependencies: ApiDependencies): ClusterJson {
   };
 }
 
+/** 0 until the peer has reported in this epoch, because it may lack any number of blocks. */
+export function reportedHeight(channel: Channel, peer: number): number {
+  const status = channel.consensus.peers[peer]?.status;
+  return status === undefined ? 0 : channel.heightAt(status.certified);
+}
+
 function members(dependencies: ApiDependencies): MemberJson[] {
   const { epochs, endpoints, store, metrics, version } = dependencies;
   const { channel, self } = epochs;
@@ -47,7 +54,7 @@ function members(dependencies: ApiDependencies): MemberJson[] {
     const status = isSelf ? consensus : consensus.peers[peer]?.status;
     const info = isSelf ? undefined : transport.peerInfo(peer);
     const connected = isSelf || transport.isConnected(peer);
-    const height = isSelf ? store.height : channel.heightAt(status?.certified ?? 0);
+    const height = isSelf ? store.height : reportedHeight(channel, peer);
     const reasons = isSelf ? failed.map(toReason) : peerProblems(dependencies, peer, failed);
     return {
       id,
@@ -107,7 +114,7 @@ function peerProblems(
   }
   const status = channel.consensus.peers[peer]?.status;
   if (status === undefined) return [reason('status', 'It has not reported its status yet.')];
-  const height = channel.heightAt(status.certified);
+  const height = reportedHeight(channel, peer);
   const earlierHeight = metrics.statistics.samples.at(-lagSeconds)?.height ?? 0;
   return [
     status.recovering &&

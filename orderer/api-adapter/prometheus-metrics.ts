@@ -1,5 +1,6 @@
 /** Collects the metrics of one channel, in its thread. Their names are a public interface. */
 import { counter, gauge, histogram, type Metric } from '../../base/metrics/metric.ts';
+import { reportedHeight } from './cluster-status.ts';
 import type { ApiDependencies } from './dependencies.ts';
 
 /** Reasons for disconnects without a violation. */
@@ -108,11 +109,10 @@ function consensusMetrics({
 function peerMetrics({ epochs, store, metrics }: ApiDependencies): Metric[] {
   const { channel, self } = epochs;
   const peers = channel.config.consenters
-    .map(({ id }, peer) => ({ id, peer, status: channel.consensus.peers[peer]?.status }))
+    .map(({ id }, peer) => ({ id, peer }))
     .filter(({ peer }) => peer !== self);
   const perPeer = (numberOf: (peer: (typeof peers)[number]) => number): Metric['values'] =>
     peers.map((peer) => ({ labels: { peer: peer.id }, value: numberOf(peer) }));
-  const lagOf = (certified = 0): number => Math.max(0, store.height - channel.heightAt(certified));
   return [
     gauge(
       'verbatim_peer_connected',
@@ -122,7 +122,7 @@ function peerMetrics({ epochs, store, metrics }: ApiDependencies): Metric[] {
     gauge(
       'verbatim_peer_lag_blocks',
       'Blocks that this orderer has and the peer lacks.',
-      perPeer(({ status }) => lagOf(status?.certified)),
+      perPeer(({ peer }) => Math.max(0, store.height - reportedHeight(channel, peer))),
     ),
     counter(
       'verbatim_suspicions_total',

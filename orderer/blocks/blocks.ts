@@ -108,6 +108,7 @@ export class BlocksStage {
     // After a restart, peers can request these states.
     this.#states = new Map(states).set(state.sequence, state.encode());
     this.#heights = new Float64Array(2 * options.window);
+    this.#recordHeight();
     if (previous !== undefined && BlocksStage.#canContinue(previous, options, state)) {
       this.duplicates = previous.duplicates;
       this.#rebuiltFor = previous.#rebuiltFor;
@@ -203,12 +204,17 @@ export class BlocksStage {
     return windowEnd < first ? first : Math.min(first, windowEnd - this.duplicates.blockCount);
   }
 
-  /** The chain's height after a sequence; 0 for one more than 2W sequences ago. */
+  /** The chain's height after a sequence. It is less, or 0, for one that was skipped or is more than 2W sequences ago. */
   heightAt(sequence: Sequence): number {
     const { sequence: newest, chain } = this.#state;
     if (sequence >= newest) return chain.height;
     if (sequence <= newest - this.#heights.length) return 0;
     return this.#heights[sequence % this.#heights.length] as number;
+  }
+
+  #recordHeight(): void {
+    const { sequence, chain } = this.#state;
+    this.#heights[sequence % this.#heights.length] = chain.height;
   }
 
   /** True while there is work that depends on ticks. */
@@ -272,7 +278,7 @@ export class BlocksStage {
       const { decision, effective, stale, block, hasDuplicates, rejection } = next;
       const { sequence, proposal } = decision;
       const { chain } = this.#state;
-      this.#heights[sequence % this.#heights.length] = chain.height;
+      this.#recordHeight();
       const assembled: AssembledSequence = {
         sequence,
         height: chain.height,
@@ -336,6 +342,7 @@ export class BlocksStage {
     this.#assembler.skipTo(certificate.sequence);
     if (state.sequence > this.#state.sequence) {
       this.#state = state;
+      this.#recordHeight();
       this.certification.forgetSequences();
     }
     const current = this.#state;

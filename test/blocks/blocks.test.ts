@@ -122,6 +122,22 @@ t.test('blocks: a newer state transfer replaces one whose duplicates are still r
   t.equal(blocks.state.sequence, 8);
 });
 
+t.test(
+  'blocks: knows the height at the start of its epoch, and after a state transfer',
+  async (t) => {
+    const { store, release } = slowLedger(6);
+    const blocks = createBlocks(store, {}, { height: 3 });
+    const releaseTimer = setInterval(release, 0);
+    await blocks.installState(...checkpointAt(4, 5));
+    await blocks.installState(...checkpointAt(8, 7));
+    clearInterval(releaseTimer);
+    t.strictSame(
+      [0, 4, 8].map((sequence) => blocks.heightAt(sequence)),
+      [3, 5, 7],
+    );
+  },
+);
+
 t.test('blocks: a state transfer reads envelope IDs only of blocks that it skipped', async (t) => {
   const { store, read, release } = slowLedger(6);
   const blocks = createBlocks(store);
