@@ -56,7 +56,10 @@ export type WaitOptions = {
   readonly isStarting?: () => Promise<boolean>;
 };
 
-/** Calls `findProblem` until it finds none, or the time is over. Returns the problem that remains. */
+/**
+ * Calls `findProblem` until it finds none, or the time is over. Returns the problem that remains. The last call begins
+ * after the timeout: one orderer that answers slowly can make a call take all the time, and its result is then outdated.
+ */
 export async function waitOut(
   timeoutMs: number,
   findProblem: () => Promise<string | undefined>,
@@ -64,13 +67,14 @@ export async function waitOut(
 ): Promise<string | undefined> {
   const progress = new Progress(timeoutMs);
   for (let previous: string | undefined; ; await sleep(200)) {
+    const isLast = progress.hasTimedOut;
     const problem = await findProblem();
     if (problem === undefined) return undefined;
     if (await isStarting?.()) {
       progress.advance();
       continue;
     }
-    if (progress.hasTimedOut) return problem;
+    if (isLast) return problem;
     if (isShown && problem !== previous)
       console.error(`${problem} Waiting up to ${timeoutMs / 1000} s.`);
     previous = problem;

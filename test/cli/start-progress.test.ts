@@ -101,6 +101,17 @@ for (const hangs of [false, true]) {
   );
 }
 
+t.test('wait: one slow answer does not use up the time for another look', async (t) => {
+  const clock = takeClock(t);
+  const waitFor = (...problems: (string | undefined)[]) =>
+    waitOut(5_000, async () => {
+      clock.nowMs += 6_000;
+      return problems.shift();
+    });
+  t.equal(await waitFor('it lags', undefined), undefined);
+  t.equal(await waitFor('it lags', 'it still lags', undefined), 'it still lags');
+});
+
 t.test('fabric restart: does not advise to leave out a slow orderer, or a quorum', async (t) => {
   const network = { orderers: [1, 2, 3, 4] } as unknown as SupervisedNetwork;
   const advise = (failed: number[], isRunning: boolean) =>
