@@ -11,7 +11,8 @@ import {
   hasCounter,
   readCounter,
 } from '../../counter/process/folder.ts';
-import { counterProgram, runInForeground } from '../machine/launch.ts';
+import { runInForeground } from '../machine/dependent-program.ts';
+import { counterProgram } from '../machine/launch.ts';
 import { Failure, fileFailure } from '../terminal/failure.ts';
 import { exampleHelp } from '../terminal/output.ts';
 import { seedCounter, seedOwnCounter } from '../volume/seed-counter.ts';

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { Command } from 'commander';
-import { runInForeground } from '../machine/launch.ts';
+import { runInForeground } from '../machine/dependent-program.ts';
 import { environmentOf, findOtherOwner } from '../machine/orderer-folder.ts';
 import { unitOrdererOf } from '../machine/unit.ts';
 import { findNetwork, networkFile } from '../network/home.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { attempt, succeeds } from '../../base/attempt.ts';
 import type { Lock } from '../../coordination/client/types.ts';
-import { spawnDependent } from '../machine/launch.ts';
+import { spawnDependent } from '../machine/dependent-program.ts';
 import { readProcessStat, signalPid } from '../machine/processes.ts';
 import { Failure } from '../terminal/failure.ts';
 
@@ -24,7 +24,7 @@ export async function runUnderLock(
   const env = { ...process.env, VERBATIM_FENCING_TOKEN: String(token), VERBATIM_LOCK_PATH: path };
   requireProgram(program);
   // In this process group, so that it keeps the terminal.
-  const child = spawnDependent([...passUnusualVariables(), program, ...args], { env });
+  const child = spawnDependent([program, ...args], { env });
   const exit = once(child, 'exit').catch(({ message }) => {
     throw new Failure('failed', `${program} was not started: ${message}.`);
   }) as Promise<[number | null, NodeJS.Signals]>;
@@ -41,7 +41,7 @@ export async function runUnderLock(
   return undefined;
 }
 
-/** A shell starts the program, and its exit code for a missing one could also be that of the program. */
+/** Names the cause in words, where Node would give only a code such as ENOENT. */
 function requireProgram(program: string): void {
   const folders = (process.env['PATH'] ?? '/usr/bin:/bin').split(':');
   const places = program.includes('/') ? [program] : folders.map((each) => join(each, program));
@@ -49,13 +49,6 @@ function requireProgram(program: string): void {
   if (files.some((file) => succeeds(() => accessSync(file, fileConstants.X_OK)))) return;
   const reason = files.length === 0 ? 'there is no such program' : 'this user may not execute it';
   throw new Failure('failed', `${program} was not started: ${reason}.`);
-}
-
-/** That shell drops variables with names such as `log.level`, so `env` sets them again. */
-function passUnusualVariables(): string[] {
-  const unusual = Object.entries(process.env).filter(([name]) => !/^[a-z_]\w*$/i.test(name));
-  const assignments = unusual.map(([name, value]) => `${name}=${value}`);
-  return assignments.length === 0 ? [] : ['/usr/bin/env', '--', ...assignments];
 }
 
 function withDescendants(roots: readonly number[]): number[] {

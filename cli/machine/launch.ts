@@ -1,5 +1,5 @@
 /** Starts programs that outlive the command. Each has a folder with its pid file and its log. */
-import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import {
   accessSync,
   closeSync,
@@ -41,30 +41,11 @@ const freeBytesMin = 1 << 20;
 /** Time for an orderer to close its streams and flush its data after SIGTERM. Then it is killed. */
 export const stopTimeoutMs = 10_000;
 
-// Each script becomes the program by `exec`, so both have one pid. Descriptor 3 is a pipe from this command, and
-// `read` fails when the command is killed.
-/** The program runs only after the command has written its pid file. */
-const startAfterLine = 'read -r line <&3 && exec "$@" 3<&-';
 /**
- * The program and its descendants are killed with the command, even if they hang. A line says that the program has
- * ended by itself. Each process is stopped first, so that it starts no further one. The shell that waits is no child
- * of the program, which may wait for all of its children.
+ * The program runs only after the command has written its pid file. The script becomes the program by `exec`, so both
+ * have one pid. Descriptor 3 is a pipe from this command, and `read` fails when the command is killed.
  */
-const killWithCommand = `
-  end() {
-    kill -STOP $1
-    for file in $(grep -ls "^PPid:.$1$" /proc/[0-9]*/status); do file=\${file#/proc/}; end \${file%/status}; done
-    kill -KILL $1
-  }
-  ( (trap '' HUP TERM; read -r line <&3 || end $$) >/dev/null 2>&1 & )
-  exec "$@" 3<&-`;
-
-function spawnWith(script: string, command: readonly string[], options: SpawnOptions) {
-  const child = spawn('/bin/sh', ['-c', script, 'sh', ...command], options);
-  const pipe = child.stdio?.[3] as Writable | undefined;
-  pipe?.on('error', () => {}); // The script may have been killed.
-  return { child, sendLine: () => pipe?.write('\n', () => pipe.destroy()) };
-}
+const startAfterLine = 'read -r line <&3 && exec "$@" 3<&-';
 
 export const pidFileIn = (folder: string): string => join(folder, 'pid');
 export const logFileIn = (folder: string): string => join(folder, 'log');
@@ -105,13 +86,15 @@ export function launchProgram({
   writeSync(output, `${JSON.stringify(entry)}\n`);
   const options = executable === undefined ? [...nodeOptions, ...moreNodeOptions] : [];
   const command = [executable ?? process.execPath, ...options, ...args];
-  const { child, sendLine } = spawnWith(startAfterLine, command, {
+  const child = spawn('/bin/sh', ['-c', startAfterLine, 'sh', ...command], {
     cwd: executable && folder,
     detached,
     env: environment,
     stdio: ['ignore', output, output, 'pipe'],
   });
   closeSync(output);
+  const pipe = child.stdio?.[3] as Writable | undefined;
+  pipe?.on('error', () => {}); // The script may have been killed.
   child.on('error', (error) => console.error(`${name} could not be started: ${error.message}`));
   // After a crash of an addon, or a kill for lack of memory, the log has nothing from the orderer itself.
   child.on('exit', (_code, signal) => {
@@ -124,35 +107,8 @@ export function launchProgram({
     child.kill('SIGKILL');
     throw error;
   }
-  sendLine();
+  pipe?.write('\n', () => pipe.destroy());
   child.unref();
-}
-
-type ChildOptions = Pick<SpawnOptions, 'env' | 'uid' | 'gid'>;
-
-/** Starts a program with this command's terminal. If the command is killed, so is the program. */
-export function spawnDependent(command: readonly string[], options: ChildOptions): ChildProcess {
-  const { child, sendLine } = spawnWith(killWithCommand, command, {
-    stdio: ['inherit', 'inherit', 'inherit', 'pipe'],
-    ...options,
-  });
-  return child.on('exit', sendLine);
-}
-
-/**
- * Runs a JavaScript file with this command's terminal and signals, and takes over its exit code. SIGKILL ends both,
- * because a process manager knows only the pid of the command.
- */
-export async function runInForeground(
-  args: readonly string[],
-  options: ChildOptions,
-): Promise<void> {
-  const child = spawnDependent([process.execPath, ...nodeOptions, ...args], options);
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
-    process.on(signal, () => child.kill(signal));
-  process.exitCode = await new Promise<number>((onExit) =>
-    child.on('close', (code) => onExit(code ?? 1)),
-  );
 }
 
 function appendToLog(log: string, line: string): void {

@@ -77,11 +77,11 @@ export async function buildImages(folder: string) {
 
 export type Images = Awaited<ReturnType<typeof buildImages>>;
 
-/** The end of a chain of processes, each of which has started one. */
+/** Follows the newest child of each process. A command starts its watchdog before its program. */
 function lastDescendantOf(pid: number): number {
   const children = readdirSync(`/proc/${pid}/task`).map((thread) =>
     readFileSync(`/proc/${pid}/task/${thread}/children`, 'utf8'),
   );
-  const child = Number.parseInt(children.join(''), 10);
+  const child = Number.parseInt(children.join('').trim().split(' ').at(-1)!, 10);
   return Number.isNaN(child) ? pid : lastDescendantOf(child);
 }

@@ -1,11 +1,15 @@
 /** `verbatim coordination`, on a real network. */
 import { spawn } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import t from 'tap';
+import { attempt } from '../../base/attempt.ts';
 import { startNetwork } from '../coordination/processes.ts';
 import { connectClient } from '../coordination/service.ts';
 import { commandLine, verbatim } from '../support/command-line.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
 import { until } from '../support/test-api.ts';
 
 const service = await startNetwork(t, 'crash');
@@ -124,7 +128,17 @@ t.test('coordination commands: a command and its children end with a killed hold
 t.test('coordination commands: a command gets variables that a shell cannot name', async (t) => {
   process.env['log.level'] = 'all';
   t.equal(await output('lock /variables -- printenv log.level'), 'all\n');
+  const program = join(await makeTempFolder(t), 'a=b');
+  writeFileSync(program, '#!/bin/sh\necho started\nexec sleep 600', { mode: 0o700 });
+  const secret = randomUUID();
+  process.env['log.level'] = secret;
+  const holder = await start('lock', '/variables', '--', program);
   delete process.env['log.level'];
+  t.equal(holder.line, 'started', 'the name of a program is not taken for a variable');
+  const commandLines = readdirSync('/proc').map((pid) =>
+    attempt(() => readFileSync(`/proc/${pid}/cmdline`, 'utf8')),
+  );
+  t.notOk(commandLines.join().includes(secret), 'other users cannot read the value');
 });
 
 t.test('coordination commands: explain wrong use, and have examples', async (t) => {
