@@ -6,6 +6,7 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { chmod, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { syncEntry } from '../../base/io/durable-folder.ts';
+import { errorCode } from '../terminal/failure.ts';
 import { unfinishedPrefix } from './unfinished-command.ts';
 
 /** A new ext4 volume has this folder, and still counts as empty. Only root may read it. */
@@ -53,7 +54,9 @@ export async function finishFolder(folder: string): Promise<void> {
   if (lastFile === undefined) return syncEntry(dirname(folder));
   await syncEntry(folder);
   // The root of a volume may belong to another user, who has then chosen its rights.
-  await chmod(folder, 0o700).catch(() => {});
+  await chmod(folder, 0o700).catch((error) => {
+    if (errorCode(error) !== 'EPERM') throw error;
+  });
   for (const name of listNames(inner)) await rename(join(inner, name), join(folder, name));
   await rm(inner, { recursive: true, force: true });
   await syncEntry(folder);
