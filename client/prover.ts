@@ -33,7 +33,7 @@ import {
   createProblemError,
   hasProblem,
   isRejection,
-  type ProblemError,
+  ProblemError,
   parseJson,
   ResponseError,
   rejectedResponse,
@@ -126,11 +126,18 @@ export class Prover {
     const { sha256 } = this.#chain.trust.crypto;
     const nonce = writerNonceOf(sha256, key, index, requireCount('line', line ?? 0));
     const [creator = empty, other] = creatorsOf(msp ?? defaultMspId, certificate);
-    return this.proveSigned(nonce, creator).catch((error) =>
-      other && hasProblem(error, 'no-such-transaction')
-        ? this.proveSigned(nonce, other)
-        : Promise.reject(error),
-    );
+    const isUnknown = (error: unknown): error is ProblemError =>
+      hasProblem(error, 'no-such-transaction');
+    return this.proveSigned(nonce, creator)
+      .catch((error) =>
+        other && isUnknown(error) ? this.proveSigned(nonce, other) : Promise.reject(error),
+      )
+      .catch((error) => {
+        if (!isUnknown(error)) throw error;
+        // The orderer was asked for an ID, which the application has never seen.
+        const detail = `No transaction of this signer was found for the key ${JSON.stringify(key)}. ${error.message}`;
+        throw new ProblemError({ ...error.problem, detail }, error.retryAfterMs);
+      });
   }
 
   /** The transaction that this creator has signed with this nonce. */

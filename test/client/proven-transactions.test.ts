@@ -31,7 +31,10 @@ async function start(t: Test, options: FakeOptions = {}) {
 
 t.test('submitAndProve: a key is ordered once, and is found by the public key', async (t) => {
   const { client, trust, url } = await start(t);
-  await t.rejects(client.findByKey(order), { code: 'no-such-transaction' });
+  await t.rejects(client.findByKey(order), {
+    code: 'no-such-transaction',
+    message: new RegExp(`the key "${order.idempotencyKey}"`),
+  });
   const { duplicate, ...first } = await client.submitAndProve(order);
   t.has(first, {
     block: 1,
