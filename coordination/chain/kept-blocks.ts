@@ -8,7 +8,7 @@
  * - A snapshot stays whole, with the blocks after it, while one of the kept remembered blocks has a piece of it. An empty
  *   piece, the *reminder*, is enough. So a large tree need not be written again until the chain has grown by its size.
  *
- * Where the limit of a disk needs the room, only `paidBytesOf` stay, so that reminders alone keep nothing.
+ * Where the limit of a disk needs the room, only `exemptBytesOf` stay, so that reminders alone keep nothing.
  */
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { highestLimits } from '../state/limits.ts';
@@ -43,7 +43,7 @@ export const snapshotDistanceBytesMax = 4 * highestLimits.treeBytes;
  * How much of the end of the chain stays beyond the limit of a disk, if it has this many bytes in pieces of snapshots.
  * A tree needs about three times its size, and the factor leaves room for full blocks between the pieces.
  */
-export const paidBytesOf = (settings: ChannelSettings, pieceBytes: number): number =>
+export const exemptBytesOf = (settings: ChannelSettings, pieceBytes: number): number =>
   2 * recentBytesOf(settings) + Math.min(32 * pieceBytes, snapshotDistanceBytesMax);
 
 /** No piece of a snapshot has this index, so that earlier versions ignore a reminder. */

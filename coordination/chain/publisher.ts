@@ -17,8 +17,8 @@ import {
   allowsPruning,
   chainStart,
   dueShare,
+  exemptBytesOf,
   type Position,
-  paidBytesOf,
   positionOf,
   reminderIndex,
   shareOfKeptBlocks,
@@ -124,7 +124,7 @@ export class Publisher {
     const { head, byteCount } = this.#port.appliedChain;
     const [newest, { settings }] = [this.#newest, head.config];
     if (newest === undefined || !settings.hardened || settings.pruning !== 'allowed') return false;
-    return byteCount - newest.state.byteCount >= paidBytesOf(settings, newest.bytes);
+    return byteCount - newest.state.byteCount >= exemptBytesOf(settings, newest.bytes);
   }
 
   get #hasCaughtUp(): boolean {

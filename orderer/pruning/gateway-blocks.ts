@@ -2,10 +2,10 @@
  * Finds the blocks that gateways of the coordination service need, by the rules of `coordination/chain/kept-blocks.ts`.
  *
  * Nothing is verified here, because a writer's false snapshot cannot be told from a true one without the tree. But only
- * the bytes that were really written as snapshots can keep blocks beyond the limit of the disk (`selectUnpaid`).
+ * the bytes that were really written as snapshots can keep blocks beyond the limit of the disk (`selectForDiskLimit`).
  */
 import {
-  paidBytesOf,
+  exemptBytesOf,
   recentBytesOf,
   snapshotDistanceBytesMax,
 } from '../../coordination/chain/kept-blocks.ts';
@@ -66,9 +66,9 @@ export class GatewayBlocks {
   #newestSnapshotBlock = 0;
   /** For each block with pieces, ascending: the block that announced the earliest of their snapshots. */
   #pieces: { readonly block: BlockNumber; readonly snapshotBlock: BlockNumber }[] = [];
-  /** The bytes in the pieces of each block that has any, from the oldest block up to `#weighedHeight`. */
+  /** The bytes in the pieces of each block that has any, from the oldest block up to `#countedHeight`. */
   readonly #pieceBytes = new Map<BlockNumber, number>();
-  #weighedHeight = 0;
+  #countedHeight = 0;
 
   constructor(store: Store) {
     this.#store = store;
@@ -108,14 +108,14 @@ export class GatewayBlocks {
   }
 
   /** The last of these points up to which the limit of a disk may delete blocks, although gateways ask for them. */
-  async selectUnpaid(
+  async selectForDiskLimit(
     points: readonly PruningPoint[],
     settings: ChannelSettings,
   ): Promise<BlockNumber | undefined> {
     const store = this.#store;
-    if ((points[0]?.bytes ?? 0) < paidBytesOf(settings, 0)) return undefined;
-    const from = Math.max(this.#weighedHeight, store.oldest);
-    this.#weighedHeight = await readBundles(store, from, (number, bundles) => {
+    if ((points[0]?.bytes ?? 0) < exemptBytesOf(settings, 0)) return undefined;
+    const from = Math.max(this.#countedHeight, store.oldest);
+    this.#countedHeight = await readBundles(store, from, (number, bundles) => {
       const bytes = piecesIn(bundles).reduce((sum, piece) => sum + piece.bytes.length, 0);
       if (bytes > 0) this.#pieceBytes.set(number, bytes);
     });
@@ -124,7 +124,7 @@ export class GatewayBlocks {
       if (number < store.oldest) this.#pieceBytes.delete(number);
       else pieceBytes += bytes;
     }
-    return points.findLast(({ bytes }) => bytes >= paidBytesOf(settings, pieceBytes))?.number;
+    return points.findLast(({ bytes }) => bytes >= exemptBytesOf(settings, pieceBytes))?.number;
   }
 
   /** Reads the blocks from this one on, each only once. */

@@ -120,7 +120,7 @@ export class Pruner {
     const settled = due.filter(({ number }) => number <= limit);
     const wanted =
       (await this.#gatewayBlocks.selectOldest(settled, firstNeeded, settings)) ??
-      (isForDisk ? await this.#gatewayBlocks.selectUnpaid(settled, settings) : undefined);
+      (isForDisk ? await this.#gatewayBlocks.selectForDiskLimit(settled, settings) : undefined);
     if (wanted === undefined) {
       const isForGateways = settled.length > 0;
       return { ...needsWhole, blocks: 2 * settings.window, transactions: 0, isForGateways };

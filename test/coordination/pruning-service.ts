@@ -97,7 +97,7 @@ export function pruneHardened(chain: MemoryChain, settings: ChannelSettings): ()
     for (const point of points.filter(({ number }) => number <= settled)) {
       const oldest =
         (await gatewayBlocks.selectOldest([point], firstRemembered, settings)) ??
-        (await gatewayBlocks.selectUnpaid([point], settings));
+        (await gatewayBlocks.selectForDiskLimit([point], settings));
       if (oldest === undefined) break;
       chain.oldest = point.number;
     }
