@@ -22,6 +22,7 @@ import { decodeBlocksResponse, encodeBlocksResponse } from '../../orderer/catch-
 import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import type { Epoch } from '../../orderer/epoch/epoch.ts';
 import { createJournal } from '../../orderer/journal/disk-journal.ts';
+import type { RemoteChain, RemoteChains } from '../../orderer/reconfiguration/chain-follower.ts';
 import { createIncarnation } from '../../orderer/recovery/incarnation.ts';
 import { randomNonce } from '../../orderer/runtime/nonces.ts';
 import { withStoppedChannel } from '../../orderer/scrub/checked-channel.ts';
@@ -75,6 +76,26 @@ export class DiskCluster {
     return transport;
   }
 
+  /** An orderer that misses the last block of an epoch has no peer left in it, and reads that block from these chains. */
+  #remoteChainsOf(self: number): RemoteChains {
+    const open = (name: string): RemoteChain => {
+      const storeOf = () => this.orderers.get(Number(name))!.store;
+      return {
+        name,
+        height: async () => storeOf().durableHeight,
+        blocks: async (from, count, bytesMax) => storeOf().blocks(from, count, bytesMax),
+        close() {},
+      };
+    };
+    const addresses = () =>
+      [...this.orderers.keys()].filter((id) => id !== self && id !== liar).map(String);
+    return {
+      addresses,
+      addressesOf: ({ id }) => addresses().filter((each) => each === `${id}`),
+      open,
+    };
+  }
+
   async start(started = ids): Promise<void> {
     for (const id of started) {
       const reopen = (): void => {
@@ -85,7 +106,8 @@ export class DiskCluster {
           .finally(() => (this.#reopening = undefined));
       };
       const transport = (epoch: Epoch, self: number) => this.#connect(epoch, self);
-      this.orderers.set(id, await startOrderer(this.homeOf(id), id, { transport, reopen }, 'vote'));
+      const host = { transport, reopen, remoteChains: this.#remoteChainsOf(id) };
+      this.orderers.set(id, await startOrderer(this.homeOf(id), id, host, 'vote'));
     }
   }
 
