@@ -53,9 +53,9 @@ export async function finishFolder(folder: string): Promise<void> {
   const [inner, lastFile] = [join(folder, innerName), findLastFile(folder)];
   if (lastFile === undefined) return syncEntry(dirname(folder));
   await syncEntry(folder);
-  // The root of a volume may belong to another user, who has then chosen its rights.
+  // The root of a volume may belong to another user, who has then chosen its rights. Some file systems have no rights.
   await chmod(folder, 0o700).catch((error) => {
-    if (errorCode(error) !== 'EPERM') throw error;
+    if (!['EPERM', 'ENOTSUP'].includes(errorCode(error) ?? '')) throw error;
   });
   for (const name of listNames(inner)) await rename(join(inner, name), join(folder, name));
   await rm(inner, { recursive: true, force: true });
