@@ -7,7 +7,7 @@ import type { ItemJson, ProblemJson, TransactionJson } from '../api/json-types.t
 import { toHex } from '../base/text.ts';
 import { computeEnvelopeId, encodeList } from '../ledger/envelope.ts';
 import { portableSha256 } from '../ledger/portable-hashes.ts';
-import { type Attempt, hedgedRequest } from './hedged-request.ts';
+import { type Attempt, hedgedRequest, PartialResponseError } from './hedged-request.ts';
 import type { OrdererRanking } from './orderer-ranking.ts';
 import {
   isRejection,
@@ -154,6 +154,7 @@ export async function submitEnvelopes(
       }
     unanswered.delete(indexes);
     ranking.hasResponded = true;
+    const hasAccepted = items.some(({ status }, at) => status < 400 && open.has(indexes[at]!));
     for (const [at, item] of items.entries()) {
       const index = indexes[at] as number;
       if (!open.has(index)) continue;
@@ -169,6 +170,7 @@ export async function submitEnvelopes(
       throw refusalOf(
         orderer,
         results.filter(({ index }) => open.has(index)),
+        hasAccepted,
       );
   };
   await hedgedRequest(ranking, attempt, retryMs, signal).catch((error) => {
@@ -217,8 +219,11 @@ function areResultsOf(items: unknown, envelopes: readonly Uint8Array[]): items i
   });
 }
 
-/** Tells `hedgedRequest` whether to ask this orderer again, and whether to prefer others. */
-function refusalOf(orderer: string, items: readonly ItemJson[]): Error {
+/**
+ * Tells `hedgedRequest` whether to ask this orderer again, and whether to prefer others. `hasAccepted`: the orderer
+ * has just accepted other items of the list.
+ */
+function refusalOf(orderer: string, items: readonly ItemJson[], hasAccepted: boolean): Error {
   const detail = 'the orderer refused transactions of the list';
   // The code differs between orderers, because their verdicts are compared for each item, and not for the list.
   if (items.every(({ status }) => isRejectionStatus(status)))
@@ -226,5 +231,6 @@ function refusalOf(orderer: string, items: readonly ItemJson[]): Error {
   const isTemporary = items.some(({ status, problem }) =>
     isTemporaryProblem(status, problem?.code),
   );
+  if (hasAccepted) return new PartialResponseError(detail, isTemporary);
   return new ResponseError(detail, isTemporary);
 }

@@ -10,6 +10,7 @@ import {
   isRejection,
   isTemporary,
   type ProblemError,
+  ResponseError,
   totalFailure,
 } from './request.ts';
 import { pause, retryPauseMs } from './retry-pause.ts';
@@ -23,6 +24,12 @@ export type Attempt<T> = (
   signal: AbortSignal,
   failedAttempts: number,
 ) => Promise<T>;
+
+/**
+ * An orderer has done a part of the request, and may do the rest later. The pauses and the time for repeating begin
+ * anew, because otherwise a long list would fail at an orderer that is working through it.
+ */
+export class PartialResponseError extends ResponseError {}
 
 /** Time for a response that only one orderer may have. A faulty one could send it without end. */
 export const slowResponseMsMax = 120_000;
@@ -49,7 +56,7 @@ export async function hedgedRequest<T>(
 ): Promise<T> {
   const finished = new AbortController();
   const signals = anySignal(signal, finished.signal);
-  const startedAt = performance.now();
+  let progressAt = performance.now();
   const untried = ranking.list();
   /** By orderer, in the order of their start. */
   const pending = new Map<string, Promise<Settled<T>>>();
@@ -99,7 +106,8 @@ export async function hedgedRequest<T>(
       signal?.throwIfAborted();
       pending.delete(orderer);
       if (untried.length > 0) silentAt = 0;
-      const count = 1 + (failures.get(orderer)?.count ?? 0);
+      const hasProgress = error instanceof PartialResponseError;
+      const count = hasProgress ? 1 : 1 + (failures.get(orderer)?.count ?? 0);
       if (isRejection(error)) {
         rejections.push(error);
         const same = groupProblems(rejections)[0]!;
@@ -109,7 +117,8 @@ export async function hedgedRequest<T>(
         if (error.problem.status !== 404) refuteUntil = performance.now() + slowResponseMsMax;
       } else ranking.onFailure(orderer);
       const failedAt = performance.now();
-      const retryUntil = startedAt + (typeof retryMs === 'number' ? retryMs : retryMs());
+      if (hasProgress) progressAt = failedAt;
+      const retryUntil = progressAt + (typeof retryMs === 'number' ? retryMs : retryMs());
       const retryAt =
         isTemporary(error) && failedAt < retryUntil
           ? Math.min(retryUntil, failedAt + retryPauseMs(count, error))

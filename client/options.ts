@@ -15,7 +15,8 @@ export type ClientOptions = {
   readonly silenceMs?: number;
   /**
    * Time, in ms, for which a request is repeated while all orderers are unreachable, restarting or
-   * overloaded. Default 30,000. With 0, each orderer is tried once.
+   * overloaded. Default 30,000. With 0, each orderer is tried once. For a list, the time begins anew whenever
+   * an orderer accepts a part of it.
    */
   readonly retryMs?: number;
   /** The same until an orderer has responded for the first time. Default: `retryMs`. */

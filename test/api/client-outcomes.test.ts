@@ -87,3 +87,24 @@ t.test('submitList: a rejection that no other orderer confirms is not reported',
   t.has(await clientOf(down, down, liar, liar).submitList([envelope]), [{ status: 403 }]);
   t.has(await clientOf(liar).submitList([envelope]), [{ status: 403 }]);
 });
+
+t.test('submitList: goes on as long as a full pool takes a part of the list', async (t) => {
+  const envelopes = ['a', 'b', 'c', 'd', 'e'].map((data) => new Writer().envelope(data));
+  const now = performance.now.bind(performance);
+  let [requestCount, acceptedCount] = [0, 0];
+  // Each request takes 20 s, of the 30 s for which one is repeated.
+  t.capture(performance, 'now', () => now() + 20_000 * requestCount);
+  const takeOne = async () => {
+    const isTaken = ++requestCount <= 4;
+    const items = envelopes.slice(acceptedCount).map((each, index) => ({
+      ...{ index, id: transactionIdOf(each), status: 200 },
+      ...(!(isTaken && index === 0) && { status: 429, problem: { code: 'pool-full' } }),
+    }));
+    acceptedCount += Number(isTaken);
+    return Response.json(items);
+  };
+  const client = new Client({ orderers: ['http://127.0.0.1/0'], fetch: takeOne });
+  const statuses = (await client.submitList(envelopes)).map(({ status }) => status);
+  t.strictSame(statuses, [200, 200, 200, 200, 429]);
+  t.equal(requestCount, 6, 'it ends when nothing more is taken');
+});
