@@ -1,6 +1,10 @@
-// A thread rewrites a register of the vote board with valid and partly written values, while the
-// main thread reads it. Each value returned must be one that was checked: a reader that accesses
-// the shared memory twice would return other bytes (M24). The argument is the number of reads.
+// The main thread writes a valid value into a register of the vote board and reads it, again and
+// again, while another thread overwrites a part of the register. Each value returned must be one
+// that was checked: a reader that accesses the shared memory twice would return other bytes (M24).
+// The argument is the number of reads.
+//
+// Every read begins with a new valid value, so that any moment is a good one for the other thread.
+// The threads therefore race enough even if they share a core, and the work is the same on any machine.
 #include <cstdio>
 #include <cstdlib>
 #include <thread>
@@ -13,25 +17,17 @@ using namespace rdma;
 namespace {
 
 constexpr uint32_t registerIndex = 3;
-constexpr long long changesMin = 200'000;
-constexpr long long readsMax = 400'000'000;
+constexpr unsigned pauseStepsMax = 1024;
 using Words = std::array<uint64_t, registerBytes / sizeof(uint64_t)>;
 
 std::byte* bytesOf(Words& words) noexcept { return reinterpret_cast<std::byte*>(words.data()); }
 
-/**
- * Each valid value has the same number six times. Between two of them, half of another value is
- * written without a tag.
- */
-void rewriteRegister(LoopbackEndpoint& shared, Layout layout, const Mac& mac, const std::atomic<bool>& isDone) {
-  BoardWriter writer({shared, 0}, layout, mac);
-  for (uint64_t number = 1; !isDone.load(std::memory_order_relaxed); ++number) {
-    Words words;
-    words.fill(number);
-    writer.write(registerIndex, bytesOf(words));
-    const uint64_t at = layout.registersAt() + registerIndex * sizeof(Register);
-    words.fill(~number);
-    shared.write(0, at, {bytesOf(words), registerBytes / 2});
+/** Overwrites half of the register without a tag. The pauses vary, so that some reads pass between two writes. */
+void damageRegister(LoopbackEndpoint& shared, uint64_t at, const std::atomic<bool>& isDone) {
+  Words zeros{};
+  for (unsigned round = 0; !isDone.load(std::memory_order_relaxed); ++round) {
+    shared.write(0, at, {bytesOf(zeros), registerBytes / 2});
+    for (unsigned pause = round % pauseStepsMax; pause > 0 && !isDone.load(); --pause) continue;
   }
 }
 
@@ -43,30 +39,27 @@ int main(int count, char** arguments) {
   const std::array<std::byte, 32> key{};
   const Mac mac(key);
   LoopbackEndpoint shared(layout.bytes()[0]);
+  const uint64_t at = layout.registersAt() + registerIndex * sizeof(Register);
   std::atomic<bool> isDone = false;
-  std::thread writerThread([&] { rewriteRegister(shared, layout, mac, isDone); });
+  std::thread damagingThread([&] { damageRegister(shared, at, isDone); });
 
-  BoardReader reader({shared, shared.region()}, layout, mac);
-  long long changed = 0;
-  long long invalid = 0;
+  BoardWriter writer({shared, 0}, layout, mac);
+  const LocalRegion local{shared, shared.region()};
+  BoardReader reader(local, layout, mac);
+  long long raced = 0;
   long long wrong = 0;
-  // On a busy machine the threads may share a core for a while, so the reads go on until they have raced enough.
-  for (long long i = 0; i < reads || (changed < changesMin && i < readsMax); ++i) {
+  for (long long number = 1; number <= reads; ++number) {
+    Words valid;
+    valid.fill(number);
+    writer.write(registerIndex, bytesOf(valid));
     Words words;
-    const BoardReader::ReadResult result = reader.read(registerIndex, bytesOf(words));
-    if (result == BoardReader::ReadResult::invalid) ++invalid;
-    if (result != BoardReader::ReadResult::changed) continue;
-    ++changed;
-    for (const uint64_t word : words) {
-      if (word == words[0]) continue;
-      ++wrong;
-      break;
-    }
+    if (reader.read(registerIndex, bytesOf(words)) != BoardReader::ReadResult::changed) continue;
+    if (words != valid) ++wrong;
+    local.copy(at, bytesOf(words), registerBytes);
+    if (words != valid) ++raced;
   }
   isDone = true;
-  writerThread.join();
-  std::printf("%lld reads, %lld new values, %lld rejected, %lld differ from the checked bytes\n", reads, changed, invalid,
-              wrong);
-  // If one of these is 0, the two threads did not run at the same time.
-  return wrong == 0 && changed > 0 && invalid > 0 ? 0 : 1;
+  damagingThread.join();
+  std::printf("%lld reads, %lld raced with a write, %lld differ from the checked bytes\n", reads, raced, wrong);
+  return wrong == 0 && raced > 0 ? 0 : 1;
 }

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { root } from '../support/sources.ts';
 
-const readCount = 20_000_000;
+const readCount = 10_000_000;
 const sources = ['test/native/double-fetch', 'test/native/fake-openssl'];
 const testedSources = ['board', 'mac'].map((name) => `rdma-binding/native/memory/${name}`);
 
