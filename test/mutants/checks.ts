@@ -63,7 +63,8 @@ function addonTests(file: string): string[] {
   const [, provider] = /providers\/(\w+)\//.exec(file) ?? [];
   if (provider !== undefined)
     return [`rdma-binding/${provider}`, `rdma-binding/provider-${provider}`];
-  return ['rdma-binding/double-fetch', 'rdma-binding/provider-shm', 'transport/transport-shm'];
+  const boardTests = file.endsWith('board.cc') ? ['rdma-binding/double-fetch'] : [];
+  return [...boardTests, 'rdma-binding/provider-shm', 'transport/transport-shm'];
 }
 
 export function checksFor(mutant: Mutant): readonly Check[] {

@@ -65,12 +65,10 @@ const selected =
 
 const results: MutantResult[] = [];
 const sandboxes = new Set<MutantSandbox>();
-for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-  process.on(signal, () => {
-    for (const sandbox of sandboxes) sandbox.close();
-    process.exit(130);
-  });
-}
+process.on('exit', () => {
+  for (const sandbox of sandboxes) sandbox.close();
+});
+for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => process.exit(130));
 const worker = async (): Promise<void> => {
   const sandbox = new MutantSandbox();
   sandboxes.add(sandbox);
@@ -81,7 +79,6 @@ const worker = async (): Promise<void> => {
       `| ${mutant.id} | ${mutant.bug} | ${result.detectedBy?.name ?? '**not detected**'} | ${result.cpuSeconds.toFixed(1)} |`,
     );
   }
-  sandbox.close();
 };
 const jobs = Number(values.jobs ?? availableParallelism());
 console.log('| | mutant | detected by | CPU-seconds |\n|---|---|---|---|');
