@@ -122,6 +122,9 @@ export function submitEnvelope(
 /**
  * Each attempt sends the items that are open: no orderer has accepted them, and too few have rejected
  * them. An item that stays open has the last result that it got, unless it may be ordered.
+ *
+ * An orderer whose pool was full gets only the first ones next time. If it got all, the bytes sent would
+ * grow with the square of the length of a list that it takes in small parts.
  */
 export async function submitEnvelopes(
   { ranking, post, retryMs, signal, places, hasTimedOut }: Submission,
@@ -135,9 +138,13 @@ export async function submitEnvelopes(
   const unanswered = new Set<readonly number[]>();
   const attemptsOf = (index: number): Attempts =>
     failed.get(index) ?? (failed.set(index, new Attempts()).get(index) as Attempts);
+  /** By orderer, so that a liar cannot slow down the requests to the others. */
+  const itemsMax = new Map<string, number>();
   const whole = encodeList(envelopes);
   const attempt: Attempt<void> = async (orderer, ...rest) => {
-    const [indexes, sent] = [[...open.keys()], [...open.values()]];
+    const indexes = [...open.keys()].slice(0, itemsMax.get(orderer));
+    const isShortened = indexes.length < open.size;
+    const sent = indexes.map((index) => open.get(index) as Uint8Array);
     const body = results.length === 0 ? whole : encodeList(sent);
     const send = post('application/vnd.verbatim.envelopes', body);
     unanswered.add(indexes);
@@ -154,6 +161,7 @@ export async function submitEnvelopes(
       }
     unanswered.delete(indexes);
     ranking.hasResponded = true;
+    itemsMax.set(orderer, itemsMaxAfter(items, itemsMax.get(orderer) ?? Infinity));
     const hasAccepted = items.some(({ status }, at) => status < 400 && open.has(indexes[at]!));
     for (const [at, item] of items.entries()) {
       const index = indexes[at] as number;
@@ -170,7 +178,7 @@ export async function submitEnvelopes(
       throw refusalOf(
         orderer,
         results.filter(({ index }) => open.has(index)),
-        hasAccepted,
+        { hasAccepted, isShortened },
       );
   };
   await hedgedRequest(ranking, attempt, retryMs, signal).catch((error) => {
@@ -185,6 +193,16 @@ export async function submitEnvelopes(
       ? unknownItem(item, idOf(envelopes[item.index] as Uint8Array))
       : item;
   });
+}
+
+/**
+ * How many items an orderer gets after this response. While its pool is full, the number is halved, down to twice
+ * what the pool had room for. Otherwise it doubles.
+ */
+function itemsMaxAfter(items: readonly ItemJson[], previousMax: number): number {
+  const fittingCount = items.filter(({ problem }) => problem?.code !== 'pool-full').length;
+  if (fittingCount === items.length) return 2 * previousMax;
+  return Math.max(Math.ceil(items.length / 2), 2 * fittingCount);
 }
 
 /** An item without a confirmed place gets a result with which it is sent again. */
@@ -221,16 +239,20 @@ function areResultsOf(items: unknown, envelopes: readonly Uint8Array[]): items i
 
 /**
  * Tells `hedgedRequest` whether to ask this orderer again, and whether to prefer others. `hasAccepted`: the orderer
- * has just accepted other items of the list.
+ * has just accepted other items of the list. `isShortened`: it did not get all open items, so the last results of
+ * some may be those of a liar.
  */
-function refusalOf(orderer: string, items: readonly ItemJson[], hasAccepted: boolean): Error {
+function refusalOf(
+  orderer: string,
+  items: readonly ItemJson[],
+  { hasAccepted, isShortened }: { readonly hasAccepted: boolean; readonly isShortened: boolean },
+): Error {
   const detail = 'the orderer refused transactions of the list';
   // The code differs between orderers, because their verdicts are compared for each item, and not for the list.
-  if (items.every(({ status }) => isRejectionStatus(status)))
+  if (!isShortened && items.every(({ status }) => isRejectionStatus(status)))
     return new ProblemError({ status: 400, code: orderer, detail } as ProblemJson);
-  const isTemporary = items.some(({ status, problem }) =>
-    isTemporaryProblem(status, problem?.code),
-  );
+  const isTemporary =
+    isShortened || items.some(({ status, problem }) => isTemporaryProblem(status, problem?.code));
   if (hasAccepted) return new PartialResponseError(detail, isTemporary);
   return new ResponseError(detail, isTemporary);
 }

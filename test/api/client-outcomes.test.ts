@@ -3,6 +3,7 @@ import t from 'tap';
 import { requestFailure } from '../../cli/client/connection.ts';
 import { Client } from '../../client/client.ts';
 import { type FetchInit, hasUnknownOutcome, ProblemError } from '../../client/request.ts';
+import { splitList } from '../../ledger/envelope.ts';
 import { transactionIdOf, Writer } from '../support/fake-port.ts';
 
 type Orderer = (init: FetchInit) => Response | Promise<Response>;
@@ -88,23 +89,87 @@ t.test('submitList: a rejection that no other orderer confirms is not reported',
   t.has(await clientOf(liar).submitList([envelope]), [{ status: 403 }]);
 });
 
+/** Takes the first `room()` items of each list, and answers the others with `pool-full`. */
+const withFullPool =
+  (room: (items: readonly Uint8Array[]) => number): Orderer =>
+  ({ body }) => {
+    const sent = splitList(body as Uint8Array)!;
+    const takenCount = room(sent);
+    return Response.json(
+      sent.map((each, index) => ({
+        ...{ index, id: transactionIdOf(each), status: 200 },
+        ...(index >= takenCount && { status: 429, problem: { code: 'pool-full' } }),
+      })),
+    );
+  };
+
+const repeatingClientOf = (...orderers: Orderer[]): Client =>
+  new Client({
+    orderers: orderers.map((_, index) => `http://127.0.0.1/${index}`),
+    fetch: async (url, init) => orderers[Number(url.split('/')[3])]!(init),
+  });
+
+const createEnvelopes = (length: number): Uint8Array[] =>
+  Array.from({ length }, (_, index) => new Writer().envelope(`${index}`));
+
 t.test('submitList: goes on as long as a full pool takes a part of the list', async (t) => {
-  const envelopes = ['a', 'b', 'c', 'd', 'e'].map((data) => new Writer().envelope(data));
   const now = performance.now.bind(performance);
-  let [requestCount, acceptedCount] = [0, 0];
+  let requestCount = 0;
   // Each request takes 20 s, of the 30 s for which one is repeated.
   t.capture(performance, 'now', () => now() + 20_000 * requestCount);
-  const takeOne = async () => {
-    const isTaken = ++requestCount <= 4;
-    const items = envelopes.slice(acceptedCount).map((each, index) => ({
-      ...{ index, id: transactionIdOf(each), status: 200 },
-      ...(!(isTaken && index === 0) && { status: 429, problem: { code: 'pool-full' } }),
-    }));
-    acceptedCount += Number(isTaken);
-    return Response.json(items);
-  };
-  const client = new Client({ orderers: ['http://127.0.0.1/0'], fetch: takeOne });
-  const statuses = (await client.submitList(envelopes)).map(({ status }) => status);
+  const client = repeatingClientOf(withFullPool(() => (++requestCount <= 4 ? 1 : 0)));
+  const statuses = (await client.submitList(createEnvelopes(5))).map(({ status }) => status);
   t.strictSame(statuses, [200, 200, 200, 200, 429]);
   t.equal(requestCount, 6, 'it ends when nothing more is taken');
+});
+
+t.test('submitList: what is sent to a full pool is linear in the list', async (t) => {
+  const envelopes = createEnvelopes(200);
+  const taken: string[] = [];
+  let sentCount = 0;
+  const takeTen = withFullPool((items) => {
+    sentCount += items.length;
+    taken.push(...items.slice(0, 10).map(transactionIdOf));
+    return 10;
+  });
+  const results = await repeatingClientOf(takeTen).submitList(envelopes);
+  const ids = envelopes.map(transactionIdOf);
+  t.strictSame(
+    results,
+    ids.map((id, index) => ({ index, id, status: 200 })),
+  );
+  t.strictSame(taken, ids, 'in their order');
+  // The halving costs at most two lists, and twice what fits costs two more.
+  t.ok(sentCount <= 4 * envelopes.length, `${sentCount} items were sent`);
+});
+
+t.test('submitList: a pool that has room again gets more and more', async (t) => {
+  const counts: number[] = [];
+  const fullFourTimes = withFullPool(({ length }) => (counts.push(length) <= 4 ? 0 : length));
+  await repeatingClientOf(fullFourTimes).submitList(createEnvelopes(32));
+  t.strictSame(counts, [32, 16, 8, 4, 2, 4, 8, 16, 2]);
+});
+
+t.test('submitList: one full pool does not shorten the lists for other orderers', async (t) => {
+  const counts: number[] = [];
+  const firstIsFull = withFullPool(({ length }) => (counts.push(length) === 1 ? 0 : length));
+  await repeatingClientOf(firstIsFull, firstIsFull).submitList(createEnvelopes(32));
+  t.strictSame(counts, [32, 32]);
+});
+
+t.test('submitList: a liar cannot reject what a full pool has not got again', async (t) => {
+  let requestCount = 0;
+  const firstIsFull = withFullPool(({ length }) => (++requestCount === 1 ? 0 : length));
+  const liar: Orderer = ({ body }) =>
+    Response.json(
+      splitList(body as Uint8Array)!.map((_, index) => ({
+        index,
+        status: 403,
+        problem: { code: 'not-a-writer' },
+      })),
+    );
+  const down = answering(503, 'not-a-consenter');
+  const client = repeatingClientOf(firstIsFull, liar, down, down);
+  const statuses = (await client.submitList(createEnvelopes(4))).map(({ status }) => status);
+  t.strictSame(statuses, [200, 200, 200, 200]);
 });
