@@ -136,8 +136,9 @@ async function watchUntilStopped(network: Network, stop: AbortSignal): Promise<v
     const running = orderers.filter((id) => supervise(network).isRunning(id));
     for (const id of previous.filter((id) => orderers.includes(id) && !running.includes(id))) {
       const reason = supervise(network).exitReason(id);
-      console.log(`Orderer ${id} has exited. Start it again with \`verbatim network up\`.`);
-      if (reason) console.log(reason);
+      // An orderer without a reason was stopped on purpose, as by `network down` or `network replace`.
+      const advice = reason && ` Start it again with \`verbatim network up\`.\n${reason}`;
+      console.log(`Orderer ${id} has exited.${advice}`);
     }
     for (const id of running.filter((id) => !previous.includes(id))) {
       console.log(`Orderer ${id} is running.`);

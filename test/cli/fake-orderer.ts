@@ -1,6 +1,6 @@
 /**
- * A fake orderer for tests of process management: serves `/readyz`, and exits on SIGTERM. The file
- * `fault` in its home makes it `fail` at the start, or stay `unready`.
+ * A fake orderer for tests of process management: serves `/readyz`, and exits on SIGINT and SIGTERM.
+ * The file `fault` in its home makes it `fail` at the start, or stay `unready`.
  */
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -22,7 +22,7 @@ createServer((_request, response) => {
     JSON.stringify(isReady ? { status: 'pass', checks: {} } : { status: 'fail', checks: unready }),
   );
 }).listen(Number(listen.split(':')[1]), '127.0.0.1');
-process.on('SIGTERM', () => process.exit(0));
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(0));
 
 function readFault(): string {
   try {

@@ -193,7 +193,7 @@ function startForeground(t: Test, home: string, port: number) {
     while (!output.includes(words) && child.exitCode === null) await sleep(5);
     t.match(output, words);
   };
-  return { child, until: waitForOutput, ended: endOf(child) };
+  return { child, until: waitForOutput, output: () => output, ended: endOf(child) };
 }
 
 async function endOf(child: ChildProcess): Promise<unknown> {
@@ -215,7 +215,7 @@ t.test('foreground: creates, starts and watches a network, and stops it on Ctrl-
 
   appendFileSync(supervise(network).logFile(4), '{"message":"busy"}\ndisk failure\n');
   supervise(network).signal(4, 'SIGKILL');
-  await first.until('Orderer 4 has exited');
+  await first.until('Orderer 4 has exited. Start it again');
   await first.until('disk failure');
   await supervise(network).launch(network.orderers, launchOptions);
   await first.until('Orderer 4 is running');
@@ -227,9 +227,10 @@ t.test('foreground: creates, starts and watches a network, and stops it on Ctrl-
 t.test('foreground: uses running orderers, and ends when they are stopped elsewhere', async (t) => {
   const network = await createFakeNetwork(t);
   await supervise(network).launch(network.orderers, launchOptions);
-  const { until, ended } = startForeground(t, network.home, network.basePort);
+  const { until, output, ended } = startForeground(t, network.home, network.basePort);
   await until('4 orderers are ready');
   await supervise(network).stop();
   await until('All orderers have exited');
+  t.notMatch(output(), 'Start it again', 'they were stopped on purpose');
   t.equal(await ended, 0);
 });
