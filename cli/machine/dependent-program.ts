@@ -29,9 +29,9 @@ export function spawnDependent(
   [program = '', ...args]: readonly string[],
   { env = process.env, ...owner }: ChildOptions,
 ): ChildProcess {
-  const mark = randomUUID();
+  const startId = randomUUID();
   // In a session of its own, so that the signals of the terminal do not end it.
-  const watchdog = spawn('/bin/sh', ['-c', watchdogScript, 'sh', mark], {
+  const watchdog = spawn('/bin/sh', ['-c', watchdogScript, 'sh', startId], {
     detached: true,
     stdio: ['pipe', 'ignore', 'ignore'],
   });
@@ -39,7 +39,7 @@ export function spawnDependent(
   watchdog.stdin.on('error', () => {}); // The watchdog may have been killed.
   const child = spawn(program, args, {
     ...owner,
-    env: { ...env, STARTED_BY_VERBATIM: mark },
+    env: { ...env, STARTED_BY_VERBATIM: startId },
     stdio: 'inherit',
   });
   watchdog.stdin.write(`${child.pid ?? ''}\n`);
