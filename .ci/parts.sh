@@ -7,7 +7,7 @@ promise_tests=(cluster/{upgrade,released-formats,power-cuts})
 operation_tests=(
   cluster/{backup,coordination-commands,dashboard,fabric-restart,four-hosts,hosts,interrupted-changes}
   cluster/{lost-orderers,network-channels,operator-restart,other-languages,pruning,remote-administration}
-  cluster/{killed-commands,two-chains,unreadable-files,zookeeper-migration}
+  cluster/{killed-commands,mounted-folder,two-chains,unreadable-files,zookeeper-migration}
 )
 # Slow tests of single features. The promises have other tests, which stay in the constant parts.
 feature_tests=(

@@ -20,7 +20,7 @@ import { type Address, formatAddress } from '../machine/addresses.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 import { operationsPortOffset } from '../machine/ports.ts';
 import { listOrdererFolders } from '../machine/unit.ts';
-import { keepOldFolder } from '../members/procedure.ts';
+import { keepOldFolder, requireRenamable } from '../members/procedure.ts';
 import { createOrdererFolder, ordererKeyFile } from '../network/create-network.ts';
 import {
   channelFile,
@@ -115,6 +115,7 @@ export async function installOrderer(home: string, installation: Installation): 
   }
   await makeDurable(unfinished);
   for (const earlier of new Set([...listOrdererFolders(home), ...[folder].filter(existsSync)])) {
+    requireRenamable(earlier);
     await stopOrderer(earlier);
     keepOldFolder(earlier);
     console.error(`The earlier orderer is stopped, and its folder is kept as ${earlier}.old.`);

@@ -22,6 +22,7 @@ import {
   inEach,
   keepOldFolder,
   type MemberChannel,
+  requireRenamable,
 } from '../members/procedure.ts';
 import type { Tip } from '../members/same-chain.ts';
 import { fetchCluster } from '../network/health.ts';
@@ -189,8 +190,10 @@ async function fetchVersionReports(
 }
 
 async function retire(network: FabricNetwork, id: number): Promise<void> {
+  const folder = ordererFolder(network.home, id);
+  requireRenamable(folder);
   await superviseFabric(network).stop([id]);
-  keepOldFolder(ordererFolder(network.home, id));
+  keepOldFolder(folder);
 }
 
 async function admit(

@@ -30,7 +30,7 @@ import {
 import { supervise } from '../network/orderers.ts';
 import { Failure } from '../terminal/failure.ts';
 import { isListed } from './consenter-change.ts';
-import { keepOldFolder } from './procedure.ts';
+import { keepOldFolder, requireRenamable } from './procedure.ts';
 import { createRemoteSettings, mostFrequent, type RemoteOptions } from './remote-settings.ts';
 import { type Addresses, addressFlags } from './remote-steps.ts';
 
@@ -82,6 +82,7 @@ export async function createJoiningFolder(
         installations,
       });
   const folder = ordererHome(home, id);
+  requireRenamable(folder);
   const newFolder = `${folder}.new`;
   const genesis = readAnchor(nodeCrypto, readGenesisFile(home)).genesis.bytes;
   const usual = mostFrequent(installations.map(({ addresses }) => addresses))[id];

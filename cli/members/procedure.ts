@@ -4,8 +4,9 @@
  * so that an interrupted command is finished by running it again.
  */
 import { existsSync, renameSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { requestFailure } from '../client/connection.ts';
+import { isMountPoint } from '../machine/mount-point.ts';
 import { type OrdererState, waitForState } from '../supervisor/orderer-state.ts';
 import { Failure, fileFailure } from '../terminal/failure.ts';
 import { findOtherChain, type MemberChain, type Tip } from './same-chain.ts';
@@ -122,6 +123,15 @@ export async function inEach<Channel extends { readonly name: string | undefined
       throw failure;
     });
   }
+}
+
+/** Throws a Failure if `keepOldFolder` cannot work. It is called before the orderer is stopped, so that it keeps voting. */
+export function requireRenamable(folder: string): void {
+  if (!isMountPoint(folder)) return;
+  throw new Failure(
+    'configuration',
+    `${folder} is a mount point, so it cannot be renamed to ${folder}.old. Stop its orderer, unmount the folder, and run the command again. A volume for orderers belongs at ${dirname(folder)}.`,
+  );
 }
 
 /**

@@ -26,7 +26,7 @@ import { asOwner, readFolderConfig } from '../machine/orderer-folder.ts';
 import { probe } from '../machine/probe.ts';
 import { listOrdererFolders, unitFolder, unitHome, unitOrdererOf } from '../machine/unit.ts';
 import { setAddresses } from '../members/addresses.ts';
-import { keepOldFolder } from '../members/procedure.ts';
+import { keepOldFolder, requireRenamable } from '../members/procedure.ts';
 import type { Addresses } from '../members/remote-steps.ts';
 import { findOwnCard } from '../network/card-file.ts';
 import { ordererKeyFile } from '../network/create-network.ts';
@@ -217,6 +217,7 @@ function updateOverrides(folder: string, id: number, addresses: Addresses): Prom
 async function retire(id: number, keptKey: string | undefined): Promise<void> {
   const folder = unitFolder(id);
   if (!existsSync(folder) || (keptKey && hasKey(ordererKeyFile(folder), keptKey))) return;
+  requireRenamable(folder);
   await stopOrderer(folder);
   stopServiceCounter(id);
   keepOldFolder(folder);

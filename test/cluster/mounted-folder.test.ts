@@ -1,0 +1,26 @@
+/** An orderer whose folder is a mount point. Only the command sees the mount, which ends with it. */
+import { readdirSync } from 'node:fs';
+import t from 'tap';
+import { createBenchNetwork } from '../../bench/rest/network.ts';
+import { ordererHome } from '../../cli/network/home.ts';
+import { supervise } from '../../cli/network/orderers.ts';
+import { verbatim } from '../support/command-line.ts';
+import { skipReason } from '../support/machines.ts';
+
+t.test('network replace: a mount point is refused at once', { skip: skipReason() }, async (t) => {
+  const own = await createBenchNetwork({ writers: 'anyone', durability: 'sync', keep: false });
+  t.teardown(() => own.close());
+  const { home } = own.network;
+  const environment = { VERBATIM_HOME: home };
+  t.match(await verbatim(['network', 'up'], environment), { code: 0 });
+  const [pid, names] = [supervise(own.network).pid(2), readdirSync(home)];
+
+  const script = 'mount --bind "$0" "$0" && exec "$@"';
+  const withMount = ['unshare', '--mount', 'sh', '-c', script, ordererHome(home, 2)];
+  t.match(await verbatim(['network', 'replace', '2'], environment, '', withMount), {
+    code: 3,
+    stderr: /orderer2 is a mount point, .* unmount the folder/,
+  });
+  t.equal(supervise(own.network).pid(2), pid, 'the orderer keeps running');
+  t.strictSame(readdirSync(home), names);
+});
