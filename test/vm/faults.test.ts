@@ -38,6 +38,8 @@ const degradeLink = (netem: string): void =>
   runShell(`for end in west east; do tc qdisc replace dev $end root netem ${netem}; done`);
 /** One packet in a hundred is delayed and arrives after later ones. */
 const lossyLink = 'loss 0.2% duplicate 1% delay 1ms reorder 99%';
+/** If more proposals arrive, a fault has not hit the connection. */
+const proposalsAfterFaultMax = 2_000;
 
 /** `faults.cc`. It must be loaded before libibverbs. */
 const addon = { exports: (_fault: string, _which: number): boolean => false };
@@ -67,8 +69,14 @@ t.test(
     for (const fault of ['error', 'drop-receives', 'overrun']) {
       await continueTraffic();
       const before = sequence.received.length;
-      await sequence.sendUntil(() => injectFault(fault, random.below(100)));
-      await sequence.sendUntil(() => sequence.received.length > before);
+      const hasReconnected = (): boolean => sequence.received.length > before;
+      // A fault can hit the queue pair of an abandoned handshake. The traffic then goes on, and the fault is repeated.
+      while (!hasReconnected()) {
+        await sequence.sendUntil(() => injectFault(fault, random.below(100)));
+        const countMax = count() + proposalsAfterFaultMax;
+        await sequence.sendUntil(() => hasReconnected() || count() > countMax);
+      }
+      t.pass(`a new connection after the fault ${fault}`);
     }
     await continueTraffic();
     degradeLink('loss 100%');
