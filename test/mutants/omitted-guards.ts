@@ -129,8 +129,8 @@ export const omittedGuards: readonly Mutant[] = [
     id: 'M283',
     bug: 'takes a batch for voted although no proposal is settled',
     file: 'orderer/consensus/pbft/data-requests',
-    was: 'settled !== undefined && ',
-    becomes: '',
+    was: 'settled !== undefined && slot.missingFor === settled',
+    becomes: 'slot.missingFor === digest',
     tests: ['consensus/pre-prepare'],
   },
   {

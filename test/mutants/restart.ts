@@ -128,7 +128,7 @@ export const restartBugs: readonly Mutant[] = [
     file: 'orderer/reconfiguration/pruned-gap',
     was: 'confirm === undefined',
     becomes: 'true',
-    tests: ['simulation/abandoned-blocks'],
+    tests: ['reconfiguration/pruned-gap'],
   },
   {
     id: 'M426',

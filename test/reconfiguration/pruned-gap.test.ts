@@ -220,6 +220,14 @@ t.test('pruned gap: one claim does not count after a lone orderer has been joine
   t.match(await closeGap(t, sources, { chain }), { oldest: 0, wasBusy: false });
 });
 
+t.test('pruned gap: a start that a restart has abandoned is refused', async (t) => {
+  t.match(await closeGap(t, [source(39)], { firstAbandoned: 40 }), { oldest: 39 });
+  t.match(await closeGap(t, [source(39)], { firstAbandoned: 39 }), {
+    oldest: 0,
+    reasons: [/too few orderers confirm block 39/],
+  });
+});
+
 t.test('pruned gap: the summary of abandoned blocks proves no start before them', async (t) => {
   const chain = createChain(hardened);
   const liar = { ...source(30, chain), summary: serve(sign(chain, await draftOf(chain, 44))) };
