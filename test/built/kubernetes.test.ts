@@ -92,7 +92,7 @@ async function goBack(t: Test, cluster: Cluster): Promise<void> {
   node.readyOrderersMin = 4;
   await paste('Going back');
   t.equal(node.readyOrderersMin, 3, 'the steps of the manual keep a quorum');
-  t.strictSame(await tagsOf(cluster), Array(4).fill('0.5.0'));
+  t.strictSame(await tagsOf(cluster), Array(4).fill('0.6.0'));
 
   await stopRollout(cluster);
   await shell('helm rollback verbatim');
