@@ -16,17 +16,8 @@ import { type Entry, encodeSummary, headerHashOf } from './segment-entry.ts';
 import type { ChainStart, ChainWriter, Damage, NewBlock, PruningPoint } from './store.ts';
 import type { StoredChain } from './stored-chain.ts';
 
-/**
- * Delay between the first buffered block and the write. A write starts earlier if `writeBatchBytes`
- * are buffered, or `writeBatchShare` of the window.
- */
+/** Delay between the first buffered block and the write. A write starts earlier if this many blocks or bytes are buffered. */
 const writeDelayMs = 100;
-/**
- * The window of consensus moves on only when blocks are durable. It has room for this share of its size in
- * buffered blocks, for a checkpoint interval, and for the blocks that arrive during the write.
- */
-const writeBatchShare = 3 / 8;
-/** That share of the default window. A larger window does not delay the writes further. */
 const writeBatchBlocks = 96;
 /** Also the limit for one write of small blocks, whose records would hold up the event loop. */
 const writeBatchBytes = 3 << 19;
@@ -46,8 +37,6 @@ export type ChainStoreDependencies = {
   readonly index: HashIndex;
   /** Memory for the newest blocks, in bytes. */
   readonly recentBytes: () => number;
-  /** The window of consensus. */
-  readonly window?: () => number;
   readonly onFatal: (error: Error) => void;
   /** Called for each problem that was handled while the store is open. */
   readonly onNote: (note: string) => void;
@@ -116,6 +105,10 @@ export class ChainStore implements ChainWriter {
     this.tip = headerHashOf(entry);
     this.height += 1;
     this.#schedule();
+  }
+
+  writeNow(): void {
+    if (this.waiting.size > 0) this.#write();
   }
 
   conflictsWith({ number, headerHash }: Pick<NewBlock, 'number' | 'headerHash'>): boolean {
@@ -246,9 +239,8 @@ export class ChainStore implements ChainWriter {
 
   #schedule(): void {
     if (this.#writing !== undefined || this.waiting.size === 0) return;
-    const window = this.#dependencies.window?.() ?? Number.POSITIVE_INFINITY;
-    const blocksMax = Math.min(writeBatchBlocks, writeBatchShare * window);
-    if (this.waitingBytes >= writeBatchBytes || this.waiting.size >= blocksMax) this.#write();
+    if (this.waitingBytes >= writeBatchBytes || this.waiting.size >= writeBatchBlocks)
+      this.#write();
     else this.#cancelWrite ??= this.#dependencies.setTimer(() => this.#write(), writeDelayMs);
   }
 

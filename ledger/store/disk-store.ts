@@ -36,8 +36,6 @@ export type StoreOptions = {
   readonly segmentBytes?: number;
   /** A smaller size for those files, which may change while the store is open. */
   readonly segmentBytesPreferred?: () => number;
-  /** The window of consensus, which may change while the store is open. Default: that of a new channel. */
-  readonly window?: () => number;
   /** Memory for the newest blocks, which may change while the store is open. Default: 16 MiB. */
   readonly recentBytes?: () => number;
 };

@@ -79,6 +79,8 @@ export interface ChainWriter {
    * 30–100 ms or after some MiB. A failed write ends the process.
    */
   append(block: NewBlock): void;
+  /** Starts the next write without its delay, unless one is under way. */
+  writeNow(): void;
   /**
    * True if the store has another block with this number. While the database is opened again or rebuilt, it knows
    * only the newest blocks that this process has appended.

@@ -57,7 +57,15 @@ type Unappended = {
   isCertified: boolean;
 };
 
+/**
+ * The ledger delays a write until it has many blocks, but the window of sequences moves on only when blocks are durable.
+ * So the write begins when this share of the window waits for it, with or without blocks. The rest is room for a
+ * checkpoint interval, and for the sequences that are decided during the write.
+ */
+const undurableShareMax = 3 / 8;
+
 export class Certification {
+  readonly #undurableMax: number;
   readonly #dependencies: CertificationDependencies;
   readonly demand: SignatureDemand;
   readonly signer: BlockSigner;
@@ -77,6 +85,7 @@ export class Certification {
   constructor(options: CertificationOptions, dependencies: CertificationDependencies) {
     const { store, port } = dependencies;
     this.#dependencies = dependencies;
+    this.#undurableMax = undurableShareMax * options.window;
     const demand = new SignatureDemand(options.n, options.self, (replica) => {
       if (replica === options.self) port.sendDemand(demand.encode());
       this.signer.onDemandChange();
@@ -209,12 +218,14 @@ export class Certification {
   }
 
   #reportDurable(): void {
-    const { durableHeight } = this.#dependencies.store;
+    const { store, port } = this.#dependencies;
+    const { durableHeight } = store;
     let last: Assembly | undefined;
     while (this.#undurable[0] !== undefined && this.#undurable[0].height <= durableHeight) {
       last = this.#undurable.shift();
     }
-    if (last !== undefined) this.#dependencies.port.onDurable(last.sequence);
+    if (last !== undefined) port.onDurable(last.sequence);
+    if (this.#undurable.length >= this.#undurableMax) store.writeNow();
   }
 
   /**

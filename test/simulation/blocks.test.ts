@@ -9,7 +9,9 @@ import { parseCertificate } from '../../ledger/certificate.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import { ByteReader } from '../../orderer/encoding/bytes.ts';
 import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
+import { pushBatch } from './byzantine/hidden-batches.ts';
 import type { Attack, WireMessage } from './byzantine/interceptor.ts';
+import type { AttackSetup } from './byzantine/messages.ts';
 import { forwardAll, type InjectedBug, injectedBugs } from './injected-bugs.ts';
 import { Scenario } from './scenario.ts';
 import type { SimulatedOrderer } from './simulated-orderer.ts';
@@ -194,5 +196,25 @@ t.test(
     await scenario.waitUntilCertified();
     t.equal(scenario.view, 0);
     await scenario.recover();
+  },
+);
+
+t.test(
+  'blocks: sequences without a block do not leave the window full for the delay of the ledger',
+  async (t) => {
+    const setups: AttackSetup[] = [];
+    const attack = (setup: AttackSetup) => {
+      setups.push(setup);
+      return {};
+    };
+    const scenario = await Scenario.start({ attacks: new Map([[3, attack]]) });
+    const envelope = scenario.clients.createEnvelope();
+    // All batches but the first repeat its envelope. The window has 16 sequences.
+    for (let number = 1; number <= 16; number++) {
+      pushBatch(setups[0]!, [0, 1, 2], { incarnation: 9, number }, envelope);
+      await scenario.waitUntil('it is decided', () => scenario.replicaOf(0).decided === number, 1);
+    }
+    t.equal(scenario.height, 2);
+    t.ok(scenario.replicaOf(0).lowWatermark >= 8);
   },
 );

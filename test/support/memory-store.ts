@@ -112,6 +112,7 @@ function open(crypto: Crypto, options: MemoryStoreOptions, chain: KeptBlock[]): 
       waitingBytes += kept.bytes.length;
       write();
     },
+    writeNow() {},
     conflictsWith({ number, headerHash }) {
       const existing = chain[number];
       return existing !== undefined && hex(existing.headerHash) !== hex(headerHash);

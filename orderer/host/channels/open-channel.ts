@@ -12,7 +12,6 @@ import { allocateColumns, type BulkOperations } from '../../../ledger/bulk/bulk.
 import { nativeBulk } from '../../../ledger/bulk/native.ts';
 import { referenceBulk } from '../../../ledger/bulk/reference.ts';
 import type { Consenter } from '../../../ledger/config/membership.ts';
-import { defaultSettings } from '../../../ledger/config/settings.ts';
 import { fastestCrypto, verifySignatures } from '../../../ledger/crypto/sodium.ts';
 import { makeEvidence } from '../../../ledger/verify/evidence.ts';
 import { nativeHasher, referenceHasher } from '../../../proofs/log/tree-hasher.ts';
@@ -60,7 +59,7 @@ export type ChannelConnections = Pick<Environment, 'remoteChains' | 'signer' | '
 
 /** The channel has stopped when `onFatal` is called, and can only be closed. */
 export type ChannelHost = ChannelConnections &
-  Omit<StorageHost, 'onJournalWrite' | 'window'> & {
+  Omit<StorageHost, 'onJournalWrite'> & {
     /** Closes the channel soon, and opens it again, which repairs this damage. */
     readonly reopen: (why: string) => void;
     readonly onTurnEnd?: (() => void) | undefined;
@@ -112,10 +111,8 @@ export async function openChannel(
   onOpened(() => counter.close());
   const metrics = new Metrics();
   const onJournalWrite = (ms: number) => metrics.onDuration?.('journalWrite', ms);
-  let epochWindow = defaultSettings.window;
-  const window = (): number => epochWindow;
   const { store, journal, evidence, incarnation, format, journalReplay, journalState, ...folder } =
-    await openStorage(settings, genesisBlock, { ...host, onFatal, onJournalWrite, window });
+    await openStorage(settings, genesisBlock, { ...host, onFatal, onJournalWrite });
   const toTicks = (ms: number): number => Math.max(1, Math.round(ms / settings.tickMs));
   const ticker = new Ticker(settings.tickMs, onFatal);
   let verifierPool: SignatureVerifierPool | undefined;
@@ -126,10 +123,6 @@ export async function openChannel(
       isSelf: host.isSelf ?? (({ id }) => id === settings.id),
       ...folder,
       mayPrune: () => keepDays > 0 || Number.isFinite(settings.diskShareBytes?.()),
-      onEpoch(epoch, ...others) {
-        epochWindow = epoch.config.settings.window;
-        host.onEpoch?.(epoch, ...others);
-      },
       options: {
         incarnation,
         viewTimeoutTicks: toTicks(settings.viewTimeoutMs),

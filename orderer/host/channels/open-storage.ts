@@ -50,8 +50,6 @@ export type StorageHost = {
   readonly onFatal: (error: Error) => void;
   readonly onProgress?: OnProgress | undefined;
   readonly onJournalWrite: (ms: number) => void;
-  /** The channel setting `window` that is in force. */
-  readonly window: () => number;
   /** Is given a function that closes it for each part that has been opened, also if a later one fails. */
   readonly onOpened: (close: () => unknown) => void;
 };
@@ -62,7 +60,7 @@ const copyCause =
 export async function openStorage(
   settings: StorageSettings,
   genesisBlock: Uint8Array,
-  { log, onFatal, onProgress, onJournalWrite, window, onOpened }: StorageHost,
+  { log, onFatal, onProgress, onJournalWrite, onOpened }: StorageHost,
 ) {
   const format = readStoredFormat(settings.home);
   const home = diskFolder(settings.home);
@@ -74,7 +72,6 @@ export async function openStorage(
   const { diskShareBytes = () => Number.POSITIVE_INFINITY, segmentBytesMin } = settings;
   const store = await openStore({
     segmentBytesPreferred: () => blockFileBytes(diskShareBytes()),
-    window,
     recentBytes: recentBytesMax,
     home,
     crypto: fastestCrypto,

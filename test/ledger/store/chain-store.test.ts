@@ -7,7 +7,7 @@ import type { Entry } from '../../../ledger/store/segment-entry.ts';
 import { makeChain } from '../../support/unsigned-chain.ts';
 
 /** A store with timers that never expire. It notes its writes in `written`. */
-function createStore(written: string[], window = 256): ChainStore {
+function createStore(written: string[]): ChainStore {
   const close = async (): Promise<void> => undefined;
   const none = (): void => undefined;
   return new ChainStore({
@@ -24,7 +24,6 @@ function createStore(written: string[], window = 256): ChainStore {
     },
     index: { close, height: 0, add: none, markDurable: none },
     setTimer: () => none,
-    window: () => window,
     recentBytes: () => 1 << 20,
   } as unknown as ChainStoreDependencies);
 }
@@ -47,10 +46,12 @@ t.test('chain store: many small blocks are written without waiting for the timer
   t.strictSame(written, ['blocks 96', 'tip 96', 'blocks 4', 'tip 100']);
 });
 
-t.test('chain store: a small window does not wait for the timer either', async (t) => {
+t.test('chain store: a write that is asked for does not wait for the timer either', async (t) => {
   const written: string[] = [];
-  const store = createStore(written, 8);
-  for (const block of makeChain(4)) store.append(block);
+  const store = createStore(written);
+  store.writeNow();
+  for (const block of makeChain(3)) store.append(block);
+  store.writeNow();
   t.strictSame(written, ['blocks 3']);
   await store.close();
 });
