@@ -3,9 +3,9 @@
  * may have changed without it (protocol.md §11). An orderer that is not a consenter is always in
  * this mode.
  *
- * Where a majority is the quorum, one correct replica may enter the next epoch alone, while a Byzantine
- * one stays with the others in this epoch. They see a quorum, and if they are idle, no stall. So there
- * an orderer also follows the chains of the consenters that are not connected.
+ * One correct orderer may have entered the next epoch alone, while a Byzantine one stays with the others in this
+ * epoch. They see a quorum, and the liar can give them a block now and then, so that they see no stall. So an orderer
+ * also follows the chain of each consenter that is not connected, whatever else happens.
  */
 import type { Channel } from '../channel/channel.ts';
 import type { PeerStatus } from '../consensus/status.ts';
@@ -89,8 +89,7 @@ export class ObserverMode {
   }
 
   #followAbsent({ config, consensus }: Channel): void {
-    const isNeeded = config.faultModel.name !== 'byzantine' && this.#follower === undefined;
-    const consenters = isNeeded && consensus.self >= 0 ? config.consenters : [];
+    const consenters = this.#follower === undefined && consensus.self >= 0 ? config.consenters : [];
     const absent = consenters.filter((_, peer) => !consensus.peers[peer]?.connected);
     for (const [id, { follower }] of this.#absent) {
       if (absent.some((consenter) => consenter.id === id)) continue;
