@@ -16,8 +16,6 @@ export type ReplicaConfig = FaultModel & {
   readonly referencesMax: number;
   readonly blockEnvelopesMax: number;
   readonly blockBytesMax: number;
-  /** No batch is larger, whatever a proposal says of it. Default: no limit. */
-  readonly batchBytesMax?: number;
   /** Payload bytes, decided and not certified, from which on no new proposals are accepted. */
   readonly uncertifiedBytesMax: number;
   /** True if a proposal for which all n replicas vote is decided after one round of votes. */

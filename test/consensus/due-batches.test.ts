@@ -65,18 +65,19 @@ t.test(
   },
 );
 
-t.test('due batches: their time stops while they are decided, and in a pause', async (t) => {
-  const { state, references } = createBackup([{}]);
-  t.equal(countDueTicks(state, false), 1);
-  t.equal(countDueTicks(state, true), 1);
-  assignSequence(state, references, 1);
-  state.decided = 1;
-  t.equal(countDueTicks(state, false), 1);
-  state.assembled = 1;
-  t.equal(countDueTicks(state, false), 2, 'another proposal was decided');
-  state.decided = 128;
-  state.assembled = 128;
-  t.equal(countDueTicks(state, true), 3, 'the primary has filled the window without them');
+t.test('due batches: their time stops only for a decision that names them', async (t) => {
+  const ticksAfterDecision = (isNamed: boolean, changes: Partial<Reference> = {}) => {
+    const { state, references } = createBackup([{}]);
+    assignSequence(state, references, 1);
+    const named = isNamed ? references.map((each) => ({ ...each, ...changes })) : [];
+    const decision = { content: 'batches', sequence: 1, time: 0, references: named } as const;
+    state.slots[1] = { sequence: 1, decision, decidedAt: 0, payloadBytes: 0 };
+    state.decided = 1;
+    return countDueTicks(state, false);
+  };
+  t.equal(ticksAfterDecision(true), 0);
+  t.equal(ticksAfterDecision(false), 1, 'another proposal was decided');
+  t.equal(ticksAfterDecision(true, { number: 0 }), 1, 'an alias was decided');
 });
 
 t.test(
@@ -133,7 +134,7 @@ t.test('due batches: their time begins again when another incarnation is served'
 
 t.test('due batches: a window that is full in every tick does not stop their time', async (t) => {
   const { state } = createBackup([{}]);
-  const ticks = [256, 320, 384, 448].map((sequence) => {
+  const ticks = [256, 407, 408, 512].map((sequence) => {
     Object.assign(state, { decided: sequence, assembled: sequence });
     return countDueTicks(state, true);
   });

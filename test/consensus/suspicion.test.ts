@@ -3,6 +3,7 @@ import t from 'tap';
 import type { Input } from '../../orderer/consensus/pbft/effect.ts';
 import { initialState } from '../../orderer/consensus/pbft/initial-state.ts';
 import type { Message } from '../../orderer/consensus/pbft/message.ts';
+import { getOrCreateSlot } from '../../orderer/consensus/pbft/slot.ts';
 import type { Replica } from '../../orderer/consensus/pbft/state.ts';
 import { step } from '../../orderer/consensus/pbft/step.ts';
 import { startViewChange } from '../../orderer/consensus/pbft/view-change.ts';
@@ -57,6 +58,7 @@ t.test('view timeout: halves with every eighth sequence that takes effect (R27 M
     state.decided = 8;
     for (let sequence = 1; sequence <= 8; sequence++) {
       t.equal(timeoutTicks(state), 80);
+      getOrCreateSlot(state, sequence);
       const effective = takesEffect ? [batch(0, sequence)] : [];
       const point = { height: 1, tip: '', state: '' };
       step(state, { kind: 'assembled', sequence, ...point, effective, obsolete: [] });

@@ -287,9 +287,8 @@ export const knownBugs: readonly Mutant[] = [
     id: 'M42',
     bug: 'stops the timers after a state transfer',
     file: `${shared}/primary-watch`,
-    was: 'if (timers.behindCheckpoint > 0 || state.transferTarget > 0)',
-    becomes:
-      'if (timers.behindCheckpoint > 0 || state.newestCheckpoint.sequence > state.epochStart)',
+    was: 'newestCheckpoint.sequence > decided ||',
+    becomes: 'newestCheckpoint.sequence > state.epochStart ||',
   },
   {
     id: 'M43',
@@ -350,6 +349,7 @@ export const omittedMutants: readonly OmittedMutant[] = [
     bug: 'loses a wake-up',
     why: 'the receiver checks again at its next heartbeat: half a second later, which no test measures',
   },
+  { id: 'M65', bug: 'excuses a window full of null requests', why: 'every full window is a pause' },
   { id: 'M38', bug: 'uses a recovery point that is too low', why: 'there are no recovery points' },
   {
     id: 'M47',

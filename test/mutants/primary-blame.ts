@@ -70,8 +70,8 @@ export const primaryBlameBugs: readonly Mutant[] = [
     id: 'M495',
     bug: 'counts an unacknowledged batch as pending work',
     file: 'orderer/consensus/shared/primary-watch',
-    was: ' || !isProgressOwed',
-    becomes: '',
+    was: 'isEpochOver || !hasSequenceUnderWay(state)',
+    becomes: '!hasPendingWork(state)',
     tests: ['consensus/due-batches'],
   },
   {

@@ -8,34 +8,35 @@ export const stalledOrderBugs: readonly Mutant[] = [
     id: 'M620',
     bug: 'watches no batch while it lags',
     file: `${shared}/primary-watch`,
-    was: 'countDueTicks(state, true)',
-    becomes: '0',
+    was: 'countDueTicks(state, isInPause)',
+    becomes:
+      '(state.newestCheckpoint.sequence > state.decided ? 0 : countDueTicks(state, isInPause))',
     tests: ['consensus/due-batches'],
   },
   {
     id: 'M621',
     bug: 'begins the time of a due batch again after a state transfer',
     file: `${shared}/catch-up`,
-    was: 'timers.noProgress = 0;',
+    was: 'timers.undecided = 0;',
     becomes:
-      'timers.noProgress = 0; for (const batch of state.pool.batches.values()) batch.dueTicks = 0;',
+      'timers.undecided = 0; for (const batch of state.pool.batches.values()) batch.dueTicks = 0;',
     tests: ['consensus/due-batches'],
   },
   {
     id: 'M622',
     bug: 'excuses a primary whose window is full in every tick',
     file: `${shared}/due-batches`,
-    was: 'batch.dueAbove ??= decided',
-    becomes: 'if (batch.dueTicks === 0) batch.dueAbove = decided',
+    was: 'batch.firstPausedAt ??=',
+    becomes: 'batch.firstPausedAt =',
     tests: ['consensus/due-batches'],
   },
   {
     id: 'M623',
     bug: 'blames the primary for null requests whose cause it has not seen',
-    file: `${shared}/checkpoint`,
-    was: 'state.timers.noProgress = 0;',
+    file: `${shared}/progress`,
+    was: 'state.timers.undecided = 0;',
     becomes:
-      'if (effective.length > 0 || sequence <= state.nullRequestsTo) state.timers.noProgress = 0;',
+      'if (proposal.references.length > 0 || sequence <= state.nullRequestsTo) state.timers.undecided = 0;',
     tests: ['simulation/null-floods'],
   },
   {
@@ -81,9 +82,10 @@ export const stalledOrderBugs: readonly Mutant[] = [
   {
     id: 'M743',
     bug: 'counts the claimed size of an obsolete batch as uncertified',
-    file: 'orderer/consensus/shared/progress',
-    was: 'state.config.batchBytesMax ?? bytes',
-    becomes: 'bytes',
+    file: `${shared}/checkpoint`,
+    was: 'onEffective(state, sequence, effective);',
+    becomes:
+      'onEffective(state, sequence, effective); else if (input.obsolete.length > 0) onEffective(state, sequence, input.obsolete);',
     tests: ['simulation/false-sizes'],
   },
   {

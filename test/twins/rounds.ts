@@ -27,8 +27,9 @@ export function playRound(cluster: Cluster, { kind, groups }: Round): void {
   }
   // Pending messages are lost, and have to be sent again.
   cluster.pending = [];
-  for (const { timers } of cluster.cores) {
-    timers.noProgress = pastTimeoutTicks;
+  for (const { timers, pool } of cluster.cores) {
+    for (const batch of pool.batches.values()) batch.dueTicks = pastTimeoutTicks;
+    timers.undecided = pastTimeoutTicks;
     timers.viewChange = pastTimeoutTicks;
     timers.behindCheckpoint = pastTimeoutTicks;
   }

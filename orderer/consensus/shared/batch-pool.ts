@@ -82,8 +82,7 @@ export function addBatch(
     ordered: false,
     readyAt,
     dueTicks: 0,
-    dueAbove: undefined,
-    hasLagged: false,
+    firstPausedAt: undefined,
   };
   if (index === queue.length) queue.push(batch);
   else queue.splice(index, 0, batch);

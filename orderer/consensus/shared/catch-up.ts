@@ -59,7 +59,6 @@ export function onCaughtUp(
   state.uncertifiedBytes = 0;
   if (sequence > state.newestCheckpoint.sequence) state.newestCheckpoint = certificate;
   persistStableCheckpoint(state, certificate, out);
-  timers.noProgress = 0;
+  timers.undecided = 0;
   timers.behindCheckpoint = 0;
-  timers.uncertified = 0;
 }

@@ -6,12 +6,12 @@
  */
 
 import type { Input } from '../input.ts';
-import type { CheckpointCertificate, ReplicaId, Sequence } from '../types.ts';
+import type { CheckpointCertificate, Reference, ReplicaId, Sequence } from '../types.ts';
 import { dropBatches, forgetOrdered, markOrdered } from './batch-pool.ts';
 import { assert } from './invariants.ts';
 import type { Checkpoint, Outbox } from './message.ts';
 import { agreedValue } from './quorum.ts';
-import { findSlot, type PendingCheckpoint, type SharedState } from './state.ts';
+import { findSlot, type PendingCheckpoint, type SharedSlot, type SharedState } from './state.ts';
 
 /** The view timeout halves whenever this many sequences have taken effect. */
 const timeoutHalvingInterval = 8;
@@ -31,10 +31,7 @@ export function onAssembled(state: SharedState, input: Assembled, out: Outbox): 
   state.isEpochOver = input.isEpochEnd === true;
   markOrdered(state, effective);
   dropBatches(state, input.obsolete);
-  if (effective.length > 0) onEffective(state, sequence);
-  // A faulty backup can make a correct primary propose sequences without effect, for example by telling it alone of a
-  // lag. A primary that proposes them in place of a batch is suspected for that batch.
-  state.timers.noProgress = 0;
+  if (effective.length > 0) onEffective(state, sequence, effective);
   if (sequence % state.config.checkpointInterval === 0) {
     state.pendingCheckpoints.push({ sequence, height, tip, state: digest, signed: false });
     signPendingCheckpoints(state, out);
@@ -42,10 +39,15 @@ export function onAssembled(state: SharedState, input: Assembled, out: Outbox): 
   }
 }
 
-/** The view makes progress: reduce the view timeout. */
-function onEffective(state: SharedState, sequence: Sequence): void {
+/**
+ * Counts the payload that awaits its certificate, and reduces the view timeout. Only batches that took effect count.
+ * Nobody fetches the others, so a faulty primary could claim any size for them, and so pause the timers that watch it.
+ */
+function onEffective(state: SharedState, sequence: Sequence, batches: readonly Reference[]): void {
   const { timers } = state;
-  state.lastEffective = sequence;
+  const slot = findSlot(state, sequence) as SharedSlot;
+  for (const { bytes } of batches) slot.payloadBytes += bytes;
+  state.uncertifiedBytes += slot.payloadBytes;
   timers.effectiveSequences = (timers.effectiveSequences + 1) % timeoutHalvingInterval;
   if (timers.effectiveSequences === 0) timers.doublings = Math.max(0, timers.doublings - 1);
 }
@@ -58,7 +60,6 @@ export function onCertified(state: SharedState, sequence: Sequence, out: Outbox)
     state.uncertifiedBytes -= findSlot(state, next)?.payloadBytes ?? 0;
   }
   state.certified = to;
-  state.timers.uncertified = 0;
   if (state.pendingCheckpoints.length === 0) return;
   signPendingCheckpoints(state, out);
   updateLowWatermark(state, out);
@@ -174,7 +175,6 @@ export function persistStableCheckpoint(
   out: Outbox,
 ): void {
   raiseLowWatermark(state, certificate);
-  state.timers.uncertified = 0;
   out.push({ kind: 'persist', record: { kind: 'stable', certificate } });
 }
 

@@ -11,9 +11,14 @@
  * A primary is blamed only for what it can have. So the time of a batch stands still while too few replicas
  * acknowledge it (`payload/batch-life.ts`), and begins again when an earlier one of its origin appears, or one of
  * another incarnation takes effect (`batch-pool.ts`).
+ *
+ * Its time also stands still in a *pause*, in which this replica cannot judge the primary. But a primary can cause pauses:
+ * with a flood of other sequences, it keeps the window full or a backup behind. So they excuse it only until the order has
+ * passed the batch by more sequences than a correct primary needs to reach it.
  */
 
-import type { PooledBatch, SharedState } from './state.ts';
+import { isSameReference } from '../references.ts';
+import { findSlot, type PooledBatch, type SharedState } from './state.ts';
 
 /**
  * An origin seals at most one small batch in a tick, so this is more than it seals within the default view
@@ -21,15 +26,12 @@ import type { PooledBatch, SharedState } from './state.ts';
  */
 const dueBatchesMax = 32;
 
-/**
- * Call once per tick. Returns the most ticks for which a batch has been due. `isPaused`: nothing could be proposed
- * in this tick, because earlier sequences are not certified or stable yet; or this replica lags, and cannot tell what
- * has been ordered.
- */
+/** Call once per tick. Returns the most ticks for which a batch has been due. */
 export function countDueTicks(state: SharedState, isPaused: boolean): number {
-  const { config, pool, decided, assembled, newestCheckpoint } = state;
-  // A correct primary needs no more sequences than these to empty its pipeline and to serve every origin.
-  const sequencesMax = Math.max(config.window / 2, config.depth + 2 * config.n);
+  const { config, pool, decided, newestCheckpoint } = state;
+  // The others may be half a window beyond the newest checkpoint. From there, a correct primary empties its pipeline, and
+  // serves every origin twice.
+  const sequencesMax = config.window / 2 + config.depth + 2 * config.n;
   // Idle origins need no share. But none gets more than half, because a block of large batches may be full with that.
   const busyOrigins = pool.waitingByOrigin.filter((waiting) => waiting.length > 0);
   const shares = Math.max(2, busyOrigins.length);
@@ -37,21 +39,22 @@ export function countDueTicks(state: SharedState, isPaused: boolean): number {
   for (const waiting of busyOrigins) {
     for (const batch of dueBatchesOf(state, waiting, shares)) {
       if (pool.unacknowledged?.has(batch.reference.digest)) continue;
-      batch.dueAbove ??= decided;
-      if (newestCheckpoint.sequence > decided && !batch.hasLagged) {
-        // The sequences that this replica has missed may be older than the batch.
-        batch.hasLagged = true;
-        batch.dueAbove = newestCheckpoint.sequence + config.checkpointInterval;
-      }
-      // A primary that orders so much else while a batch is due has caused the pause itself. It could otherwise keep
-      // the window full, or a backup behind, for ever.
-      const isExcused = isPaused && decided - batch.dueAbove < sequencesMax;
-      const isDecided = batch.sequence > assembled && batch.sequence <= decided;
-      if (!isExcused && !isDecided) batch.dueTicks++;
+      if (isPaused) batch.firstPausedAt ??= Math.max(decided, newestCheckpoint.sequence);
+      const isExcused = isPaused && decided - (batch.firstPausedAt as number) < sequencesMax;
+      if (!isExcused && !awaitsAssembly(state, batch)) batch.dueTicks++;
       longest = Math.max(longest, batch.dueTicks);
     }
   }
   return longest;
+}
+
+/**
+ * True if a decision names the batch, so that the rest is the work of this replica. That it has accepted the batch for a
+ * decided sequence does not suffice: the primary may have given the others another proposal, which was decided.
+ */
+function awaitsAssembly(state: SharedState, { sequence, reference }: PooledBatch): boolean {
+  const decision = sequence > state.assembled ? findSlot(state, sequence)?.decision : undefined;
+  return decision?.references.some((named) => isSameReference(named, reference)) === true;
 }
 
 /**
@@ -92,6 +95,5 @@ export function resetDueTicks({ pool, ticks }: SharedState): void {
 
 export function restartDueTime(batch: PooledBatch): void {
   batch.dueTicks = 0;
-  batch.dueAbove = undefined;
-  batch.hasLagged = false;
+  batch.firstPausedAt = undefined;
 }

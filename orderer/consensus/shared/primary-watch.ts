@@ -1,17 +1,13 @@
 /**
- * The timers by which a replica comes to suspect its view (pbft/protocol.md §8). `synchronizer.ts` decides when
- * suspicions end that view. Timeouts count only the ticks that this replica received, so a starved machine suspects
- * no primary.
- *
- * The timers of a view also pause while a stable checkpoint is above this replica's last decision, because it cannot
- * judge the primary then. But a primary could keep a backup behind on purpose. So no pause stops the time of a due
- * batch once half a window of sequences, and at least `depth` + 2n, have passed it by, and a state transfer keeps
- * that time. In the first lag, those sequences count from one checkpoint interval above the newest checkpoint.
+ * The timers by which a replica comes to suspect its view. pbft/protocol.md §8 lists all that stops, resets or lengthens
+ * them, and `synchronizer.ts` decides when suspicions end that view. Timeouts count only the ticks that this replica
+ * received, so a starved machine suspects no primary.
  */
 
 import { hasWaitingBatches, isFree } from './batch-pool.ts';
 import { countDueTicks } from './due-batches.ts';
 import type { Outbox } from './message.ts';
+import { hasRoom } from './proposing.ts';
 import { isViewActive, primaryOf, type SharedState, type SuspicionCause } from './state.ts';
 import { suspect } from './synchronizer.ts';
 import { isRequestedByQuorum, isUnreachable, timeoutDoublingsMax } from './views.ts';
@@ -26,9 +22,6 @@ const diskWritesPerDecision = 8;
 
 /** A decision takes two rounds of votes, and the view timeout is three times as long. */
 const roundsPerTimeout = 6;
-
-/** A decided sequence must be certified within this many view timeouts. */
-export const certificateTimeouts = 4;
 
 /**
  * A due batch must take effect within this share of the view timeout. The rest is for what a faulty primary can add
@@ -88,42 +81,35 @@ function findSuspicionCause(state: SharedState): SuspicionCause | undefined {
   const timeout = timeoutTicks(state);
   if (hasPendingWork(state) && isUnreachable(state, primary)) return 'disconnected';
   if (timers.primaryLost > (config.idleTimeoutTicks ?? 0)) return 'disconnected';
-  if (timers.noProgress >= timeout) return 'no progress';
-  if (timers.oldestDue >= dueShare * timeout) return 'a batch is overdue';
-  return timers.uncertified >= certificateTimeouts * timeout ? 'no certificates' : undefined;
+  if (timers.undecided >= timeout) return 'no progress';
+  return timers.oldestDue >= dueShare * timeout ? 'a batch is overdue' : undefined;
+}
+
+/**
+ * True while this replica cannot judge the primary. If a stable checkpoint is above its last decision, it does not know
+ * what has been ordered. If its window is full, or too much is not certified, a correct primary could not propose.
+ */
+function isPaused(state: SharedState): boolean {
+  const { decided, lowWatermark, newestCheckpoint, config } = state;
+  return (
+    newestCheckpoint.sequence > decided ||
+    decided >= lowWatermark + config.window ||
+    !hasRoom(state)
+  );
 }
 
 /** Updates the timers from which causes are derived. Call once per tick. */
 function updateTimers(state: SharedState): void {
-  const { timers, config, peers } = state;
-  timers.undecided = hasSequenceUnderWay(state) ? timers.undecided + 1 : 0;
+  const { timers, peers, isEpochOver } = state;
   // A replica that has not reached the primary since its start cannot assess it.
   if (peers[primaryOf(state, state.view)]?.wasConnected !== true) return;
-  // A lagging one can see only that the order has gone on for long without a due batch.
-  if (timers.behindCheckpoint > 0 || state.transferTarget > 0) {
-    timers.oldestDue = countDueTicks(state, true);
-    return;
-  }
+  const isInPause = isPaused(state);
+  if (isEpochOver || !hasSequenceUnderWay(state)) timers.undecided = 0;
+  else if (!isInPause) timers.undecided++;
+  timers.oldestDue = isEpochOver ? 0 : countDueTicks(state, isInPause);
 
-  // Nothing can be proposed until decided sequences are certified. Sequences that are accepted and
-  // undecided do not excuse the primary, even if they fill the window.
-  const isFull = state.decided >= state.lowWatermark + config.window;
-  const lacksRoom = state.uncertifiedBytes >= config.uncertifiedBytesMax;
-  const isPaused = state.accepted <= state.decided && (isFull || lacksRoom);
-  // A primary that filled the window with sequences without effect is not excused.
-  const isExcused = isPaused && (lacksRoom || state.lastEffective > state.lowWatermark);
-  // While the primary may lack a waiting batch, only its proposals and the due batches can count against it.
-  const isProgressOwed = state.pool.unacknowledged === undefined || hasSequenceUnderWay(state);
-  if (!hasPendingWork(state) || !isProgressOwed) timers.noProgress = 0;
-  else if (!isExcused) timers.noProgress++;
-  timers.oldestDue = state.isEpochOver ? 0 : countDueTicks(state, isExcused);
-
-  const isSlow = !isPaused && isNeglectingBatches(state);
+  const isSlow = !isInPause && isNeglectingBatches(state);
   timers.slowPrimary = Math.max(0, Math.min(slowTicksMax, timers.slowPrimary + (isSlow ? 1 : -1)));
-
-  const isUncertified =
-    state.assembled > state.certified || state.pendingCheckpoints.some(({ signed }) => signed);
-  timers.uncertified = isUncertified ? timers.uncertified + 1 : 0;
 }
 
 /**

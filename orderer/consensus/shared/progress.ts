@@ -84,11 +84,6 @@ export function recordDecision(state: SharedState, slot: SharedSlot, proposal: P
   state.decided = sequence;
   state.accepted = Math.max(state.accepted, sequence);
   state.agreedTime = Math.max(state.agreedTime, proposal.time);
-  // A faulty primary can claim any size for an obsolete batch, because no replica fetches that. The size is capped,
-  // since many uncertified bytes would pause the timers that watch the primary.
-  for (const { bytes } of proposal.references)
-    slot.payloadBytes += Math.min(bytes, state.config.batchBytesMax ?? bytes);
-  state.uncertifiedBytes += slot.payloadBytes;
   awaitReturningClients(state, proposal);
   state.timers.undecided = 0;
   state.timers.behindCheckpoint = 0;

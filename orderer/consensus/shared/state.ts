@@ -66,11 +66,9 @@ export type SharedState<Slot extends SharedSlot = SharedSlot> = {
   decided: Sequence;
   assembled: Sequence;
   certified: Sequence;
-  /** The highest sequence with a batch that took effect. */
-  lastEffective: Sequence;
   /** The highest time of an accepted proposal, in ms since 1970. */
   agreedTime: number;
-  /** Payload bytes of decided sequences that are not certified. */
+  /** Payload bytes of assembled sequences that are not certified. */
   uncertifiedBytes: number;
   /** This replica's own checkpoints above the low watermark, ascending. */
   pendingCheckpoints: PendingCheckpoint[];
@@ -107,6 +105,7 @@ export type SharedSlot = {
   /** These are set when the decision is emitted. `decidedAt` is a tick. */
   decision: Proposal | undefined;
   decidedAt: number;
+  /** Of the batches that took effect. It is set when the sequence is assembled. */
   payloadBytes: number;
 };
 
@@ -147,7 +146,6 @@ export type SuspicionCause =
   | 'restarted'
   | 'disconnected'
   | 'no progress'
-  | 'no certificates'
   | 'a batch is overdue'
   | 'the view does not begin'
   | 'the primary has given up'
@@ -161,16 +159,12 @@ export type Timers = {
   effectiveSequences: number;
   /** Lower limit of the view timeout because of a slow network or disk. Falls by one per tick. */
   measuredTimeout: number;
-  /** Work was pending and no sequence was assembled. */
-  noProgress: number;
   /** The longest that a batch has been due. */
   oldestDue: number;
   /** A sequence was under way, and none was decided. */
   undecided: number;
   /** The primary was disconnected, and a quorum connected. Runs only with `idleTimeoutTicks`. */
   primaryLost: number;
-  /** A decided sequence was not certified, or a signed checkpoint not stable. */
-  uncertified: number;
   /** Since the last suspicion; missed ticks included. */
   unsuspected: number;
   /** A quorum asked for our requested view or a higher one, and no new-view came. */
@@ -208,11 +202,9 @@ export type PooledBatch = {
   ordered: boolean;
   /** The tick since which it waits. */
   readyAt: number;
-  /** Ticks for which it has been due (`due-batches.ts`), and the last decision before that. */
+  /** Ticks for which it has been due, and the sequence at which a pause first stopped them (`due-batches.ts`). */
   dueTicks: number;
-  dueAbove: Sequence | undefined;
-  /** True once `dueAbove` has been raised for a lag of this replica. */
-  hasLagged: boolean;
+  firstPausedAt: Sequence | undefined;
 };
 
 export function primaryOf(state: SharedState, view: View): ReplicaId {

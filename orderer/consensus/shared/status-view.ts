@@ -3,7 +3,7 @@
 import type { ConsensusStatus } from '../status.ts';
 import type { Digest, ReplicaId, Sequence, View } from '../types.ts';
 import { isFree } from './batch-pool.ts';
-import { certificateTimeouts, slowTicksMax, timeoutTicks } from './primary-watch.ts';
+import { slowTicksMax, timeoutTicks } from './primary-watch.ts';
 import { isIdle } from './progress.ts';
 import { primaryOf, type SharedState } from './state.ts';
 
@@ -121,14 +121,10 @@ export class StatusView implements ConsensusStatus {
   }
 
   get waitingTicks() {
-    const { noProgress, oldestDue, viewChange, uncertified } = this.#state.timers;
-    return Math.max(
-      noProgress,
-      oldestDue,
-      viewChange,
-      Math.floor(uncertified / certificateTimeouts),
-    );
+    const { undecided, oldestDue, viewChange } = this.#state.timers;
+    return Math.max(undecided, oldestDue, viewChange);
   }
+
   get isQuorumConnected() {
     return this.#state.timers.quorumConnected > 0;
   }

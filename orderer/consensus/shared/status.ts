@@ -65,7 +65,8 @@ export function askForStatus(state: SharedState, to: ReplicaId, out: Outbox): vo
 function statusInterval(state: SharedState): number {
   const waitTicks = Math.max(2, Math.floor(timeoutTicks(state) / 7));
   const { statusTicks } = state.config;
-  return state.timers.undecided >= waitTicks ? Math.min(waitTicks, statusTicks) : statusTicks;
+  const { undecided, behindCheckpoint } = state.timers;
+  return undecided + behindCheckpoint >= waitTicks ? Math.min(waitTicks, statusTicks) : statusTicks;
 }
 
 /**

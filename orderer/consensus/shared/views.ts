@@ -67,7 +67,7 @@ export function beginView(state: SharedState, view: View, inherited: Sequence): 
   state.accepted = Math.max(state.decided, inherited);
   freeUndecided(state);
   timers.viewChange = 0;
-  timers.noProgress = 0;
+  timers.undecided = 0;
   timers.oldestDue = 0;
   timers.slowPrimary = 0;
   resetDueTicks(state);

@@ -155,6 +155,6 @@ function onTick(state: Replica, tick: Tick, out: Effect[]): void {
 function watchOwnView(state: Replica, out: Effect[]): void {
   const { view, timers, config } = state;
   if (primaryOf(state, view) !== config.self || !isViewActive(state)) return;
-  if (timers.noProgress >= timeoutTicks(state) && countViewRequests(state, view + 1) > 0)
+  if (timers.undecided >= timeoutTicks(state) && countViewRequests(state, view + 1) > 0)
     suspect(state, view, 'no progress', out);
 }

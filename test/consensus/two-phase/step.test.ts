@@ -27,6 +27,9 @@ t.test(
     const core = new TestedCore({ uncertifiedBytesMax: 1 });
     const primary = new Host(0);
     core.follow(primary);
+    const effective = core.state.lastDecision!.proposal.references;
+    const point = { sequence: 1, height: 1, tip: '', state: '' };
+    core.input({ kind: 'assembled', ...point, effective, obsolete: [] });
     const [second, third] = [primary.propose(), primary.propose()];
     for (const { link } of [second, third]) {
       core.input({ kind: 'ready', reference: link.proposal.references[0]! });
@@ -34,7 +37,7 @@ t.test(
     }
     core.receive(0, { kind: 'report', report: third.report });
     t.equal(core.state.own.sequence, 1);
-    core.certifyNext();
+    core.input({ kind: 'certified', sequence: 1 });
     t.equal(core.state.own.sequence, 3);
   },
 );
