@@ -6,7 +6,7 @@ import { consentersMax } from '../../ledger/config/membership.ts';
 import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 import { faultModelsOf, isPlacement, type Placement, profileFor } from './byzantine/placement.ts';
 import { drawAttacks, type ProfileOverrides } from './run-profile.ts';
-import { drawConsortiumProfile, drawSearchProfile } from './search-profile.ts';
+import { drawConsortiumProfile, drawFloodedProfile, drawSearchProfile } from './search-profile.ts';
 import type { SeededRandom } from './seeded-random.ts';
 
 type FaultProfile = {
@@ -239,6 +239,12 @@ export const faultProfiles = {
     description: 'liars without a script, faults that last for good, pruning, and a second chain',
     drawOverrides: drawSearchProfile,
     expectedEvents: [...viewChangeEvents, ...fetchEvents, 'blocks pruned', 'certificates differ'],
+  },
+  flooded: {
+    description: 'the runs of the search in which the liars order sequences of their own',
+    drawOverrides: drawFloodedProfile,
+    faultModels: ['byzantine', 'hybrid'],
+    expectedEvents: ['planned sequence', 'speed limit'],
   },
   consortium: {
     description: 'the runs of the search in which the liars are members, and one is removed',

@@ -7,6 +7,7 @@
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 import type { Flood, Mutation } from './adversary/mutation.ts';
+import type { OrderPlan } from './adversary/order-plan.ts';
 import { drawnAttacksOf } from './fault-models.ts';
 import { drawIncidents, type FaultKind, type FaultRates, type Incident } from './faults.ts';
 import type { SeededRandom } from './seeded-random.ts';
@@ -66,6 +67,7 @@ export type RunProfile = {
   /** What the orderers do that `byzantine` lists as `unscripted`: during the run, and after its recovery. */
   readonly mutations?: readonly Mutation[];
   readonly floods?: readonly Flood[];
+  readonly orderPlans?: readonly OrderPlan[];
   /** True if members govern the channel (`consortium/`). Those of the Byzantine orderers are faulty. */
   readonly isConsortium?: boolean;
   /** For each attempt of the correct members to change the config, the moves that the faulty ones make first. */
@@ -86,6 +88,8 @@ export type RunProfile = {
   readonly isUndisturbed?: boolean;
   /** True if the run has default settings and a steady load, and latencies are checked (`timed-run.ts`). */
   readonly isTimed?: boolean;
+  /** True if such a run has any settings and `orderPlans`, and the wait of each envelope is checked (`flooded-run.ts`). */
+  readonly isFlooded?: boolean;
 };
 
 /** Values that replace drawn ones. `faultRates`: the rates from which the incidents are drawn. */

@@ -1,20 +1,25 @@
 /**
  * The runs of the search: f orderers are Byzantine without a script (`adversary/`), or fail for good. A run
- * has one of three shapes, because each shape allows checks that the others do not.
+ * has one of four shapes, because each shape allows checks that the others do not.
  *
  * - Disturbed: links break and processes crash, too. Some runs prune, some have a second chain, and some a consortium.
  * - Undisturbed: the liars are the only fault, so a correct primary must keep its place.
  * - Timed: the same with default settings, so the latency of each envelope has a bound.
+ * - Flooded: the liars only order sequences of their own, and the wait of each envelope has a bound.
+ *
+ * Disturbed and flooded runs combine pruning, keys in slow devices and a transparency log at random.
  */
 import { type FaultModelName, faultModelOf } from '../../ledger/fault-model.ts';
 import { unscripted } from './adversary/adversary.ts';
 import { counterCalls } from './adversary/counter-calls.ts';
 import { drawFloods, drawMutations, type MutationScope } from './adversary/mutation.ts';
+import { drawOrderPlan } from './adversary/order-plan.ts';
 import { wireKindsOf } from './adversary/wire-codec.ts';
 import { moveNames } from './consortium/faulty-member.ts';
 import { consortiumProfile } from './consortium/simulated-consortium.ts';
 import { protocolOf } from './fault-models.ts';
 import { drawIncidents, type FaultRates, type Incident } from './faults.ts';
+import { floodStartMs } from './flooded-run.ts';
 import { servedKinds } from './public-chain.ts';
 import type { ProfileOverrides } from './run-profile.ts';
 import type { SeededRandom } from './seeded-random.ts';
@@ -25,6 +30,8 @@ const firstMutationMs = 200;
 /** More than any run stores. */
 const unlimitedBytes = 2 ** 40;
 
+const primaryChances = { disturbed: 0.5, undisturbed: 0.2, timed: 0.5, flooded: 0.75 };
+
 export function drawSearchProfile(
   random: SeededRandom,
   faultModel: FaultModelName,
@@ -33,6 +40,15 @@ export function drawSearchProfile(
   return faultModel === 'byzantine' && suitsConsortium(run) && random.below(3) === 1
     ? asConsortium(random, run)
     : run;
+}
+
+/** Only the flooded runs of the search. */
+export function drawFloodedProfile(
+  random: SeededRandom,
+  faultModel: FaultModelName,
+): ProfileOverrides {
+  const run = drawRun(random, faultModel);
+  return run.isFlooded ? run : drawFloodedProfile(random, faultModel);
 }
 
 /** Only those runs of the search that have a consortium. */
@@ -68,14 +84,23 @@ function drawRun(random: SeededRandom, faultModel: FaultModelName): ProfileOverr
     'undisturbed',
     'undisturbed',
     'timed',
+    'flooded',
+    'flooded',
+    'flooded',
   ] as const;
   const shape = b === 0 ? 'disturbed' : random.pick(shapes);
   const liarCount = shape === 'disturbed' && random.chance(0.15) ? random.below(b) : b;
   // The first primary can do most harm, except where the question is whether a backup can have it replaced.
-  const first = random.chance(shape === 'undisturbed' ? 0.2 : 0.5)
-    ? 0
-    : 1 + random.below(n - liarCount);
+  const first = random.chance(primaryChances[shape]) ? 0 : 1 + random.below(n - liarCount);
   const ordererIds = Array.from({ length: liarCount }, (_, i) => (first + i) % n);
+  const byzantine = new Map(ordererIds.map((id) => [id, unscripted]));
+  const drawPlans = (window: number, fromMs: number) =>
+    ordererIds.map((ordererId) => drawOrderPlan(random, { ordererId, n, window, fromMs }));
+  if (shape === 'flooded') {
+    const run = drawFloodedRun(random, faultModel, n);
+    const orderPlans = drawPlans(run.settings.window, floodStartMs + random.between(0, 2));
+    return { ...run, byzantine, mutations: [], orderPlans };
+  }
   const run =
     shape === 'timed'
       ? drawTimedRun(random, faultModel, n)
@@ -99,8 +124,12 @@ function drawRun(random: SeededRandom, faultModel: FaultModelName): ProfileOverr
   return {
     ...run,
     n,
-    byzantine: new Map(ordererIds.map((id) => [id, unscripted])),
+    byzantine,
     mutations: drawMutations(random, scope),
+    orderPlans:
+      shape === 'disturbed' && random.chance(0.3)
+        ? drawPlans(run.settings.window, random.between(firstMutationMs, run.safetyMs))
+        : [],
     floods:
       shape === 'undisturbed'
         ? drawFloods(random, { ...scope, kinds: weighted(wireKinds, faultModel) })
@@ -130,6 +159,49 @@ function drawTimedRun(random: SeededRandom, faultModel: FaultModelName, n: numbe
   return { ...timedProfile(faultModel, n), writers, largeLists: drawLargeLists(random, n, 0.2) };
 }
 
+const retentions = [0, 0, 20_000, 60_000, unlimitedBytes];
+
+/** The lists have one more entry, for a spare orderer. */
+function drawFeatures(random: SeededRandom, n: number, isPruned: boolean, signMs: number[]) {
+  const forEachOrderer = <T>(draw: () => T): T[] => Array.from({ length: n + 1 }, draw);
+  const drawDevice = () => ({ signMs: random.pick(signMs), isSerial: random.chance(0.5) });
+  return {
+    retentionBytes: isPruned ? forEachOrderer(() => random.pick(retentions)) : undefined,
+    keyDevices: random.chance(0.25)
+      ? forEachOrderer(() => (random.chance(0.85) ? drawDevice() : null))
+      : undefined,
+  };
+}
+
+/** Small blocks, so that a flood can turn the duplicate window over. A block has room for a batch of each orderer. */
+function drawFloodedRun(random: SeededRandom, faultModel: FaultModelName, n: number) {
+  const timed = timedProfile(faultModel, n);
+  const isPruned = random.chance(0.6);
+  const window = random.pick([8, 16, 16, 32, 256]);
+  const batchEnvelopesMax = random.pick([3, 5]);
+  const blockEnvelopesMax = n * batchEnvelopesMax;
+  return {
+    ...timed,
+    ...drawFeatures(random, n, isPruned, [1, 3, 10]),
+    isFlooded: true,
+    writers: random.pick(['anyone', 'listed'] as const),
+    syncMs: random.pick([1, 2, 2, 4]),
+    rate: n * random.pick([20, 20, 40]),
+    safetyMs: floodStartMs + 1200,
+    settings: {
+      ...timed.settings,
+      window,
+      checkpointInterval: window / random.pick([2, 4]),
+      depth: Math.min(16, window / random.pick([1, 2])),
+      batchEnvelopesMax,
+      blockEnvelopesMax,
+      duplicateWindow: blockEnvelopesMax * random.pick([1, 1, 3, 16, 1000]),
+      pruning: isPruned ? 'allowed' : 'forbidden',
+      proofs: random.chance(0.25),
+    },
+  } as const;
+}
+
 /** Small windows, so that a run of a second or two crosses each of them. */
 function drawShortRun(
   random: SeededRandom,
@@ -148,7 +220,6 @@ function drawShortRun(
     'of another channel',
     strictBlocks ? 'of the same name' : undefined,
   ] as const;
-  const retentions = [0, 0, 20_000, 60_000, unlimitedBytes];
   const common = {
     safetyMs,
     rate: largeLists ? 20 : random.pick(isPruned ? [50] : [20, 50, 100]),
@@ -161,9 +232,6 @@ function drawShortRun(
     areClientsWaiting: random.chance(0.3),
     clocks: Array.from({ length: n }, () => Math.round(random.between(0, 500))),
     otherChain: random.chance(isDisturbed ? 0.25 : 0.1) ? random.pick(otherChains) : undefined,
-    retentionBytes: isPruned
-      ? Array.from({ length: n + 1 }, () => random.pick(retentions))
-      : undefined,
     settings: {
       checkpointInterval,
       window: checkpointInterval * (isPruned ? 2 : random.pick([2, 4])),
@@ -179,7 +247,18 @@ function drawShortRun(
   if (isDisturbed) {
     const incidents = drawDisturbances(random, faultModel, n, safetyMs, isPruned);
     const delays = { travelMs: random.pick([0.1, 1, 1, 10]), syncMs: random.pick([0.3, 3]) };
-    return { ...common, ...delays, incidents, ringLoss: random.pick([0, 0, 0, 0.05, 0.3]) };
+    const features = drawFeatures(random, n, isPruned, [1, 10, 10, 60]);
+    // Without `hardened`, a liar in `hybrid` can withhold the start of a pruned tree (docs/security.md).
+    const hasLog = strictBlocks && common.otherChain === undefined && random.chance(0.3);
+    const isHardened = hasLog && isPruned && faultModel === 'hybrid';
+    return {
+      ...common,
+      ...delays,
+      ...features,
+      settings: { ...common.settings, proofs: hasLog, ...(isHardened && { hardened: true }) },
+      incidents: incidents.filter(({ fault }) => !isHardened || fault !== 'switchHardened'),
+      ringLoss: random.pick([0, 0, 0, 0.05, 0.3]),
+    };
   }
   const quiet = {
     travelMs: 1,
@@ -217,6 +296,7 @@ function drawDisturbances(
     switchHardened: maybe(0.15, 0.1),
     skippedTime: maybe(0.2, 0.15),
     forgedConfig: maybe(0.5, 0.4),
+    hungKey: maybe(0.5, 0.1),
   };
   const { frameKinds } = protocolOf(faultModel).forger;
   // The moment after a message is a narrow one, which a random time seldom hits.

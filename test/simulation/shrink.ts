@@ -4,6 +4,7 @@
  */
 import { faultModelOf } from '../../ledger/fault-model.ts';
 import type { Mutation } from './adversary/mutation.ts';
+import type { OrderPlan } from './adversary/order-plan.ts';
 import { failureKindOf, type SimulationCase } from './regression-case.ts';
 import { drawProfile, type RunProfile } from './run-profile.ts';
 import { SeededRandom } from './seeded-random.ts';
@@ -55,11 +56,17 @@ function expandProfile({ seed, profile }: SimulationCase): RunProfile {
 /** Profiles with a little less in them, the largest reductions first. */
 function simplifications(profile: RunProfile): RunProfile[] {
   const { n, byzantine, incidents, safetyMs, rate, clocks, mutations = [], floods = [] } = profile;
+  const { orderPlans = [] } = profile;
   const withChange = (change: Partial<RunProfile>): RunProfile => ({ ...profile, ...change });
   const candidates = [
     ...sublistsOf(incidents).map((sublist) => withChange({ incidents: sublist })),
     ...sublistsOf(mutations).map((sublist) => withChange({ mutations: sublist })),
     ...sublistsOf(floods).map((sublist) => withChange({ floods: sublist })),
+    ...sublistsOf(orderPlans).map((sublist) => withChange({ orderPlans: sublist })),
+    ...orderPlans.flatMap((plan, i) =>
+      simplerPlans(plan).map((simpler) => withChange({ orderPlans: orderPlans.with(i, simpler) })),
+    ),
+    withChange({ keyDevices: undefined }),
     withChange({ largeLists: undefined }),
     withChange({ otherChain: undefined }),
     withChange({ retentionBytes: undefined }),
@@ -71,7 +78,7 @@ function simplifications(profile: RunProfile): RunProfile[] {
     ...sublistsOf([...byzantine]).map((sublist) => withChange({ byzantine: new Map(sublist) })),
     ...(profile.faultModel === 'byzantine' ? [4, 7, 10] : [3, 5, 7])
       // A mutation names its peers.
-      .filter((fewer) => fewer < n && mutations.length === 0)
+      .filter((fewer) => fewer < n && mutations.length + orderPlans.length === 0)
       .map((fewer) => withClusterSize(fewer, profile)),
   ];
   // The bounds of a timed run hold for its load and its delays.
@@ -101,6 +108,16 @@ function simplerMutations(mutation: Mutation): Mutation[] {
     })),
   ];
   return changes.map((change) => ({ ...mutation, ...change }));
+}
+
+function simplerPlans(plan: OrderPlan): OrderPlan[] {
+  const changes: Partial<OrderPlan>[] = [
+    ...sublistsOf(plan.steps).map((steps) => ({ steps })),
+    { voteLeadMs: undefined },
+    { leftOutId: undefined },
+    { hasSearchedNothing: undefined },
+  ];
+  return changes.map((change) => ({ ...plan, ...change }));
 }
 
 const simplerValues: readonly Partial<RunProfile>[] = [

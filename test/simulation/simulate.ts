@@ -11,6 +11,7 @@ import type { Attack } from './byzantine/interceptor.ts';
 import { SimulatedClients } from './clients.ts';
 import { playConsortium } from './consortium/faulty-member.ts';
 import { scheduleFaults } from './faults.ts';
+import { runFlooded } from './flooded-run.ts';
 import type { InjectedBug } from './injected-bugs.ts';
 import { LogChecker } from './log-checker.ts';
 import { verifyReceipts } from './receipts.ts';
@@ -106,8 +107,10 @@ async function runPhases(cluster: SimulatedCluster): Promise<Measured> {
   const hasPassed = (): boolean => cluster.failures.length === 0;
   const logChecker = profile.settings.proofs ? new LogChecker(cluster) : undefined;
   logChecker?.startReading();
-  const latencies = profile.isTimed ? await runTimed(cluster, clients) : undefined;
-  if (!profile.isTimed) await runWithFaults(cluster, clientsOf);
+  let latencies: LatencySummary | undefined;
+  if (profile.isFlooded) await runFlooded(cluster, clients);
+  else if (profile.isTimed) latencies = await runTimed(cluster, clients);
+  else await runWithFaults(cluster, clientsOf);
   await cluster.consortium?.finish();
   let recoveryMs = 0;
   for (const [chain, chainClients] of clientsOf) {

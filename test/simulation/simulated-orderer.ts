@@ -78,6 +78,8 @@ export class SimulatedOrderer {
   /** Number of starts. */
   startCount = 0;
   isRunning = false;
+  /** The time of its next tick, at which a liar can aim. */
+  nextTickMs = 0;
   /** True if the orderer may have lost votes and has not recovered yet. */
   mayHaveAmnesia = false;
   /** True once an administrator has asked it to take part in a restart, which ends its votes in that epoch. */
@@ -385,6 +387,7 @@ export class SimulatedOrderer {
     this.#interceptor?.tick();
     const { eventQueue } = this.#cluster;
     const dueMs = eventQueue.now + tickMs;
+    this.nextTickMs = dueMs;
     this.schedule(tickMs, () =>
       this.#runTick(epochs, tickCount + 1, Math.floor((eventQueue.now - dueMs) / tickMs)),
     );

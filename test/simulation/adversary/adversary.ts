@@ -1,7 +1,7 @@
 /**
  * A Byzantine orderer without a script. Its channel is a correct one, except that it takes every signature
  * for valid. The mutations of the profile withhold, delay, change, replay and redirect what that channel
- * sends, receives and serves. This folder knows messages only as fields, and no weakness of any protocol.
+ * sends, receives and serves, and an order plan adds sequences of its own. This folder knows messages only as fields, and no weakness of any protocol.
  */
 import type { PeerId } from '../../../orderer/transport/transport.ts';
 import type { Attack, WireMessage } from '../byzantine/interceptor.ts';
@@ -12,6 +12,7 @@ import type { Fields } from './fields.ts';
 import { type Forged, Forgeries, type ForgingContext } from './forgeries.ts';
 import { RememberedMessage } from './message-memory.ts';
 import type { Flood, Forgery, Mutation } from './mutation.ts';
+import { OwnOrder } from './own-order.ts';
 import { RunningMutation } from './running-mutation.ts';
 import { WireCodec } from './wire-codec.ts';
 
@@ -73,8 +74,14 @@ export class Adversary {
       return coalition.members.has(id) ? signers[id] : undefined;
     });
     this.#codec = codec;
+    const plan = this.#cluster.profile.orderPlans?.find(
+      ({ ordererId }) => ordererId === setup.self,
+    );
+    const ownOrder = plan && new OwnOrder(plan, setup as never, this.#cluster);
+    ownOrder?.start();
     return {
-      transformSent: (to, wire) => (this.#onWireMessage('sent', to, wire) ? [wire] : []),
+      transformSent: (to, wire) =>
+        this.#onWireMessage('sent', to, wire) && !ownOrder?.holds(to, wire) ? [wire] : [],
       shouldDeliver: (from, wire) => this.#onWireMessage('received', from, wire),
     };
   };
