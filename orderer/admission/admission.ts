@@ -85,6 +85,19 @@ export class Admission {
     if (this.isBusy) this.resubmitter.resubmit().catch(this.#dependencies.onFatal);
   }
 
+  /**
+   * The first block that must be searched if the envelopes that were sealed since this time have to be admitted again.
+   * Infinite if all of those are decided.
+   */
+  firstBlockToSearch(sealedSinceMs: number): number {
+    return [...this.#dependencies.pool.sealedBatches, ...this.resubmitter.waitingBatches]
+      .filter(({ progress, sealedAtMs }) => progress === 'admitted' && sealedAtMs >= sealedSinceMs)
+      .reduce(
+        (first, { searchedHeight }) => Math.min(first, searchedHeight),
+        Number.POSITIVE_INFINITY,
+      );
+  }
+
   /** Envelopes that wait for the next epoch or for the verification of their signatures. */
   get incoming(): { readonly envelopes: number; readonly bytes: number } {
     return this.#incoming;
@@ -181,6 +194,8 @@ export class Admission {
   #findObstacle(submissions: readonly Submission[]): RejectionCode | undefined {
     // A list that this orderer submits again comes alone.
     if (mayBePruned(submissions[0]!, this.#dependencies.chain)) return 'pruned';
+    if (this.resubmitter.isStarving && submissions[0]!.searchedHeight === undefined)
+      return 'pool-full';
     const waiters = submissions.filter(({ options }) => options.wait !== 'admitted').length;
     const hasRoom = waiters === 0 || this.waiters + waiters <= waitersMax;
     return this.#dependencies.closedReason() ?? (hasRoom ? undefined : 'too-many-waiters');

@@ -27,6 +27,8 @@ export class PendingBatch {
   block: BlockSummary | undefined;
   /** True if the batch holds a config envelope, which must be its only one. */
   hasConfig = false;
+  /** True if one of its envelopes was in an earlier batch (`resubmission.ts`). */
+  isResubmission = false;
   /** True if it takes no further envelope: the next one did not fit, or it holds a config. */
   isFull = false;
   /** True if a client waits for the certificate of its block. It stays true if the client gives up. */

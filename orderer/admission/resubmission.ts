@@ -5,6 +5,9 @@
  *
  * While this orderer was cut off, the others may have ordered such an envelope and pruned its block. So admission takes
  * it again only if it can search all blocks since the first time. Otherwise its client learns that the outcome is unknown.
+ *
+ * A faulty primary makes a whole batch stale with a copy of one of its envelopes, which is then in the chain. It could repeat that
+ * for ever if new envelopes kept joining the others. So admission takes no new ones while any waits for its third batch.
  */
 import type { RejectionCode } from '../../api/json-types.ts';
 import type { EnvelopePool } from './envelope-pool.ts';
@@ -20,6 +23,8 @@ export class Resubmitter {
   readonly #submit: (resubmission: Resubmission) => Promise<SubmissionResult | undefined>;
   readonly #waiting: Resubmission[] = [];
   #isResubmitting = false;
+  /** Batches that have failed after an earlier one, and whose envelopes are not decided yet. */
+  #starvingCount = 0;
 
   constructor(submit: (resubmission: Resubmission) => Promise<SubmissionResult | undefined>) {
     this.#submit = submit;
@@ -30,8 +35,23 @@ export class Resubmitter {
     return this.#waiting.length > 0;
   }
 
+  /** True while no new envelopes may be admitted. */
+  get isStarving(): boolean {
+    return this.#starvingCount > 0;
+  }
+
+  /** The batches whose envelopes wait here. */
+  get waitingBatches(): PendingBatch[] {
+    return this.#waiting.map(({ pending }) => pending);
+  }
+
   add(resubmissions: readonly Resubmission[]): void {
     this.#waiting.push(...resubmissions);
+    for (const { pending } of resubmissions) {
+      if (!pending.isResubmission) continue;
+      this.#starvingCount++;
+      pending.whenReached('decided', () => this.#starvingCount--);
+    }
   }
 
   /** Takes over all uncertified envelopes of the last epoch's pool, for the next `resubmit`. */
@@ -71,7 +91,10 @@ function trackProgress(
   rejections: ReadonlyMap<string, RejectionCode>,
 ): void {
   const pendingBatches = [...result.pendingBatches()];
-  for (const next of pendingBatches) next.isCertificateAwaited ||= pending.isCertificateAwaited;
+  for (const next of pendingBatches) {
+    next.isCertificateAwaited ||= pending.isCertificateAwaited;
+    next.isResubmission = true;
+  }
   // The chain may have had some of its envelopes before.
   pending.hasDuplicates = true;
   for (const [id, code] of rejections) pending.rejections.set(id, code);

@@ -46,8 +46,6 @@ export type AssembledSequence = Required<Assembly> & {
     | undefined;
   /** True if envelopes were left out because the chain had them already. */
   readonly hasDuplicates: boolean;
-  /** The batches that took effect without their envelopes. */
-  readonly stale: readonly Reference[];
   /** Why the config in this sequence is invalid, if it is. */
   readonly rejection?: AssemblyResult['rejection'];
 };

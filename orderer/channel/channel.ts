@@ -28,6 +28,9 @@ import { dispatchFrame } from './dispatch-frame.ts';
 import { Stages } from './stages.ts';
 import { needsTicks, tickStages } from './ticks.ts';
 
+/** For how many view timeouts an undecided batch keeps blocks from being pruned. */
+const keepingTimeouts = 16;
+
 export class Channel implements Receiver {
   readonly epoch: Epoch;
   readonly config: ChannelConfig;
@@ -207,6 +210,16 @@ export class Channel implements Receiver {
   /** A damaged block without which this orderer assembles no blocks. */
   get awaitedBlock(): number | undefined {
     return this.#stages.catchUp.repair.awaitedBlock;
+  }
+
+  /**
+   * The first block that must not be pruned, because an own batch may turn stale. Its envelopes would then be given up
+   * (`admission/resubmission.ts`), and a faulty primary could cause that with a flood of blocks. That takes it at most a few view
+   * timeouts. An orderer that is cut off for longer keeps the limit of its disk instead.
+   */
+  get firstBlockToSearch(): number {
+    const waitMsMax = keepingTimeouts * this.consensus.timeoutTicks * this.#options.tickMs;
+    return this.admission.firstBlockToSearch(this.#dependencies.clock() - waitMsMax);
   }
 
   /** See `BlocksStage.lacksSummary`. */

@@ -103,7 +103,7 @@ export class Outcomes {
   /** Tells the protocol the result, so that it can propose the next sequence, or end the epoch. */
   #continueOrder(assembled: AssembledSequence, obsolete: readonly Reference[]): void {
     const { replica, consensus, epochHandover, gathering, payload } = this.#stages;
-    const { sequence, height, tip, state, effective, isEpochEnd } = assembled;
+    const { sequence, height, tip, state, effective, stale, isEpochEnd } = assembled;
     if (isEpochEnd) epochHandover.schedule(height - 1);
     replica.input({
       kind: 'assembled',
@@ -112,6 +112,7 @@ export class Outcomes {
       tip,
       state,
       effective,
+      stale,
       obsolete,
       isEpochEnd,
     });

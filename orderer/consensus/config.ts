@@ -16,7 +16,10 @@ export type ReplicaConfig = FaultModel & {
   readonly referencesMax: number;
   readonly blockEnvelopesMax: number;
   readonly blockBytesMax: number;
-  /** Payload bytes, decided and not certified, from which on no new proposals are accepted. */
+  /** The channel settings that decide when a batch is stale. Default: none ever is. */
+  readonly duplicateWindow?: number;
+  readonly pruning?: 'forbidden' | 'allowed';
+  /** Payload bytes, assembled and not certified, from which on no new proposals are accepted. */
   readonly uncertifiedBytesMax: number;
   /** True if a proposal for which all n replicas vote is decided after one round of votes. */
   readonly fastPath?: boolean | undefined;

@@ -38,6 +38,8 @@ export type ConsensusStatus = PeerStatus & {
   readonly suspicionCause: string | undefined;
   /** True if the primary delays batches, but not for long enough to be suspected. */
   readonly isPrimarySlow: boolean;
+  /** True for some time after a stale batch (`shared/speed-limit.ts`). */
+  readonly isSpeedLimited: boolean;
   /** The view timeout, which follows the speed of network and disks. */
   readonly timeoutTicks: number;
   /** How long the order has kept this replica waiting: the longest of the timers that can end a view. */

@@ -63,6 +63,8 @@ export type ChainPoint = {
 export type Assembly = ChainPoint & {
   /** References that took effect. The others of the proposal were duplicates or obsolete. */
   readonly effective: readonly Reference[];
+  /** Those of them that took effect without their envelopes (`blocks/stale-batches.ts`). */
+  readonly stale?: readonly Reference[];
   /** Batches that took no effect and would take none in the next sequence. */
   readonly obsolete: readonly Reference[];
   /** True if another config is in force above this sequence: it is the last of the epoch. */

@@ -41,6 +41,7 @@ export class ConsensusReporter {
   #suspectedView: View;
   /** The last view in which the primary was reported as slow. */
   #slowPrimaryView = -1;
+  #isSpeedLimited = false;
 
   constructor(
     consenters: readonly Pick<Consenter, 'id'>[],
@@ -73,7 +74,8 @@ export class ConsensusReporter {
 
   /** Call after each tick, and whenever the replica tells its status, which it does at each change of its view. */
   reportChanges(): void {
-    const { view, requestedView, suspectedView, suspicionCause, isPrimarySlow } = this.#status;
+    const { view, requestedView, suspectedView, suspicionCause, isPrimarySlow, isSpeedLimited } =
+      this.#status;
     if (suspectedView > this.#suspectedView) {
       this.#logView('warn', 'view suspected', suspectedView, { why: suspicionCause });
     }
@@ -86,6 +88,9 @@ export class ConsensusReporter {
       this.#logView('warn', 'primary is slow', view);
       this.#slowPrimaryView = view;
     }
+    if (isSpeedLimited && !this.#isSpeedLimited)
+      this.#logView('info', 'speed limit begins', view, { why: 'a batch was stale' });
+    this.#isSpeedLimited = isSpeedLimited;
     this.#view = view;
     this.#requestedView = requestedView;
     this.#suspectedView = suspectedView;

@@ -4,6 +4,7 @@
  * - block 0, the config blocks, and the block before each (`client/light/chain-start.ts`)
  * - the newest two windows of blocks, from which an orderer continues after a start or catches up (`blocks/horizon.ts`)
  * - the blocks from the newest summary on, which has the IDs of the earlier ones (`summary.ts`)
+ * - the blocks since this orderer admitted envelopes that still wait for their decision
  * - the snapshots of the coordination service, and the blocks after them (`gateway-blocks.ts`)
  *
  * If the channel has no summaries, the blocks with the remembered IDs stay whole.
@@ -48,6 +49,8 @@ export type PrunerDependencies = Pick<
 > & {
   readonly summaries: Pick<Summaries, 'current' | 'nextHeight' | 'isRequired' | 'request' | 'want'>;
   readonly transparencyLog?: Pick<TransparencyLog, 'beforePruning' | 'afterPruning'>;
+  /** See `Channel.firstBlockToSearch`. */
+  readonly firstBlockToSearch?: () => BlockNumber;
 };
 
 const searchesPerRange = 8;
@@ -155,8 +158,11 @@ export class Pruner {
   /** The pruning points before which all blocks are beyond a limit, ascending. */
   async #findDuePoints(retention: Retention): Promise<PruningPoint[]> {
     const { bytes: bytesMax = Number.POSITIVE_INFINITY, ageMs } = retention;
+    const { store, firstBlockToSearch } = this.#dependencies;
+    const last = firstBlockToSearch?.() ?? Number.POSITIVE_INFINITY;
     const due: PruningPoint[] = [];
-    for (const { number, bytes } of await this.#dependencies.store.pruningPoints()) {
+    for (const { number, bytes } of await store.pruningPoints()) {
+      if (number > last) break;
       const isDue = bytes >= bytesMax || (await this.#isExpired(number - 1, ageMs));
       if (isDue === false) break;
       if (isDue) due.push({ number, bytes });

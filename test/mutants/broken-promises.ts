@@ -1,12 +1,12 @@
 /**
- * The faults with which one faulty orderer broke a promise of release c97ce103. They are the test bed of the
+ * The faults with which one faulty orderer broke a promise of release c97ce103 (P) or ecc4a366 (B). They are the test bed of the
  * search without a script: `npm run mutants:search` shows which of them it finds.
  */
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import type { Mutant } from './mutant.ts';
 
 export type BrokenPromise = Mutant & {
-  readonly fault: `P${number}`;
+  readonly fault: `${'P' | 'B'}${number}`;
   /** Where the search looks for it, and seeds that have found it. A change of the product can spoil some. */
   readonly search: { readonly faultModel: FaultModelName; readonly seeds: readonly number[] };
 };
@@ -143,5 +143,28 @@ export const brokenPromises: readonly BrokenPromise[] = [
     tests: ['simulation/lone-signer'],
     // One signer must restart just after it has signed, and the other be gone before the next checkpoint.
     search: { faultModel: 'hybrid', seeds: [] },
+  },
+  {
+    id: 'M1100',
+    fault: 'B1',
+    bug: 'lets a primary make every batch with an envelope stale',
+    file: 'orderer/consensus/shared/checkpoint',
+    was: 'beginSpeedLimit(state);',
+    becomes: ';',
+    also: [
+      { file: 'orderer/admission/resubmission', was: 'this.#starvingCount > 0', becomes: 'false' },
+    ],
+    tests: ['simulation/stale-censorship'],
+    search: { faultModel: 'byzantine', seeds: [] },
+  },
+  {
+    id: 'M1101',
+    fault: 'B2',
+    bug: 'stops the time of a batch for any decision of the sequence for which it was accepted',
+    file: 'orderer/consensus/shared/due-batches',
+    was: 'decision?.references.some((named) => isSameReference(named, reference)) === true',
+    becomes: 'decision !== undefined',
+    tests: ['consensus/due-batches'],
+    search: { faultModel: 'byzantine', seeds: [] },
   },
 ];

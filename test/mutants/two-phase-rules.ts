@@ -28,16 +28,18 @@ export const twoPhaseRules: readonly Mutant[] = [
   {
     id: 'M260',
     bug: 'vote: for a time that is ahead',
-    file: `${core}/completeness`,
-    was: '!hasValidTime(state, proposal)',
+    file: 'orderer/consensus/shared/proposing',
+    was: 'time > Math.max(clock + clockAheadMsMax, agreedTime)',
     becomes: 'false',
+    tests: ['consensus/two-phase/step'],
   },
   {
     id: 'M261',
     bug: 'vote: although too many bytes are not certified',
-    file: `${core}/completeness`,
-    was: '!hasRoom(state) && ',
-    becomes: 'false && ',
+    file: 'orderer/consensus/shared/proposing',
+    was: '!hasRoom(state) && sequence',
+    becomes: 'false && sequence',
+    tests: ['consensus/two-phase/step'],
   },
   {
     id: 'M262',

@@ -71,8 +71,8 @@ export const twoPhaseStalls: readonly Mutant[] = [
     id: 'M239',
     bug: 'vote: for a batch that is not ready',
     file: `${core}/completeness`,
-    was: 'if (!hasPayload(state, link))',
-    becomes: 'if (false)',
+    was: 'const reason = hasPayload(state, link)',
+    becomes: 'const reason = true',
   },
   {
     id: 'M240',

@@ -5,6 +5,7 @@
 import t from 'tap';
 import { fastPathMutants, loadMutatedPbft } from '../mutants/mutated-core.ts';
 import { combineHooks } from './byzantine/interceptor.ts';
+import { suspectEveryPrimary } from './byzantine/status.ts';
 import {
   type Answer,
   startWarm,
@@ -49,14 +50,14 @@ const [primary, backup, decider, liar] = [0, 1, 2, 3];
 
 /**
  * A liar gives its PREPARE to one orderer only, which decides and answers its client. Resolves at
- * that moment. The liar denies its vote in each view-change.
+ * that moment. The liar joins any suspicion, and denies its vote in each view-change.
  */
 async function decideAlone(claim: Claim, protocol = simulatedPbft): Promise<Scenario> {
   let isLying = false;
   const attack: Attack = (setup) =>
     combineHooks(
       voteOnlyFor(setup, (to) => !isLying || to === decider || viewOf(setup) > 0),
-      denyVotes(setup, claim),
+      combineHooks(denyVotes(setup, claim), suspectEveryPrimary(setup)),
     );
   const scenario = await startWarm(true, 'certified', {
     protocol,

@@ -2,8 +2,9 @@
 import t from 'tap';
 import type { FaultModelName } from '../../ledger/fault-model.ts';
 import type { SharedState } from '../../orderer/consensus/shared/state.ts';
+import { type Attack, isFrame } from './byzantine/messages.ts';
 import { verifyReceipts } from './receipts.ts';
-import { reconfigure, submitFaultModel } from './reconfigure.ts';
+import { reconfigure, submitChange, submitFaultModel } from './reconfigure.ts';
 import { Scenario } from './scenario.ts';
 import { stayInOldEpoch } from './two-phase/splits.ts';
 
@@ -201,3 +202,27 @@ t.test('crash: a backup whose clock is behind votes when the quorum needs it', a
   await order(scenario, 0);
   t.equal(scenario.height, 3);
 });
+
+t.test(
+  'byzantine: orderers that lack the end of an epoch get it from one that has left (B51)',
+  async (t) => {
+    // The liar signs the config block for orderer 1 alone, stays connected, and tells orderer 3 nothing.
+    const stayBehind: Attack = () => ({
+      transformSent: (to, message) =>
+        to === 3 || (to === 2 && isFrame(message, 'blockSignature')) ? [] : [message],
+      shouldDeliver: (_from, message) => !isFrame(message, 'blockSignature'),
+    });
+    const scenario = await Scenario.start({ attacks: new Map([[0, stayBehind]]) });
+    const { cluster, orderers } = scenario;
+    for (const peer of [1, 2]) cluster.epochNetworks.disconnect(3, peer);
+    submitChange(cluster, () => ({ settings: { depth: 3 } }), 0, [orderers[1]!]);
+    await scenario.advance(50);
+    orderers[0]!.epochs!.tick = () => {};
+    const configBlocks = () => [1, 2, 3].map((id) => scenario.channelOf(id).config.block);
+    await scenario.waitUntil('orderer 1 is in the next epoch', () => configBlocks()[0] === 1, 1);
+    t.strictSame(configBlocks(), [1, 0, 0]);
+    for (const peer of [1, 2]) cluster.epochNetworks.connect(3, peer);
+    await scenario.advance(500);
+    t.strictSame(configBlocks(), [1, 1, 1]);
+  },
+);

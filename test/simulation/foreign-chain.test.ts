@@ -80,7 +80,7 @@ for (const strictBlocks of [true, false]) {
 
   t.test(`another chain: its blocks in a state transfer are no conflict, ${setting}`, async (t) => {
     let servedCount = 0;
-    const scenario = await start(() => ({
+    const serveForeign: Attack = () => ({
       transformSent(_to, message) {
         if (!isFrame(message, 'blocksResponse')) return [message];
         servedCount++;
@@ -88,6 +88,11 @@ for (const strictBlocks of [true, false]) {
         const bytes = encodeBlocksResponse(from, foreign.slice(from, from + blocks.length));
         return [{ ...message, bytes: concat([bytes].flat()) }];
       },
+    });
+    // An orderer would otherwise read the blocks from the APIs of the others.
+    const scenario = await start(serveForeign, ({ remoteChains, ...given }) => ({
+      ...given,
+      remoteChains: { ...remoteChains, addresses: () => [], addressesOf: () => [] },
     }));
     await order(scenario, 3);
     // Orderer 1 is cut off for a while. Its link to the liar returns first.

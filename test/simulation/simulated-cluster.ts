@@ -463,6 +463,7 @@ export class SimulatedCluster {
 const logEvents = new Map<unknown, string>([
   ['caught up', 'state transfer'],
   ['another config is in force', 'config in force'],
+  ['speed limit begins', 'speed limit'],
   ['old blocks pruned', 'blocks pruned'],
   ['Merkle tree fetched', 'Merkle tree fetched'],
   ['invalid cosignature received', 'invalid cosignature received'],

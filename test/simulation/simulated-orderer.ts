@@ -344,6 +344,7 @@ export class SimulatedOrderer {
       configs: epochs.configs,
       transparencyLog: epochs.transparencyLog,
       summaries: epochs.summaries,
+      firstBlockToSearch: () => epochs.channel.firstBlockToSearch,
     });
     this.#keepPruning(() => pruner.prune({ bytes: retentionBytes }), epochs);
   }

@@ -7,8 +7,7 @@
 import { assignSequence } from '../shared/batch-pool.ts';
 import { assert } from '../shared/invariants.ts';
 import {
-  hasRoom,
-  hasValidTime,
+  findReasonToWait,
   isWellFormed,
   nullProposal,
   reasons,
@@ -79,12 +78,11 @@ function proposedDigest(state: Replica, slot: Slot): Digest | undefined {
   if (sequence <= state.chosenTo || isSkipped(state, state.view)) return undefined;
   // Another digest that we journalled may be prepared elsewhere: only f+1 PREPAREs override it.
   const isFresh = slot.prePrepared.every(({ digest }) => digest === prePrepare.digest);
-  const isTimely = hasValidTime(state, prePrepare.proposal);
-  const canAccept = hasRoom(state) || sequence === state.decided + 1;
-  if (isFresh && isTimely && canAccept) return prePrepare.digest;
+  const reason = isFresh
+    ? findReasonToWait(state, prePrepare.proposal)
+    : 'this replica voted for another proposal';
+  if (reason === undefined) return prePrepare.digest;
   state.blockedSequences.add(sequence);
-  let reason = 'this replica voted for another proposal';
-  if (isFresh) reason = isTimely ? reasons.noRoom : 'its time is ahead of our clock';
   state.config.trace?.('proposal not accepted', { reason, view: state.view, sequence });
   return undefined;
 }

@@ -9,6 +9,7 @@ import { dropBatches } from './batch-pool.ts';
 import { persistStableCheckpoint } from './checkpoint.ts';
 import { assert } from './invariants.ts';
 import type { Outbox } from './message.ts';
+import { assumeSpeedLimit } from './speed-limit.ts';
 import type { SharedState } from './state.ts';
 
 /** If a transfer is running, a newer checkpoint becomes its target. */
@@ -59,6 +60,7 @@ export function onCaughtUp(
   state.uncertifiedBytes = 0;
   if (sequence > state.newestCheckpoint.sequence) state.newestCheckpoint = certificate;
   persistStableCheckpoint(state, certificate, out);
+  assumeSpeedLimit(state);
   timers.undecided = 0;
   timers.behindCheckpoint = 0;
 }

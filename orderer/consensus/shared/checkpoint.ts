@@ -11,6 +11,7 @@ import { dropBatches, forgetOrdered, markOrdered } from './batch-pool.ts';
 import { assert } from './invariants.ts';
 import type { Checkpoint, Outbox } from './message.ts';
 import { agreedValue } from './quorum.ts';
+import { beginSpeedLimit } from './speed-limit.ts';
 import { findSlot, type PendingCheckpoint, type SharedSlot, type SharedState } from './state.ts';
 
 /** The view timeout halves whenever this many sequences have taken effect. */
@@ -32,6 +33,7 @@ export function onAssembled(state: SharedState, input: Assembled, out: Outbox): 
   markOrdered(state, effective);
   dropBatches(state, input.obsolete);
   if (effective.length > 0) onEffective(state, sequence, effective);
+  if (input.stale?.length) beginSpeedLimit(state);
   if (sequence % state.config.checkpointInterval === 0) {
     state.pendingCheckpoints.push({ sequence, height, tip, state: digest, signed: false });
     signPendingCheckpoints(state, out);

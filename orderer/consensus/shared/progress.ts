@@ -8,8 +8,9 @@ import { onAssembled, onCertified } from './checkpoint.ts';
 import { assert, unreachable } from './invariants.ts';
 import type { Outbox } from './message.ts';
 import { hasPendingWork, measureTimeout } from './primary-watch.ts';
-import { awaitReturningClients } from './proposing.ts';
+import { awaitReturningClients, countEnvelopes } from './proposing.ts';
 import { beginRecovering } from './rollback-check.ts';
+import { refillSpeedLimit, useSpeedLimit } from './speed-limit.ts';
 import { isViewActive, type Peer, type SharedSlot, type SharedState } from './state.ts';
 import { askForStatus } from './status.ts';
 
@@ -68,6 +69,7 @@ export function passTime(state: SharedState, tick: Tick): number {
       peer.clockOffset = peer.status.clock - clock;
   }
   measureTimeout(state, tick.roundTicks ?? 0, tick.diskTicks ?? 0);
+  refillSpeedLimit(state, ticksPassed);
   state.pool.unacknowledged = tick.unacknowledged;
   state.lacksCounter = tick.lacksCounter === true;
   return ticksPassed;
@@ -84,6 +86,7 @@ export function recordDecision(state: SharedState, slot: SharedSlot, proposal: P
   state.decided = sequence;
   state.accepted = Math.max(state.accepted, sequence);
   state.agreedTime = Math.max(state.agreedTime, proposal.time);
+  if (state.speedLimit.ticksLeft > 0) useSpeedLimit(state, countEnvelopes(proposal.references));
   awaitReturningClients(state, proposal);
   state.timers.undecided = 0;
   state.timers.behindCheckpoint = 0;
@@ -96,6 +99,7 @@ export function isIdle(state: SharedState): boolean {
     certified === decided &&
     (state.suspectedView < state.view || state.suspicionCause === undefined) &&
     state.timers.primaryLost === 0 &&
+    state.speedLimit.usedBlocks === 0 &&
     newestCheckpoint.sequence === lowWatermark &&
     !state.shouldResend &&
     !state.isAwaitingPeerHistory &&

@@ -13,11 +13,13 @@ import type { Proposal, Reference, Sequence } from '../types.ts';
 import { countFreeEnvelopes, fitsInBlock, hasFreeBatches, selectBatches } from './batch-pool.ts';
 import { nthHighest } from './quorum.ts';
 import { nonVotingReason } from './rollback-check.ts';
+import { isWithinSpeedLimit } from './speed-limit.ts';
 import { isInWindow, isSkipped, isViewActive, primaryOf, type SharedState } from './state.ts';
 
 /** Texts for the debug log. */
 export const reasons = {
   noRoom: 'too much decided payload is not certified',
+  tooFast: 'the order has a speed limit after a stale batch',
   noProposal: 'only its digest is known',
   config: 'the config may change before it',
 } as const;
@@ -47,21 +49,22 @@ export function isWellFormed(
   );
 }
 
-/**
- * False if too many payload bytes are decided and not certified. Then only the lowest undecided
- * sequence proceeds.
- */
+/** False if too many payload bytes are assembled and not certified. */
 export function hasRoom(state: SharedState): boolean {
   return state.uncertifiedBytes < state.config.uncertifiedBytesMax;
 }
 
 /**
- * False if the time of the proposal is too far ahead of this replica's clock. In `crash` the primary is
- * trusted to follow `proposalTime`, so that a backup whose clock is behind still votes.
+ * Why a backup does not accept this proposal yet; undefined if it does. In `crash` the primary is trusted to follow
+ * `proposalTime`, so that a backup whose clock is behind still votes.
  */
-export function hasValidTime(state: SharedState, { time }: Proposal): boolean {
-  if (state.config.name === 'crash') return true;
-  return time <= Math.max(state.clock + clockAheadMsMax, state.agreedTime);
+export function findReasonToWait(state: SharedState, proposal: Proposal): string | undefined {
+  const { config, clock, agreedTime, decided } = state;
+  const { time, sequence } = proposal;
+  if (config.name !== 'crash' && time > Math.max(clock + clockAheadMsMax, agreedTime))
+    return 'its time is ahead of our clock';
+  if (!hasRoom(state) && sequence > decided + 1) return reasons.noRoom;
+  return isWithinSpeedLimit(state, sequence) ? undefined : reasons.tooFast;
 }
 
 /**
@@ -135,7 +138,7 @@ function findObstacle(state: SharedState, sequence: Sequence): string | undefine
   if (!isInWindow(state, sequence)) return 'the window is full';
   if (sequence - decided > config.depth) return 'enough sequences are in flight';
   if (!hasRoom(state)) return reasons.noRoom;
-  return undefined;
+  return isWithinSpeedLimit(state, sequence) ? undefined : reasons.tooFast;
 }
 
 /**

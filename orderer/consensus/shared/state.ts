@@ -70,6 +70,7 @@ export type SharedState<Slot extends SharedSlot = SharedSlot> = {
   agreedTime: number;
   /** Payload bytes of assembled sequences that are not certified. */
   uncertifiedBytes: number;
+  readonly speedLimit: SpeedLimit;
   /** This replica's own checkpoints above the low watermark, ascending. */
   pendingCheckpoints: PendingCheckpoint[];
   /** Checkpoint messages by sender; of each the latest W/K, by checkpoint number mod W/K. */
@@ -177,6 +178,16 @@ export type Timers = {
    * Ticks in which the primary neglected batches, less those in which it did not; never below 0.
    */
   slowPrimary: number;
+};
+
+/** See `speed-limit.ts`. */
+export type SpeedLimit = {
+  /** Until it ends at a primary; 0 if there is no limit. */
+  ticksLeft: number;
+  /** The sequences up to this one do not count. */
+  above: Sequence;
+  /** How many blocks the decisions are ahead of the time that has passed. */
+  usedBlocks: number;
 };
 
 /** A checkpoint of our own; `signed` once its signature was asked for. */

@@ -5,6 +5,7 @@ import type { Digest, ReplicaId, Sequence, View } from '../types.ts';
 import { isFree } from './batch-pool.ts';
 import { slowTicksMax, timeoutTicks } from './primary-watch.ts';
 import { isIdle } from './progress.ts';
+import { hasRecentStaleBatch } from './speed-limit.ts';
 import { primaryOf, type SharedState } from './state.ts';
 
 /** The parts of `ConsensusStatus` that each protocol derives from its own state. */
@@ -114,6 +115,10 @@ export class StatusView implements ConsensusStatus {
 
   get isPrimarySlow() {
     return this.#state.timers.slowPrimary >= slowTicksMax;
+  }
+
+  get isSpeedLimited() {
+    return hasRecentStaleBatch(this.#state);
   }
 
   get timeoutTicks() {

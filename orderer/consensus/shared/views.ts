@@ -5,6 +5,7 @@ import { freeUndecided } from './batch-pool.ts';
 import { resetDueTicks } from './due-batches.ts';
 import { assert } from './invariants.ts';
 import { nonVotingReason } from './rollback-check.ts';
+import { renewSpeedLimit } from './speed-limit.ts';
 import { isSkipped, isViewActive, type Peer, primaryOf, type SharedState } from './state.ts';
 
 /** Maximum number of times that the view timeout is doubled. */
@@ -66,6 +67,7 @@ export function beginView(state: SharedState, view: View, inherited: Sequence): 
   state.proposed = 0;
   state.accepted = Math.max(state.decided, inherited);
   freeUndecided(state);
+  renewSpeedLimit(state, inherited);
   timers.viewChange = 0;
   timers.undecided = 0;
   timers.oldestDue = 0;

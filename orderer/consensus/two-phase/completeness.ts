@@ -7,7 +7,7 @@
 import type { CounterVote } from '../../../counter/interface.ts';
 import { isSameReference } from '../references.ts';
 import { addBatch, assignSequence, findMissing } from '../shared/batch-pool.ts';
-import { hasRoom, hasValidTime, reasons } from '../shared/proposing.ts';
+import { findReasonToWait } from '../shared/proposing.ts';
 import { findSlot, type PooledBatch } from '../shared/state.ts';
 import type { Digest, Reference, Sequence } from '../types.ts';
 import { findLink } from './links.ts';
@@ -51,11 +51,10 @@ export function isAcceptable(state: Replica, link: HeldLink): boolean {
   if (link.isJournalled) return true;
   const { proposal } = link;
   const { sequence } = proposal;
-  let reason: string;
-  if (!hasPayload(state, link)) reason = 'batches are missing';
-  else if (!hasValidTime(state, proposal)) reason = 'its time is ahead of our clock';
-  else if (!hasRoom(state) && sequence > state.decided + 1) reason = reasons.noRoom;
-  else return true;
+  const reason = hasPayload(state, link)
+    ? findReasonToWait(state, proposal)
+    : 'batches are missing';
+  if (reason === undefined) return true;
   state.config.trace?.('proposal not accepted', { reason, view: state.view, sequence });
   return false;
 }

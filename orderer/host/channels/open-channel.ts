@@ -194,6 +194,7 @@ export async function openChannel(
     configs,
     transparencyLog,
     summaries,
+    firstBlockToSearch: () => epochs.channel.firstBlockToSearch,
     clock: Date.now,
     log,
   };

@@ -1,0 +1,104 @@
+/**
+ * Keeps the chain from outrunning a batch (pbft/protocol.md §4).
+ *
+ * A batch can turn *stale* when the chain has grown by a duplicate window since its origin admitted the envelopes. It
+ * then takes effect without them, and the origin admits them again. A faulty primary could repeat that for ever: it
+ * floods the chain with blocks, and then orders the waiting batch just before its deadline. Backups cannot blame it for
+ * a stale batch, because a faulty origin makes those at will.
+ *
+ * So nobody is blamed. Instead, replicas vote more slowly for some time after a stale batch, so that the chain needs
+ * longer to outrun a batch than its deadline allows. The primary must then order the next batch with its envelopes, or is
+ * suspected for that batch as for any other. With the default settings, the limit is about 290,000 envelopes a second.
+ *
+ * A correct primary keeps a closer limit than the backups. Its proposals would otherwise queue up at them, and each new batch
+ * would miss its deadline behind those.
+ */
+
+import type { ReplicaConfig } from '../config.ts';
+import type { Sequence } from '../types.ts';
+import { isViewActive, primaryOf, type SharedState } from './state.ts';
+
+/** Under the limit, the lifetime of a batch lasts this many view timeouts. */
+const lifetimeTimeouts = 3;
+/** However short that lifetime is, this many blocks may pass in that time. A correct primary needs them for its deadlines. */
+const lifetimeBlocksMin = 12;
+/** The share of a lifetime that may be used up or in flight. */
+const burstShare = { primary: 1 / 6, backup: 1 / 3 };
+/** Backups keep the limit for this many view timeouts after a stale batch, and a primary twice as long. */
+const durationTimeouts = 64;
+
+const durationTicks = ({ config }: SharedState) => durationTimeouts * config.viewTimeoutTicks;
+const isPrimary = (state: SharedState) => primaryOf(state, state.view) === state.config.self;
+
+/** True while backups keep the limit, as far as this replica knows. */
+export const hasRecentStaleBatch = (state: SharedState): boolean =>
+  state.speedLimit.ticksLeft > durationTicks(state);
+
+const hasLargeDuplicateWindow = ({ duplicateWindow = 0, blockEnvelopesMax }: ReplicaConfig) =>
+  duplicateWindow >= lifetimeBlocksMin * blockEnvelopesMax;
+
+/**
+ * The number of blocks that can pass a batch before it may be stale: those that fill the duplicate window. If they are too
+ * few, the limit only keeps the batch above the horizon, which lies W blocks back. A copy of one envelope can then still
+ * make it stale, but only once for each envelope (`admission/resubmission.ts`).
+ */
+function lifetimeBlocks(config: ReplicaConfig): number {
+  const { duplicateWindow = 0, blockEnvelopesMax, pruning, window } = config;
+  if (hasLargeDuplicateWindow(config)) return duplicateWindow / blockEnvelopesMax;
+  return pruning === 'allowed' ? Math.max(8, window) : Number.POSITIVE_INFINITY;
+}
+
+/** Call when a sequence with a stale batch is assembled. Backups spare what a correct primary has proposed by then. */
+export function beginSpeedLimit(state: SharedState): void {
+  const { speedLimit, decided, config } = state;
+  if (!Number.isFinite(lifetimeBlocks(config))) return;
+  if (!hasRecentStaleBatch(state)) speedLimit.above = decided + config.depth;
+  speedLimit.ticksLeft = 2 * durationTicks(state);
+}
+
+/** Call after a state transfer, which may have skipped a stale batch. This replica keeps the limit if it becomes primary. */
+export function assumeSpeedLimit(state: SharedState): void {
+  state.speedLimit.ticksLeft = Math.max(state.speedLimit.ticksLeft, durationTicks(state));
+}
+
+/** Call when a view begins. Its primary has not chosen the sequences that it inherits, and owes nothing for earlier ones. */
+export function renewSpeedLimit({ speedLimit }: SharedState, inherited: Sequence): void {
+  speedLimit.above = Math.max(speedLimit.above, inherited);
+  speedLimit.usedBlocks = 0;
+}
+
+/** False if this replica is neither to propose the sequence nor to vote for it yet. */
+export function isWithinSpeedLimit(state: SharedState, sequence: Sequence): boolean {
+  const { ticksLeft, above, usedBlocks } = state.speedLimit;
+  if (ticksLeft === 0 || !isViewActive(state)) return true;
+  const share = (usedBlocks + sequence - state.decided) / lifetimeBlocks(state.config);
+  if (isPrimary(state)) return share <= burstShare.primary;
+  return !hasRecentStaleBatch(state) || sequence <= above || share <= burstShare.backup;
+}
+
+/** Call for each decision under the limit, with the number of its envelopes. */
+export function useSpeedLimit(
+  { speedLimit, decided, config }: SharedState,
+  envelopes: number,
+): void {
+  if (decided <= speedLimit.above) return;
+  const blocks = hasLargeDuplicateWindow(config) ? envelopes / config.blockEnvelopesMax : 1;
+  // The others may decide faster without this replica. If they then need its vote, it must not make up for all that.
+  const blocksMax = burstShare.backup * lifetimeBlocks(config);
+  speedLimit.usedBlocks = Math.min(speedLimit.usedBlocks + blocks, blocksMax);
+}
+
+/**
+ * Call once per tick. A backup whose view timeout follows a slow network must let less pass in each tick. A primary does not
+ * know their timeouts, so it takes the shortest. Doublings do not count, so that they give a primary more room.
+ */
+export function refillSpeedLimit(state: SharedState, ticksPassed: number): void {
+  const { speedLimit, config, timers } = state;
+  if (speedLimit.ticksLeft === 0) return;
+  speedLimit.ticksLeft = Math.max(0, speedLimit.ticksLeft - ticksPassed);
+  const timeout = Math.max(config.viewTimeoutTicks, isPrimary(state) ? 0 : timers.measuredTimeout);
+  const blocks = Math.max(lifetimeBlocksMin, lifetimeBlocks(config));
+  const refill = (ticksPassed * blocks) / (lifetimeTimeouts * timeout);
+  speedLimit.usedBlocks =
+    speedLimit.ticksLeft > 0 ? Math.max(0, speedLimit.usedBlocks - refill) : 0;
+}

@@ -1,0 +1,108 @@
+/**
+ * A liar floods the chain, so that the batches of correct orderers turn stale. Their envelopes must be ordered all the same
+ * (`wait-checker.ts`), and a correct primary must keep its place (`primary-checker.ts`).
+ */
+import t from 'tap';
+import type { ChannelSettings } from '../../ledger/config/settings.ts';
+import type { FaultModelName } from '../../ledger/fault-model.ts';
+import { unscripted } from './adversary/adversary.ts';
+import type { OrderPlan } from './adversary/order-plan.ts';
+import { floodStartMs } from './flooded-run.ts';
+import type { ProfileOverrides } from './run-profile.ts';
+import { Scenario } from './scenario.ts';
+import { simulate } from './simulate.ts';
+import { timedProfile } from './timed-run.ts';
+
+type Flood = {
+  readonly plan: Partial<OrderPlan> & Pick<OrderPlan, 'steps'>;
+  readonly settings: Partial<ChannelSettings>;
+  readonly profile?: ProfileOverrides;
+};
+
+/** By default the primary lies, and orders the waiting batches before it would be suspected for them. */
+async function findFailures(faultModel: FaultModelName, { plan, settings, profile }: Flood) {
+  const timed = timedProfile(faultModel, faultModel === 'byzantine' ? 4 : 3);
+  const pace = { fromMs: floodStartMs, sequencesMax: 1500, intervalMs: 1, burst: 4, depth: 16 };
+  const orderPlan = { ordererId: 0, patience: 0.6, ...pace, ...plan };
+  const sizes = { window: 16, checkpointInterval: 4, depth: 8, batchEnvelopesMax: 5 };
+  const { failures } = await simulate(1n, {
+    profile: {
+      ...timed,
+      isFlooded: true,
+      writers: 'anyone',
+      safetyMs: floodStartMs + 1500,
+      settings: { ...timed.settings, ...sizes, blockEnvelopesMax: 10, ...settings },
+      byzantine: new Map([[orderPlan.ordererId, unscripted]]),
+      mutations: [],
+      orderPlans: [orderPlan],
+      ...profile,
+    },
+  });
+  return failures.slice(0, 1);
+}
+
+const blocks = [{ count: 1, source: 'own block' }] as const;
+const pruned = { pruning: 'allowed', duplicateWindow: 10 } as const;
+
+const floods: Readonly<Record<string, Flood>> = {
+  'a primary cannot keep a batch below the horizon': { plan: { steps: blocks }, settings: pruned },
+  'nor with the smallest window': {
+    plan: { steps: blocks },
+    settings: { ...pruned, window: 8 },
+  },
+  'nor by keeping its origin behind': {
+    plan: { steps: blocks, leftOutId: 2 },
+    settings: pruned,
+  },
+  'nor with a duplicate window that is longer than the horizon': {
+    plan: { steps: blocks },
+    settings: { pruning: 'allowed', duplicateWindow: 200 },
+  },
+  'a primary cannot spoil each batch with a copy of its newest envelope': {
+    plan: {
+      steps: [
+        { count: 1, source: 'copy' },
+        { count: 2, source: 'own block' },
+        { count: 1, source: 'waiting, reversed' },
+      ],
+      intervalMs: 30,
+    },
+    settings: { batchEnvelopesMax: 20, blockEnvelopesMax: 80, duplicateWindow: 80 },
+    profile: { rate: 200 },
+  },
+  'a backup that floods a correct primary cannot starve an orderer with a slow key': {
+    plan: { steps: blocks, ordererId: 1 },
+    settings: { ...pruned, window: 8 },
+    profile: { keyDevices: [null, null, { signMs: 40, isSerial: false }] },
+  },
+  'a backup cannot have the primary replaced with stale batches that it hides from it': {
+    plan: { steps: blocks, ordererId: 1, leftOutId: 0, hasSearchedNothing: true },
+    settings: { ...pruned, window: 8, blockEnvelopesMax: 20, duplicateWindow: 20 },
+  },
+};
+
+for (const [title, flood] of Object.entries(floods))
+  t.test(`stale batches: ${title} (B67)`, async (t) => {
+    for (const faultModel of ['byzantine', 'hybrid'] as const)
+      t.strictSame(await findFailures(faultModel, flood), [], faultModel);
+  });
+
+t.test(
+  'stale batches: an orderer keeps the blocks in which it must search for its envelopes (B67)',
+  async (t) => {
+    const settings = { ...pruned, window: 8, checkpointInterval: 4, blockEnvelopesMax: 10 };
+    const scenario = await Scenario.start({ profile: { settings, retentionBytes: [0, 0, 0, 0] } });
+    const { cluster } = scenario;
+    const oldestBlocks = () => scenario.orderers.map(({ servedStore }) => servedStore!.oldest);
+    for (const peer of [0, 2, 3]) cluster.stallLink(1, peer, 1200);
+    scenario.submit(1);
+    for (let block = 0; block < 60; block++) {
+      void scenario.clients.submitNew(scenario.orderers[0]!, 10);
+      await scenario.advance(20);
+    }
+    t.ok(oldestBlocks()[0]! > 1, 'the others have pruned');
+    await scenario.waitUntilCertified();
+    t.equal(cluster.checker.envelopes, 601);
+    await scenario.waitUntil('it prunes, too', () => oldestBlocks()[1]! > 1);
+  },
+);
