@@ -33,6 +33,8 @@ type SourceQueue = {
 
 type PendingRequest = {
   readonly request: SignatureRequest;
+  /** That at the time of the request. By the next config's rule, a valid batch would prove its origin faulty. */
+  readonly setup: VerifierSetup;
   readonly queue: SourceQueue;
   readonly bytes: number;
   readonly resolve: (validity: Uint8Array) => void;
@@ -148,9 +150,9 @@ export class SignatureVerifierPool {
     if (queue.bytes === 0) queue.servedBytes = Math.max(queue.servedBytes, this.#virtualTime);
     queue.bytes += bytes.length;
     const request = { bytes: Uint8Array.from(bytes), lengths: lengths && Uint8Array.from(lengths) };
-    const byteCount = bytes.length;
+    const pending = { request, setup: this.#setup, queue, bytes: bytes.length };
     return new Promise((resolve) => {
-      queue.waiting.push({ request, queue, bytes: byteCount, resolve, validity: undefined });
+      queue.waiting.push({ ...pending, resolve, validity: undefined });
       this.#dispatch();
     });
   }
@@ -167,12 +169,12 @@ export class SignatureVerifierPool {
       queue.servedBytes += pending.bytes;
       this.#dispatchedBytes += pending.bytes;
       this.#dispatched.push(pending);
-      this.#send(pending, this.#setup, 1);
+      this.#send(pending, 1);
     }
   }
 
-  #send(pending: PendingRequest, setup: VerifierSetup, attempt: number): void {
-    const slot = this.#slot;
+  #send(pending: PendingRequest, attempt: number): void {
+    const [slot, { setup }] = [this.#slot, pending];
     // A copy is moved to the thread, because another attempt needs the bytes again.
     const request = { ...pending.request, bytes: new Uint8Array(pending.request.bytes) };
     const verifier = verifiers.select(this.#threadsMax);
@@ -187,7 +189,7 @@ export class SignatureVerifierPool {
       reject: (error) => {
         // After `close` no result is awaited.
         if (!this.#dispatched.includes(pending)) return;
-        if (attempt < attemptsMax) this.#send(pending, setup, attempt + 1);
+        if (attempt < attemptsMax) this.#send(pending, attempt + 1);
         else this.#onFatal(error);
       },
     });

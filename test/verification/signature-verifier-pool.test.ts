@@ -95,6 +95,15 @@ t.test('signature check: a long list takes many steps, with the same verdicts', 
   t.strictSame(steps.next(), { done: true, value: expected });
 });
 
+t.test('signature verifiers: a request that waits keeps the rule of its epoch', async (t) => {
+  const verifiers = createVerifiers(t, 2 ** 24);
+  const large = encodeList([writeEnvelope(), new Uint8Array(300_000)]);
+  const earlier = [verifiers.verify(1, large), verifiers.verify(1, large)];
+  verifiers.setRule({ ...rule, writers: [serializedIdentity('OtherMSP', signer.publicKeyPem)] });
+  const results = await Promise.all([...earlier, verifiers.verify(1, large)]);
+  t.strictSame(results.map(String), ['1,0', '1,0', '0,0']);
+});
+
 const list = (bytes: number): Uint8Array => encodeList([new Uint8Array(bytes)]);
 
 t.test('signature verifiers: a source with many requests does not delay the others', async (t) => {
