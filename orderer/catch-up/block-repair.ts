@@ -14,7 +14,11 @@ import { ByteWriter } from '../encoding/bytes.ts';
 import { frameKinds } from '../encoding/frame-kinds.ts';
 import type { Services } from '../services/services.ts';
 import type { Transport } from '../transport/transport.ts';
-import { type VerificationContext, verifyCopy } from '../verification/received-blocks.ts';
+import {
+  mayHaveRaftBlocks,
+  type VerificationContext,
+  verifyCopy,
+} from '../verification/received-blocks.ts';
 import {
   type BlockRange,
   blocksPerResponseMax,
@@ -158,25 +162,22 @@ export class BlockRepair {
     [source.requested, source.waitTicks] = [range.from, source.timeoutTicks];
   }
 
-  /** Frame `blocksResponse`. False if a block is invalid; undefined if these were not requested. */
+  /** Frame `blocksResponse`. False if no correct peer sends it; undefined if these were not requested. */
   onBlocksResponse(peer: ReplicaId, bytes: Uint8Array): boolean | undefined {
     const source = this.#sources.get(peer);
     if (source?.requested === undefined) return undefined;
     const response = decodeBlocksResponse(bytes);
     if (response?.from !== source.requested) return undefined;
-    const { log, onFatal } = this.#dependencies;
+    const { configs, log, onFatal } = this.#dependencies;
     // A refusal counts for one block. The peer may have pruned it, and have the next one.
     if (source.next === response.from) source.next += 1;
     [source.requested, source.waitTicks] = [undefined, 0];
     const copies = verifyCopies(this.#dependencies, response.from, response.blocks, this.#writing);
     if (typeof copies === 'string') {
-      log({
-        level: 'warn',
-        message: 'block repair: a peer returned an invalid block',
-        why: copies,
-      });
+      const message = 'block repair: a peer returned an invalid block';
+      log({ level: 'warn', message, why: copies });
       source.waitTicks = retryTicks;
-      return false;
+      return mayHaveRaftBlocks(configs.at(response.from));
     }
     for (const copy of copies) this.#write(source, copy).catch(onFatal);
     return true;

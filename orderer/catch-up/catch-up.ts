@@ -13,6 +13,7 @@ import { frameKinds } from '../encoding/frame-kinds.ts';
 import type { BufferPool } from '../runtime/buffer-pool.ts';
 import type { Services } from '../services/services.ts';
 import type { PeerId } from '../transport/transport.ts';
+import { mayHaveRaftBlocks } from '../verification/received-blocks.ts';
 import { BlockRepair, type BlockRepairDependencies } from './block-repair.ts';
 import { type BlockTarget, type FetchListener, ledgerPort } from './ledger-port.ts';
 import {
@@ -48,14 +49,14 @@ export class CatchUp {
   readonly #stateRequests: RequestThrottle;
 
   constructor(dependencies: CatchUpDependencies) {
-    const { crypto, transport, log, trace, port } = dependencies;
+    const { crypto, configs, store, transport, log, trace, port } = dependencies;
     this.#dependencies = dependencies;
     this.#transfer = new StateTransfer({
       ...ledgerPort(dependencies, port),
       send: (to, kind, bytes) => transport.send(to, kind, bytes),
       onInvalidBlocks: ({ peer }, why) => {
         log({ level: 'warn', message: 'catch-up: a peer returned invalid blocks', why });
-        port.onInvalidBlocks(peer);
+        if (!mayHaveRaftBlocks(configs.at(store.height))) port.onInvalidBlocks(peer);
       },
       trace,
       onUnusedResponse: ({ peer: replica }, reason, block) =>

@@ -32,8 +32,8 @@ export interface DownloadPort<S extends BlockSource> {
    */
   verify(from: number, blocks: readonly Uint8Array[]): Promise<VerifiedBlocks>;
   /**
-   * The block of the config under which `verify` checks this number now; undefined while the ledger has
-   * a config that is not in force yet. Required if other components append to the ledger, too.
+   * The block of the config under which `verify` checks this number now; undefined while the ledger may have
+   * a config that is not known yet. Required if other components append to the ledger, too.
    */
   configBlockAt?(from: number): number | undefined;
   /** How many of these valid blocks may be appended. By default, all. */

@@ -28,7 +28,11 @@ export function ledgerPort(
     store,
     blockBytesMax: () => configs.at(store.height).settings.blockBytesMax,
     verify: (from, blocks) => blockVerifier.verify(configs.at(from), from, blocks),
-    configBlockAt: (from) => (mustWait?.() ? undefined : configs.at(from).block),
+    // A damaged block may hide the config in force. Under an earlier one, a true block would seem forged.
+    configBlockAt: (from) =>
+      mustWait?.() || configs.unreadableBlocksFor(from).length > 0
+        ? undefined
+        : configs.at(from).block,
     append(run) {
       const from = store.height;
       const why = appendRun(run, services, store, append, onConflict);

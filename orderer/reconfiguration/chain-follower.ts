@@ -68,8 +68,7 @@ export class ChainFollower {
   constructor(dependencies: ChainFollowerDependencies) {
     this.#dependencies = dependencies;
     const { port, log, crypto, confirm } = dependencies;
-    const mustWait = () => this.#prunedGap.isSkipping || port.mustWait?.() === true;
-    const ledger = ledgerPort(dependencies, { ...port, mustWait });
+    const ledger = ledgerPort(dependencies, port);
     this.#download = new Download<RemoteChain>({
       ...ledger,
       confirm:

@@ -101,10 +101,7 @@ export class PrunedGap {
     return this.isSkipping || this.#isConfirmed;
   }
 
-  /**
-   * True while a skip is being written. No block may be appended then, because the ledger gets its new height before
-   * the skipped configs are in force.
-   */
+  /** True while a skip is being written. */
   get isSkipping(): boolean {
     return this.#writing !== undefined;
   }
@@ -234,8 +231,9 @@ export class PrunedGap {
     if (this.#isClosed || store.height >= oldest) return undefined;
     const write = async (): Promise<void> => {
       if (hasSummary) await summaries.keep(summary);
-      await store.prune({ ...start, kept: [...own, ...start.kept] });
+      // The ledger has its new height before `prune` resolves, and any download may then verify the next block.
       for (const config of start.configs) configs.add(config);
+      await store.prune({ ...start, kept: [...own, ...start.kept] });
     };
     this.#writing = write().finally(() => {
       this.#writing = undefined;

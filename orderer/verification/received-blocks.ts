@@ -9,7 +9,7 @@
 
 import { parseBlockHeader, parseRawDataBlock } from '../../ledger/block.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
-import { channelConfig } from '../../ledger/config/config.ts';
+import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { concat, equalBytes } from '../../ledger/protobuf.ts';
 import type { NewBlock, Store } from '../../ledger/store/store.ts';
@@ -26,6 +26,10 @@ export type VerificationContext = {
   /** Header hash of block 0. */
   readonly genesis: Uint8Array;
 };
+
+/** A block of Fabric's Raft orderers has no quorum, so it fails here. Under such a config, a correct peer may send one. */
+export const mayHaveRaftBlocks = ({ kind, block, isOrderedByFabric }: ChannelConfig): boolean =>
+  kind === 'fabric' && (block === 0 || isOrderedByFabric);
 
 /**
  * Appends the new blocks of a verified run and puts the configs among them in force. Returns why the

@@ -1,15 +1,21 @@
 /** Blocks are fetched while the config in force at their numbers is not known. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import t from 'tap';
+import { channelConfig } from '../../ledger/config/config.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { BlockRepair, repairFrom } from '../../orderer/catch-up/block-repair.ts';
+import { CatchUp, type CatchUpDependencies } from '../../orderer/catch-up/catch-up.ts';
 import { Download } from '../../orderer/catch-up/download.ts';
 import { ledgerPort } from '../../orderer/catch-up/ledger-port.ts';
 import { decodeBlocksRequest, encodeBlocksResponse } from '../../orderer/catch-up/peer-source.ts';
+import type { CheckpointCertificate } from '../../orderer/consensus/types.ts';
+import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import { ConfigHistory, keptBlocks } from '../../orderer/epoch/config-history.ts';
+import type { LogEntry } from '../../orderer/observability/log.ts';
 import { inlineBlockVerifier } from '../support/inline-block-verifier.ts';
 import { memoryStore } from '../support/memory-store.ts';
+import { raftChain } from '../support/raft-chain.ts';
 import { SignedChain } from '../support/signed-chain.ts';
 import { toNewBlock } from '../support/unsigned-chain.ts';
 
@@ -45,6 +51,56 @@ t.test(
     }
   },
 );
+
+t.test('download: no block is judged while a damaged one may hide its config', async (t) => {
+  const chain = new SignedChain(4);
+  chain.reconfigure(4);
+  for (let i = 0; i < 2; i++) chain.extend('data');
+  const ledger = { ...createLedger(chain.blocks.slice(0, 3)), log() {} };
+  const { store, configs } = ledger;
+  store.damage(1);
+  await configs.load(crypto, store);
+  const port = ledgerPort(ledger, { append: (block) => store.append(block), onConflict() {} });
+  const download = new Download({ ...port, onInvalidBlocks: (_, why) => t.fail(why) });
+  const source = { blocks: async (from: number) => chain.blocks.slice(from) };
+  download.updateHeight(source, 4);
+  await nextTurn();
+  t.equal(store.height, 3);
+  await repairFrom(ledger, source);
+  download.tick();
+  await nextTurn();
+  t.equal(store.height, 4);
+});
+
+t.test("catch-up: no peer is banned for the blocks of Fabric's Raft orderers", async (t) => {
+  // As in a running channel, and unlike in an offline audit, this config accepts no block of Raft.
+  const configs = new ConfigHistory(channelConfig(crypto, raftChain[0]!));
+  const ledger = { ...createLedger(raftChain.slice(0, 2)), configs };
+  const { store } = ledger;
+  await configs.load(crypto, store);
+  const requests: Uint8Array[] = [];
+  const messages: string[] = [];
+  const send = (_peer: number, kind: number, bytes: Uint8Array): boolean =>
+    kind === frameKinds.blocksRequest && requests.push(bytes) > 0;
+  const catchUp = new CatchUp({
+    ...ledger,
+    peers: [1],
+    transport: { send },
+    log: ({ message }: LogEntry) => messages.push(message),
+    port: { onInvalidBlocks: () => t.fail('the peer is banned') },
+  } as unknown as CatchUpDependencies);
+  catchUp.start({ height: 4 } as CheckpointCertificate, [1]);
+  store.damage(1);
+  await store.block(1);
+  catchUp.tick();
+  for (const request of requests) {
+    const { from, to } = decodeBlocksRequest(request)!;
+    const response = encodeBlocksResponse(from, raftChain.slice(from, to));
+    t.ok(catchUp.onFrame(1, frameKinds.blocksResponse, response));
+    await nextTurn();
+  }
+  t.equal(messages.filter((message) => /invalid/.test(message)).length, 2, 'none is taken');
+});
 
 t.test('block repair: a damaged config comes first, and no correct peer is blamed', async (t) => {
   const chain = new SignedChain(4);

@@ -261,9 +261,10 @@ export const pruningBugs: readonly Mutant[] = [
   {
     id: 'M724',
     bug: 'accuses correct sources while it skips a config',
-    file: 'orderer/reconfiguration/chain-follower',
-    was: 'this.#prunedGap.isSkipping',
-    becomes: 'false',
+    file: 'orderer/reconfiguration/pruned-gap',
+    was: 'for (const config of start.configs)',
+    becomes:
+      'await store.prune({ ...start, kept: [...own, ...start.kept] }); for (const config of start.configs)',
     tests: ['reconfiguration/chain-follower'],
   },
   {
