@@ -2,6 +2,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import t from 'tap';
 import { sources } from '../support/sources.ts';
+import { accusingMessages } from './accusations.ts';
 import { checkHistory } from './checker.ts';
 import { type Envelope, makeBlock, signEnvelope } from './formats.ts';
 import type { Block, Call, History, Operation, Request, Violation } from './history.ts';
@@ -62,10 +63,16 @@ type Doctoring = {
   readonly operations?: readonly Operation[];
   readonly blocks?: readonly Block[];
   readonly keptTransactions?: number;
+  readonly warnings?: History['warnings'];
 };
 
 /** `a` is certified at time 11. All blocks are read at time 50, and the faults are over at time 90. */
-function kindsOf({ operations = [], blocks = [], keptTransactions }: Doctoring): string[] {
+function kindsOf({
+  operations = [],
+  blocks = [],
+  keptTransactions,
+  warnings = [],
+}: Doctoring): string[] {
   const served = [genesis, first, second, ...blocks].map((block) => ({ ...block, seenAt: 50 }));
   const history: History = {
     channels: [
@@ -78,6 +85,7 @@ function kindsOf({ operations = [], blocks = [], keptTransactions }: Doctoring):
       ...operations,
     ],
     healings: [{ at: 90, processes: ['p1'] }],
+    warnings,
   };
   return checkHistory(history).map(({ kind }) => kind);
 }
@@ -232,3 +240,26 @@ t.test(
     t.strictSame([admittedAt(30), admittedAt(45)], [[], ['admitted and lost']]);
   },
 );
+
+t.test('history checker: an orderer may accuse only itself', async (t) => {
+  const kindsFor = (entry: object) =>
+    kindsOf({ warnings: [{ author: 1, channel: 'main', ...entry }] });
+  for (const entry of [
+    { message: 'suspicion', what: 'wrong-blocks', orderer: 2 },
+    { message: 'suspicion', what: 'diverged' },
+    { message: 'disconnected', orderer: 2, offence: true },
+    { message: 'chain follower: invalid blocks', from: 'http://127.0.0.1:8002' },
+  ])
+    t.strictSame(kindsFor(entry), ['accusation'], entry.message);
+  t.strictSame(kindsFor({ message: 'disconnected', orderer: 2, offence: false }), []);
+  t.strictSame(kindsFor({ message: 'suspicion', what: 'old-copy', orderer: 1 }), []);
+});
+
+t.test('history checker: the product has each message that counts as an accusation', async (t) => {
+  const product = sources(['orderer', 'proofs']);
+  for (const message of accusingMessages)
+    t.ok(
+      product.some(({ text }) => text.includes(`'${message}'`)),
+      `${message}`,
+    );
+});

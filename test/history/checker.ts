@@ -1,4 +1,5 @@
 /** Finds everything in a history that `docs/api.md` rules out. It believes nothing but hashes and times. */
+import { readAccusation } from './accusations.ts';
 import { addTo, Chain, placeAt, RisingValue } from './chain.ts';
 import {
   type Block,
@@ -17,7 +18,17 @@ type Check = (
 ) => Iterable<Finding>;
 
 export function checkHistory(history: History): Violation[] {
-  const checks = [blocks, transactions, places, denials, reads, rejections, streams, progress];
+  const checks = [
+    blocks,
+    transactions,
+    places,
+    denials,
+    reads,
+    rejections,
+    streams,
+    progress,
+    accusations,
+  ];
   return history.channels.flatMap((channel) => {
     const operations = history.operations.filter((each) => each.channel === channel.name);
     const chain = new Chain(channel, operations);
@@ -207,4 +218,11 @@ function* progress(
     if (isDue && !mayBeInGap && !chain.placesById.has(id))
       yield ['admitted and lost', show(operation)];
   }
+}
+
+/** No orderer lies, so none may ban or accuse another. One reports itself if it has lost its votes or its counter. */
+function* accusations({ channel }: Chain, _: unknown, { warnings }: History): Iterable<Finding> {
+  for (const warning of warnings.filter((each) => each.channel === channel.name))
+    if (readAccusation(warning) !== undefined && warning['orderer'] !== warning.author)
+      yield ['accusation', JSON.stringify(warning)];
 }

@@ -221,6 +221,19 @@ export const faults = {
     damage(stage, id, damages);
   },
 
+  /** A ledger is lost. The others have pruned the blocks around one change of keys, and its journal has the next. */
+  async ledger(stage: Stage) {
+    const { network, workload, note } = stage;
+    const [id, ...others] = shuffled(stage);
+    for (const rekeyed of others.slice(0, 2)) {
+      await workload.outlastWindow(id);
+      note('change of a key', [rekeyed]);
+      await network.command(`network rekey ${rekeyed}`);
+    }
+    await kill(stage, [id]);
+    damage(stage, id, planLosses(stage, id, 'ledger'));
+  },
+
   /** `scrub` repairs the files of a running orderer, and the next start must find them intact. */
   async scrub(stage: Stage) {
     const { network, note } = stage;

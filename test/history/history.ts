@@ -92,11 +92,17 @@ export const mayBeDropped = (
   { process = '', start }: Call,
 ): boolean => keptTransactions !== undefined && start < (unsearchableAt[process] ?? 0);
 
+/** An entry in the log of an orderer that has the level `warn`, or reports a disconnection. */
+export type Warning = { readonly author: number; readonly channel: string } & Readonly<
+  Record<string, unknown>
+>;
+
 export type History = {
   readonly channels: readonly ChannelHistory[];
   readonly operations: Operation[];
   /** At each of these times all faults had ended, and these processes went on running. */
   readonly healings: { readonly at: number; readonly processes: readonly string[] }[];
+  readonly warnings: Warning[];
 };
 
 export type Violation = {
@@ -114,7 +120,8 @@ export type Violation = {
     | 'false rejection'
     | 'broken stream'
     | 'admitted and lost'
-    | 'internal error';
+    | 'internal error'
+    | 'accusation';
   readonly channel: string;
   readonly detail: string;
 };

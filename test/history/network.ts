@@ -6,6 +6,7 @@ import { closeSync, existsSync, openSync, readFileSync, rmSync, writeFileSync } 
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Warning } from './history.ts';
 import { Links, type Target } from './links.ts';
 
 export type FaultModel = 'byzantine' | 'hybrid' | 'crash';
@@ -72,6 +73,8 @@ export class Network {
   clientKey!: KeyObject;
   /** By orderer: see `Call.disk`. */
   readonly disks = new Map<number, number>();
+  /** By line. They are read whenever an orderer ends, because its folder may be deleted afterwards. */
+  readonly #warnings = new Map<string, Warning>();
   #basePort = 0;
   readonly #closing = new AbortController();
 
@@ -214,6 +217,18 @@ export class Network {
       await sleep(10);
     }
     for (const id of targets) rmSync(join(this.folderOf(id, program), 'pid'), { force: true });
+    for (const id of targets) this.#readWarnings(id);
+  }
+
+  get warnings(): Warning[] {
+    return [...this.#warnings.values()];
+  }
+
+  #readWarnings(author: number): void {
+    const file = join(this.folderOf(author), 'log');
+    const log = existsSync(file) ? readFileSync(file, 'utf8') : '';
+    for (const line of log.match(/^\{.*("level":"warn"|"message":"disconnected").*\}$/gm) ?? [])
+      this.#warnings.set(line, { channel: channels[0], ...JSON.parse(line), author });
   }
 
   describeExit(id: number): Error {

@@ -35,6 +35,7 @@ export async function run(options: RunOptions): Promise<RunResult> {
     })),
     operations: [],
     healings: [],
+    warnings: [],
   };
   const steps = new Map<string, number>();
   const network = new Network(options);
@@ -61,6 +62,7 @@ export async function run(options: RunOptions): Promise<RunResult> {
   await workload?.stop();
   await network.close();
   process.off('exit', kill);
+  history.warnings.push(...network.warnings);
   return { history, steps, failure: (failure ?? workload?.failure) as Error | undefined };
 }
 
