@@ -24,6 +24,15 @@ const stateTransferEvents = ['state transfer', 'blocks fetched'];
 const fastEvent = 'orderer decided fast';
 const noAttacks = new Map();
 const fastPathAttacks = ['B1', 'B45', 'B46', 'B47', 'B47'];
+const smallWindows = {
+  window: 8,
+  checkpointInterval: 4,
+  depth: 4,
+  blockEnvelopesMax: 10,
+  batchEnvelopesMax: 10,
+  duplicateWindow: 10,
+} as const;
+const prunedSettings = { ...smallWindows, pruning: 'allowed' } as const;
 
 /** Draws a number of orderers from the first list for PBFT, and from the second for two phases. */
 function drawSize(
@@ -256,13 +265,6 @@ export const faultProfiles = {
     description: 'the transparency log with liars, damaged trees, changes of members, and pruning',
     drawOverrides(random, faultModel) {
       const isPruned = random.chance(0.5);
-      const sizes = { window: 8, checkpointInterval: 4, depth: 4, blockEnvelopesMax: 10 };
-      const pruned = {
-        ...sizes,
-        batchEnvelopesMax: 10,
-        duplicateWindow: 10,
-        pruning: 'allowed',
-      } as const;
       const n = drawSize(random, faultModel, [4, 4, 4, 7], [3, 3, 5]);
       const retentions = Array.from({ length: n + 1 }, () => random.pick([0, 30_000, 2 ** 40]));
       return {
@@ -271,7 +273,7 @@ export const faultProfiles = {
         settings: {
           proofs: true,
           strictBlocks: true,
-          ...(isPruned && pruned),
+          ...(isPruned && prunedSettings),
           // Without it, a liar can withhold the start of a pruned tree (docs/security.md).
           ...(isPruned && faultModel === 'hybrid' && { hardened: true }),
         },
@@ -292,6 +294,41 @@ export const faultProfiles = {
       };
     },
     expectedEvents: ['proof verified', 'checkpoint verified'],
+  },
+  'lost-ledgers': {
+    description: 'ledgers are lost or damaged, while keys change and most orderers prune',
+    drawOverrides(random, faultModel) {
+      const n = drawSize(random, faultModel, [4, 4, 4, 7], [3, 3, 5]);
+      const isPruned = random.chance(0.8);
+      const retentions = Array.from({ length: n + 1 }, () => random.pick([0, 0, 30_000]));
+      return {
+        n,
+        ...(random.chance(0.7) && { byzantine: noAttacks }),
+        ...(isPruned && { retentionBytes: retentions }),
+        settings: {
+          ...(isPruned ? prunedSettings : smallWindows),
+          strictBlocks: true,
+          proofs: random.chance(0.3),
+          ...(faultModel === 'hybrid' && { hardened: true }),
+        },
+        mode: 'sync',
+        travelMs: random.pick([0.1, 1, 10]),
+        syncMs: random.pick([0.3, 3]),
+        rate: 50,
+        safetyMs: 6000,
+        faultRates: {
+          changeKey: random.pick([0.03, 0.1]),
+          emptyLedger: random.pick([0.03, 0.1]),
+          reconfigure: random.pick([0, 0.05]),
+          lostLedger: random.pick([0, 0.05]),
+          corruptBlock: random.pick([0, 0.1]),
+          amnesia: random.pick([0, 0, 0.02]),
+          crash: random.pick([0, 0.03]),
+          cut: random.pick([0, 0.1]),
+        },
+      };
+    },
+    expectedEvents: [...stateTransferEvents, 'config: key', 'pruned blocks skipped'],
   },
   large: {
     description: '10 to 16 orderers, with Byzantine ones and all faults',

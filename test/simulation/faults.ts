@@ -5,6 +5,7 @@
 import { faultModelOf } from '../../ledger/fault-model.ts';
 import { dayMs } from './epoch-checker.ts';
 import {
+  changeKey,
   forgeConfig,
   reconfigure,
   switchFastPath,
@@ -86,6 +87,21 @@ const faultInjectors = {
     )
       return false;
     blockTable.truncate(fromNumber);
+    return true;
+  },
+  /** A killed process finds no ledger. Its journal may be many configs ahead of block 0. */
+  emptyLedger(cluster, victim, incident) {
+    const { storage } = victim;
+    const oldest = Math.max(
+      1,
+      ...cluster.orderers.map((each) => each.storage.blockTable.range.oldest),
+    );
+    if (
+      !canLoseBlocks(cluster, victim, oldest, storage.blockTable.height) ||
+      !crashOrderer(cluster, victim, incident)
+    )
+      return false;
+    storage.wipe('ledger/');
     return true;
   },
   /** A killed process finds a corrupt block in its ledger. */
@@ -180,6 +196,8 @@ const faultInjectors = {
   forgedConfig: (cluster, victim) => forgeConfig(cluster, victim),
   /** An administrator changes the channel config. */
   reconfigure: (cluster, _victim, { dice }) => reconfigure(cluster, dice),
+  /** An administrator gives a consenter a new key. */
+  changeKey: (cluster, _victim, { dice }) => changeKey(cluster, dice),
   /** An administrator switches the fast path on or off. */
   switchFastPath,
   /** An administrator switches the setting `hardened` on or off. */

@@ -110,7 +110,7 @@ async function run(options: CliOptions): Promise<boolean> {
 }
 
 const profileLines = Object.entries(faultProfiles).map(
-  ([name, { description }]) => `  ${name.padEnd(12)}${description}`,
+  ([name, { description }]) => `  ${name.padEnd(14)}${description}`,
 );
 const command = new Command('npm run sim --')
   .description(

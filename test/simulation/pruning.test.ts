@@ -3,7 +3,7 @@ import t from 'tap';
 import { decodeBlocksResponse, encodeBlocksResponse } from '../../orderer/catch-up/peer-source.ts';
 import type { WireMessage } from './byzantine/interceptor.ts';
 import { type AttackSetup, isFrame } from './byzantine/messages.ts';
-import { reconfigure } from './reconfigure.ts';
+import { changeKey, reconfigure } from './reconfigure.ts';
 import { quietProfile } from './run-profile.ts';
 import { Scenario } from './scenario.ts';
 import { simulate } from './simulate.ts';
@@ -53,6 +53,27 @@ for (const [faultModel, n] of [
     );
   }
 }
+
+t.test('pruning: an orderer that has lost its ledger accuses no peer of a new key', async (t) => {
+  // Slow writes keep the skip open while the state transfer fetches the blocks after it.
+  const scenario = await Scenario.start({
+    profile: { settings, retentionBytes: [0, 0, 0, 0], ledgerMs: 100 },
+  });
+  const { cluster, orderers } = scenario;
+  for (const victim of orderers) {
+    await order(scenario, 40);
+    // The journal has this config, and only the skip brings the one before it.
+    changeKey(cluster, victim.id / 4);
+    await scenario.advance(1000);
+    victim.kill();
+    victim.storage.wipe('ledger/');
+    await scenario.startAndWait(victim.id);
+    await scenario.waitUntil('it has caught up', () => !scenario.channelOf(victim.id).isCatchingUp);
+  }
+  await scenario.recover();
+  t.equal(scenario.channelOf(0).config.sequence, 4);
+  t.ok(cluster.eventCounts.get('pruned blocks skipped'));
+});
 
 t.test(
   'pruning: an origin that was cut off does not repeat what the others have pruned',

@@ -16,6 +16,15 @@ type ConfigChanger = (
   dice: number,
 ) => ConfigChange | undefined;
 
+const key: ConfigChanger = ({ orderers, keys }, { consenters, sequence }, dice) => {
+  const index = Math.floor(dice * consenters.length);
+  const id = (consenters[index] as ConsenterEntry).id - 1;
+  const signer = keys.signer(`orderer ${id}, key ${sequence}`);
+  return orderers[id]?.isCorrect
+    ? withConsenterAt(consenters, index, consenterOf(signer, id))
+    : undefined;
+};
+
 const configChangers: readonly ConfigChanger[] = [
   function numbers(_cluster, _config, dice) {
     const checkpointInterval = 4 * 2 ** Math.floor(3 * dice);
@@ -23,14 +32,7 @@ const configChangers: readonly ConfigChanger[] = [
     const depth = 1 + Math.floor(4 * dice);
     return { settings: { checkpointInterval, window: 2 * checkpointInterval, verify, depth } };
   },
-  function key({ orderers, keys }, { consenters, sequence }, dice) {
-    const index = Math.floor(dice * consenters.length);
-    const id = (consenters[index] as ConsenterEntry).id - 1;
-    const signer = keys.signer(`orderer ${id}, key ${sequence}`);
-    return orderers[id]?.isCorrect
-      ? withConsenterAt(consenters, index, consenterOf(signer, id))
-      : undefined;
-  },
+  key,
   function replace(cluster, { consenters }, dice) {
     return withConsenterAt(
       consenters,
@@ -78,6 +80,9 @@ export function reconfigure(cluster: SimulatedCluster, dice: number): boolean {
   const changer = configChangers[diceValue % configChangers.length] as ConfigChanger;
   return submitChange(cluster, changer, (diceValue % 97) / 97);
 }
+
+export const changeKey = (cluster: SimulatedCluster, dice: number): boolean =>
+  submitChange(cluster, key, dice);
 
 /** Switches the fast path on if it is off, and off if it is on. */
 export function switchFastPath(cluster: SimulatedCluster): boolean {

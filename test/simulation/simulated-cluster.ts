@@ -21,6 +21,7 @@ import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import { type Epoch, epochFromBlock } from '../../orderer/epoch/epoch.ts';
+import { readAccusation } from '../history/accusations.ts';
 import { MessageMemory } from './adversary/message-memory.ts';
 import { type Attack, Coalition } from './byzantine/interceptor.ts';
 import { SimulatedConsortium } from './consortium/simulated-consortium.ts';
@@ -448,15 +449,19 @@ export class SimulatedCluster {
     this.trace(ordererId, JSON.stringify(entry));
     const event = logEvents.get(entry['message']);
     if (event !== undefined) this.countEvent(event);
-    if (entry['message'] !== 'suspicion') return;
-    const { what, orderer } = entry;
-    this.countEvent(String(what));
+    const accusation = readAccusation(entry);
+    if (accusation === undefined) return;
+    const { what, orderer, from } = entry;
+    if (what !== undefined) this.countEvent(String(what));
+    // The address of a simulated orderer is its number.
+    const accused = typeof orderer === 'number' ? orderer - 1 : Number(from);
     // An orderer reports itself when it finds that it has lost its votes or its counter.
-    if (orderer === ordererId + 1 && this.orderers[ordererId]?.mayHaveAmnesia) return;
-    if (typeof orderer === 'number')
-      this.checker.onAccusation(ordererId, orderer - 1, String(what));
+    if (accused === ordererId && this.orderers[ordererId]?.mayHaveAmnesia) return;
+    if (!Number.isNaN(accused)) this.checker.onAccusation(ordererId, accused, accusation);
     else if (what === 'diverged' && !this.coalition.members.has(ordererId))
       this.addFailure(`orderer ${ordererId} diverged`);
+    else if (this.faultyIds.size === 0)
+      this.addFailure(`orderer ${ordererId} reported a fault, and none is faulty: ${accusation}`);
   }
 }
 

@@ -321,10 +321,7 @@ export class SimulatedOrderer {
       },
       onTurnEnd: () => cluster.work.turns++,
       onFatal,
-      onEquivocation: ({ orderer, kind }) => {
-        cluster.countEvent('evidence');
-        cluster.checker.onAccusation(this.id, orderer, kind);
-      },
+      onEquivocation: () => cluster.countEvent('evidence'),
       log: (entry) => cluster.onLogEntry(this.id, entry),
     };
     const epochs = new EpochManager(

@@ -240,8 +240,9 @@ export class SimulatedStorage {
     );
   }
 
-  wipe(): void {
-    this.disk.wipe();
+  /** Removes all files, or only the folder of the ledger. */
+  wipe(folder?: 'ledger/'): void {
+    this.disk.wipe(folder);
     this.blockTable.truncate(0);
     this.#repairedBlocks.truncate(0);
   }

@@ -125,10 +125,11 @@ export class VirtualDisk {
     return flips.length > 0;
   }
 
-  /** Removes everything. */
-  wipe(): void {
+  /** Removes the files whose path starts with `prefix`. */
+  wipe(prefix = ''): void {
     this.detach();
-    this.#files.clear();
+    for (const path of this.#files.keys())
+      if (path.startsWith(`/${prefix}`)) this.#files.delete(path);
     this.#renameUndos = [];
   }
 
