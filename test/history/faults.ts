@@ -227,6 +227,8 @@ export const faults = {
     const [id, ...others] = shuffled(stage);
     for (const rekeyed of others.slice(0, 2)) {
       await workload.outlastWindow(id);
+      // The new config forbids data that the old key has signed, even if it was admitted.
+      await workload.useOrderers(network.members.filter((each) => each !== rekeyed));
       note('change of a key', [rekeyed]);
       await network.command(`network rekey ${rekeyed}`);
     }
