@@ -15,11 +15,10 @@
 import type { EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 import { unknownIndex } from '../../ledger/types.ts';
-import type { Decision, Digest, ReplicaId } from '../consensus/types.ts';
+import type { Digest, Reference, ReplicaId, Sequence } from '../consensus/types.ts';
 import type { Epoch } from '../epoch/epoch.ts';
-import type { Batch } from '../payload/batch.ts';
+import type { Batch as WholeBatch } from '../payload/batch.ts';
 import type { RememberedIds, Services } from '../services/services.ts';
-import type { ChainTip } from './channel-state.ts';
 import { type DuplicateWindow, indexSummary } from './duplicate-window.ts';
 import { horizonOf } from './horizon.ts';
 
@@ -48,6 +47,13 @@ type BlockRange = {
   readonly storedFrom: number;
   readonly summarized: EnvelopeIdTable | undefined;
 };
+
+/** What the search reads of a batch, of its decision and of the chain before it. */
+type Batch = Pick<WholeBatch, 'envelopeIds' | 'searchedHeight'> & {
+  readonly reference: Pick<Reference, 'origin' | 'digest' | 'count'>;
+};
+type Decision = { readonly sequence: Sequence };
+export type SearchedTip = { readonly height: number; readonly lastConfigBlock: number };
 
 /** A batch, and those of its envelope IDs that the filters of the ledger do not rule out. */
 type Suspect = { readonly batch: Batch; readonly envelopeIds: readonly Uint8Array[] };
@@ -81,12 +87,12 @@ export class StaleBatches {
   }
 
   /** True if blocks have left the duplicate window that are not certified yet, so that no search can begin. */
-  awaitsCertificates({ height }: ChainTip): boolean {
+  awaitsCertificates({ height }: SearchedTip): boolean {
     return this.#dependencies.store.height < height - this.#duplicates.blockCount;
   }
 
   /** Why no search can begin for the next decision now, if that is so. */
-  obstacleAt(chain: ChainTip): string | undefined {
+  obstacleAt(chain: SearchedTip): string | undefined {
     const range = this.#rangeBelowWindow(chain);
     return typeof range === 'string' ? range : undefined;
   }
@@ -98,7 +104,7 @@ export class StaleBatches {
   find(
     decision: Decision,
     batches: readonly Batch[],
-    chain: ChainTip,
+    chain: SearchedTip,
   ): ReadonlySet<Digest> | undefined {
     if (this.#search?.decision === decision) return this.#search.stale;
     const range = this.#rangeBelowWindow(chain);
@@ -130,7 +136,7 @@ export class StaleBatches {
   }
 
   /** The blocks to search, or why that is not possible now. */
-  #rangeBelowWindow({ height, lastConfigBlock }: ChainTip): BlockRange | string {
+  #rangeBelowWindow({ height, lastConfigBlock }: SearchedTip): BlockRange | string {
     const { epoch, configs, store, bulk, summaries } = this.#dependencies;
     const horizon =
       this.#options.pruning === 'forbidden' ? 1 : horizonOf(height, epoch.config, configs);

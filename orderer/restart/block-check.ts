@@ -4,7 +4,6 @@
  * envelopes are authorised and new. That leaves a liar the choice of their order, which a primary has, too.
  */
 
-import { toHex } from '../../base/text.ts';
 import { type Block, encodeBlock, hashData, headerHash, parseBlock } from '../../ledger/block.ts';
 import { areAllValid } from '../../ledger/bulk/bulk.ts';
 import { certificateMetadata, consenterMetadata, metadataValue } from '../../ledger/certificate.ts';
@@ -12,8 +11,9 @@ import { orderOf } from '../../ledger/config/config.ts';
 import { computeEnvelopeId, encodeList, isConfigEnvelope } from '../../ledger/envelope.ts';
 import { concat, equalBytes } from '../../ledger/protobuf.ts';
 import { checkProposedUpdate } from '../../ledger/updates/proposed-update.ts';
-import { type DuplicateWindow, indexSummary } from '../blocks/duplicate-window.ts';
+import type { BlockEnvelopeIds, DuplicateWindow } from '../blocks/duplicate-window.ts';
 import type { Channel } from '../channel/channel.ts';
+import { createSearch } from './second-assembler.ts';
 import { readDuplicates } from './voted-blocks.ts';
 
 /** As for a proposal. */
@@ -22,15 +22,14 @@ const clockAheadMsMax = 2_000;
 const sequenceStepMax = 2 ** 24;
 /** The queue for signatures is full only while clients are being served. */
 const verification = { attemptsMax: 100, pauseMs: 10 } as const;
-const queueIsFull = 'the queue for signatures stays full';
-const clockIsSlow = 'the clock of this orderer is behind the time of its own ledger';
 
-/** The first `accepted` blocks are valid, and `why` says what is wrong with the next one. `isInvalid`: the fault is in that block, not here. */
-export type Verdict = {
-  readonly accepted: number;
-  readonly why?: string;
-  readonly isInvalid?: boolean;
-};
+/** `isInvalid`: no quorum can have decided the block. Otherwise it may have been answered, and must not be dropped unasked. */
+type Objection = { readonly why: string; readonly isInvalid: boolean };
+const fault = (why: string): Objection => ({ why, isInvalid: true });
+const doubt = (why: string): Objection => ({ why, isInvalid: false });
+
+/** The first `accepted` blocks are valid, and the objection is to the next one. */
+export type Verdict = { readonly accepted: number } & Partial<Objection>;
 
 export async function checkBlocks(
   channel: Channel,
@@ -48,16 +47,14 @@ export async function checkBlocks(
   const findRepeated = createRepetitionCheck(channel, duplicates);
   for (const [accepted, bytes] of blocks.entries()) {
     const block = parseBlock(bytes);
-    if (block === undefined)
-      return { accepted, why: 'it is not canonically encoded', isInvalid: true };
+    if (block === undefined) return { accepted, ...fault('it is not canonically encoded') };
     if (accepted > 0 && isConfigBlock(previous))
-      return { accepted, why: 'it follows a config block', isInvalid: true };
-    const why =
+      return { accepted, ...fault('it follows a config block') };
+    const objection =
       checkPlace(channel, previous, block, bytes) ??
       (await checkContent(channel, block)) ??
       (await findRepeated(block));
-    if (why !== undefined)
-      return { accepted, why, isInvalid: ![queueIsFull, clockIsSlow].includes(why) };
+    if (objection !== undefined) return { accepted, ...objection };
     previous = block;
   }
   return { accepted: blocks.length };
@@ -77,35 +74,40 @@ function checkPlace(channel: Channel, previous: Block, block: Block, bytes: Uint
   const value = metadataValue(lastConfig, consenterMetadata(order));
   const metadata = certificateMetadata(value, [], lastConfig);
   if (!equalBytes(bytes, encodeBlock({ header, data, metadata })))
-    return `it does not follow block ${number - 1}`;
+    return fault(`it does not follow block ${number - 1}`);
   if (order.sequence <= last.sequence || order.sequence > last.sequence + sequenceStepMax)
-    return `its sequence does not follow that of block ${number - 1}`;
-  if (order.timeMs < last.timeMs) return `its time is before that of block ${number - 1}`;
+    return fault(`its sequence does not follow that of block ${number - 1}`);
+  if (order.timeMs < last.timeMs) return fault(`its time is before that of block ${number - 1}`);
   const latestMs = clock() + clockAheadMsMax;
   if (order.timeMs <= Math.max(last.timeMs, latestMs)) return undefined;
-  return last.timeMs > latestMs ? clockIsSlow : 'its time is ahead of the clock';
+  return last.timeMs > latestMs
+    ? doubt('the clock of this orderer is behind the time of its own ledger')
+    : fault('its time is ahead of the clock');
 }
 
-async function checkContent(channel: Channel, block: Block): Promise<string | undefined> {
+async function checkContent(channel: Channel, block: Block): Promise<Objection | undefined> {
   const { crypto, scanner, rows } = channel.services;
   const { blockEnvelopesMax, blockBytesMax, batchEnvelopesMax } = channel.config.settings;
   const { data } = block;
   if (isConfigBlock(block)) {
     const { timeMs } = orderOf(block);
     const rejection = checkProposedUpdate(crypto, channel.epoch.configBlock, data[0]!, timeMs);
-    return rejection && `its config is not valid: ${rejection.why}`;
+    // The assembly accepts a hazard, and orderers of an earlier version may have voted for it.
+    return (
+      rejection && (rejection.isHazard ? doubt : fault)(`its config is not valid: ${rejection.why}`)
+    );
   }
   const bytes = data.reduce((sum, envelope) => sum + envelope.length, 0);
   if (data.length === 0 || data.length > blockEnvelopesMax || bytes > blockBytesMax)
-    return 'it is empty, or larger than a block may be';
+    return fault('it is empty, or larger than a block may be');
   const step = Math.min(batchEnvelopesMax, rows.rowsMax);
   for (let from = 0; from < data.length; from += step) {
     const envelopes = data.slice(from, from + step);
     const list = encodeList(envelopes);
     if (scanner.scanList(list, rows) !== envelopes.length || !areAllValid(rows, envelopes.length))
-      return 'it has an envelope that the channel does not admit';
-    const why = await checkSignatures(channel, list, envelopes.length);
-    if (why !== undefined) return why;
+      return fault('it has an envelope that the channel does not admit');
+    const objection = await checkSignatures(channel, list, envelopes.length);
+    if (objection !== undefined) return objection;
   }
   return undefined;
 }
@@ -116,35 +118,37 @@ async function checkSignatures(channel: Channel, list: Uint8Array, count: number
   for (let attempt = 0; attempt < verification.attemptsMax; attempt++) {
     const validity = await signatureVerifiers.verify('clients', list, undefined);
     if (validity?.length === count && validity.every((isValid) => isValid === 1)) return undefined;
-    if (validity !== undefined) return 'it has an envelope with an invalid signature';
+    if (validity !== undefined) return fault('it has an envelope with an invalid signature');
     await new Promise<void>((resolve) => timers.after(verification.pauseMs, resolve));
   }
-  return queueIsFull;
+  return doubt('the queue for signatures stays full');
 }
 
-/**
- * Returns a function that takes the blocks in their order, and says which repeats a transaction. Only with
- * `strictBlocks` do orderers leave out one that is older than the duplicate window.
- */
+/** Returns a function that takes the blocks in their order, and objects if the assembly would leave an envelope out. */
 function createRepetitionCheck(channel: Channel, duplicates: DuplicateWindow) {
-  const { crypto, store, bulk, summaries } = channel.services;
-  const { strictBlocks, window } = channel.config.settings;
-  const summarized =
-    summaries.current && indexSummary(bulk, summaries.current, store.height - window);
-  const seen = new Set<string>();
-  return async ({ header, data }: Block): Promise<string | undefined> => {
-    if (!strictBlocks) seen.clear();
-    const ids = data.map((envelope) => computeEnvelopeId(crypto.sha256, envelope));
-    for (const id of ids) {
-      const isRepeated =
-        seen.has(toHex(id)) ||
-        duplicates.table.find(id) !== undefined ||
-        (summarized?.find(id)?.high ?? Number.NEGATIVE_INFINITY) >= header.number - window ||
-        (strictBlocks && (await store.transaction(id)) !== undefined);
-      if (isRepeated) return `it repeats transaction ${toHex(id)}`;
-      seen.add(toHex(id));
-    }
-    duplicates.addBlocks([{ number: header.number, envelopeIds: concat(ids) }]);
+  const blocks: BlockEnvelopeIds[] = [];
+  const { staleBatches, complete } = createSearch(channel, { duplicates, blocks });
+  const { sha256 } = channel.services.crypto;
+  return async (block: Block): Promise<Objection | undefined> => {
+    const [{ number }, count] = [block.header, block.data.length];
+    const envelopeIds = concat(block.data.map((envelope) => computeEnvelopeId(sha256, envelope)));
+    // The block stands for one batch, whose origin claims to have searched all earlier blocks.
+    const batch = {
+      reference: { origin: 0, digest: '', count },
+      envelopeIds,
+      searchedHeight: number,
+    };
+    const [decision, tip] = [
+      orderOf(block),
+      { height: number, lastConfigBlock: channel.config.block },
+    ];
+    const stale =
+      staleBatches && (await complete(tip, () => staleBatches.find(decision, [batch], tip)));
+    if (stale !== undefined && 'obstacle' in stale) return doubt(stale.obstacle);
+    if (stale?.size || duplicates.table.add(envelopeIds, 0, count, number, 0) < count)
+      return fault('it repeats a transaction');
+    duplicates.addNewest(envelopeIds);
+    blocks.push({ number, envelopeIds });
     return undefined;
   };
 }

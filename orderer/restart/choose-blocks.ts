@@ -10,7 +10,7 @@
  * and the correct orderer had swapped their roles. Then the operator has to accept the loss.
  */
 import { toHex } from '../../base/text.ts';
-import { type Block, encodeBlock, headerDer, parseBlock } from '../../ledger/block.ts';
+import { type Block, encodeBlock, headerDer, headerHash, parseBlock } from '../../ledger/block.ts';
 import {
   certificateMetadata,
   consenterMetadata,
@@ -18,6 +18,7 @@ import {
   parseCertificate,
 } from '../../ledger/certificate.ts';
 import { type ChannelConfig, orderOf } from '../../ledger/config/config.ts';
+import { portableSha256 } from '../../ledger/portable-hashes.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
 import type { BlockSignature } from '../../ledger/types.ts';
 import { validSignatures } from './certify-blocks.ts';
@@ -56,8 +57,12 @@ export type Report = {
   readonly hasMore: boolean;
 };
 
-/** A quorum would sign the first `signable` blocks. `why`: the reason against the next one. */
-export type CheckedReport = Report & { readonly signable: number; readonly why: string };
+/** A quorum would sign the first `signable` blocks. `why`: the reason against the next one. `proof`: see `prove`. */
+export type CheckedReport = Report & {
+  readonly signable: number;
+  readonly why: string;
+  readonly proof: ReturnType<typeof prove>;
+};
 
 /** One valid block of one report. `isDecided`: b+1 consenters vouch for it, with its time and sequence. */
 type Vote = {
@@ -66,7 +71,7 @@ type Vote = {
   readonly header: string;
   readonly isDecided: boolean;
   /** The highest wins. */
-  weight: number;
+  readonly weight: number;
 };
 
 export function chooseBlocks(
@@ -74,7 +79,7 @@ export function chooseBlocks(
   reports: readonly CheckedReport[],
   accepted: AcceptedLosses,
 ) {
-  const votesOf = new Map(reports.map((report) => [report, weigh(config, report, reports)]));
+  const votesOf = new Map(reports.map((report) => [report, weigh(config, report)]));
   const [kept, losses]: [Block[], Loss[]] = [[], []];
   const end = (hasMore: boolean) => ({ kept: kept.map(encodeBlock), losses, hasMore });
   const lose = ({ id, blocks }: Report, why: string) =>
@@ -115,22 +120,34 @@ export function chooseBlocks(
   }
 }
 
-function weigh(config: ChannelConfig, report: CheckedReport, all: readonly Report[]): Vote[] {
-  const { name, b } = config.faultModel;
-  const votes = report.blocks
-    .slice(0, report.signable)
-    .map(({ bytes, rank, signatures }, index) => {
-      const block = parseBlock(bytes)!;
-      const witnesses = new Set<Loss['id']>(validSignatures(config, block, signatures).keys());
-      for (const { id, blocks } of all)
-        if (blocks[index]?.rank === decidedRank && equalBytes(blocks[index].bytes, bytes))
-          witnesses.add(id);
-      const [header, isDecided] = [toHex(headerDer(block.header)), witnesses.size > b];
-      return { report, block, header, isDecided, weight: name === 'crash' ? rank : 0 };
-    });
-  const provedCount = votes.findLastIndex(({ isDecided }) => isDecided) + 1;
-  for (const vote of votes.slice(0, provedCount)) vote.weight = decidedRank;
-  return votes;
+/**
+ * The first `count` blocks of a report are proved. `areDecided`: b+1 consenters vouch for the block itself.
+ * The blocks need not be valid, so a successor proves only those to which its hashes link it.
+ */
+export function prove(config: ChannelConfig, { blocks }: Report, all: readonly Report[]) {
+  const areDecided: boolean[] = [];
+  let tip: Uint8Array | undefined;
+  for (const [index, { bytes, signatures }] of blocks.entries()) {
+    const block = parseBlock(bytes)!;
+    if (tip !== undefined && !equalBytes(tip, block.header.previousHash)) break;
+    tip = headerHash(portableSha256, block.header);
+    const witnesses = new Set<Loss['id']>(validSignatures(config, block, signatures).keys());
+    for (const { id, blocks } of all)
+      if (blocks[index]?.rank === decidedRank && equalBytes(blocks[index].bytes, bytes))
+        witnesses.add(id);
+    areDecided.push(witnesses.size > config.faultModel.b);
+  }
+  return { count: areDecided.lastIndexOf(true) + 1, areDecided };
+}
+
+function weigh({ faultModel }: ChannelConfig, report: CheckedReport): Vote[] {
+  const { blocks, signable, proof } = report;
+  return blocks.slice(0, signable).map(({ bytes, rank }, index) => {
+    const block = parseBlock(bytes)!;
+    const [header, isDecided] = [toHex(headerDer(block.header)), proof.areDecided[index] === true];
+    const weight = index < proof.count ? decidedRank : faultModel.name === 'crash' ? rank : 0;
+    return { report, block, header, isDecided, weight };
+  });
 }
 
 /**

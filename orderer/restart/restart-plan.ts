@@ -16,7 +16,7 @@ import { parseBlock, parseBlockHeader } from '../../ledger/block.ts';
 import { parseCertificate } from '../../ledger/certificate.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { empty } from '../../ledger/protobuf.ts';
-import { decodeSignatures, validSignatures } from './certify-blocks.ts';
+import { decodeSignatures } from './certify-blocks.ts';
 import {
   type AcceptedLosses,
   type CheckedReport,
@@ -24,6 +24,7 @@ import {
   isLossAccepted,
   type Loss,
   lossOf,
+  prove,
   type Report,
 } from './choose-blocks.ts';
 import { type Answer, reportMax, type Step } from './steps.ts';
@@ -107,7 +108,10 @@ export async function planRestart(
     else reports.push(report);
   }
   const checked: CheckedReport[] = [];
-  for (const report of reports) checked.push(await check(channel, report, invalid));
+  for (const report of reports)
+    checked.push(
+      await check(channel, { ...report, proof: prove(config, report, reports) }, invalid),
+    );
   const choice = chooseBlocks(config, checked, acceptedLosses);
   losses.push(...choice.losses);
   for (const ofOneKind of [claims, invalid]) {
@@ -164,7 +168,7 @@ function readReport(
 /** Finds out how many blocks of the report enough orderers would sign. Moves invalid ones to `claims`. */
 async function check(
   { config, peers, passedOn, laterSigners = 0 }: StoppedChannel,
-  report: Report,
+  report: Omit<CheckedReport, 'signable' | 'why'>,
   claims: Loss[],
 ): Promise<CheckedReport> {
   const { quorum, b } = config.faultModel;
@@ -190,24 +194,13 @@ async function check(
   const tooFew = `a block needs the signatures of ${quorum} consenters, and ${peers.length} are left`;
   const { signable, why } = verdicts.at(-needed) ?? { signable: 0, why: tooFew };
   // One of b+1 orderers is correct, so the blocks from here on were never answered. But its clock may be slow, or a
-  // client's certificate may have expired since, so the signatures of a decision count for more.
+  // client's certificate may have expired since, so a proof counts for more.
   const invalid = verdicts.filter(({ isInvalid }) => isInvalid)[b];
-  if (
-    invalid === undefined ||
-    report.id === undefined ||
-    isSigned(config, report, invalid.signable)
-  )
+  if (invalid === undefined || report.id === undefined || invalid.signable < report.proof.count)
     return { ...report, signable, why };
   claims.push({ ...lossOf(report.id, invalid.why), blocks: blocks.slice(invalid.signable) });
   const valid = report.blocks.slice(0, invalid.signable);
-  return { id: report.id, blocks: valid, hasMore: false, signable, why };
-}
-
-/** True if b+1 consenters have signed this block of the report, which may be malformed or missing. */
-function isSigned(config: ChannelConfig, { blocks }: Report, index: number): boolean {
-  const { bytes = empty, signatures = [] } = blocks[index] ?? {};
-  const signerCount = attempt(() => validSignatures(config, parseBlock(bytes)!, signatures).size);
-  return (signerCount ?? 0) > config.faultModel.b;
+  return { ...report, blocks: valid, hasMore: false, signable, why };
 }
 
 export const refusalOf = ({ message }: Error): Answer => ({ why: message });

@@ -10,7 +10,8 @@ import { validateUpdate } from '../../ledger/updates/update.ts';
 import { Assembler, type AssemblyResult } from '../blocks/assembler.ts';
 import type { ChannelState } from '../blocks/channel-state.ts';
 import type { BlockEnvelopeIds, DuplicateWindow } from '../blocks/duplicate-window.ts';
-import { StaleBatches, type StaleBatchesDependencies } from '../blocks/stale-batches.ts';
+import { createStaleBatches } from '../blocks/earlier-versions.ts';
+import type { SearchedTip, StaleBatchesDependencies } from '../blocks/stale-batches.ts';
 import type { Channel } from '../channel/channel.ts';
 import type { Proposal } from '../consensus/types.ts';
 
@@ -24,13 +25,34 @@ export type Chain = {
 type Unassembled = { readonly obstacle: string; readonly isLedgerUnreadable: boolean };
 
 /** Returns a function that assembles the next sequence, or says why it cannot. */
-export function createSecondAssembler(
-  channel: Channel,
-  { state, duplicates, blocks }: Chain,
-  readsLedger: boolean,
-) {
+export function createSecondAssembler(channel: Channel, chain: Chain, readsLedger: boolean) {
   const { services, epoch } = channel;
-  const { settings, faultModel } = channel.config;
+  const { state, duplicates } = chain;
+  const { staleBatches, complete } = createSearch(channel, chain, readsLedger);
+  const dependencies = {
+    ...services,
+    validateConfig(envelope: Uint8Array, timeMs: number) {
+      const verdict = validateUpdate(services.crypto, epoch.configBlock, envelope, timeMs);
+      return verdict.kind === 'rejected' ? verdict.code : undefined;
+    },
+    port: { getBatch: (digest: string) => channel.getBatch(digest) },
+  };
+  const assembler = new Assembler(dependencies, duplicates, () => state, staleBatches);
+  return async (proposal: Proposal): Promise<AssemblyResult | Unassembled> => {
+    assembler.add({ sequence: proposal.sequence, digest: '', proposal });
+    if (assembler.missingBatches().length > 0)
+      return { obstacle: 'it lacks a batch', isLedgerUnreadable: false };
+    return complete(state.chain, () => assembler.assembleNext());
+  };
+}
+
+/** The assembly's search of the ledger for repeated transactions. `complete` repeats a step that waits for it. */
+export function createSearch(
+  { services, epoch }: Channel,
+  { duplicates, blocks }: Omit<Chain, 'state'>,
+  readsLedger = true,
+) {
+  const { settings, faultModel } = epoch.config;
   let wake = (): void => {};
   let damage: string | undefined;
   // `StaleBatches` would wait for the repair. A single orderer gets none, and goes on.
@@ -38,36 +60,27 @@ export function createSecondAssembler(
     if (faultModel.n > 1) damage = `block ${block} is damaged`;
     wake();
   };
-  const dependencies = {
-    ...services,
-    epoch,
-    store: extendLedger(services.store, blocks, onDamage),
-    validateConfig(envelope: Uint8Array, timeMs: number) {
-      const verdict = validateUpdate(services.crypto, epoch.configBlock, envelope, timeMs);
-      return verdict.kind === 'rejected' ? verdict.code : undefined;
-    },
-    port: { getBatch: (digest: string) => channel.getBatch(digest), scheduleTurn: () => wake() },
-  };
-  const staleBatches =
-    readsLedger && settings.strictBlocks
-      ? new StaleBatches({ ...settings, n: faultModel.n }, dependencies, duplicates)
-      : undefined;
-  const assembler = new Assembler(dependencies, duplicates, () => state, staleBatches);
-  return async (proposal: Proposal): Promise<AssemblyResult | Unassembled> => {
-    assembler.add({ sequence: proposal.sequence, digest: '', proposal });
+  const store = extendLedger(services.store, blocks, onDamage);
+  const dependencies = { ...services, epoch, store, port: { scheduleTurn: () => wake() } };
+  const staleBatches = readsLedger
+    ? createStaleBatches({ ...settings, n: faultModel.n }, dependencies, duplicates)
+    : undefined;
+  async function complete<T>(
+    tip: SearchedTip,
+    step: () => T | undefined,
+  ): Promise<T | Unassembled> {
     for (;;) {
-      if (assembler.missingBatches().length > 0)
-        return { obstacle: 'it lacks a batch', isLedgerUnreadable: false };
-      const obstacle = damage ?? staleBatches?.obstacleAt(state.chain);
+      const obstacle = damage ?? staleBatches?.obstacleAt(tip);
       if (obstacle !== undefined) return { obstacle, isLedgerUnreadable: true };
       const woken = new Promise<void>((resolve) => {
         wake = resolve;
       });
-      const result = assembler.assembleNext();
+      const result = step();
       if (result !== undefined) return result;
       await woken;
     }
-  };
+  }
+  return { staleBatches, complete };
 }
 
 /** The ledger as if it had `blocks`, too. No filter covers those, so every envelope is looked up. */
