@@ -6,6 +6,7 @@
  * decided there.
  */
 
+import { createTurnQueue } from '../../base/turn-queue.ts';
 import { encodeList, parseHeaders, splitList } from '../../ledger/envelope.ts';
 import { equalBytes, getBytes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
@@ -25,7 +26,6 @@ import { placeIn } from './block-head.ts';
 import type { ChannelContext } from './channel-contexts.ts';
 import type { Api } from './context.ts';
 import { type Submission, signForClient } from './submission.ts';
-import { createTurnQueue } from './turn-queue.ts';
 
 /**
  * The key in the header, which may be in quotes, as a string of RFC 9651. Undefined without the

@@ -3,6 +3,8 @@
  * preceded by its length. Only the body's format is checked here; the orderer validates the
  * envelopes.
  */
+
+import { createTurnQueue } from '../../base/turn-queue.ts';
 import { countItems, encodeList } from '../../ledger/envelope.ts';
 import { type Client, checkRole } from '../access/roles.ts';
 import { isProblem, type Problem, problem, schemaProblem } from '../http/errors.ts';
@@ -18,7 +20,6 @@ import {
   withAdvice,
 } from './submission-items.ts';
 import { toBuffer } from './text.ts';
-import { createTurnQueue } from './turn-queue.ts';
 
 export type Submission = {
   readonly list: Uint8Array;

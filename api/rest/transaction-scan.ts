@@ -4,6 +4,7 @@
  * the slices.
  */
 
+import { createTurnQueue } from '../../base/turn-queue.ts';
 import type { CreatorName } from '../../ledger/block-record.ts';
 import { headerTypeNames } from '../../ledger/creator.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
@@ -15,7 +16,6 @@ import { placeIn } from './block-head.ts';
 import type { Step } from './list-range.ts';
 import { enumParameter, parameter } from './schemas/parameters.ts';
 import { contentAt, type Decoding, listedTransactionText } from './transaction-content.ts';
-import { createTurnQueue } from './turn-queue.ts';
 
 export const filterParameters = {
   creator: parameter<string, undefined>(

@@ -1,5 +1,6 @@
 /** Routes that describe a channel: the state of its chain, its orderers, and its last minutes. */
 
+import { createTurnQueue } from '../../../base/turn-queue.ts';
 import { problem } from '../../http/errors.ts';
 import { octetStreamType } from '../../http/media-types.ts';
 import { httpResponse, jsonResponse, noCache, noStore } from '../../http/responses.ts';
@@ -9,7 +10,6 @@ import type { App } from '../context.ts';
 import { responses, returnsJson } from '../schemas/operations.ts';
 import { integerParameter, parameter, query } from '../schemas/parameters.ts';
 import { formatTime } from '../text.ts';
-import { createTurnQueue } from '../turn-queue.ts';
 
 export async function chainRoutes(app: App): Promise<void> {
   const { port } = app.api;
