@@ -162,6 +162,8 @@ export interface ChannelPort {
    * this call, here or elsewhere. Until then it must not deny a block or a transaction.
    */
   watchNewestBlocks(): () => boolean;
+  /** A damaged block whose transactions or signing keys no look-up finds. */
+  findUnsearchableBlock(): Promise<BlockNumber | undefined>;
   readonly envelopeBytesMax: number;
   /**
    * Number of blocks up to the newest one that a client was told is certified, if that can be more than

@@ -2,6 +2,7 @@
 import type { BlockNumber } from '../../ledger/types.ts';
 import { type Problem, problem, schemaProblem } from '../http/errors.ts';
 import type { ChannelPort } from '../port.ts';
+import { afterSearch } from './read-waits.ts';
 
 export const isHash = (name: string): boolean => /^[0-9a-f]{64}$/.test(name);
 /** Among the names that the schemas accept, only a time has a colon. */
@@ -13,11 +14,10 @@ export async function resolveBlock(
   name: string,
   parameterName = 'block',
 ): Promise<BlockNumber | Problem> {
-  const number = isHash(name)
-    ? await port.ledger.numberOf(name)
-    : await resolveStart(port, name, parameterName);
-  const missing = isHash(name) ? `the hash ${name}` : `the time ${name} or a later one`;
-  return number ?? problem('no-such-block', `No block has ${missing}.`);
+  const deny = (missing: string) => problem('no-such-block', `No block has ${missing}.`);
+  if (isHash(name))
+    return (await port.ledger.numberOf(name)) ?? afterSearch(deny(`the hash ${name}`));
+  return (await resolveStart(port, name, parameterName)) ?? deny(`the time ${name} or a later one`);
 }
 
 /**

@@ -58,6 +58,14 @@ const costPerTurnMax = 1 << 20;
 const itemCost = 1 << 16;
 const waitForTurn = createTurnQueue();
 
+/** See `SubmissionOptions.isRepeated`. */
+export const createRepeatTest =
+  ({ channel, client, api }: Request, key: string) =>
+  async (index: number) =>
+    (await channel.port.findSignedForClient(
+      ordererNonceOf(api.crypto.sha256, client.name, key, index),
+    )) !== undefined;
+
 /**
  * `submission.list` has the data. `refusedItems` has the items that are not in `result`, by their
  * index in the request.

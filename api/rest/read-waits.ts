@@ -6,7 +6,7 @@ import { isProblem, type Problem, problem } from '../http/errors.ts';
 import type { HandlerResult } from '../http/responses.ts';
 import type { ValueOf } from '../json-schema.ts';
 import type { CancelSignal, ChannelPort } from '../port.ts';
-import { confirmNewestBlocks, denialWaitMs } from '../waits.ts';
+import { confirmNewestBlocks, denialWaitMs, doubtAbsence } from '../waits.ts';
 import type { ChannelContext } from './channel-contexts.ts';
 import type { App } from './context.ts';
 import { parameter, query, timeoutParameter, uint64Text } from './schemas/parameters.ts';
@@ -125,19 +125,41 @@ export function unconfirmedProblem({ height }: Pick<ChannelPort, 'height'>): Pro
 const denials: readonly string[] = ['no-such-block', 'no-such-transaction', 'no-such-tile'];
 const isDenial = (result: object): boolean => isProblem(result) && denials.includes(result.code);
 
+/** The denials that `afterSearch` has marked. */
+const searches = new WeakSet<Problem>();
+
+/** Marks a denial that rests on a search of all blocks, as that of a transaction always does. */
+export function afterSearch(denial: Problem): Problem {
+  searches.add(denial);
+  return denial;
+}
+
 /**
  * Runs `read`. An application takes 404 for a block or a transaction as "submit it again", and the end of
  * a list as "there are no others". So this orderer first confirms that it has all certified blocks, and
- * reads again.
+ * reads again. A search cannot speak for damaged and pruned blocks, and its answer says so.
  */
 async function readWithoutFalseDenial<Result extends object | undefined>(
   request: FastifyRequest,
   read: () => Result | Promise<Result>,
 ): Promise<Result | Problem> {
   const { port } = request.channel;
+  const first = await read();
+  if (first === undefined || !(isDenial(first) || lastPages.has(first))) return first;
+  const doubt = await doubtAbsence(port, request.getSignal());
+  if (doubt === 'lagging') return isDenial(first) ? unconfirmedProblem(port) : first;
+  request.hasNewestBlocks = true;
   const result = await read();
-  if (result === undefined || !(isDenial(result) || lastPages.has(result))) return result;
-  request.hasNewestBlocks = await confirmNewestBlocks(port, request.getSignal());
-  if (request.hasNewestBlocks) return read();
-  return isDenial(result) ? unconfirmedProblem(port) : result;
+  if (!isProblem(result) || !(result.code === 'no-such-transaction' || searches.has(result)))
+    return result;
+  const { code, detail, extensions } = result;
+  if (doubt !== undefined)
+    return problem(
+      'damaged-block',
+      `${detail} But block ${doubt.damagedBlock} is damaged, and was not searched.`,
+    );
+  const { oldest } = port.chain();
+  if (oldest === 0) return result;
+  const caveat = `The blocks before ${oldest} were pruned, and were not searched.`;
+  return problem(code, `${detail} ${caveat}`, { ...extensions, oldest: String(oldest) });
 }

@@ -37,10 +37,10 @@ export type SubmissionOptions = {
   /** True if the whole body is data that this orderer wraps and signs, false if it has envelopes or items. */
   readonly isData: boolean;
   /**
-   * True if the request has an idempotency key. `list` then has the data itself, because
-   * `idempotency.ts` signs only what is new.
+   * Only if the request has an idempotency key: true if the item with this index was submitted before. `list` then has
+   * the data itself, because `idempotency.ts` signs only what is new.
    */
-  readonly hasKey: boolean;
+  readonly isRepeated?: ((index: number) => Promise<boolean>) | undefined;
   readonly itemsMax: number;
   readonly decodingBytesMax: number;
 };
@@ -51,20 +51,20 @@ export async function readSubmission(
   body: Uint8Array,
   options: SubmissionOptions,
 ): Promise<Submission | Problem> {
-  const { client, contentType, isData, hasKey, itemsMax } = options;
+  const { client, contentType, isData, isRepeated, itemsMax } = options;
   if (body.length === 0) return problem('malformed-body', 'The body is empty.');
   if (contentType === jsonType)
     return readInTurns(isData ? readDocument : readJson, channel, body, options);
   if (contentType === ndjsonType || contentType === jsonlType)
     return readInTurns(readLines, channel, body, options);
-  if (hasKey && !isData) return keyWithEnvelopeProblem;
+  if (isRepeated && !isData) return keyWithEnvelopeProblem;
   if (contentType === envelopesType) {
     return countItems(body, itemsMax + 1) > itemsMax
       ? tooManyItems(itemsMax)
       : { list: body, isSingle: false };
   }
   if (!isData) return { list: encodeList([body]), isSingle: true };
-  const item = checkRole(client, 'writer') ?? readData(channel, body, hasKey);
+  const item = checkRole(client, 'writer') ?? (await readData(channel, body, options));
   return isProblem(item) ? item : { list: encodeList([item]), isSingle: true };
 }
 
@@ -76,16 +76,6 @@ const keyWithEnvelopeProblem = schemaProblem(
 /** `line`: undefined unless the data is a line of the body. */
 const subjectOf = (line: number | undefined): string =>
   line === undefined ? 'The data' : `Line ${line}`;
-
-function checkSize(
-  { envelopeBytesMax: limit }: ChannelPort,
-  { length: size }: Uint8Array,
-  line?: number,
-): Problem | undefined {
-  if (size <= limit) return undefined;
-  const detail = `${subjectOf(line)} has ${size} bytes; an envelope has at most ${limit}.`;
-  return problem('too-large', detail, { limit, size, line });
-}
 
 function checkJson(data: Uint8Array, line?: number): Problem | undefined {
   const checked = checkJsonData(data);
@@ -139,10 +129,11 @@ async function readInTurns(
 async function readDocument(
   channel: ChannelPort,
   body: Uint8Array,
-  { client, hasKey }: SubmissionOptions,
+  options: SubmissionOptions,
 ): Promise<Submission | Problem> {
-  const defect = checkRole(client, 'writer') ?? checkSize(channel, body) ?? checkJson(body);
-  const item = defect ?? readData(channel, body, hasKey);
+  const item =
+    checkRole(options.client, 'writer') ??
+    (await readData(channel, body, options, { isJson: true }));
   return isProblem(item) ? item : { list: encodeList([item]), isSingle: true };
 }
 
@@ -153,8 +144,9 @@ async function readDocument(
 async function readLines(
   channel: ChannelPort,
   body: Uint8Array,
-  { client, hasKey, itemsMax }: SubmissionOptions,
+  options: SubmissionOptions,
 ): Promise<Submission | Problem> {
+  const { client, isRepeated, itemsMax } = options;
   const roleProblem = checkRole(client, 'writer');
   if (roleProblem !== undefined) return roleProblem;
   const lines = splitLines(body, itemsMax);
@@ -162,12 +154,11 @@ async function readLines(
   if (lines.length === 0) return problem('malformed-body', 'The body has only blank lines.');
   const pace = createPacer();
   const items: Uint8Array[] = [];
-  for (const { number, data } of lines) {
-    const defect = checkSize(channel, data, number) ?? checkJson(data, number);
-    const item = defect ?? readData(channel, data, hasKey);
+  for (const [index, { number: line, data }] of lines.entries()) {
+    const item = await readData(channel, data, options, { index, line, isJson: true });
     if (isProblem(item)) return item;
     items.push(item);
-    await pace(data.length + (hasKey ? 0 : signingCost));
+    await pace(data.length + (isRepeated ? 0 : signingCost));
   }
   const lineNumbers = lines.map(({ number }) => number);
   return { list: encodeList(items), isSingle: false, lineNumbers };
@@ -180,8 +171,9 @@ async function readLines(
 async function readJson(
   channel: ChannelPort,
   body: Uint8Array,
-  { client, hasKey, itemsMax }: SubmissionOptions,
+  options: SubmissionOptions,
 ): Promise<Submission | Problem> {
+  const { client, isRepeated, itemsMax } = options;
   const parsed = parseJson(toBuffer(body), itemsMax);
   if (isProblem(parsed)) return withAdvice(parsed);
   const isSingle = !Array.isArray(parsed.value);
@@ -189,28 +181,42 @@ async function readJson(
   if (items.length === 0) return problem('malformed-body', 'The array is empty.');
   const roleProblem = items.some(hasData) ? checkRole(client, 'writer') : undefined;
   if (roleProblem !== undefined) return roleProblem;
-  if (hasKey && items.some(hasEnvelope)) return keyWithEnvelopeProblem;
+  if (isRepeated && items.some(hasEnvelope)) return keyWithEnvelopeProblem;
   const envelopes: Uint8Array[] = [];
   const invalidItems = new Map<number, Problem>();
   const pace = createPacer();
   for (const [index, item] of items.entries()) {
     const bytes = parseItem(item, isSingle ? '' : `/${index}`);
-    const envelope = isProblem(bytes) || !hasData(item) ? bytes : readData(channel, bytes, hasKey);
+    const envelope =
+      isProblem(bytes) || !hasData(item)
+        ? bytes
+        : await readData(channel, bytes, options, { index });
     if (isProblem(envelope)) {
       if (isSingle) return envelope;
       invalidItems.set(index, envelope);
       continue;
     }
     envelopes.push(envelope);
-    await pace(envelope.length + (hasData(item) && !hasKey ? signingCost : 0));
+    await pace(envelope.length + (hasData(item) && !isRepeated ? signingCost : 0));
   }
   return { list: encodeList(envelopes), isSingle, invalidItems };
 }
 
-/** Returns the envelope that this orderer makes of the data, or with `hasKey` the data itself. */
-function readData(channel: ChannelPort, data: Uint8Array, hasKey: boolean): Uint8Array | Problem {
-  // The size is checked before signing, which reads the data twice.
-  return checkSize(channel, data) ?? (hasKey ? data : signForClient(channel, data));
+/** Returns the envelope that this orderer makes of the data, or with a key the data itself. */
+async function readData(
+  channel: ChannelPort,
+  data: Uint8Array,
+  { isRepeated }: SubmissionOptions,
+  { index = 0, line, isJson }: { index?: number; line?: number; isJson?: boolean } = {},
+): Promise<Uint8Array | Problem> {
+  const [size, limit] = [data.length, channel.envelopeBytesMax];
+  // This comes before signing, which reads the data twice. A repeat gets its first answer, even under a lower limit.
+  if (size > limit && !(await isRepeated?.(index))) {
+    const detail = `${subjectOf(line)} has ${size} bytes; an envelope has at most ${limit}.`;
+    return problem('too-large', detail, { limit, size, line });
+  }
+  const defect = isJson ? checkJson(data, line) : undefined;
+  return defect ?? (isRepeated ? data : signForClient(channel, data));
 }
 
 export function signForClient(

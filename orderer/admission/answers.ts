@@ -104,7 +104,9 @@ export class Answers {
   #logRejections(result: SubmissionResult): void {
     const { trace } = this.#getDependencies();
     if (trace === undefined) return;
-    for (const [reason, envelopes] of result.rejectionCounts())
+    const counts = new Map<RejectionCode, number>();
+    for (const [, { code }] of result.rejections()) counts.set(code, (counts.get(code) ?? 0) + 1);
+    for (const [reason, envelopes] of counts)
       trace('envelopes rejected', { reason, envelopes, submitted: result.count });
   }
 }

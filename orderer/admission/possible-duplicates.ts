@@ -43,7 +43,7 @@ export async function admitPossibleDuplicates(
   for (const { row, place, code } of conflicts) {
     const defect = code === 'identity-conflict' ? defects.get(row) : undefined;
     if (defect === undefined) result.reject(row, code, place);
-    else result.reject(row, defect);
+    else result.rejectBesideRival(row, defect, place);
   }
   if (newRows.length === 0 || hasEpochEnded()) return newRows;
   // Blocks may have been pruned during the lookups.

@@ -24,15 +24,18 @@ export type EnvelopeResult =
 /** Rows [from, to) were added to `pending`. */
 type Run = { readonly from: number; readonly to: number; readonly pending: PendingBatch };
 
+/** `why`: the cause, if the code does not say all. The chain has its ID at `place`, or at `rival`, which no answer shows. */
+type Rejection = {
+  readonly kind: 'rejected';
+  readonly code: RejectionCode;
+  readonly why?: string;
+  readonly place?: Place | undefined;
+  readonly rival?: Place;
+};
+
 /** What is known of a row that was not simply added to a batch. */
 type Exception =
-  /** `why`: the cause, if the code does not say all. `place`: where the chain has its ID. */
-  | {
-      readonly kind: 'rejected';
-      readonly code: RejectionCode;
-      readonly why: string | undefined;
-      readonly place: Place | undefined;
-    }
+  | Rejection
   /** The same envelope is in the pool already, in this batch. */
   | { readonly kind: 'pending'; readonly pending: PendingBatch }
   /** The same envelope is in the chain already, at this place. */
@@ -46,9 +49,6 @@ type Exception =
    * If the chain lacks it, `defect` rejects it.
    */
   | { readonly kind: 'unresolved'; readonly defect: RejectionCode | undefined };
-
-/** Another config may allow an envelope that is rejected with one of these codes. */
-const codesOfConfig: readonly RejectionCode[] = ['not-a-writer', 'too-large', 'config-outdated'];
 
 export class SubmissionResult {
   readonly count: number;
@@ -134,11 +134,15 @@ export class SubmissionResult {
   }
 
   reject(row: number, code: RejectionCode, place?: Place): void {
-    this.#setException(row, { kind: 'rejected', code, why: undefined, place });
+    this.#setException(row, { kind: 'rejected', code, place });
+  }
+
+  rejectBesideRival(row: number, code: RejectionCode, rival: Place): void {
+    this.#setException(row, { kind: 'rejected', code, rival });
   }
 
   explainRejection(row: number, code: RejectionCode, why: string): void {
-    this.#setException(row, { kind: 'rejected', code, why, place: undefined });
+    this.#setException(row, { kind: 'rejected', code, why });
   }
 
   markPending(row: number, pending: PendingBatch): void {
@@ -185,22 +189,9 @@ export class SubmissionResult {
     return rows.size > 0 ? rows : undefined;
   }
 
-  rowsRejectedByConfig(): [number, RejectionCode][] {
-    const rows: [number, RejectionCode][] = [];
-    for (const [row, exception] of this.#exceptions ?? []) {
-      if (exception.kind === 'rejected' && codesOfConfig.includes(exception.code))
-        rows.push([row, exception.code]);
-    }
-    return rows;
-  }
-
-  rejectionCounts(): ReadonlyMap<RejectionCode, number> {
-    const counts = new Map<RejectionCode, number>();
-    for (const exception of this.#exceptions?.values() ?? []) {
-      if (exception.kind === 'rejected')
-        counts.set(exception.code, (counts.get(exception.code) ?? 0) + 1);
-    }
-    return counts;
+  rejections(): [row: number, Rejection][] {
+    const all = [...(this.#exceptions ?? [])];
+    return all.filter((each): each is [number, Rejection] => each[1].kind === 'rejected');
   }
 
   /** The batches that hold the admitted envelopes: a client waits for their progress. */

@@ -14,13 +14,11 @@ import type {
   TransactionStatus,
   Unreadable,
 } from '../../api/port.ts';
-import { confirmNewestBlocks } from '../../api/waits.ts';
 import { pollUntil } from '../../base/waits.ts';
 import { type BlockRecord, readSignedValue } from '../../ledger/block-record.ts';
 import { type Claim, createClaim } from '../../ledger/claim.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
-import { unknownIndex } from '../../ledger/types.ts';
 import type { Evidence } from '../../ledger/verify/evidence.ts';
 import type { LogReads } from '../../proofs/log-reads.ts';
 import type { SubmissionResult } from '../admission/submission-result.ts';
@@ -31,6 +29,7 @@ import { submitChecked } from './client-check.ts';
 import { findSigned, type SigningConsenter, signAs } from './client-signer.ts';
 import { clusterStatus } from './cluster-status.ts';
 import type { ApiDependencies } from './dependencies.ts';
+import { confirmRejections } from './final-rejections.ts';
 import { createRejectionDescriber } from './rejection-details.ts';
 
 /** What the API reads without waiting, as plain data for another thread. */
@@ -108,6 +107,12 @@ export class ChannelApi implements ChannelPort {
     return this.#dependencies.epochs.backlog.watch();
   }
 
+  async findUnsearchableBlock(): Promise<number | undefined> {
+    const { store, epochs } = this.#dependencies;
+    const [block = epochs.configs.unreadableBlocks[0]] = store.unindexedBlocks();
+    return block;
+  }
+
   get #isPoolFull(): boolean {
     const { pool, admission } = this.#activeChannel;
     const { incoming, queue } = admission;
@@ -163,30 +168,16 @@ export class ChannelApi implements ChannelPort {
 
   #submit(list: Uint8Array, options: SubmitOptions): Promise<ListResult | undefined> {
     const { admission, config } = this.#activeChannel;
+    const { store } = this.#dependencies;
+    const isSearchable = store.height > config.block && store.unindexedBlocks().size === 0;
     return admission.queue.submit(list, options).then((response) => {
       if (response === undefined) return undefined;
       if (response.rejectedCount === 0) return this.#toListResult(list, response);
-      return this.#confirmRejections(response, config).then(() =>
+      const submission = { list, config, isSearchable };
+      return confirmRejections(this, this.#dependencies, submission, response).then(() =>
         this.#toListResult(list, response),
       );
     });
-  }
-
-  /**
-   * An orderer that has missed a config would reject envelopes that the others order. So a rejection that
-   * depends on the config stands only if no newer one is certified. `config`: that at the submission.
-   */
-  async #confirmRejections(response: SubmissionResult, config: ChannelConfig): Promise<void> {
-    const rows = response.rowsRejectedByConfig();
-    // Fabric's clients expect the verdict of the config that an orderer has.
-    if (rows.length === 0 || config.fabricConfig !== undefined) return;
-    const isConfirmed = await confirmNewestBlocks(this, this.stopped);
-    const { configs } = this.#dependencies.epochs;
-    if (isConfirmed && configs.newest.block === config.block) return;
-    for (const [row, code] of rows) {
-      const why = `the config of block ${config.block} rejects it (${code}), but may be outdated`;
-      response.explainRejection(row, 'catching-up', why);
-    }
   }
 
   /** Adds to each rejection a sentence that explains it. */
@@ -228,13 +219,8 @@ export class ChannelApi implements ChannelPort {
     if (stored !== undefined) return { status: 'certified', place: stored };
     const { duplicates, pool, certifiedHeight, admission } = this.#activeChannel;
     const recent = duplicates.find(envelopeId);
-    if (recent === undefined) {
-      if (pool.pendingEnvelopeIds.find(envelopeId)) return { status: 'admitted', place: undefined };
-      const [block] = store.unindexedBlocks();
-      return block === undefined
-        ? undefined
-        : { status: 'certified', place: { block, index: unknownIndex } };
-    }
+    if (recent === undefined)
+      return pool.pendingEnvelopeIds.find(envelopeId) && { status: 'admitted', place: undefined };
     const place = { block: recent.high, index: recent.low };
     if (place.block < certifiedHeight) return { status: 'certified', place };
     // Before the start, this orderer may have answered that the block is certified.

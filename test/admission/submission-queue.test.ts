@@ -66,7 +66,7 @@ t.test('submission queue: each client gets the results of its own list', async (
   t.equal(empty?.count, 0);
   t.match(duplicates?.item(0), { kind: 'admitted', duplicate: true, place: { block: 1 } });
   t.match(duplicates?.item(1), { kind: 'admitted', duplicate: true });
-  t.strictSame([...(foreign?.rejectionCounts() ?? [])], [['no-such-channel', 1]]);
+  t.match(foreign?.rejections(), { length: 1, 0: [0, { code: 'no-such-channel' }] });
   t.match(good?.item(0), { kind: 'admitted', duplicate: false });
   t.strictSame([good?.rejectedCount, good?.admittedCount], [0, 1]);
 });

@@ -118,7 +118,6 @@ t.test('submission: JSON bodies that wait for their turn are limited together', 
     client,
     contentType: 'application/json',
     isData: false,
-    hasKey: false,
     itemsMax: 1,
     decodingBytesMax: 128 << 20,
   };

@@ -158,7 +158,6 @@ t.test('submission: data needs the role writer, and an envelope needs none', asy
       client,
       contentType,
       isData: contentType === 'text/plain',
-      hasKey: false,
       itemsMax: 9,
       decodingBytesMax: 1 << 20,
     });

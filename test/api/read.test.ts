@@ -139,6 +139,21 @@ t.test('transaction: one that may be in a damaged block is neither found nor abs
   }
 });
 
+t.test('transaction: a 404 is qualified although the pool has the transaction', async (t) => {
+  const { app, port } = createTestApi(t);
+  const { main } = port;
+  const digest = 'ab'.repeat(32);
+  const read = async (path: string) => (await app.inject(path)).json();
+  main.transaction = async () => ({ status: 'admitted', place: undefined });
+  const chain = main.chain();
+  main.chain = () => ({ ...chain, oldest: 7 });
+  for (const path of [`/v1/transactions/${digest}/receipt`, `/v1/blocks/${digest}`])
+    t.match(await read(path), { status: 404, oldest: '7' }, path);
+  main.findUnsearchableBlock = async () => 8;
+  t.match(await read(`/v1/transactions/${digest}/receipt`), { code: 'damaged-block' });
+  t.match(await read(`/v1/transactions/${digest}`), { status: 'admitted' });
+});
+
 t.test('blocks: missing, damaged and pruned blocks are reported as problems', async (t) => {
   const { app, port } = createTestApi(t);
   for (const envelope of envelopes) port.main.extend(envelope);

@@ -132,6 +132,7 @@ export class FakeChannel implements ChannelPort {
   rejectWith: RejectionCode | undefined;
   /** Results to return instead of blocks, such as damage. */
   readonly ledger: LedgerReads = this;
+  findUnsearchableBlock: ChannelPort['findUnsearchableBlock'] = async () => undefined;
   summaryPiece: ChannelPort['summaryPiece'] = async () => new Uint8Array(0);
   transparencyLog: ChannelPort['transparencyLog'] = {
     readCheckpoint: refuseLogRead,

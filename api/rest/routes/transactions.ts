@@ -47,20 +47,13 @@ type CertifiedTransaction = {
   readonly envelope: Uint8Array;
 };
 
-/** An orderer that prunes can speak only for the blocks that it has kept. */
-function unknownProblem(port: ChannelContext['port'], subject: string, id?: string): Problem {
-  const { oldest } = port.chain();
-  if (oldest === 0) return problem('no-such-transaction', `${subject} is unknown.`, { id });
-  const detail = `${subject} is in no block from ${oldest} on. It may be in an earlier one, which was pruned.`;
-  return problem('no-such-transaction', detail, { id, oldest: String(oldest) });
-}
-
 async function findStatus(
   port: ChannelContext['port'],
   id: string,
 ): Promise<TransactionStatus | Problem> {
   const status = await port.transaction(id);
-  if (status === undefined) return unknownProblem(port, `Transaction ${id}`, id);
+  if (status === undefined)
+    return problem('no-such-transaction', `Transaction ${id} is unknown.`, { id });
   if (status.place?.index !== unknownIndex) return status;
   const detail = `Transaction ${id} may be in block ${status.place.block}, whose copy is damaged.`;
   return problem('damaged-block', detail);
@@ -111,7 +104,10 @@ export async function transactionRoutes(app: App): Promise<void> {
       const found = await findByKey(crypto, channel.port, client.name, query);
       if (found === undefined) {
         const signer = query.identity ? 'this writer' : 'an orderer for this client';
-        return unknownProblem(channel.port, `A transaction with this key, signed by ${signer},`);
+        return problem(
+          'no-such-transaction',
+          `A transaction with this key, signed by ${signer}, is unknown.`,
+        );
       }
       if (isProblem(found)) return found;
       return readTransaction(crypto, channel, found, query.decode, accept);

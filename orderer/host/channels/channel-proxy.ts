@@ -112,6 +112,7 @@ export class ChannelProxy implements ChannelPort {
   }
 
   readonly findSignedForClient = this.#forward('findSignedForClient');
+  readonly findUnsearchableBlock = this.#forward('findUnsearchableBlock');
   readonly transaction = this.#forward('transaction');
   readonly record = this.#forward('record');
   readonly ledger = {
