@@ -17,6 +17,9 @@ export type Place = { readonly block: BlockNumber; readonly index: number };
 /** The index of a place whose block is damaged. The envelope may or may not be in that block. */
 export const unknownIndex = -1;
 
+/** How far the time of a proposal or a block may be ahead of the clock of an orderer that votes for it or signs it. */
+export const clockAheadMsMax = 2_000;
+
 /** The name of a channel. Each channel has a chain of its own. */
 export type ChannelId = string;
 

@@ -2,6 +2,7 @@
  * Chooses the restart block of a Fabric channel, and collects its signatures. Only a consenter can create that block,
  * and each signs just one. So none signs before a block is chosen that all correct ones accept.
  */
+
 import { attempt } from '../../base/attempt.ts';
 import { toHex } from '../../base/text.ts';
 import { type Block, encodeBlock, parseBlock } from '../../ledger/block.ts';
@@ -9,12 +10,12 @@ import { channelConfig } from '../../ledger/config/config.ts';
 import { type CounterEntry, isSameCounter } from '../../ledger/counters.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import {
-  clockAheadMsMax,
   creationTimeOf,
   isSameRestart,
   restartBlockError,
 } from '../../ledger/fabric/updates/restart-block.ts';
 import { empty } from '../../ledger/protobuf.ts';
+import { clockAheadMsMax } from '../../ledger/types.ts';
 import {
   addSignatures,
   signaturesIn,

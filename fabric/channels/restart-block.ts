@@ -2,18 +2,19 @@
  * Lets a consenter sign a restart block under Fabric's rules (`ledger/fabric/updates/restart-block.ts`). By signing,
  * the orderer learns of the block before its ledger has it, and so may vote in the new epoch.
  */
+
 import { type Block, encodeBlock, parseBlock } from '../../ledger/block.ts';
 import { channelConfig } from '../../ledger/config/config.ts';
 import type { CounterEntry } from '../../ledger/counters.ts';
 import { countersOf } from '../../ledger/fabric/counters-in-force.ts';
 import {
-  clockAheadMsMax,
   creationTimeOf,
   isSameRestart,
   restartBlockError,
   signRestartBlock,
   unsignedRestartBlock,
 } from '../../ledger/fabric/updates/restart-block.ts';
+import { clockAheadMsMax } from '../../ledger/types.ts';
 import { signRestartRequest } from '../../orderer/reconfiguration/amnesia-recovery.ts';
 import type { EpochManager } from '../../orderer/reconfiguration/epoch-manager.ts';
 import { cannotSign, withSignatures } from '../../orderer/signing/orderer-signer.ts';

@@ -5,7 +5,9 @@
  * of the origin, or of any replica that attests, proposes or votes for the config, because a liar can announce
  * another version to each. f+1 attestations or votes replace this orderer's own verdict.
  */
+
 import type { NextConfig } from '../../ledger/config/config.ts';
+import { clockAheadMsMax } from '../../ledger/types.ts';
 import {
   checkProposedUpdate,
   type ProposalRejection,
@@ -16,9 +18,6 @@ import { createLedgerClock } from '../runtime/ledger-clock.ts';
 import type { ChannelDependencies } from './dependencies.ts';
 import { findVersionObstacle } from './earlier-versions.ts';
 import type { Peers } from './peers.ts';
-
-/** How far the clocks of other orderers may be ahead of the local one, ms. */
-const clockAheadMsMax = 2000;
 
 export class ProposedConfigs {
   readonly #dependencies: ChannelDependencies;

@@ -10,14 +10,13 @@ import { certificateMetadata, consenterMetadata, metadataValue } from '../../led
 import { orderOf } from '../../ledger/config/config.ts';
 import { computeEnvelopeId, encodeList, isConfigEnvelope } from '../../ledger/envelope.ts';
 import { concat, equalBytes } from '../../ledger/protobuf.ts';
+import { clockAheadMsMax } from '../../ledger/types.ts';
 import { checkProposedUpdate } from '../../ledger/updates/proposed-update.ts';
 import type { BlockEnvelopeIds, DuplicateWindow } from '../blocks/duplicate-window.ts';
 import type { Channel } from '../channel/channel.ts';
 import { createSearch } from './second-assembler.ts';
 import { readDuplicates } from './voted-blocks.ts';
 
-/** As for a proposal. */
-const clockAheadMsMax = 2_000;
 /** Sequences without a block lie between two blocks. The limit keeps a liar from using the numbers up. */
 const sequenceStepMax = 2 ** 24;
 /** The queue for signatures is full only while clients are being served. */

@@ -21,6 +21,7 @@ import type { Crypto, Signer } from '../../crypto-interface.ts';
 import { parseEnvelope, parseHeaders } from '../../envelope.ts';
 import { epochNonce } from '../../epoch-nonce.ts';
 import { empty, equalBytes } from '../../protobuf.ts';
+import { clockAheadMsMax } from '../../types.ts';
 import { hasSameContent } from '../config-tree.ts';
 import { validateFabricConfig } from './ordered-update.ts';
 
@@ -30,9 +31,6 @@ export type ChainEnd = {
   /** The block with the config in force. */
   readonly configBlock: Uint8Array;
 };
-
-/** How far the clock of the consenter that created the block may be ahead of that of a signer. */
-export const clockAheadMsMax = 2_000;
 
 /** The time in the envelope. The hash of the block does not cover the other one. */
 export const creationTimeOf = ({ data: [envelope = empty] }: Block): number =>

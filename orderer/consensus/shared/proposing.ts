@@ -7,6 +7,7 @@
  * for the clients of the last decision, and only for milliseconds (`admission/gathering.ts`).
  */
 
+import { clockAheadMsMax } from '../../../ledger/types.ts';
 import type { ReplicaConfig } from '../config.ts';
 import { recordTurnout } from '../turnout.ts';
 import type { Proposal, Reference, Sequence } from '../types.ts';
@@ -23,9 +24,6 @@ export const reasons = {
   noProposal: 'only its digest is known',
   config: 'the config may change before it',
 } as const;
-
-/** Maximum lead of a proposal's time over the local clock, ms. */
-const clockAheadMsMax = 2000;
 
 export function nullProposal(sequence: Sequence): Proposal {
   return { content: 'null', sequence, time: 0, references: [] };
