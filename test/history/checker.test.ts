@@ -1,8 +1,8 @@
 /** The checker accepts a small true history, and finds each kind of violation when that is doctored. */
 import { generateKeyPairSync } from 'node:crypto';
 import t from 'tap';
+import { accusingMessages } from '../support/accusations.ts';
 import { sources } from '../support/sources.ts';
-import { accusingMessages } from './accusations.ts';
 import { checkHistory } from './checker.ts';
 import { type Envelope, makeBlock, signEnvelope } from './formats.ts';
 import type { Block, Call, History, Operation, Request, Violation } from './history.ts';
@@ -211,7 +211,9 @@ t.test('history: clients and checker import nothing but each other and Node', as
   const files = sources(['test/history']).filter(({ path }) => !path.endsWith('.test.ts'));
   t.ok(files.length > 0);
   const foreign = files.flatMap(({ path, imports }) =>
-    imports.flatMap(({ to }) => (/^(node:|test\/history\/)/.test(to) ? [] : `${path}: ${to}`)),
+    imports.flatMap(({ to }) =>
+      /^(node:|test\/history\/|test\/support\/accusations)/.test(to) ? [] : `${path}: ${to}`,
+    ),
   );
   t.strictSame(foreign, []);
 });

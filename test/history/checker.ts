@@ -1,5 +1,5 @@
 /** Finds everything in a history that `docs/api.md` rules out. It believes nothing but hashes and times. */
-import { readAccusation } from './accusations.ts';
+import { readAccusation } from '../support/accusations.ts';
 import { addTo, Chain, placeAt, RisingValue } from './chain.ts';
 import {
   type Block,

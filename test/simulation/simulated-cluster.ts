@@ -21,7 +21,7 @@ import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { frameKinds } from '../../orderer/encoding/frame-kinds.ts';
 import { type Epoch, epochFromBlock } from '../../orderer/epoch/epoch.ts';
-import { readAccusation } from '../history/accusations.ts';
+import { readAccusation } from '../support/accusations.ts';
 import { MessageMemory } from './adversary/message-memory.ts';
 import { type Attack, Coalition } from './byzantine/interceptor.ts';
 import { SimulatedConsortium } from './consortium/simulated-consortium.ts';
