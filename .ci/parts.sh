@@ -111,6 +111,7 @@ part_simulations() {
   step '10,000 schedules of twins' npm run --silent twins
   step '120 simulation runs' npm run --silent sim -- --seeds 1..120 --fault-model mixed
   step '30 runs with a transparency log' npm run --silent sim -- --seeds 1..30 --profile proofs --fault-model mixed
+  step '30 runs with lost ledgers' npm run --silent sim -- --seeds 1..30 --profile lost-ledgers --fault-model mixed
   step '20 runs with keys in devices' npm run --silent sim -- --seeds 1..20 --profile keys --fault-model mixed
   step 'each Byzantine strategy in each role' npm run --silent byzantine -- --fault-model mixed
 }

@@ -299,7 +299,7 @@ export const faultProfiles = {
     description: 'ledgers are lost or damaged, while keys change and most orderers prune',
     drawOverrides(random, faultModel) {
       const n = drawSize(random, faultModel, [4, 4, 4, 7], [3, 3, 5]);
-      const isPruned = random.chance(0.8);
+      const [isPruned, proofs] = [random.chance(0.8), random.chance(0.3)];
       const retentions = Array.from({ length: n + 1 }, () => random.pick([0, 0, 30_000]));
       return {
         n,
@@ -308,8 +308,9 @@ export const faultProfiles = {
         settings: {
           ...(isPruned ? prunedSettings : smallWindows),
           strictBlocks: true,
-          proofs: random.chance(0.3),
-          ...(faultModel === 'hybrid' && { hardened: true }),
+          proofs,
+          // Without it, the start of a pruned tree is lost with the ledgers of all but b orderers.
+          ...(proofs && { hardened: true }),
         },
         mode: 'sync',
         travelMs: random.pick([0.1, 1, 10]),
