@@ -158,6 +158,7 @@ const layers: Readonly<Record<string, Rule>> = {
     imports: [
       ...formats,
       'ledger/crypto/',
+      'orderer/admission/chain-lookup.ts',
       'orderer/observability/',
       'orderer/restart/steps.ts',
       'orderer/runtime/',

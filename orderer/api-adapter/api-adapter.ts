@@ -26,7 +26,7 @@ import type { Channel } from '../channel/channel.ts';
 import { parseDigest, toHex } from '../encoding/bytes.ts';
 import { isInFile, withSignatures } from '../signing/orderer-signer.ts';
 import { submitChecked } from './client-check.ts';
-import { findSigned, type SigningConsenter, signAs } from './client-signer.ts';
+import { findOrdered, findSigned, type SigningConsenter, signAs } from './client-signer.ts';
 import { clusterStatus } from './cluster-status.ts';
 import type { ApiDependencies } from './dependencies.ts';
 import { confirmRejections } from './final-rejections.ts';
@@ -212,19 +212,13 @@ export class ChannelApi implements ChannelPort {
   async transaction(id: string): Promise<TransactionStatus | undefined> {
     const envelopeId = parseDigest(id);
     if (envelopeId === undefined) return undefined;
-    const { store, epochs } = this.#dependencies;
-    // The ledger comes before the pool, which may hold a copy of an envelope that another orderer has ordered.
-    const isRecent = this.#activeChannel.duplicates.find(envelopeId) !== undefined;
-    const stored = isRecent ? undefined : await store.transaction(envelopeId);
-    if (stored !== undefined) return { status: 'certified', place: stored };
-    const { duplicates, pool, certifiedHeight, admission } = this.#activeChannel;
-    const recent = duplicates.find(envelopeId);
-    if (recent === undefined)
-      return pool.pendingEnvelopeIds.find(envelopeId) && { status: 'admitted', place: undefined };
-    const place = { block: recent.high, index: recent.low };
+    const place = await findOrdered(this.#dependencies, envelopeId);
+    const { pool, certifiedHeight, admission } = this.#activeChannel;
+    if (place === undefined)
+      return pool.pendingEnvelopeIds.find(envelopeId) && { status: 'admitted', place };
     if (place.block < certifiedHeight) return { status: 'certified', place };
     // Before the start, this orderer may have answered that the block is certified.
-    if (epochs.backlog.isStarting) return undefined;
+    if (this.#dependencies.epochs.backlog.isStarting) return undefined;
     return admission.mayReportDecided
       ? { status: 'decided', place }
       : { status: 'admitted', place: undefined };

@@ -7,6 +7,7 @@ import type { ChannelConfig } from '../../ledger/config/config.ts';
 import type { Consenter } from '../../ledger/config/membership.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { headerTypes, serializedIdentity, signedEnvelope } from '../../ledger/envelope.ts';
+import { findPlace } from '../admission/chain-lookup.ts';
 import { toHex } from '../encoding/bytes.ts';
 import type { ConfigHistory } from '../epoch/config-history.ts';
 import { randomNonce } from '../runtime/nonces.ts';
@@ -40,22 +41,27 @@ export function signAs(
   return signedEnvelope(signer, { type, channel, timestampMs: Date.now(), creator, nonce, data });
 }
 
+/** The place of a transaction in a decided block. Ask the pool only afterwards: it may hold a copy that another orderer has ordered. */
+export async function findOrdered({ epochs, store }: ApiDependencies, id: Uint8Array) {
+  const findRecent = () => findPlace(epochs.channel.duplicates, id);
+  // The envelope may move from the pool to a block during the `await`.
+  return findRecent() ?? (await store.transaction(id)) ?? findRecent();
+}
+
 /** If several consenters have used the nonce, the first transaction in the chain counts. */
 export async function findSigned(
-  { crypto, epochs, store }: ApiDependencies,
+  dependencies: ApiDependencies,
   nonce: Uint8Array,
 ): Promise<SignedForClient | undefined> {
+  const { crypto, epochs } = dependencies;
   const ids = creatorsOf(epochs.configs).map((creator) => crypto.sha256(nonce, creator));
-  const stored = await Promise.all(ids.map((id) => store.transaction(id)));
-  // Read after the `await`: an envelope may have moved from the pool to the chain meanwhile.
-  const { duplicates, pool } = epochs.channel;
-  const ordered = ids.flatMap((id, position) => {
-    const recent = duplicates.find(id);
-    const place = stored[position] ?? (recent && { block: recent.high, index: recent.low });
-    return place === undefined ? [] : [{ kind: 'ordered', id: toHex(id), place } as const];
-  });
+  const places = await Promise.all(ids.map((id) => findOrdered(dependencies, id)));
+  const ordered = places.flatMap((place, at) =>
+    place ? { kind: 'ordered' as const, id: toHex(ids[at]!), place } : [],
+  );
   ordered.sort(({ place: a }, { place: b }) => a.block - b.block || a.index - b.index);
   if (ordered.length > 0) return ordered[0];
+  const { pool } = epochs.channel;
   for (const id of ids) {
     const entry = pool.pendingEnvelopeIds.find(id);
     const pending = entry && pool.getById(entry.high);
