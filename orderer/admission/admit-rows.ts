@@ -147,7 +147,7 @@ export function admitConfig(
   const rejection = isConfig && canValidate ? validateConfig(envelope) : undefined;
   if (!isConfig) result.reject(row, 'wrong-type');
   else if (!canValidate) result.reject(row, 'pool-full');
-  else if (rejection !== undefined) result.explainRejection(row, rejection.code, rejection.why);
+  else if (rejection !== undefined) result.reject(row, rejection.code, undefined, rejection.why);
   else if (pool.openBatch.count > 0 && !openNextBatch(dependencies))
     result.reject(row, 'pool-full');
   else {

@@ -40,11 +40,9 @@ export async function admitPossibleDuplicates(
   const newRows = [...defects.keys()].filter((row) => !orderedRows.has(row));
   for (const [row, place] of places) result.markOrdered(row, place);
   const conflicts = await findConflicts(chain, list, places, options.timeoutMs);
-  for (const { row, place, code } of conflicts) {
-    const defect = code === 'identity-conflict' ? defects.get(row) : undefined;
-    if (defect === undefined) result.reject(row, code, place);
-    else result.rejectBesideRival(row, defect, place);
-  }
+  // A defect hides a conflict, unless `api-adapter/final-rejections.ts` finds that the creator has signed the envelope.
+  for (const { row, place, code } of conflicts)
+    result.reject(row, code === 'identity-conflict' ? (defects.get(row) ?? code) : code, place);
   if (newRows.length === 0 || hasEpochEnded()) return newRows;
   // Blocks may have been pruned during the lookups.
   if (mayBePruned(submission, chain)) {

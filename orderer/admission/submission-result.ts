@@ -24,14 +24,14 @@ export type EnvelopeResult =
 /** Rows [from, to) were added to `pending`. */
 type Run = { readonly from: number; readonly to: number; readonly pending: PendingBatch };
 
-/** `why`: the cause, if the code does not say all. The chain has its ID at `place`, or at `rival`, which no answer shows. */
-type Rejection = {
-  readonly kind: 'rejected';
-  readonly code: RejectionCode;
-  readonly why?: string;
-  readonly place?: Place | undefined;
-  readonly rival?: Place;
-};
+/** `why`: the cause, if the code does not say all. `place`: where the chain has its ID. */
+type Rejection = Pick<
+  Extract<EnvelopeResult, { kind: 'rejected' }>,
+  'kind' | 'code' | 'why' | 'place'
+>;
+
+/** With any other code the envelope may be a stranger's, who must not learn that the chain has its ID. */
+const codesWithPlace: readonly RejectionCode[] = ['identity-conflict', 'pruned', 'catching-up'];
 
 /** What is known of a row that was not simply added to a batch. */
 type Exception =
@@ -133,16 +133,8 @@ export class SubmissionResult {
     this.runs.push({ from, to, pending });
   }
 
-  reject(row: number, code: RejectionCode, place?: Place): void {
-    this.#setException(row, { kind: 'rejected', code, place });
-  }
-
-  rejectBesideRival(row: number, code: RejectionCode, rival: Place): void {
-    this.#setException(row, { kind: 'rejected', code, rival });
-  }
-
-  explainRejection(row: number, code: RejectionCode, why: string): void {
-    this.#setException(row, { kind: 'rejected', code, why });
+  reject(row: number, code: RejectionCode, place?: Place, why?: string): void {
+    this.#setException(row, { kind: 'rejected', code, why, place });
   }
 
   markPending(row: number, pending: PendingBatch): void {
@@ -227,8 +219,8 @@ export class SubmissionResult {
     const id = toHex(this.envelopeId(row));
     const exception = this.#exceptions?.get(row);
     if (exception?.kind === 'rejected') {
-      const { code, why, place } = exception;
-      return { kind: 'rejected', id: code === 'bad-envelope' ? undefined : id, code, why, place };
+      const place = codesWithPlace.includes(exception.code) ? exception.place : undefined;
+      return { ...exception, id: exception.code === 'bad-envelope' ? undefined : id, place };
     }
     const duplicate = this.#isDuplicate(row);
     const pending =

@@ -49,27 +49,24 @@ export async function confirmRejections(
     (await doubtAbsence(port, port.stopped)) === undefined &&
     epochs.configs.newest.block === config.block;
   let envelopes: readonly Uint8Array[] | undefined;
-  for (const [row, { code, why, rival }] of rejections) {
+  for (const [row, { code, why, place }] of rejections) {
     // A repeated key is signed again, so its ID is in the chain with other bytes. Only its creator may learn that.
-    if (rival !== undefined && code !== 'bad-signature') {
+    if (place !== undefined && code !== 'bad-signature') {
       envelopes ??= splitList(list)!;
       await waitForTurn();
       if (config.settings.writers === 'anyone' || isSignedByCreator(crypto, envelopes[row]!)) {
-        response.reject(row, 'identity-conflict', rival);
+        response.reject(row, 'identity-conflict', place);
         continue;
       }
     }
     if (isConfirmed) continue;
     const doubt = `the config of block ${config.block} rejects it (${why ?? code}), but another one may allow it, or have done so`;
-    response.explainRejection(row, 'catching-up', doubt);
+    response.reject(row, 'catching-up', undefined, doubt);
   }
 }
 
 function isSignedByCreator(crypto: Crypto, bytes: Uint8Array): boolean {
   const { payload, signature } = parseEnvelope(bytes)!;
-  const identity = parseSerializedIdentity(creatorOf(payload)!);
-  return (
-    identity !== undefined &&
-    crypto.publicKey(identity.idBytes)?.verify(payload, signature) === true
-  );
+  const identity = parseSerializedIdentity(creatorOf(payload)!)?.idBytes;
+  return identity !== undefined && crypto.publicKey(identity)?.verify(payload, signature) === true;
 }
