@@ -6,7 +6,6 @@
  * decided there.
  */
 
-import { createTurnQueue } from '../../base/turn-queue.ts';
 import { encodeList, parseHeaders, splitList } from '../../ledger/envelope.ts';
 import { equalBytes, getBytes } from '../../ledger/protobuf.ts';
 import { proto } from '../../ledger/protobuf-fields.ts';
@@ -25,7 +24,7 @@ import { ParsedBlock } from './block-cache.ts';
 import { placeIn } from './block-head.ts';
 import type { ChannelContext } from './channel-contexts.ts';
 import type { Api } from './context.ts';
-import { type Submission, signForClient } from './submission.ts';
+import { createPacer, type Submission, signForClient, signingCost } from './submission.ts';
 
 /**
  * The key in the header, which may be in quotes, as a string of RFC 9651. Undefined without the
@@ -53,18 +52,12 @@ type Options = Pick<SubmitOptions, 'wait' | 'timeoutMs'> & { readonly signal: Ca
 type Input = { readonly index: number; readonly data: Uint8Array };
 type Outcome = ItemResult | Problem;
 
-/** Bytes that are compared or signed in one turn of the event loop. An item costs `itemCost` more. */
-const costPerTurnMax = 1 << 20;
-const itemCost = 1 << 16;
-const waitForTurn = createTurnQueue();
+const nonceOf = ({ client, api }: Request, key: string, index: number): Uint8Array =>
+  ordererNonceOf(api.crypto.sha256, client.name, key, index);
 
-/** See `SubmissionOptions.isRepeated`. */
-export const createRepeatTest =
-  ({ channel, client, api }: Request, key: string) =>
-  async (index: number) =>
-    (await channel.port.findSignedForClient(
-      ordererNonceOf(api.crypto.sha256, client.name, key, index),
-    )) !== undefined;
+/** True if the item with this index was submitted with this key before. */
+export const isRepeated = async (request: Request, key: string, index: number) =>
+  (await request.channel.port.findSignedForClient(nonceOf(request, key, index))) !== undefined;
 
 /**
  * `submission.list` has the data. `refusedItems` has the items that are not in `result`, by their
@@ -129,18 +122,17 @@ class KeyedSubmission {
   async submit(inputs: readonly Input[]): Promise<Input[]> {
     const sent: Input[] = [];
     const envelopes: Uint8Array[] = [];
-    let cost = 0;
+    const pace = createPacer();
     for (const input of inputs) {
-      const prepared = await this.#prepare(input.data, this.#nonceOf(input.index));
+      const prepared = await this.#prepare(
+        input.data,
+        nonceOf(this.#request, this.#key, input.index),
+      );
       if (prepared instanceof Uint8Array) {
         sent.push(input);
         envelopes.push(prepared);
       } else this.outcomes.set(input.index, prepared);
-      cost += itemCost + input.data.length;
-      if (cost > costPerTurnMax) {
-        await waitForTurn();
-        cost = 0;
-      }
+      await pace(signingCost + input.data.length);
     }
     if (sent.length === 0) return [];
     const options = { ...this.#options, timeoutMs: this.#remainingMs };
@@ -154,11 +146,6 @@ class KeyedSubmission {
       this.outcomes.set(index, outcome);
       return outcome.kind === 'rejected' && outcome.code === 'identity-conflict';
     });
-  }
-
-  #nonceOf(index: number): Uint8Array {
-    const { client, api } = this.#request;
-    return ordererNonceOf(api.crypto.sha256, client.name, this.#key, index);
   }
 
   /** The envelope to submit, or the outcome if there is nothing to submit. */

@@ -51,10 +51,10 @@ export async function readSubmission(
   body: Uint8Array,
   options: SubmissionOptions,
 ): Promise<Submission | Problem> {
-  const { client, contentType, isData, isRepeated, itemsMax } = options;
+  const { contentType, isData, isRepeated, itemsMax } = options;
   if (body.length === 0) return problem('malformed-body', 'The body is empty.');
   if (contentType === jsonType)
-    return readInTurns(isData ? readDocument : readJson, channel, body, options);
+    return readInTurns(isData ? readSingle : readJson, channel, body, options);
   if (contentType === ndjsonType || contentType === jsonlType)
     return readInTurns(readLines, channel, body, options);
   if (isRepeated && !isData) return keyWithEnvelopeProblem;
@@ -64,8 +64,7 @@ export async function readSubmission(
       : { list: body, isSingle: false };
   }
   if (!isData) return { list: encodeList([body]), isSingle: true };
-  const item = checkRole(client, 'writer') ?? (await readData(channel, body, options));
-  return isProblem(item) ? item : { list: encodeList([item]), isSingle: true };
+  return readSingle(channel, body, options);
 }
 
 const keyWithEnvelopeProblem = schemaProblem(
@@ -88,13 +87,13 @@ function checkJson(data: Uint8Array, line?: number): Problem | undefined {
 const costPerTurnMax = 1 << 20;
 const waitForTurn = createTurnQueue();
 /** Signing one envelope costs as much as decoding this number of bytes. */
-const signingCost = 1 << 16;
+export const signingCost = 1 << 16;
 
 /** Total size of the bodies that are being decoded, or wait for a turn. */
 let decodingBytes = 0;
 
 /** Adds up the work for one body, and waits for another turn whenever that of one turn is done. */
-function createPacer(): (cost: number) => Promise<void> | undefined {
+export function createPacer(): (cost: number) => Promise<void> | undefined {
   let sum = 0;
   return (cost) => {
     sum += cost;
@@ -125,15 +124,15 @@ async function readInTurns(
   }
 }
 
-/** A JSON document is the data of one transaction. */
-async function readDocument(
+/** The whole body, which may be a JSON document, is the data of one transaction. */
+async function readSingle(
   channel: ChannelPort,
   body: Uint8Array,
   options: SubmissionOptions,
 ): Promise<Submission | Problem> {
+  const isJson = options.contentType === jsonType;
   const item =
-    checkRole(options.client, 'writer') ??
-    (await readData(channel, body, options, { isJson: true }));
+    checkRole(options.client, 'writer') ?? (await readData(channel, body, options, { isJson }));
   return isProblem(item) ? item : { list: encodeList([item]), isSingle: true };
 }
 

@@ -19,7 +19,7 @@ import {
 import type { HttpResponse } from '../../http/responses.ts';
 import { arrayOf, binary, described, text, type ValueOf } from '../../json-schema.ts';
 import type { Api, App } from '../context.ts';
-import { createRepeatTest, parseIdempotencyKey, submitWithKey } from '../idempotency.ts';
+import { isRepeated, parseIdempotencyKey, submitWithKey } from '../idempotency.ts';
 import { waitForCertifiedBlocks } from '../read-waits.ts';
 import { bodyOf, idempotencyKeyHeader, responses } from '../schemas/operations.ts';
 import { enumParameter, query, timeoutParameter } from '../schemas/parameters.ts';
@@ -108,7 +108,8 @@ export async function handleSubmit(
     client,
     contentType,
     isData: query.sign !== undefined || contentType === textType,
-    isRepeated: key === undefined ? undefined : createRepeatTest({ api, channel, client }, key),
+    isRepeated:
+      key === undefined ? undefined : (index) => isRepeated({ api, channel, client }, key, index),
     itemsMax: api.limits.itemsMax,
     decodingBytesMax: api.limits.decodingBytesMax,
   });
