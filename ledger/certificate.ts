@@ -7,7 +7,8 @@
  */
 
 import { allocateBytes, joinBytes } from './allocate-bytes.ts';
-import type { Signer } from './crypto-interface.ts';
+import { type Block, hashData, headerHash } from './block.ts';
+import type { Crypto, Signer } from './crypto-interface.ts';
 import {
   bytesField,
   bytesFieldLength,
@@ -22,7 +23,7 @@ import {
   wireTypes,
 } from './protobuf.ts';
 import { proto } from './protobuf-fields.ts';
-import type { BlockNumber, BlockSignature } from './types.ts';
+import type { BlockHeader, BlockNumber, BlockSignature } from './types.ts';
 
 /**
  * The part of the signed value that Verbatim adds to Fabric's own field: the block's sequence in
@@ -170,6 +171,20 @@ export function certificateMetadata(
   const writer = new FieldWriter(allocateBytes(length)).bytes(proto.Metadata.value, value);
   for (const signature of signatures) writeSignature(writer, signature);
   return [writer.finish(), ...unsignedSlots(lastConfig)];
+}
+
+/** The block that follows `previous`, without signatures. By default it has a config. */
+export function unsignedBlock(
+  sha256: Crypto['sha256'],
+  previous: BlockHeader,
+  data: Block['data'],
+  order: ConsenterMetadata,
+  lastConfig = previous.number + 1,
+): Block {
+  const [previousHash, dataHash] = [headerHash(sha256, previous), hashData(sha256, data)];
+  const value = metadataValue(lastConfig, consenterMetadata(order));
+  const header = { number: previous.number + 1, previousHash, dataHash };
+  return { header, data, metadata: certificateMetadata(value, [], lastConfig) };
 }
 
 /** The length of a common.MetadataSignature. Both kinds of header have a tag of one byte. */

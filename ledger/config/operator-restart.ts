@@ -7,13 +7,13 @@
  * any more.
  */
 
-import { type Block, encodeBlock, hashData, headerDer, headerHash, parseBlock } from '../block.ts';
+import { type Block, encodeBlock, headerDer, headerHash, parseBlock } from '../block.ts';
 import {
   certificateMetadata,
-  consenterMetadata,
-  metadataValue,
+  parseCertificate,
   type SignerName,
   signBlock,
+  unsignedBlock,
 } from '../certificate.ts';
 import type { Crypto, PublicKey, Signer } from '../crypto-interface.ts';
 import { encodeEnvelope, encodePayload, headerTypes } from '../envelope.ts';
@@ -135,15 +135,11 @@ export function operatorRestartBlock(
   change: RestartChange = {},
   salt: Uint8Array = noSalt,
 ): Uint8Array {
-  const block = parseBlock(lastBlock)!;
-  const [last, lastOrdered] = [block.header, orderOf(block)];
-  const previousHash = headerHash(sha256, last);
-  const data = [restartEnvelope(config, previousHash, change, salt)];
-  const header = { number: last.number + 1, previousHash, dataHash: hashData(sha256, data) };
-  const value = metadataValue(
-    header.number,
-    consenterMetadata({ ...lastOrdered, sequence: lastOrdered.sequence + 1 }),
-  );
+  const last = parseBlock(lastBlock)!;
+  const data = [restartEnvelope(config, headerHash(sha256, last.header), change, salt)];
+  const order = { ...orderOf(last), sequence: orderOf(last).sequence + 1 };
+  const { header, metadata } = unsignedBlock(sha256, last.header, data, order);
+  const { value } = parseCertificate(metadata)!;
   const signatures = administrators.map((administrator) =>
     signBlock(administrator, epochNonce(config.hash), value, headerDer(header)),
   );

@@ -4,9 +4,9 @@
  * envelopes are authorised and new. That leaves a liar the choice of their order, which a primary has, too.
  */
 
-import { type Block, encodeBlock, hashData, headerHash, parseBlock } from '../../ledger/block.ts';
+import { type Block, encodeBlock, parseBlock } from '../../ledger/block.ts';
 import { areAllValid } from '../../ledger/bulk/bulk.ts';
-import { certificateMetadata, consenterMetadata, metadataValue } from '../../ledger/certificate.ts';
+import { unsignedBlock } from '../../ledger/certificate.ts';
 import { orderOf } from '../../ledger/config/config.ts';
 import { computeEnvelopeId, encodeList, isConfigEnvelope } from '../../ledger/envelope.ts';
 import { concat, equalBytes } from '../../ledger/protobuf.ts';
@@ -64,19 +64,13 @@ const isConfigBlock = ({ data }: Block): boolean => data.length === 1 && isConfi
 /** The data, the sequence and the time are all that the block may choose. */
 function checkPlace(channel: Channel, previous: Block, block: Block, bytes: Uint8Array) {
   const { crypto, clock } = channel.services;
-  const { data } = block;
-  const [last, order] = [orderOf(previous), orderOf(block)];
-  const number = previous.header.number + 1;
-  const previousHash = headerHash(crypto.sha256, previous.header);
-  const header = { number, previousHash, dataHash: hashData(crypto.sha256, data) };
-  const lastConfig = isConfigBlock(block) ? number : channel.config.block;
-  const value = metadataValue(lastConfig, consenterMetadata(order));
-  const metadata = certificateMetadata(value, [], lastConfig);
-  if (!equalBytes(bytes, encodeBlock({ header, data, metadata })))
-    return fault(`it does not follow block ${number - 1}`);
+  const [last, order, { number }] = [orderOf(previous), orderOf(block), previous.header];
+  const lastConfig = isConfigBlock(block) ? undefined : channel.config.block;
+  const expected = unsignedBlock(crypto.sha256, previous.header, block.data, order, lastConfig);
+  if (!equalBytes(bytes, encodeBlock(expected))) return fault(`it does not follow block ${number}`);
   if (order.sequence <= last.sequence || order.sequence > last.sequence + sequenceStepMax)
-    return fault(`its sequence does not follow that of block ${number - 1}`);
-  if (order.timeMs < last.timeMs) return fault(`its time is before that of block ${number - 1}`);
+    return fault(`its sequence does not follow that of block ${number}`);
+  if (order.timeMs < last.timeMs) return fault(`its time is before that of block ${number}`);
   const latestMs = clock() + clockAheadMsMax;
   if (order.timeMs <= Math.max(last.timeMs, latestMs)) return undefined;
   return last.timeMs > latestMs
@@ -132,17 +126,12 @@ function createRepetitionCheck(channel: Channel, duplicates: DuplicateWindow) {
     const [{ number }, count] = [block.header, block.data.length];
     const envelopeIds = concat(block.data.map((envelope) => computeEnvelopeId(sha256, envelope)));
     // The block stands for one batch, whose origin claims to have searched all earlier blocks.
-    const batch = {
-      reference: { origin: 0, digest: '', count },
-      envelopeIds,
-      searchedHeight: number,
-    };
-    const [decision, tip] = [
-      orderOf(block),
-      { height: number, lastConfigBlock: channel.config.block },
-    ];
+    const reference = { origin: 0, digest: '', count };
+    const batches = [{ reference, envelopeIds, searchedHeight: number }];
+    const decision = orderOf(block);
+    const tip = { height: number, lastConfigBlock: channel.config.block };
     const stale =
-      staleBatches && (await complete(tip, () => staleBatches.find(decision, [batch], tip)));
+      staleBatches && (await complete(tip, () => staleBatches.find(decision, batches, tip)));
     if (stale !== undefined && 'obstacle' in stale) return doubt(stale.obstacle);
     if (stale?.size || duplicates.table.add(envelopeIds, 0, count, number, 0) < count)
       return fault('it repeats a transaction');

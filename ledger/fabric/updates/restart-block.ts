@@ -6,15 +6,14 @@
  * fault model `hybrid` its envelope lists the present counters, which the operators vouch for.
  */
 
-import { type Block, encodeBlock, hashData, headerDer, headerHash } from '../../block.ts';
+import { type Block, encodeBlock, headerDer } from '../../block.ts';
 import {
   certificateMetadata,
-  consenterMetadata,
   isSignerHeader,
-  metadataValue,
   parseCertificate,
   type SignerName,
   signBlock,
+  unsignedBlock,
 } from '../../certificate.ts';
 import { channelConfig, orderOf } from '../../config/config.ts';
 import type { Crypto, Signer } from '../../crypto-interface.ts';
@@ -43,15 +42,9 @@ export function unsignedRestartBlock(
   envelope: Uint8Array,
   nowMs: number,
 ): Block {
-  const number = newestBlock.header.number + 1;
-  const previousHash = headerHash(sha256, newestBlock.header);
   const last = orderOf(newestBlock);
   const order = { sequence: last.sequence + 1, timeMs: Math.max(last.timeMs, nowMs) };
-  return {
-    header: { number, previousHash, dataHash: hashData(sha256, [envelope]) },
-    data: [envelope],
-    metadata: certificateMetadata(metadataValue(number, consenterMetadata(order)), [], number),
-  };
+  return unsignedBlock(sha256, newestBlock.header, [envelope], order);
 }
 
 /** Why a consenter must not sign this block as a restart; undefined if it may. */
