@@ -5,6 +5,7 @@ export const accusingMessages: readonly unknown[] = [
   'catch-up: a peer returned invalid blocks',
   'block repair: a peer returned an invalid block',
   'chain follower: invalid blocks',
+  'history check: blocks of another chain',
   'invalid cosignature received',
 ];
 
