@@ -2,7 +2,7 @@
  * Explains to a client why its envelope is rejected: the rule, and what in the envelope violates it.
  * Admission returns a code only, because it validates thousands of envelopes at a time.
  */
-import type { RejectionCode as ApiRejectionCode, RejectionCode } from '../../api/json-types.ts';
+import type { RejectionCode } from '../../api/json-types.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { hasHighS } from '../../ledger/crypto/strict-ecdsa.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
@@ -11,13 +11,13 @@ import {
   parseEnvelope,
   parseHeaders,
   parseSerializedIdentity,
+  splitList,
 } from '../../ledger/envelope.ts';
 import { readVarint } from '../../ledger/protobuf.ts';
 import { parsePublicKey } from '../../ledger/public-key.ts';
 import { toHex } from '../encoding/bytes.ts';
 import { findWriterDefect } from './writer-defect.ts';
 
-/** Keyed by admission's codes and read by the API's, so that the two types cannot differ. */
 const rejectionMessages: Record<RejectionCode, string> = {
   'bad-envelope': 'The bytes are not a canonical common.Envelope',
   'wrong-type': 'Only envelopes of type MESSAGE and ENDORSER_TRANSACTION can be submitted',
@@ -43,7 +43,7 @@ const rejectionMessages: Record<RejectionCode, string> = {
 
 type RejectedItem = {
   readonly id: string | undefined;
-  readonly code: ApiRejectionCode;
+  readonly code: RejectionCode;
   /** Details of this rejection, if admission knows any. */
   readonly why: string | undefined;
 };
@@ -53,37 +53,22 @@ const examinedMax = 100;
 /** Admission computes no ID for an envelope that is not for this channel. */
 const noId = '0'.repeat(64);
 
-/**
- * Returns a function that completes the results of rejected envelopes. It is fastest if called in the
- * order of the list.
- */
+/** Returns a function that completes the results of rejected envelopes. */
 export function createRejectionDescriber(
   list: Uint8Array,
   config: ChannelConfig,
   sha256: Crypto['sha256'],
 ): (index: number, item: RejectedItem) => { readonly id: string | undefined; detail: string } {
-  const cursor = { at: 0 };
-  let nextIndex = 0;
+  let envelopes: readonly Uint8Array[] | undefined;
   let examinedCount = 0;
-  const envelopeAt = (index: number): Uint8Array => {
-    if (index < nextIndex) [nextIndex, cursor.at] = [0, 0];
-    for (; ; nextIndex++) {
-      const length = readVarint(list, cursor);
-      const start = cursor.at;
-      cursor.at += length;
-      if (nextIndex === index) {
-        nextIndex++;
-        return list.subarray(start, cursor.at);
-      }
-    }
-  };
   return (index, { id, code, why }) => {
     const message = rejectionMessages[code];
     const knownId = id === noId ? undefined : id;
     if (why !== undefined || ++examinedCount > examinedMax) {
       return { id: knownId, detail: `${message}${why === undefined ? '' : `: ${why}`}.` };
     }
-    const envelope = envelopeAt(index);
+    envelopes ??= splitList(list)!;
+    const envelope = envelopes[index]!;
     const defect = findDefect(code, envelope, config);
     return {
       id: id === noId ? toHex(computeEnvelopeId(sha256, envelope)) : id,
@@ -94,7 +79,7 @@ export function createRejectionDescriber(
 
 /** What in the envelope is the reason for the code; undefined if the code says all. */
 function findDefect(
-  code: ApiRejectionCode,
+  code: RejectionCode,
   bytes: Uint8Array,
   { channel, settings, writers }: ChannelConfig,
 ): string | undefined {
