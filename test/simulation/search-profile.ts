@@ -65,9 +65,8 @@ function asConsortium(random: SeededRandom, run: ProfileOverrides): ProfileOverr
   const memberMoves = Array.from({ length: 30 }, () =>
     Array.from({ length: random.below(4) }, drawMove),
   );
-  const incidents = run.incidents!.filter(
-    ({ fault }) => fault !== 'reconfigure' && fault !== 'switchHardened',
-  );
+  const faultsOfOwner = ['reconfigure', 'changeKey', 'switchHardened'];
+  const incidents = run.incidents!.filter(({ fault }) => !faultsOfOwner.includes(fault));
   return { ...run, ...consortiumProfile(run.settings), memberMoves, incidents };
 }
 
@@ -248,9 +247,9 @@ function drawShortRun(
     const incidents = drawDisturbances(random, faultModel, n, safetyMs, isPruned);
     const delays = { travelMs: random.pick([0.1, 1, 1, 10]), syncMs: random.pick([0.3, 3]) };
     const features = drawFeatures(random, n, isPruned, [1, 10, 10, 60]);
-    // Without `hardened`, a liar in `hybrid` can withhold the start of a pruned tree (docs/security.md).
+    // Without `hardened`, liars and lost ledgers can withhold the start of a pruned tree (docs/security.md).
     const hasLog = strictBlocks && common.otherChain === undefined && random.chance(0.3);
-    const isHardened = hasLog && isPruned && faultModel === 'hybrid';
+    const isHardened = hasLog && isPruned;
     return {
       ...common,
       ...delays,
@@ -297,6 +296,8 @@ function drawDisturbances(
     skippedTime: maybe(0.2, 0.15),
     forgedConfig: maybe(0.5, 0.4),
     hungKey: maybe(0.5, 0.1),
+    emptyLedger: maybe(0.15, 0.05),
+    changeKey: maybe(0.15, 0.1),
   };
   const { frameKinds } = protocolOf(faultModel).forger;
   // The moment after a message is a narrow one, which a random time seldom hits.
