@@ -91,7 +91,7 @@ struct TableWrap {
 
   static std::unique_ptr<TableWrap> create(Call& call, uint32_t capacity) {
     const bool isInRange = capacity >= 1 && capacity <= EnvelopeIdTable::capacityMax;
-    if (!call.require(isInRange, "capacity must be from 1 to 16777216")) return nullptr;
+    if (!call.require(isInRange, "capacity must be from 1 to 2^30")) return nullptr;
     auto wrap = std::make_unique<TableWrap>();
     wrap->table = EnvelopeIdTable::create(capacity);
     if (!call.require(wrap->table != nullptr, "no memory for a table of this capacity")) return {};

@@ -1,30 +1,32 @@
 import type { EnvelopeIdTable } from './bulk.ts';
 
-const capacityMax = 2 ** 24; // maximum size of a Map
-
 type Place = { readonly high: number; readonly low: number };
 
-/** The reference implementation of `EnvelopeIdTable`, based on a Map. */
+/** The reference implementation of `EnvelopeIdTable`, based on Maps. */
 export class ReferenceEnvelopeIdTable implements EnvelopeIdTable {
   readonly capacity: number;
-  readonly #places = new Map<string, Place>();
+  /** By the first byte of an ID, because one Map has no room for the largest duplicate window. */
+  readonly #maps = Array.from({ length: 16 }, () => new Map<string, Place>());
 
   constructor(capacity: number) {
-    if (!Number.isInteger(capacity) || capacity < 1 || capacity > capacityMax) {
-      throw new RangeError(`capacity must be from 1 to ${capacityMax}`);
-    }
+    if (!Number.isInteger(capacity) || capacity < 1 || capacity > 2 ** 30)
+      throw new RangeError('capacity must be from 1 to 2^30');
     this.capacity = capacity;
   }
 
   get size(): number {
-    return this.#places.size;
+    return this.#maps.reduce((sum, { size }) => sum + size, 0);
+  }
+
+  #mapOf(key: string): Map<string, Place> {
+    return this.#maps[key.charCodeAt(0) % this.#maps.length]!;
   }
 
   has(envelopeIds: Uint8Array, from: number, count: number, found: Uint8Array): number {
     if (found.length < count) throw new RangeError('`found` is too short');
     let present = 0;
     for (const [row, key] of rowKeys(envelopeIds, from, count).entries()) {
-      found[row] = this.#places.has(key) ? 1 : 0;
+      found[row] = this.#mapOf(key).has(key) ? 1 : 0;
       present += found[row];
     }
     return present;
@@ -32,24 +34,24 @@ export class ReferenceEnvelopeIdTable implements EnvelopeIdTable {
 
   find(envelopeId: Uint8Array): Place | undefined {
     if (envelopeId.length !== 32) throw new RangeError('an envelope ID has 32 bytes');
-    return this.#places.get(keyOf(envelopeId));
+    const key = keyOf(envelopeId);
+    return this.#mapOf(key).get(key);
   }
 
   add(envelopeIds: Uint8Array, from: number, count: number, high: number, low: number): number {
     const added = new Map<string, Place>();
     for (const [row, key] of rowKeys(envelopeIds, from, count).entries()) {
-      if (!this.#places.has(key) && !added.has(key)) {
+      if (!this.#mapOf(key).has(key) && !added.has(key))
         added.set(key, { high, low: (low + row) % 2 ** 32 });
-      }
     }
     if (this.size + added.size > this.capacity)
       throw new RangeError('the envelope ID table is full');
-    for (const [key, place] of added) this.#places.set(key, place);
+    for (const [key, place] of added) this.#mapOf(key).set(key, place);
     return added.size;
   }
 
   remove(envelopeIds: Uint8Array, from: number, count: number): void {
-    for (const key of rowKeys(envelopeIds, from, count)) this.#places.delete(key);
+    for (const key of rowKeys(envelopeIds, from, count)) this.#mapOf(key).delete(key);
   }
 }
 

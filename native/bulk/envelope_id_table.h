@@ -22,7 +22,8 @@ struct Place {
 
 class EnvelopeIdTable {
  public:
-  static constexpr uint32_t capacityMax = 1u << 24;
+  /// The most whose slots a 32-bit number can count. The channel settings allow far less.
+  static constexpr uint32_t capacityMax = 1u << 30;
 
   /// Null if memory or randomness is not available. `capacity` is 1 … capacityMax.
   static std::unique_ptr<EnvelopeIdTable> create(uint32_t capacity);

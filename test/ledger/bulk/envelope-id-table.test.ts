@@ -72,7 +72,8 @@ for (const bulk of [reference, native]) {
     }
     t.throws(() => table.has(rows(1, 2), 0, 2, bytes(0)), RangeError);
     t.throws(() => table.find(bytes(1)), RangeError);
-    for (const capacity of [0, -1, 1.5, 2 ** 24 + 1]) {
+    t.equal(bulk.envelopeIdTable(2 ** 25 + 1).size, 0, 'it has room for the largest summary');
+    for (const capacity of [0, -1, 1.5, 2 ** 30 + 1]) {
       t.throws(() => bulk.envelopeIdTable(capacity), RangeError);
     }
   });
