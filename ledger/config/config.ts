@@ -40,6 +40,7 @@ import { type Field, readMessage } from '../protobuf-messages.ts';
 import type { BlockNumber, ChannelId } from '../types.ts';
 import type { Spare } from './administrators.ts';
 import { type Consortium, readConsortium } from './consortium.ts';
+import { boardRegistersMax, boardRegistersOf } from './limits.ts';
 import {
   type Consenter,
   checkConsenters,
@@ -300,14 +301,8 @@ function checkCosigners(consenters: readonly Consenter[]): void {
     );
 }
 
-/**
- * Maximum number of registers of a vote board. For each sequence of the window, a board has two
- * registers and one per consenter.
- */
-const boardRegistersMax = 65_536;
-
 function checkWindow({ window }: ChannelSettings, consenters: readonly Consenter[]): void {
-  const windowMax = Math.floor(boardRegistersMax / (2 + consenters.length));
+  const windowMax = Math.floor(boardRegistersMax / boardRegistersOf(1, consenters.length));
   if (window > windowMax)
     throw new Error(
       `window must be at most ${windowMax} for ${consenters.length} consenters, and a power of two`,

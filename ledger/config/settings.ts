@@ -6,6 +6,7 @@ import { type FaultModelName, faultModelNames } from '../fault-model.ts';
 import { concat, getUint, uintField } from '../protobuf.ts';
 import type { Fields } from '../protobuf-messages.ts';
 import { statedFaultModel, withFaultModel } from './fault-model-field.ts';
+import { blockBytesLimit, contentBytesMax, settingFields } from './limits.ts';
 import { readSwitches, type Switches, withSwitches } from './switch-fields.ts';
 
 export type ChannelSettings = {
@@ -103,27 +104,6 @@ export const defaultSettings: ChannelSettings = {
   hardened: false,
 };
 
-/**
- * Maximum size of the envelopes in a batch or a block. Orderers forward either in one frame of at
- * most 8 MiB, headers included.
- */
-const frameContentBytesMax = 7 * mebibyte;
-
-/**
- * The settings that Verbatim adds to ConsensusType.metadata: name, field number, highest accepted
- * value.
- */
-const settingFields = [
-  ['window', 1001, 65_536],
-  ['checkpointInterval', 1002, 32_768],
-  ['depth', 1003, 65_536],
-  ['batchEnvelopesMax', 1004, blockEnvelopesLimit],
-  ['batchBytesMax', 1005, frameContentBytesMax],
-  ['referencesMax', 1006, 1_024],
-  ['envelopeBytesMax', 1007, frameContentBytesMax],
-  ['uncertifiedBytesMax', 1008, 4_096 * mebibyte],
-  ['duplicateWindow', 1009, 16_777_216],
-] as const;
 const verifyField = 1010;
 const verifyAll = 1;
 const pruningField = 1011;
@@ -183,8 +163,6 @@ function readMetadata(metadata: Uint8Array): Partial<ChannelSettings> {
 
 /** Tags and lengths around payload and signature of an envelope, which Fabric does not count. */
 const envelopeFramingBytes = 16;
-/** Room for the preferred size and one more batch. */
-const blockBytesLimit = 16 * mebibyte;
 
 /**
  * The settings of a channel under Fabric's rules. Its limits are lowered to what orderers can
@@ -196,13 +174,13 @@ export function fabricSettings(
   stated: Partial<Pick<ChannelSettings, 'faultModel' | 'strictBlocks' | 'hardened'>> = {},
 ): ChannelSettings {
   const largestBatch = absoluteMaxBytes + envelopeFramingBytes + batchHeaderBytes;
-  const batchBytesMax = Math.min(largestBatch, frameContentBytesMax);
+  const batchBytesMax = Math.min(largestBatch, contentBytesMax);
   const blockBytesMax = Math.min(Math.max(absoluteMaxBytes, batchBytesMax), blockBytesLimit);
   return completeSettings({
     blockEnvelopesMax: Math.min(maxMessageCount, blockEnvelopesLimit),
     batchBytesMax,
     blockBytesMax,
-    blockBytesPreferred: Math.min(preferredMaxBytes, frameContentBytesMax, blockBytesMax),
+    blockBytesPreferred: Math.min(preferredMaxBytes, contentBytesMax, blockBytesMax),
     ...readMetadata(metadata),
     ...stated,
   });
@@ -266,8 +244,8 @@ function settingConstraints(settings: ChannelSettings): (readonly [boolean, stri
     [blockBytesPreferred >= 1, 'blockBytesPreferred must be at least 1'],
     [blockBytesPreferred <= blockBytesMax, 'blockBytesPreferred must be at most blockBytesMax'],
     [
-      blockBytesPreferred <= frameContentBytesMax,
-      `blockBytesPreferred must be at most ${frameContentBytesMax}`,
+      blockBytesPreferred <= contentBytesMax,
+      `blockBytesPreferred must be at most ${contentBytesMax}`,
     ],
   ];
 }

@@ -3,6 +3,7 @@
 import { isSameCounter } from '../counters.ts';
 import { publicKeyId } from '../public-key.ts';
 import { type ChannelConfig, type ConfigRejection, type NextConfig, rejection } from './config.ts';
+import { windowMin } from './limits.ts';
 import type { Consenter, Restart } from './membership.ts';
 import type { ChannelSettings } from './settings.ts';
 
@@ -73,7 +74,6 @@ export function findSettingsHazard(
   next: ChannelSettings,
   current?: ChannelSettings,
 ): string | undefined {
-  // The state of a channel has one bit for each number of the window, in whole bytes.
-  const isNew = next.window < 8 && (current === undefined || current.window >= 8);
-  return isNew ? 'channel settings: window must be at least 8' : undefined;
+  const isNew = next.window < windowMin && (current?.window ?? windowMin) >= windowMin;
+  return isNew ? `channel settings: window must be at least ${windowMin}` : undefined;
 }

@@ -4,6 +4,7 @@
  * have the same window, so the administrator's command derives it from the limit, and no orderer does so alone.
  */
 import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { windowMin } from '../../ledger/config/limits.ts';
 import {
   batchHeaderBytes,
   type ChannelSettings,
@@ -30,8 +31,6 @@ export const sizingOf = ({ settings, consenters }: ChannelConfig): Sizing => ({
 });
 
 const mebibyte = 2 ** 20;
-/** The lowest window that a channel accepts (`ledger/config/transition.ts`). */
-const windowMin = 8;
 /** The sizes to which blocks and transactions shrink if the lowest window is not enough. */
 const smallBlockBytes = [512 << 10, 256 << 10, 128 << 10];
 /** LevelDB's log and upper tables, the configs, and the newest tiles of the Merkle tree. */

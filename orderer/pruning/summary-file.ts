@@ -1,16 +1,11 @@
 /** The file with the newest summary of a channel (`summary.ts`). It is replaced as a whole. */
 import { type Folder, ignoreUnreadable, withFile } from '../../base/io/disk.ts';
+import { summaryBytesMax } from '../../ledger/config/limits.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { findBlockBeforeWindow } from '../blocks/duplicate-window.ts';
 import { settledHeight } from '../blocks/horizon.ts';
 import type { Services } from '../services/services.ts';
-import {
-  certificateBytesMax,
-  contentBytesMax,
-  decodeSummary,
-  hasSummaries,
-  type Summary,
-} from './summary.ts';
+import { certificateBytesMax, decodeSummary, hasSummaries, type Summary } from './summary.ts';
 
 /** In the folder of the channel. */
 export const summaryFileName = 'ledger/summary';
@@ -49,7 +44,7 @@ export async function readSummaryFile(
   const file = await home.open(summaryFileName, 'r').catch(ignoreUnreadable);
   if (file === undefined) return undefined;
   const bytes = await withFile(file, async () => {
-    const length = Math.min(await file.size(), 2 * certificateBytesMax + contentBytesMax);
+    const length = Math.min(await file.size(), 2 * certificateBytesMax + summaryBytesMax);
     return file.read(0, new Uint8Array(length));
   }).catch(ignoreUnreadable);
   return bytes && decodeSummary(crypto, bytes);

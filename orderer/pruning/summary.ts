@@ -13,6 +13,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
+import { summaryBytesMax } from '../../ledger/config/limits.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { concat, equalBytes, toUtf8 } from '../../ledger/protobuf.ts';
 import type { ChainHead } from '../../ledger/verify/audit.ts';
@@ -48,8 +49,6 @@ export type Summary = SummaryCertificate &
     readonly bytes: Uint8Array;
   };
 
-/** Room for the largest duplicate window. */
-export const contentBytesMax = 1 << 30;
 export const certificateBytesMax = 1 << 17;
 export const signatureBytesMax = 80;
 /** A summary is hashed, served and backed up in pieces of this size. That of the default duplicate window is one piece. */
@@ -79,7 +78,7 @@ export async function createDraft(
 ): Promise<Draft> {
   let contentBytes = 8 + treeStart.length;
   for (const { envelopeIds } of blocks) contentBytes += 4 + envelopeIds.length;
-  if (contentBytes > contentBytesMax)
+  if (contentBytes > summaryBytesMax)
     throw new Error('the remembered IDs take more than 1 GiB: lower the channel setting window');
   const writer = new ByteWriter(contentBytes).lengthPrefixed(treeStart).u32(blocks.length);
   let count = 0;
@@ -129,7 +128,7 @@ export function decodeCertificate(bytes: Uint8Array): SummaryCertificate | undef
   for (let row = 0; row < count; row++)
     signatures.set(reader.u32(), reader.lengthPrefixed(signatureBytesMax));
   const isValid =
-    reader.isComplete() && signatures.size === count && contentBytes <= contentBytesMax;
+    reader.isComplete() && signatures.size === count && contentBytes <= summaryBytesMax;
   return isValid ? { epoch, height, tip, contentBytes, digest, signatures } : undefined;
 }
 

@@ -4,8 +4,10 @@
  * is a record that carries the frame's kind and total length in its two words.
  */
 
-/** Large enough for the blocks of a state transfer. */
-export const frameBytesMax = 8 << 20;
+import { contentBytesMax } from '../../ledger/config/limits.ts';
+
+/** Room for the largest batch or block, with its framing and its certificate. */
+export const frameBytesMax = contentBytesMax + (1 << 20);
 /** Limits of the queue of one peer. Its connection is closed when one of them is reached. */
 export const queueBytesMax = 16 << 20;
 /** V8's `shift` moves all elements of a much longer array. */
