@@ -166,8 +166,7 @@ export class BlocksStage {
       this.#failedRebuild = { summary };
       return;
     }
-    const isContinuous = (newest[0]?.number ?? range.to) === knownHeight;
-    if (!isContinuous) this.duplicates.clear();
+    if (newest.first !== knownHeight) this.duplicates.clear();
     this.duplicates.addBlocks(newest);
     this.#rebuiltFor = state;
   }

@@ -8,6 +8,7 @@ import { toHex } from '../../base/text.ts';
 import { readEnvelopeIds } from '../../ledger/bulk/block-data-reader.ts';
 import type { BulkOperations, EnvelopeIdTable } from '../../ledger/bulk/bulk.ts';
 import type { Store } from '../../ledger/store/store.ts';
+import { ByteWriter, readU32 } from '../encoding/bytes.ts';
 import type { RememberedIds, Services } from '../services/services.ts';
 
 /** The IDs of a block's envelopes, 32 bytes each. */
@@ -110,7 +111,7 @@ export class DuplicateWindow {
   }
 
   /** Adds the blocks that follow, in ascending order. */
-  addBlocks(blocks: readonly BlockEnvelopeIds[]): void {
+  addBlocks(blocks: Iterable<BlockEnvelopeIds>): void {
     for (const { number, envelopeIds } of blocks) {
       const count = envelopeIds.length / 32;
       const addedCount = this.table.add(envelopeIds, 0, count, number, 0);
@@ -156,21 +157,33 @@ export async function readNewestEnvelopeIds(
     onProgress,
   }: Pick<Services, 'store' | 'bulk' | 'summaries' | 'onProgress'>,
   waitForRepair: (number: number) => Promise<void>,
-): Promise<BlockEnvelopeIds[] | undefined> {
-  const newest: BlockEnvelopeIds[] = [];
+): Promise<(Iterable<BlockEnvelopeIds> & { readonly first: number }) | undefined> {
+  // The IDs of each block and their length, the newest first. A window can have millions of blocks, and an object for each
+  // would exhaust the heap.
+  const packed = new ByteWriter();
   const first = Math.max(1, from);
+  let blockCount = 0;
   let count = 0;
   let wanted = 1;
   /** False if this block, which precedes those so far, is too old. */
   function add(envelopeIds: Uint8Array): boolean {
-    const number = to - 1 - newest.length;
+    const number = to - 1 - blockCount;
     count += envelopeIds.length / 32;
     if (count > max && number < horizon) return false;
-    newest.push({ number, envelopeIds });
+    packed.raw(envelopeIds).u32(envelopeIds.length);
+    blockCount++;
     return true;
   }
+  function* unpack(): Generator<BlockEnvelopeIds> {
+    const bytes = packed.finish();
+    for (let number = to - blockCount, end = bytes.length - 4; number < to; number++) {
+      const start = end - readU32(bytes, end);
+      yield { number, envelopeIds: bytes.subarray(start, end) };
+      end = start - 4;
+    }
+  }
   try {
-    for (let end = to; end > first; end = to - newest.length) {
+    for (let end = to; end > first; end = to - blockCount) {
       // A summary above `to` has forgotten some of these blocks.
       const { current } = summaries;
       const summary = current && current.height <= to ? current : undefined;
@@ -188,18 +201,15 @@ export async function readNewestEnvelopeIds(
       if (!blocks?.length) continue;
       if (!blocks.toReversed().every((block) => add(readEnvelopeIds(bulk, block)))) break;
       // The blocks so far show how many more the window covers, and how many of them fit into a read.
-      const missing = Math.max(
-        1,
-        Math.ceil(((max + 1 - count) * newest.length) / Math.max(1, count)),
-      );
+      const missing = Math.max(1, Math.ceil(((max + 1 - count) * blockCount) / Math.max(1, count)));
       const bytes = blocks.reduce((sum, { length }) => sum + length, 0);
       const fitting = Math.ceil((readMax.bytes * blocks.length) / bytes);
       wanted = Math.min(missing, fitting, 2 * blocks.length, readMax.blocks);
-      onProgress?.(task, newest.length, Math.min(to - first, newest.length + missing));
+      onProgress?.(task, blockCount, Math.min(to - first, blockCount + missing));
     }
-    return newest.reverse();
+    return { first: to - blockCount, [Symbol.iterator]: unpack };
   } finally {
-    onProgress?.(task, newest.length, newest.length);
+    onProgress?.(task, blockCount, blockCount);
   }
 }
 

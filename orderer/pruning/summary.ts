@@ -73,14 +73,17 @@ async function digestOf({ sha256 }: Hasher, content: Uint8Array): Promise<Uint8A
 export async function createDraft(
   hasher: Hasher,
   { config, height, tip }: ChainHead,
-  blocks: readonly BlockEnvelopeIds[],
+  blocks: Iterable<BlockEnvelopeIds>,
   treeStart: Uint8Array,
 ): Promise<Draft> {
-  let contentBytes = 8 + treeStart.length;
-  for (const { envelopeIds } of blocks) contentBytes += 4 + envelopeIds.length;
+  let [contentBytes, blockCount] = [8 + treeStart.length, 0];
+  for (const { envelopeIds } of blocks) {
+    contentBytes += 4 + envelopeIds.length;
+    blockCount++;
+  }
   if (contentBytes > summaryBytesMax)
     throw new Error('the remembered IDs take more than 1 GiB: lower the channel setting window');
-  const writer = new ByteWriter(contentBytes).lengthPrefixed(treeStart).u32(blocks.length);
+  const writer = new ByteWriter(contentBytes).lengthPrefixed(treeStart).u32(blockCount);
   let count = 0;
   for (const { envelopeIds } of blocks) {
     count += envelopeIds.length / 32;

@@ -176,7 +176,7 @@ export async function readDuplicates(
   ).catch(() => undefined);
   if (stored === undefined) return undefined;
   const duplicates = new DuplicateWindow(bulk, max, blockEnvelopesMax);
-  duplicates.addBlocks([...stored, ...blocks]);
+  for (const each of [stored, blocks]) duplicates.addBlocks(each);
   return duplicates;
 }
 

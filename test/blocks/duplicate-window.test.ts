@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import t from 'tap';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
@@ -56,7 +57,7 @@ async function readNewest(max: number, { damaged = 0, oldest = 0 } = {}) {
     await whole.repair(chain[number]!);
   };
   const range = { from: 0, to: chain.length, max };
-  const found = await readNewestEnvelopeIds(
+  const newest = await readNewestEnvelopeIds(
     range,
     {
       store,
@@ -66,6 +67,7 @@ async function readNewest(max: number, { damaged = 0, oldest = 0 } = {}) {
     },
     repair,
   );
+  const found = newest && [...newest];
   const areRight = found?.every(
     ({ number, envelopeIds }, i) =>
       number === chain.length - found.length + i &&
@@ -124,10 +126,11 @@ t.test(
     const store = { blocks: async () => [], block: async () => ({ kind: 'pruned' }) } as never;
     const current = { first: 5, height: 10, envelopeIdsOf: () => new Uint8Array(64) };
     const sources = { store, bulk: referenceBulk, summaries: { current, want() {} } };
-    const read = async (range: object) =>
-      (
-        await readNewestEnvelopeIds({ from: 0, to: 10, max: 4, ...range }, sources, async () => {})
-      )?.map(({ number }) => number);
+    const read = async (range: object) => {
+      const whole = { from: 0, to: 10, max: 4, ...range };
+      const blocks = await readNewestEnvelopeIds(whole, sources, async () => {});
+      return blocks && Array.from(blocks, ({ number }) => number);
+    };
     t.strictSame(await read({}), [8, 9]);
     t.strictSame(await read({ horizon: 7 }), [7, 8, 9]);
     t.strictSame(await read({ max: 99 }), [5, 6, 7, 8, 9]);
@@ -135,3 +138,16 @@ t.test(
     t.strictSame([await read({ to: 9 }), await read({ to: 11 })], [undefined, undefined]);
   },
 );
+
+t.test('duplicate window: a start needs no heap for each of its blocks', async (t) => {
+  const module = new URL('../../orderer/blocks/duplicate-window.js', import.meta.url);
+  const program = `const { readNewestEnvelopeIds } = await import('${module}');
+    const max = 2 ** 20;
+    const current = { first: 1, height: max + 1, envelopeIdsOf: () => new Uint8Array(32) };
+    let count = 0;
+    const range = { from: 0, to: current.height, max };
+    for (const _ of await readNewestEnvelopeIds(range, { summaries: { current } })) count++;
+    console.log(count);`;
+  const args = ['--max-old-space-size=32', '--input-type=module', '-e', program];
+  t.equal(spawnSync(process.execPath, args, { encoding: 'utf8' }).stdout, `${2 ** 20}\n`);
+});
