@@ -94,12 +94,14 @@ export class OwnBatches {
     effective: readonly Reference[],
     hasDuplicates: boolean,
     block: BlockSummary | undefined,
+    blockEnvelopeIds: Uint8Array | undefined,
   ): boolean {
     let isAwaited = false;
     for (const pending of this.#pendingBatches(effective)) {
       isAwaited ||= pending.isCertificateAwaited;
       pending.hasDuplicates = hasDuplicates;
       pending.block = block;
+      pending.blockEnvelopeIds = blockEnvelopeIds;
       this.#pool.markDecided(pending);
     }
     return isAwaited;

@@ -1,6 +1,7 @@
 /** The progress of an own batch, and the clients that wait for it. `envelope-pool.ts` has its envelopes. */
 import type { RejectionCode, TransactionStage } from '../../api/json-types.ts';
 import type { BlockSummary } from '../../api/port.ts';
+import type { Place } from '../../ledger/types.ts';
 import type { Batch } from '../payload/batch.ts';
 
 /** An own batch, from its first envelope to the certificate of its block. */
@@ -25,6 +26,9 @@ export class PendingBatch {
   hasDuplicates = false;
   /** The block of the sequence in which the batch took effect, if it made one. */
   block: BlockSummary | undefined;
+  blockEnvelopeIds: Uint8Array | undefined;
+  /** Where `findInBlock` has last found an ID. The next one mostly follows it. */
+  #foundAt = 0;
   /** True if the batch holds a config envelope, which must be its only one. */
   hasConfig = false;
   /** True if one of its envelopes was in an earlier batch (`resubmission.ts`). */
@@ -55,6 +59,16 @@ export class PendingBatch {
 
   get hasRejections(): boolean {
     return this.#rejections !== undefined && this.#rejections.size > 0;
+  }
+
+  /** For an envelope that has left a small duplicate window before its client is answered. */
+  findInBlock(envelopeId: Uint8Array): Place | undefined {
+    if (this.block === undefined || this.blockEnvelopeIds === undefined) return undefined;
+    const { buffer, byteOffset, length } = this.blockEnvelopeIds;
+    const ids = Buffer.from(buffer, byteOffset, length);
+    const at = ids.indexOf(envelopeId, this.#foundAt);
+    this.#foundAt = at < 0 ? ids.indexOf(envelopeId) : at;
+    return this.#foundAt < 0 ? undefined : { block: this.block.number, index: this.#foundAt / 32 };
   }
 
   hasReached(target: TransactionStage): boolean {

@@ -229,7 +229,9 @@ export class SubmissionResult {
         : this.runs.find(({ from, to }) => from <= row && row < to)?.pending;
     let place = exception !== undefined && 'place' in exception ? exception.place : undefined;
     if (pending?.progress !== 'admitted' && exception?.kind !== 'unconfirmed')
-      place ??= findPlace(this.#chain.recentEnvelopeIds, this.envelopeId(row));
+      place ??=
+        findPlace(this.#chain.recentEnvelopeIds, this.envelopeId(row)) ??
+        pending?.findInBlock(this.envelopeId(row));
     const status =
       place !== undefined && place.block < this.#chain.height() ? 'certified' : 'decided';
     if (place === undefined || (status === 'decided' && !this.#chain.mayReportDecided()))

@@ -44,6 +44,7 @@ export type AssembledSequence = Required<Assembly> & {
   readonly block:
     | { readonly number: BlockNumber; readonly hash: Digest; readonly timeMs: number }
     | undefined;
+  readonly envelopeIds?: Uint8Array | undefined;
   /** True if envelopes were left out because the chain had them already. */
   readonly hasDuplicates: boolean;
   /** Why the config in this sequence is invalid, if it is. */
@@ -288,6 +289,7 @@ export class BlocksStage {
             !effective.includes(reference) && !this.#state.canTakeEffectNext(reference),
         ),
         block: block && { number: block.number, hash: chain.tip, timeMs: block.timeMs },
+        envelopeIds: block?.envelopeIds,
         hasDuplicates,
         rejection,
         isEpochEnd: block !== undefined && block.lastConfigBlock === block.number,

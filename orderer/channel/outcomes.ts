@@ -49,11 +49,11 @@ export class Outcomes {
   /** Returns true if a client waits for the certificate of this sequence. */
   onAssembled(assembled: AssembledSequence): boolean {
     const { journalCompactor, ownBatches } = this.#stages;
-    const { sequence, state, effective, hasDuplicates, block } = assembled;
+    const { sequence, state, effective, hasDuplicates, block, envelopeIds } = assembled;
     const dropped = this.#dropBatchesWithoutEffect(assembled);
     if (state !== '') journalCompactor.appendState(sequence);
     // This answers the clients with `wait=decided`.
-    const isCertificateAwaited = ownBatches.onDecided(effective, hasDuplicates, block);
+    const isCertificateAwaited = ownBatches.onDecided(effective, hasDuplicates, block, envelopeIds);
     this.#releaseSpareCopies(assembled);
     this.#continueOrder(assembled, dropped);
     this.#metrics.count('sequences');

@@ -5,7 +5,10 @@ import type { RejectionCode } from '../../api/json-types.ts';
 import { toHex } from '../../base/text.ts';
 import { referenceBulk } from '../../ledger/bulk/reference.ts';
 import { computeEnvelopeId, encodeList } from '../../ledger/envelope.ts';
+import type { Place } from '../../ledger/types.ts';
+import { until } from '../deployment/tools.ts';
 import { createAdmission, envelope } from '../support/admission.ts';
+import { TestCluster } from '../support/test-cluster.ts';
 
 const certified = { wait: 'certified', timeoutMs: 60_000 } as const;
 const own = envelope('1');
@@ -89,4 +92,20 @@ t.test('admission: a wait that goes on to the certificate keeps its timeout', as
   pending.advanceTo('certified');
   t.equal((await waiting)?.isComplete, true);
   t.equal(timers().length, 1);
+});
+
+t.test('admission: an envelope that has left the duplicate window gets its place', async (t) => {
+  const settings = { duplicateWindow: 2, blockEnvelopesMax: 2, batchEnvelopesMax: 2 };
+  const cluster = new TestCluster(4, { settings });
+  t.teardown(() => cluster.close());
+  const orderers = await Promise.all([0, 1, 2, 3].map((self) => cluster.start(self)));
+  const results = await Promise.all(
+    orderers.map(({ channel }) => channel.admission.submit(cluster.list('a', 'b'), certified)),
+  );
+  const items = results.flatMap((result) => [result!.item(0), result!.item(1)]);
+  t.has(items, Array(8).fill({ status: 'certified' }));
+  for (const { id, place } of items as { id: string; place: Place }[]) {
+    await until(() => orderers[0]!.store.height > place.block);
+    t.has(await orderers[0]!.store.transaction(Buffer.from(id, 'hex')), place);
+  }
 });
