@@ -126,7 +126,10 @@ export function createBlockReader(
     const entries = isOnDisk ? await chain.entriesInto(from, to, buffer) : [];
     const blocks = intactBlocks(crypto, entries);
     const areIntact = blocks.length > 0 && blocks.length === entries.length;
-    return areIntact ? blocks : readBlocks(from, countMax, buffer.length / 2);
+    if (areIntact) return blocks;
+    const copies = await readBlocks(from, countMax, buffer.length / 2);
+    const isLastLarge = copies.length > 1 && copies.at(-1)!.length > buffer.length / 2;
+    return isLastLarge ? copies.slice(0, -1) : copies;
   }
 
   async function readConsecutive(

@@ -128,7 +128,8 @@ export interface BlockReader {
   /**
    * Like `blocks`, without new memory. Returns as many as one read brings into `buffer`, as ascending
    * views with at least 16 unused bytes before each. Where that is not possible, as for damaged, new
-   * and very large blocks, it is `blocks` with half the length of `buffer`.
+   * and very large blocks, it is `blocks` with half the length of `buffer`. A block that is larger than
+   * that comes alone, because the largest one fills a frame.
    */
   blocksInto(
     from: BlockNumber,

@@ -1,6 +1,8 @@
 import t from 'tap';
 import { diskFolder } from '../../base/io/disk.ts';
+import { contentBytesMax } from '../../ledger/config/limits.ts';
 import { createStore } from '../../ledger/store/disk-store.ts';
+import type { NewBlock } from '../../ledger/store/store.ts';
 import { sendBlocks } from '../../orderer/catch-up/catch-up.ts';
 import {
   blocksPerResponseMax,
@@ -9,9 +11,10 @@ import {
   responseBytes,
 } from '../../orderer/catch-up/peer-source.ts';
 import { BufferPool } from '../../orderer/runtime/buffer-pool.ts';
+import { frameBytesMax } from '../../orderer/transport/frames.ts';
 import { openLedger } from '../support/damaged-ledger.ts';
 import { makeTempFolder } from '../support/temp-folder.ts';
-import { makeChain } from '../support/unsigned-chain.ts';
+import { makeChain, namedEnvelope, nextBlock } from '../support/unsigned-chain.ts';
 
 const range = { from: 7, to: 2 ** 40 };
 
@@ -51,6 +54,28 @@ t.test(
     await store.close();
   },
 );
+
+t.test('send blocks: the largest block fits into a frame, whatever precedes it', async (t) => {
+  const home = await makeTempFolder(t);
+  await createStore(diskFolder(home));
+  const store = await openLedger(home);
+  t.teardown(() => store.close());
+  // The framing of many envelopes, and the signatures of many orderers, add to the content.
+  const sizes = [1, responseBytes / 2 - 4_000, contentBytesMax + 200_000];
+  let block: NewBlock | undefined;
+  for (const bytes of sizes) {
+    block = nextBlock(block, [namedEnvelope('', bytes)]);
+    store.append(block);
+  }
+  const received: number[] = [];
+  while (received.length < sizes.length) {
+    const missing = { from: received.length, to: sizes.length };
+    await sendBlocks({ store, bufferPool: new BufferPool(0) }, missing, (frame) => {
+      t.ok(frame.length <= frameBytesMax, `${frame.length} bytes`);
+      received.push(...decodeBlocksResponse(frame)!.blocks.map(({ length }) => length));
+    });
+  }
+});
 
 t.test('send blocks: the buffer is released after a failed read', async (t) => {
   const bufferPool = new BufferPool(0);
