@@ -7,6 +7,7 @@
  * that is slow, refuses or lies delays no other one. The cost is that a block may arrive from all of them.
  */
 import { lastConfigOf } from '../../client/light/configs.ts';
+import { blockBytesLimit } from '../../ledger/config/limits.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { AuditedBlock } from '../../ledger/verify/audit.ts';
 import type { ReplicaId } from '../consensus/types.ts';
@@ -19,12 +20,7 @@ import {
   type VerificationContext,
   verifyCopy,
 } from '../verification/received-blocks.ts';
-import {
-  type BlockRange,
-  blocksPerResponseMax,
-  decodeBlocksResponse,
-  responseBytes,
-} from './peer-source.ts';
+import { type BlockRange, blocksPerResponseMax, decodeBlocksResponse } from './peer-source.ts';
 
 type RepairContext = VerificationContext & Pick<Services, 'store' | 'log'>;
 
@@ -217,9 +213,8 @@ export async function repairFrom(context: RepairContext, chain: PublicChain): Pr
     nextByChain.set(chain, range === undefined ? 0 : range.from + 1);
     if (range === undefined) return;
     const { from, to } = range;
-    const bytesMax = 2 * configs.at(from).settings.blockBytesMax + responseBytes;
     const read = (first: BlockNumber, count: number) =>
-      chain.blocks(first, count, bytesMax).catch(() => []);
+      chain.blocks(first, count, 2 * blockBytesLimit).catch(() => []);
     await restoreAll(context, from, await read(from, to - from));
     // If the chain has pruned that block, a later one of the same epoch proves that it has no config.
     for (let last = configs.unreadableBlocks.at(-1)!; configs.unreadableBlocks.includes(from); ) {

@@ -1,4 +1,5 @@
 /** How a download verifies blocks and appends them to the ledger of a running channel. */
+import { blockBytesLimit } from '../../ledger/config/limits.ts';
 import type { NewBlock } from '../../ledger/store/store.ts';
 import type { BlockNumber } from '../../ledger/types.ts';
 import type { Services } from '../services/services.ts';
@@ -26,7 +27,7 @@ export function ledgerPort(
   const { configs, store, blockVerifier, onFetchedBlock } = services;
   return {
     store,
-    blockBytesMax: () => configs.at(store.height).settings.blockBytesMax,
+    blockBytesMax: () => blockBytesLimit,
     verify: (from, blocks) => blockVerifier.verify(configs.at(from), from, blocks),
     // A damaged block may hide the config in force. Under an earlier one, a true block would seem forged.
     configBlockAt: (from) =>

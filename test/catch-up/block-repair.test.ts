@@ -171,6 +171,25 @@ t.test('block repair: an orderer without peers reads the public chain of another
   t.strictSame([...context.store.damagedBlocks.keys()], numbers.slice(1, 20));
 });
 
+t.test('block repair: a response may have many blocks of a small size', async (t) => {
+  const small = new SignedChain(4, 0, { blockBytesMax: 200_000 });
+  for (let number = 1; number <= 20; number++) small.extend('x'.repeat(190_000));
+  const { config, hash: genesis } = readGenesis(crypto, small.blocks[0]!);
+  const store = memoryStore(crypto);
+  for (const block of small.blocks) store.append(toNewBlock(block));
+  for (let number = 1; number <= 20; number++) {
+    store.damage(number);
+    await store.block(number);
+  }
+  const blocks = async (from: number, count: number, bytesMax: number) => {
+    const response = small.blocks.slice(from, from + count);
+    return Buffer.concat(response).length > bytesMax ? [] : response;
+  };
+  const context = { ...(await createRepair([], [])), store, genesis };
+  await repairFrom({ ...context, configs: new ConfigHistory(config) }, { blocks });
+  t.equal(store.damagedBlocks.size, 0);
+});
+
 t.test('block repair: repeated requests do not fill a slow connection', async (t) => {
   let queuedTicks = 0;
   const slow: Peer = (range) => {

@@ -1,5 +1,6 @@
 import t from 'tap';
 import { RemoteChain as RestChain } from '../../client/remote-chain.ts';
+import { contentBytesMax } from '../../ledger/config/limits.ts';
 import { nodeCrypto as crypto } from '../../ledger/crypto/node.ts';
 import { readGenesis } from '../../ledger/verify/audit.ts';
 import { ConfigHistory } from '../../orderer/epoch/config-history.ts';
@@ -166,6 +167,19 @@ t.test('chain follower: an address that is no longer listed claims no pruning', 
   await reach(2);
   for (let ticks = 0; ticks < 30; ticks++) follower.tick();
   t.strictSame(reasons, [], 'two claims would be reported at once');
+});
+
+t.test('chain follower: a response may have a block that only a later config allows', async (t) => {
+  const chain = new SignedChain(4, 0, { blockBytesMax: 20_000 });
+  chain.reconfigure(4, { batchBytesMax: contentBytesMax });
+  chain.extend('x'.repeat(6e6));
+  const blocks: RemoteChain['blocks'] = async (from, countMax, bytesMax) => {
+    const response = chain.blocks.slice(from, from + countMax);
+    if (Buffer.concat(response).length > bytesMax) t.fail('the response is refused');
+    return response;
+  };
+  const remote = { ...createRemote(chain.blocks), blocks };
+  await (await startFollower(chain.blocks[0]!, { 0: remote })).reach(chain.height);
 });
 
 t.test('chain follower: follows a chain over REST, with another address unreachable', async (t) => {
