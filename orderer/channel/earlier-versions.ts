@@ -2,8 +2,10 @@
 import type { NextConfig } from '../../ledger/config/config.ts';
 import {
   earlierConsentersMax,
+  earlierIdsMax,
   fastPathProtocolMin,
   largeChannelProtocolMin,
+  largeWindowProtocolMin,
   versionGateOf,
 } from '../encoding/protocol-versions.ts';
 import type { PeerId } from '../transport/transport.ts';
@@ -18,54 +20,41 @@ export function knowsSignatureDemand({ transport }: Dependencies, peer: PeerId):
 
 /** Why the versions of these peers do not allow the next config; undefined if they do. */
 export function findVersionObstacle(
-  dependencies: Dependencies,
+  { transport, epoch: { config } }: Dependencies,
   next: NextConfig,
   peers: readonly PeerId[],
 ): string | undefined {
-  return (
-    findSizeObstacle(dependencies, next, peers) ?? findSettingObstacle(dependencies, next, peers)
-  );
-}
-
-/** An earlier version would find a config with more consenters invalid, and stay in this epoch. */
-function findSizeObstacle(
-  dependencies: Dependencies,
-  next: NextConfig,
-  peers: readonly PeerId[],
-): string | undefined {
+  /** Names each of those peers that is not connected, or speaks an earlier protocol. */
+  function findUnfit(protocolMin: number, change: string, among = peers): string | undefined {
+    const unfit = among.flatMap((peer) => {
+      const name = `orderer ${config.consenters[peer]?.id}`;
+      if (!transport.isConnected(peer)) return `${name} is not connected`;
+      const { protocol } = transport.peerInfo(peer);
+      return protocol < protocolMin ? `${name} runs an earlier version` : [];
+    });
+    if (unfit.length === 0) return undefined;
+    return `${change} only while all orderers run a version that knows it: ${unfit.join(', ')}`;
+  }
+  const obstacles: (string | undefined)[] = [];
+  // An earlier version would find a config with more consenters invalid, and stay in this epoch. A consortium has no
+  // such version, and a member must not block a change by staying away.
   const isLarge = ({ consenters }: NextConfig) => consenters.length > earlierConsentersMax;
-  const { config } = dependencies.epoch;
-  // A consortium has no earlier version, and a member must not block a change by staying away.
-  if (!isLarge(next) || isLarge(config) || config.consortium !== undefined) return undefined;
-  const obstacles = describeUnfitPeers(dependencies, peers, largeChannelProtocolMin);
-  if (obstacles.length === 0) return undefined;
-  return `a channel can get more than ${earlierConsentersMax} consenters only while all orderers run a version that supports them: ${obstacles.join(', ')}`;
-}
-
-/** A setting that earlier versions do not know needs the support of these peers. */
-function findSettingObstacle(
-  dependencies: Dependencies,
-  next: NextConfig,
-  peers: readonly PeerId[],
-): string | undefined {
+  if (isLarge(next) && !isLarge(config) && config.consortium === undefined) {
+    const change = `a channel can get more than ${earlierConsentersMax} consenters`;
+    obstacles.push(findUnfit(largeChannelProtocolMin, change));
+  }
   const gate = versionGateOf(next.settings);
-  const current = versionGateOf(dependencies.epoch.config.settings);
-  if (gate === undefined || gate.protocolMin <= (current?.protocolMin ?? 0)) return undefined;
-  const obstacles = describeUnfitPeers(dependencies, peers, gate.protocolMin);
-  if (obstacles.length === 0) return undefined;
-  return `${gate.setting} can be set to ${next.settings[gate.setting]} only while all orderers run a version that knows it: ${obstacles.join(', ')}`;
-}
-
-/** Names each of these peers that is not connected, or speaks an earlier protocol. */
-function describeUnfitPeers(
-  { transport, epoch }: Dependencies,
-  peers: readonly PeerId[],
-  protocolMin: number,
-): string[] {
-  return peers.flatMap((peer) => {
-    const name = `orderer ${epoch.config.consenters[peer]?.id}`;
-    if (!transport.isConnected(peer)) return `${name} is not connected`;
-    const { protocol } = transport.peerInfo(peer);
-    return protocol < protocolMin ? `${name} runs an earlier version` : [];
-  });
+  if (gate !== undefined && gate.protocolMin > (versionGateOf(config.settings)?.protocolMin ?? 0)) {
+    const change = `${gate.setting} can be set to ${next.settings[gate.setting]}`;
+    obstacles.push(findUnfit(gate.protocolMin, change));
+  }
+  // An earlier version could not open the channel until its upgrade. One that is absent orders nothing anyway.
+  const hasManyIds = ({ settings }: NextConfig) =>
+    settings.duplicateWindow + settings.blockEnvelopesMax > earlierIdsMax;
+  if (hasManyIds(next) && !hasManyIds(config)) {
+    const change = `duplicateWindow and blockEnvelopesMax together can exceed ${earlierIdsMax}`;
+    const connected = peers.filter((peer) => transport.isConnected(peer));
+    obstacles.push(findUnfit(largeWindowProtocolMin, change, connected));
+  }
+  return obstacles.find((obstacle) => obstacle !== undefined);
 }

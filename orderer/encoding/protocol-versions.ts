@@ -16,6 +16,7 @@
  *    10  supports the channel setting `proofs`, and cosigns checkpoints of its log (`proofs/log/messages.ts`)
  *    11  supports the channel setting `hardened`
  *    12  cosigns checkpoints with the current time (`proofs/log/witness.ts`)
+ *    13  opens a channel with the largest `duplicateWindow` (`channel/earlier-versions.ts`)
  *
  * An orderer treats unknown bytes as an attack, so a change of the protocol follows three rules.
  * `test/cluster/upgrade.test.ts` upgrades a running network to a made-up version that follows them.
@@ -31,7 +32,7 @@ import type { FaultModelName } from '../../ledger/fault-model.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 import { recordKinds } from './record-kinds.ts';
 
-export const newestProtocol = 12;
+export const newestProtocol = 13;
 export const oldestProtocol = 1;
 
 /** The first protocol with the fast path and block signatures on demand. */
@@ -56,6 +57,10 @@ export const readIndexProtocolMin = 9;
 
 /** The first protocol with the log's messages `timed-request` and `timed-cosignature`. */
 export const timedCosignatureProtocolMin = 12;
+
+/** The first protocol whose duplicate window, with one more block, can have more than `earlierIdsMax` IDs. */
+export const largeWindowProtocolMin = 13;
+export const earlierIdsMax = 2 ** 24;
 
 type GatedSettings = {
   readonly hardened: boolean;

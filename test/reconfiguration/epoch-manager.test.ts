@@ -208,6 +208,29 @@ t.test('reconfiguration: a 34th consenter needs the support of all orderers', as
   });
 });
 
+t.test('config: a duplicate window that would end version 0.5 waits for its upgrade', async (t) => {
+  const cluster = new TestCluster(4);
+  t.teardown(() => cluster.close());
+  for (const self of [0, 1, 2]) await cluster.start(self);
+  const [first] = cluster.orderers as [TestOrderer];
+  await until(() => first.transport.isConnected(1) && first.transport.isConnected(2));
+  const submit = async (duplicateWindow: number) => {
+    const config = createUpdate(cluster, first, { settings: { duplicateWindow } });
+    return (await first.channel.admission.submit(encodeList([config]), certified))?.item(0);
+  };
+  const { restore } = t.capture(first.transport, 'peerInfo', () => ({
+    ...unknownPeer,
+    protocol: 12,
+  }));
+  const largest = 2 ** 24 - first.channel.config.settings.blockEnvelopesMax;
+  t.match(await submit(largest + 1), { why: /orderer 3 runs an earlier version$/ });
+  restore();
+  t.match(await submit(largest + 1), { status: 'certified' }, 'an absent orderer does not count');
+  await until(() => first.channel.config.sequence === 1 && first.transport.isConnected(1));
+  t.capture(first.transport, 'peerInfo', () => ({ ...unknownPeer, protocol: 12 }));
+  t.match(await submit(largest + 2), { status: 'certified' }, 'no liar blocks later changes');
+});
+
 t.test('version gate: the journal has the record of the newest one that is in force', async (t) => {
   const settings = {
     strictBlocks: true,
