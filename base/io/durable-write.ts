@@ -1,5 +1,5 @@
 /** Writes a small file so that a power failure leaves its old content or its new one. */
-import { randomBytes } from 'node:crypto';
+import { createHash, randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { link, open, readdir, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
@@ -17,6 +17,17 @@ export type WriteOptions = {
   readonly findOwner?: (folder: string) => Owner | undefined;
 };
 
+/** The longest name that file systems take. */
+const nameBytesMax = 255;
+
+/** A channel's name leaves room for six more bytes only. A name that would be too long is shortened, and stays unique. */
+export function withEnding(path: string, ending: string): string {
+  const name = basename(path);
+  if (Buffer.byteLength(name + ending) <= nameBytesMax) return path + ending;
+  const digest = createHash('sha256').update(name).digest().toString('hex', 0, 16);
+  return join(dirname(path), `${[...name].slice(0, 40).join('')}~${digest}${ending}`);
+}
+
 /** If root replaces a file, it keeps its owner. */
 export async function writeFileDurably(
   path: string,
@@ -30,7 +41,7 @@ export async function writeFileDurably(
   // A symbolic link stays, and its target is replaced.
   const target = await realpath(path).catch(() => path);
   const previous = await stat(target).catch(() => undefined);
-  const unfinished = `${target}.new`;
+  const unfinished = withEnding(target, '.new');
   await rm(unfinished, { force: true });
   const owner = (process.geteuid?.() === 0 && previous) || findOwner?.(dirname(target));
   await writeNewFile(unfinished, content, (previous?.mode ?? mode) & 0o777, owner);
@@ -38,16 +49,9 @@ export async function writeFileDurably(
   await syncEntry(dirname(target));
 }
 
-/**
- * Replaces a file that other processes may write at the same time. Until it is complete, it has the path
- * `unfinished`, which is `path`, a dot and a UUID, with or without the ending `.unfinished`.
- */
-export async function replaceFile(
-  path: string,
-  unfinished: string,
-  content: Content,
-  mode: number,
-): Promise<void> {
+/** Replaces a file that other processes may write at the same time. */
+export async function replaceFile(path: string, content: Content, mode: number): Promise<void> {
+  const unfinished = nameUnfinished(path);
   await writeNewFile(unfinished, content, mode);
   try {
     await rename(unfinished, path);
@@ -64,16 +68,16 @@ export async function replaceFile(
 
 /** A name for the file until it is complete, which no other process uses. */
 export const nameUnfinished = (path: string): string =>
-  `${path}.${randomBytes(6).toString('hex')}.unfinished`;
+  withEnding(path, `.${randomBytes(6).toString('hex')}.unfinished`);
 
-const unfinishedEnding = /^\.([\da-f-]+\.unfinished|[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12})$/;
+/** Earlier versions have also used a UUID, with or without the last word. */
+const unfinishedEnding = /\.([\da-f-]+\.unfinished|[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12})$/;
 
 /** Removes the incomplete copies of this file that killed processes have left, as far as this user may. */
 export async function removeUnfinished(path: string): Promise<void> {
-  const [folder, name] = [dirname(path), basename(path)];
-  for (const each of await readdir(folder).catch(() => [])) {
-    if (each.startsWith(name) && unfinishedEnding.test(each.slice(name.length)))
-      await rm(join(folder, each)).catch(() => {});
+  for (const name of await readdir(dirname(path)).catch(() => [])) {
+    const [ending] = unfinishedEnding.exec(name) ?? [];
+    if (ending !== undefined) await rm(withEnding(path, ending)).catch(() => {});
   }
 }
 

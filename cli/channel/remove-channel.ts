@@ -4,6 +4,7 @@ import { rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
 import { syncEntry } from '../../base/io/durable-folder.ts';
+import { withEnding } from '../../base/io/durable-write.ts';
 import { toHex } from '../../base/text.ts';
 import { deletionMessage } from '../../ledger/channel-deletion.ts';
 import { votersOf } from '../../ledger/config/administrators.ts';
@@ -78,7 +79,7 @@ async function openApprover({ urls, adminKey }: Survey, channel: string, isRequi
 }
 
 async function keepBlock0(file: string, name: string): Promise<void> {
-  const kept = `${dirname(file)}/${name.slice(0, 200)}.${Date.now()}.removed`;
+  const kept = withEnding(`${dirname(file)}/${name}`, `.${Date.now()}.removed`);
   await rename(file, kept);
   console.log(
     `To bring it back, rename ${kept} to ${name}.block, and run \`verbatim network channels add ${name}\`.`,

@@ -4,7 +4,7 @@ import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { armoredBytesMax, hasArmor } from '../../base/armor.ts';
 import { attempt } from '../../base/attempt.ts';
-import { replaceFile } from '../../base/io/durable-write.ts';
+import { replaceFile, withEnding } from '../../base/io/durable-write.ts';
 import {
   configsUpTo,
   descendsFrom,
@@ -27,7 +27,7 @@ import { Failure } from '../terminal/failure.ts';
 import { escapeForTerminal } from '../terminal/terminal-text.ts';
 
 export const ownAnchorFile = (home: string, channel: string): string =>
-  join(home, 'anchors', `${encodeURIComponent(channel)}.anchor`);
+  withEnding(`${join(home, 'anchors')}/${encodeURIComponent(channel)}`, '.anchor');
 
 /** Reads an anchor or a block 0. `remedy`: what replaces the file if it is missing. */
 export function readAnchorFile(file: string, remedy?: string): VerifiedConfig {
@@ -92,7 +92,7 @@ export async function saveOwnAnchor(config: VerifiedConfig, home = networkHome()
   const file = ownAnchorFile(home, config.channel);
   await mkdir(dirname(file), { recursive: true });
   // Several commands may do this at once.
-  await replaceFile(file, `${file}.${crypto.randomUUID()}`, encodeAnchor(config), 0o644);
+  await replaceFile(file, encodeAnchor(config), 0o644);
 }
 
 /**

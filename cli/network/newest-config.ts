@@ -5,12 +5,13 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { attempt } from '../../base/attempt.ts';
+import { withEnding } from '../../base/io/durable-write.ts';
 import { type ChannelConfig, channelConfig } from '../../ledger/config/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { writeDurably } from '../machine/durable-files.ts';
 
 export const newestConfigFile = (home: string, channel: string): string =>
-  join(home, `newest-config.${channel}.block`);
+  withEnding(join(home, `newest-config.${channel}`), '.block');
 
 export async function recordNewestConfig(home: string, block: Uint8Array): Promise<void> {
   if (!existsSync(home)) return;

@@ -5,6 +5,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { withEnding } from '../../base/io/durable-write.ts';
 import { toHex } from '../../base/text.ts';
 import { configsUpTo, type VerifiedConfig } from '../../client/light/configs.ts';
 import { type Block, hashData, headerHash, parseBlock } from '../../ledger/block.ts';
@@ -23,7 +24,8 @@ export class SignedRestart {
   /** `channel`: undefined for the first one. */
   constructor(home: string, channel: string | undefined) {
     this.#home = home;
-    this.file = join(home, `signed-restart${channel === undefined ? '' : `.${channel}`}.block`);
+    const name = channel === undefined ? 'signed-restart' : `signed-restart.${channel}`;
+    this.file = withEnding(join(home, name), '.block');
   }
 
   /** The block, if it follows the one with this hash. */

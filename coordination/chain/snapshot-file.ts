@@ -10,7 +10,6 @@
  * blocks. The others are those of `state/snapshot.ts`. `snapshot-digests.ts` says what is signed, and
  * what gateways compare.
  */
-import { randomUUID } from 'node:crypto';
 import { type FileHandle, open } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -110,7 +109,7 @@ export async function computeDigest(snapshot: EncodedSnapshot): Promise<string> 
 
 /** A crash leaves no file with this name, or a complete one. Other gateways may write the same file. */
 export const storeSnapshot = (file: string, content: Iterable<Uint8Array> | Readable) =>
-  replaceFile(file, `${file}.${randomUUID()}.unfinished`, content, 0o600);
+  replaceFile(file, content, 0o600);
 
 /**
  * Throws an Error with the reason unless the file is an intact snapshot of a trusted gateway. `position`: its

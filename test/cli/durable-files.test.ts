@@ -95,9 +95,7 @@ t.test('durable files: writers of one file all succeed, and remove abandoned cop
   for (const name of [...others, `main.anchor.${randomUUID()}`])
     writeFileSync(join(folder, name), '');
   await Promise.all(
-    [1, 1000, 1_000_000].map((length) =>
-      replaceFile(file, `${file}.${randomUUID()}`, 'x'.repeat(length), 0o644),
-    ),
+    [1, 1000, 1_000_000].map((length) => replaceFile(file, 'x'.repeat(length), 0o644)),
   );
   t.ok([1, 1000, 1_000_000].includes(statSync(file).size));
   t.strictSame(readdirSync(folder).sort(), ['main.anchor', ...others]);

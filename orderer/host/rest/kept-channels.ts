@@ -13,15 +13,13 @@ import { existsSync } from 'node:fs';
 import { mkdir, readFile, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { syncEntry } from '../../../base/io/durable-folder.ts';
-import { writeFileDurably } from '../../../base/io/durable-write.ts';
+import { withEnding, writeFileDurably } from '../../../base/io/durable-write.ts';
 import { deleteChannelFolder, listFolder } from '../channels/channel-folders.ts';
 
 /** `genesis`: the hash of its block 0 in hex, or empty if that cannot be read. */
 export type NamedChain = { readonly name: string; readonly genesis: string };
 
 const keptName = '.kept';
-/** The name of a channel alone can be nearly as long as that of a file. */
-const nameLengthMax = 200;
 
 export const keptFolderIn = (parent: string): string => join(parent, keptName);
 const markOf = (parent: string, { genesis }: NamedChain): string =>
@@ -42,7 +40,7 @@ export async function keepFolder(
   untilMs: number | undefined,
 ): Promise<string> {
   const end = untilMs === undefined ? '' : `.until-${Math.ceil(untilMs / 1000)}`;
-  const name = `${chain.name.slice(0, nameLengthMax)}.${randomBytes(6).toString('hex')}${end}`;
+  const name = withEnding(chain.name, `.${randomBytes(6).toString('hex')}${end}`);
   const kept = keptFolderIn(parent);
   await mkdir(kept, { recursive: true });
   await writeFileDurably(markOf(parent, chain), name);
