@@ -10,9 +10,6 @@ import { SettingsError } from '../../orderer/settings/settings-reader.ts';
 import type { SettingsFile } from './settings-file.ts';
 import { readTls } from './tls-settings.ts';
 
-/** The path of a Unix socket has at most 107 bytes, and the folder must leave room for a name. */
-const socketFolderBytesMax = 90;
-
 /** `transport.provider` → `Verbatim.Transport.Provider`, `api.access` → `Verbatim.Access` */
 export function spellKey(name: string): string {
   const parts = ['verbatim', ...name.replace(/^api\./, '').split('.')];
@@ -30,11 +27,6 @@ export function readHost(file: SettingsFile, previous?: HostSettings): HostSetti
     spell: spellKey,
   };
   const socketFolder = file.path('Verbatim.Transport.SocketFolder') || undefined;
-  if (Buffer.byteLength(socketFolder ?? '') > socketFolderBytesMax) {
-    throw file.error(
-      `Verbatim.Transport.SocketFolder ${socketFolder} is longer than ${socketFolderBytesMax} bytes`,
-    );
-  }
   const nicAddress = file.parsed('Verbatim.Transport.NicAddress', optionalIpAddress, '');
   return readHostSettings(
     source,

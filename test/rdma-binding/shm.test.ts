@@ -17,11 +17,13 @@ import {
   writeFileSync,
   writeSync,
 } from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { createRecordingDevice } from '../conformance/provider.ts';
 import { connectDevices } from '../support/recording-device.ts';
 import { socketPaths } from '../support/socket-paths.ts';
+import { makeTempFolder } from '../support/temp-folder.ts';
 
 const makeAddress = socketPaths();
 const bytes = 8192;
@@ -159,6 +161,14 @@ t.test(
     t.equal(await owner.waitForDisconnect(peer), 'hangUp');
   },
 );
+
+t.test('shm: a socket may be in a folder whose path leaves no room for its name', async (t) => {
+  const folder = join(await makeTempFolder(t), 'x'.repeat(200));
+  const [listener, dialer] = [createRecordingDevice(t, 'shm'), createRecordingDevice(t, 'shm')];
+  listener.device.listen(join(folder, 'socket'));
+  t.strictSame(readdirSync(folder), ['socket']);
+  t.not(dialer.device.connect(join(folder, 'socket')), 0);
+});
 
 t.test('shm: listen rejects an invalid socket path with the reason', async (t) => {
   const { device } = createRecordingDevice(t, 'shm');

@@ -99,7 +99,6 @@ t.test('settings: those of every orderer stand under Verbatim, by one rule', asy
     'TickMs: 100': /^Verbatim\.ViewTimeoutMs must be at least three times Verbatim\.TickMs$/,
     'Transport: { Provider: rdma }': /^Verbatim\.Transport\.Provider in .* shm or tcp or verbs/,
     'Transport: { NicAddress: nic0 }': /^Verbatim\.Transport\.NicAddress in .* an IP address/,
-    [`Transport: { SocketFolder: /${'x'.repeat(90)} }`]: /SocketFolder .* longer than 90 bytes/,
     'Access: owner, ListenAddress: "0.0.0.0:1"': /beyond loopback/,
   };
   for (const [keys, message] of Object.entries(wrong))

@@ -1,3 +1,4 @@
+#include <fcntl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -20,14 +21,23 @@ Result<Descriptor> openSocket() noexcept {
   return Descriptor(value);
 }
 
-Result<sockaddr_un> addressOf(const std::string& path) noexcept {
+/**
+ * The name of a further channel's socket is longer than that in the settings. So a path that is
+ * too long leads through `folder`, which must stay open while the address is used.
+ */
+Result<sockaddr_un> addressOf(const std::string& path, Descriptor& folder) noexcept {
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
-  if (path.empty() || path.size() >= sizeof address.sun_path ||
+  const size_t nameAt = path.rfind('/') + 1;
+  if (path.size() >= sizeof address.sun_path)
+    folder = Descriptor(::open(path.substr(0, nameAt).c_str(), O_PATH | O_CLOEXEC));
+  const std::string used =
+      folder ? "/proc/self/fd/" + std::to_string(folder.get()) + "/" + path.substr(nameAt) : path;
+  if (path.empty() || used.size() >= sizeof address.sun_path ||
       path.find('\0') != std::string::npos) {
     return Failure{Code::badArgument, "invalid socket path (1 to 107 bytes): " + path};
   }
-  std::memcpy(address.sun_path, path.data(), path.size());
+  std::memcpy(address.sun_path, used.data(), used.size());
   return address;
 }
 
@@ -83,7 +93,8 @@ class ShmListener final : public Listener {
 class ShmProvider final : public Provider {
  public:
   Result<std::unique_ptr<Endpoint>> connect(const std::string& path) noexcept override {
-    Result<sockaddr_un> address = addressOf(path);
+    Descriptor folder;
+    Result<sockaddr_un> address = addressOf(path, folder);
     if (!address) return address.failure();
     Result<Descriptor> socket = openSocket();
     if (!socket) return socket.failure();
@@ -94,12 +105,13 @@ class ShmProvider final : public Provider {
   }
 
   Result<std::unique_ptr<Listener>> listen(const std::string& path) noexcept override {
-    Result<sockaddr_un> address = addressOf(path);
+    // Usually the folder exists, since several users share it. Cleaning /tmp may have removed it.
+    ::mkdir(std::filesystem::path(path).parent_path().c_str(), 0700);
+    Descriptor folder;
+    Result<sockaddr_un> address = addressOf(path, folder);
     if (!address) return address.failure();
     Result<Descriptor> socket = openSocket();
     if (!socket) return socket.failure();
-    // Usually the folder exists, since several users share it. Cleaning /tmp may have removed it.
-    ::mkdir(std::filesystem::path(path).parent_path().c_str(), 0700);
     int bound = ::bind(socket->get(), asSockaddr(*address), sizeof *address);
     if (bound != 0 && errno == EADDRINUSE) {
       if (!isStale(*address)) {
