@@ -224,7 +224,7 @@ const layers: Readonly<Record<string, Rule>> = {
   'orderer/signing/': { imports: ['ledger', 'node:assert'] },
   'orderer/encoding/': { imports: ['ledger'] },
   'orderer/settings/': {
-    imports: ['base/limits/', 'ledger', 'fastest-levenshtein', 'node:'],
+    imports: ['base/limits/', 'ledger', 'ledger/config/', 'fastest-levenshtein', 'node:'],
   },
   'orderer/files/': { imports: ['ledger/', 'base/io/', 'node:'] },
   'orderer/runtime/': {

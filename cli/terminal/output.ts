@@ -1,5 +1,6 @@
 /** Output formats, and options that several commands share. */
 import { InvalidArgumentError, Option } from 'commander';
+import { consenterIdMax } from '../../ledger/config/limits.ts';
 import { type CounterEntry, parseCounter } from '../../ledger/counters.ts';
 import { describeTolerance, type FaultModel, faultModelNames } from '../../ledger/fault-model.ts';
 import {
@@ -55,7 +56,7 @@ export function integerParser(min: number, max: number): (text: string) => numbe
 }
 
 /** The number of an orderer. Whether it is a member is checked later. */
-export const parseOrdererId = integerParser(1, 2 ** 32 - 1);
+export const parseOrdererId = integerParser(1, consenterIdMax);
 
 export function parseBoolean(text: string): boolean {
   if (text === 'true' || text === 'false') return text === 'true';

@@ -4,6 +4,7 @@ import type { Crypto } from '../crypto-interface.ts';
 import { channelNameError } from '../fabric/config-map.ts';
 import { readCanonical } from '../protobuf-messages.ts';
 import { canonicalPem } from '../public-key.ts';
+import { channelsMax } from './limits.ts';
 import { type ConsenterEntry, consentersMax } from './membership.ts';
 import type { ChannelSettings } from './settings.ts';
 
@@ -31,7 +32,7 @@ export type Consortium = {
 
 /** Fewer would tolerate no faulty one. */
 export const membersMin = 4;
-export const listedChannelsMax = 999;
+export const listedChannelsMax = channelsMax - 1;
 export const hashBytes = 32;
 
 export function memberNameError(name: string): string | undefined {

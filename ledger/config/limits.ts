@@ -7,6 +7,12 @@ import { blockEnvelopesLimit } from '../block.ts';
 
 const mebibyte = 2 ** 20;
 
+/** In one consortium, and at one orderer, however much memory it has: each takes about twenty descriptors. */
+export const channelsMax = 1_000;
+
+/** common.Consenter has 32 bits for it. */
+export const consenterIdMax = 2 ** 32 - 1;
+
 /** The envelopes of a batch or a block. Orderers forward either in one frame. */
 export const contentBytesMax = 7 * mebibyte;
 /** No block that these orderers make is larger, whatever `blockBytesMax` allows. */

@@ -1,6 +1,7 @@
 /** Encodes and decodes what a proposal says about one channel. */
 
 import { listedChannelsMax, memberNameError } from '../config/consortium.ts';
+import { consenterIdMax } from '../config/limits.ts';
 import { consentersMax } from '../config/membership.ts';
 import {
   batchSizeOf,
@@ -25,8 +26,6 @@ export type ChannelTerms = {
 );
 
 const writersMax = 10_000;
-/** common.Consenter has 32 bits for it. */
-const ordererMax = 2 ** 32 - 1;
 
 export const isFounding = ({ base }: ChannelTerms): boolean => base.length === 0;
 
@@ -84,7 +83,8 @@ function decodeAgreed(bytes: Uint8Array): Agreed {
 function decodeSeat({ orderer, name, key, card, isWriter }: Fields<'Seat'>): Seat {
   const error = name === '' ? undefined : memberNameError(name);
   if (error !== undefined) throw new Error(error);
-  if (orderer > ordererMax) throw new Error(`the number of an orderer is at most ${ordererMax}`);
+  if (orderer > consenterIdMax)
+    throw new Error(`the number of an orderer is at most ${consenterIdMax}`);
   return {
     orderer,
     ...(name !== '' && { member: { name, key } }),

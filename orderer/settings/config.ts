@@ -7,6 +7,7 @@
  * these that has it wins. Example: `--api.listen`, `VERBATIM_API_LISTEN`, `{"api": {"listen": …}}`.
  */
 import { resolve } from 'node:path';
+import { consenterIdMax } from '../../ledger/config/limits.ts';
 import { isLoopback, readHostSettings } from './host-settings.ts';
 import {
   decimal,
@@ -36,7 +37,7 @@ export function loadConfig(sources: ConfigSources) {
   const optionalPath = optional((value) => resolve(home, nonEmptyString(value)));
   const certificateFile = settings.read('tls.certificateFile', optionalPath, '');
   const scheme = certificateFile === undefined ? 'http' : 'https';
-  const id = settings.read('id', integer(1, 2 ** 32 - 1));
+  const id = settings.read('id', integer(1, consenterIdMax));
   const access = sources.isEarlierFolder ? 'anyone' : 'owner';
   const defaults = {
     access,

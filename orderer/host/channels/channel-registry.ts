@@ -1,6 +1,7 @@
 /** The channels that an orderer has joined: finds them, and joins and removes them one at a time. */
 import { type ChannelPort, type ChannelSummary, ParticipationError } from '../../../api/port.ts';
 import { budget } from '../../../base/limits/budget.ts';
+import { channelsMax } from '../../../ledger/config/limits.ts';
 import type { HostedChannel } from './hosted-channel.ts';
 
 /** A channel with what its kind keeps of it in the main thread. */
@@ -9,9 +10,6 @@ export type JoinedChannel = {
     readonly running: { readonly port: ChannelPort } | undefined;
   };
 };
-
-/** Also with much memory: each channel takes about twenty descriptors. */
-const channelsMax = 1_000;
 
 export class ChannelRegistry<Channel extends JoinedChannel> {
   readonly #channels = new Map<string, Channel>();
