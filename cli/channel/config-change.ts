@@ -14,6 +14,7 @@ import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import type { Signer } from '../../ledger/crypto-interface.ts';
 import { publicKeyId } from '../../ledger/public-key.ts';
+import { checkProposedUpdate } from '../../ledger/updates/proposed-update.ts';
 import { type ConfigChange, configUpdate, validateUpdate } from '../../ledger/updates/update.ts';
 import { loadIdentity } from '../../orderer/files/identity.ts';
 import { trustedBytes } from '../client/anchors.ts';
@@ -118,10 +119,10 @@ export async function checkChange(
   const administrator = findAdministrator(config, access.adminKey);
   const options = { timestampMs: Date.now(), nonce: randomBytes(24) };
   const envelope = configUpdate(nodeCrypto, current, change, [administrator], options);
-  const verdict = validateUpdate(nodeCrypto, current, envelope, options.timestampMs);
-  if (verdict.kind === 'rejected') {
+  const update = [nodeCrypto, current, envelope, options.timestampMs] as const;
+  const verdict = checkProposedUpdate(...update) ?? validateUpdate(...update);
+  if (verdict.kind === 'rejected')
     throw new Failure('rejected', `Invalid config update: ${verdict.why}.`);
-  }
   const { urls, isRemote = false } = access;
   const next = change.consenters ?? config.consenters;
   const voters = restVoters(urls, { config, next, stopping, isRemote });

@@ -1,6 +1,7 @@
 /** `verbatim network settings`: shows and changes the settings of the channel. */
 import type { ChannelConfig } from '../../ledger/config/config.ts';
 import { type ChannelSettings, defaultSettings } from '../../ledger/config/settings.ts';
+import { findSummaryHazard, summarizedEnvelopesMax } from '../../ledger/config/transition.ts';
 import { faultModelNames } from '../../ledger/fault-model.ts';
 import {
   type Administration,
@@ -97,11 +98,19 @@ export const settingsCommand = channelCommand('settings')
     }
   });
 
-/** Adds a lower `batchEnvelopesMax` if blocks become too small, or signatures will be verified. */
+/**
+ * Adds a lower `blockEnvelopesMax` if a summary could not hold the IDs, and a lower `batchEnvelopesMax` if blocks become
+ * too small, or signatures will be verified.
+ */
 export function withFittingBatches(
-  requested: Partial<ChannelSettings>,
-  { batchEnvelopesMax, writers }: ChannelSettings,
+  wanted: Partial<ChannelSettings>,
+  current: ChannelSettings,
 ): Partial<ChannelSettings> {
+  const { batchEnvelopesMax, writers } = current;
+  const next = { ...current, ...wanted };
+  const requested = findSummaryHazard(next, current)
+    ? { blockEnvelopesMax: summarizedEnvelopesMax(next), ...wanted }
+    : wanted;
   const isRaised =
     writers === 'anyone' && batchEnvelopesMax === unverifiedSettings.batchEnvelopesMax;
   const fitting = Math.min(

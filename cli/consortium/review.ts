@@ -1,6 +1,7 @@
 /** Finds out, without a network, what a proposal would change and who must approve it. */
 import { configsUpTo, type VerifiedConfig } from '../../client/light/configs.ts';
 import { channelConfig, type NextConfig } from '../../ledger/config/config.ts';
+import { findSummaryHazard } from '../../ledger/config/transition.ts';
 import { type Tally, tallyApprovals } from '../../ledger/consortium/approvals.ts';
 import { isFounding } from '../../ledger/consortium/channel-terms.ts';
 import { foundingBlock } from '../../ledger/consortium/founding.ts';
@@ -64,6 +65,10 @@ export function reviewOn(proposal: Proposal, chains: readonly Chain[]): Review {
   if (!isDone && Date.now() > terms.expiresMs)
     throw refusal(`it expired on ${formatTime(terms.expiresMs)}`);
   const effects = [...changes, ...founded];
+  for (const { before, after, isInForce } of isDone ? [] : effects) {
+    const hazard = findSummaryHazard(after.settings, before?.settings);
+    if (hazard !== undefined && !isInForce) throw refusal(hazard);
+  }
   return {
     id: terms.id,
     terms,

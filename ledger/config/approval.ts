@@ -63,7 +63,7 @@ export function encodeApprovals({ statement, approvals }: ApprovedStatement): Ui
 }
 
 /** Maximum number of approvals in an update. Bounds the cost of verifying them. */
-const approvalsMax = 100;
+export const approvalsMax = 100;
 
 /** Undefined unless the bytes are encoded exactly as `encodeApprovals` encodes them. */
 export function parseApprovals(bytes: Uint8Array): ApprovedStatement | undefined {

@@ -3,9 +3,9 @@
 import { isSameCounter } from '../counters.ts';
 import { publicKeyId } from '../public-key.ts';
 import { type ChannelConfig, type ConfigRejection, type NextConfig, rejection } from './config.ts';
-import { windowMin } from './limits.ts';
+import { summaryBytesMax, windowMin } from './limits.ts';
 import type { Consenter, Restart } from './membership.ts';
-import type { ChannelSettings } from './settings.ts';
+import { type ChannelSettings, defaultSettings } from './settings.ts';
 
 export function checkTransition(
   current: ChannelConfig,
@@ -68,7 +68,8 @@ export function checkRestartInterval(
 
 /**
  * Why these settings should not be proposed, although earlier versions accepted them. A channel that has the hazard
- * already may keep it, so that its other settings can still be changed.
+ * already may keep it, so that its other settings can still be changed. This also judges the ordered terms of a
+ * consortium, so it must never get stricter. New rules belong to `../updates/proposed-update.ts`.
  */
 export function findSettingsHazard(
   next: ChannelSettings,
@@ -76,4 +77,24 @@ export function findSettingsHazard(
 ): string | undefined {
   const isNew = next.window < windowMin && (current?.window ?? windowMin) >= windowMin;
   return isNew ? `channel settings: window must be at least ${windowMin}` : undefined;
+}
+
+/** The highest `blockEnvelopesMax` with which the summary of a pruned channel can hold the IDs of `window` blocks. */
+export function summarizedEnvelopesMax(settings: ChannelSettings): number {
+  const { hardened, pruning, window, blockBytesPreferred, batchBytesMax } = settings;
+  // An ID has 32 bytes, and the smallest envelope has more than half as many.
+  const areBlocksSmall =
+    2 * window * Math.max(blockBytesPreferred, batchBytesMax) <= summaryBytesMax;
+  if (!hardened || pruning === 'forbidden' || areBlocksSmall) return Number.POSITIVE_INFINITY;
+  // One MiB is left for the lengths, and for the start of the Merkle tree.
+  return Math.floor((summaryBytesMax - 2 ** 20) / 32 / window);
+}
+
+export const fitsSummary = (settings: ChannelSettings): boolean =>
+  settings.blockEnvelopesMax <= summarizedEnvelopesMax(settings);
+
+/** Like `findSettingsHazard`, but only for a config that is not ordered yet. Without a summary, nothing is pruned. */
+export function findSummaryHazard(next: ChannelSettings, current = defaultSettings) {
+  if (fitsSummary(next) || !fitsSummary(current)) return undefined;
+  return `channel settings: with pruning and a window of ${next.window}, blockEnvelopesMax must be at most ${summarizedEnvelopesMax(next)}`;
 }

@@ -6,6 +6,7 @@
  * it. The cost is two sets of rules, and that an orderer of an earlier version may still accept it.
  */
 
+import { approvalsMax } from '../config/approval.ts';
 import {
   type ChannelConfig,
   type ConfigRejection,
@@ -14,9 +15,10 @@ import {
   type NextConfig,
   readNextConfig,
 } from '../config/config.ts';
+import { consenterIdMax } from '../config/limits.ts';
 import { canVote } from '../config/membership.ts';
 import { fabricSettings } from '../config/settings.ts';
-import { findSettingsHazard } from '../config/transition.ts';
+import { findSettingsHazard, findSummaryHazard } from '../config/transition.ts';
 import type { Crypto } from '../crypto-interface.ts';
 import { parseHeaders } from '../envelope.ts';
 import { fabricConfigInUse } from '../fabric/config.ts';
@@ -65,22 +67,33 @@ export function findWrappedHazard(
   if (next.kind === 'rejected') return next.why;
   const { batchSize, consensus } = fabricConfigInUse(crypto, next.channel, current);
   const settings = fabricSettings(batchSize, consensus.metadata);
-  return findHazard(crypto, { settings, fabricConfig: current }, next, envelope);
+  return findHazard(crypto, { settings, fabricConfig: current, consenters: [] }, next, envelope);
 }
 
 function findHazard(
   crypto: Crypto,
-  current: Pick<ChannelConfig, 'settings' | 'fabricConfig'>,
+  current: Pick<ChannelConfig, 'settings' | 'fabricConfig' | 'consenters'>,
   next: NextConfig,
   envelope: Uint8Array,
 ): string | undefined {
-  const settingsHazard = findSettingsHazard(next.settings, current.settings);
+  const settingsHazard =
+    findSettingsHazard(next.settings, current.settings) ??
+    findSummaryHazard(next.settings, current.settings) ??
+    findPartyHazard(next, current.consenters);
   if (settingsHazard !== undefined || current.fabricConfig === undefined) return settingsHazard;
   if (next.kind !== 'fabric') return 'the Orderer group would have no organisation';
   const { creator = empty } = parseHeaders(getBytes(envelope, proto.Envelope.payload)) ?? {};
   const before = fabricConfigInUse(crypto, next.channel, current.fabricConfig);
   const after = fabricConfigInUse(crypto, next.channel, next.fabricConfig);
   return findFabricHazard(crypto, before, after, creator);
+}
+
+function findPartyHazard(next: NextConfig, listed: NextConfig['consenters']): string | undefined {
+  if (next.administrators.length >= 2 * approvalsMax)
+    return `an update has at most ${approvalsMax} approvals, which must be a majority of the administrators`;
+  const isUnfit = (id: number) => id > consenterIdMax && !listed.some((each) => each.id === id);
+  if (!next.consenters.some(({ id }) => isUnfit(id))) return undefined;
+  return `the number of an orderer is at most ${consenterIdMax}`;
 }
 
 /** Why orderers could not order the channel of this config block, which has passed Fabric's rules. */

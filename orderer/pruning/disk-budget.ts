@@ -10,6 +10,7 @@ import {
   type ChannelSettings,
   defaultSettings,
 } from '../../ledger/config/settings.ts';
+import { fitsSummary } from '../../ledger/config/transition.ts';
 
 /** The settings that follow from the limit. */
 export const windowNames = [
@@ -136,7 +137,9 @@ function stepsFor(settings: ChannelSettings): ChannelSettings[] {
 
 /** The largest settings that fit the share. Undefined if none do. */
 export const fitToShare = ({ settings, ordererCount }: Sizing, shareBytes: number) =>
-  stepsFor(settings).find((step) => fitsShare({ settings: step, ordererCount }, shareBytes));
+  stepsFor(settings)
+    .filter((step) => fitsSummary({ ...step, pruning: 'allowed' }))
+    .find((step) => fitsShare({ settings: step, ordererCount }, shareBytes));
 
 /** The smallest share for which `fitToShare` finds settings, and the smallest that lowers no `envelopeBytesMax`. */
 export function lowestShares({ settings, ordererCount }: Sizing) {

@@ -32,6 +32,15 @@ t.test('network settings: batches shrink for small blocks and for listed writers
   t.equal(sizeAfter('blockEnvelopesMax=3000'), undefined);
 });
 
+t.test('network settings: blocks shrink if a summary could not hold their IDs', async (t) => {
+  const current = { ...defaultSettings, hardened: true, pruning: 'allowed' } as const;
+  const sizeAfter = (...assignments: string[]) =>
+    withFittingBatches(parseSettings(assignments), current).blockEnvelopesMax;
+  t.equal(sizeAfter('window=4096'), undefined);
+  t.equal(sizeAfter('window=8192'), 4_092);
+  t.equal(sizeAfter('window=8192', 'blockEnvelopesMax=5000'), 5_000, 'the orderers refuse this');
+});
+
 t.test('network settings: each change that cannot be undone is named', async (t) => {
   const finalOf = (before: object, ...assignments: string[]) =>
     describeFinalChanges('main', { ...defaultSettings, ...before }, parseSettings(assignments));

@@ -15,6 +15,7 @@ import { generateSigner, nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { portableCrypto } from '../../../ledger/crypto/portable.ts';
 import { encodeEnvelope, serializedIdentity } from '../../../ledger/envelope.ts';
 import { concat } from '../../../ledger/protobuf.ts';
+import { checkProposedUpdate } from '../../../ledger/updates/proposed-update.ts';
 import {
   type ConfigChange,
   configUpdate,
@@ -296,5 +297,37 @@ t.test(
       makeReceipt(nodeCrypto, { ...source, blockBytes: good, index: 0, configBlocks });
     t.match(verifyReceipt(nodeCrypto, receipt([config]), genesis), { ok: true, block: 2, n: 4 });
     t.match(verifyReceipt(nodeCrypto, receipt([]), genesis), { ok: false });
+  },
+);
+
+t.test(
+  'config update: one that cannot run is not proposed, but is valid once ordered',
+  async (t) => {
+    const many = Array.from({ length: 200 }, () =>
+      serializedIdentity('many', generateSigner('ed25519').signer.publicKeyPem),
+    );
+    const withId = (id: number) => ({
+      consenters: [...members.slice(0, 4), { ...members[4]!, id }],
+    });
+    const pruned = (blockEnvelopesMax: number): ConfigChange => ({
+      settings: {
+        strictBlocks: true,
+        hardened: true,
+        pruning: 'allowed',
+        window: 8_192,
+        blockEnvelopesMax,
+      },
+    });
+    const propose = (change: ConfigChange) =>
+      checkProposedUpdate(nodeCrypto, genesis, update(change), 0);
+    for (const [largest, beyond, why] of [
+      [withId(2 ** 32 - 1), withId(2 ** 32), /number of an orderer is at most/],
+      [{ administrators: many.slice(1) }, { administrators: many }, /at most 100 approvals/],
+      [pruned(4_092), pruned(4_093), /blockEnvelopesMax must be at most 4092/],
+    ] as const) {
+      t.equal(propose(largest), undefined);
+      t.match(propose(beyond), { isHazard: true, why });
+      t.match(validate(update(beyond)), { kind: 'update' });
+    }
   },
 );
