@@ -31,6 +31,5 @@ export async function confirmFinalChanges(
   if (sentences.length === 0) return;
   console.error(sentences.join('\n'));
   if (isConfirmed || !process.stdin.isTTY || !process.stdout.isTTY) return;
-  if (!(await askYesOrNo('This cannot be undone. Go on?')))
-    throw new Failure('failed', 'Nothing was changed.');
+  if (!(await askYesOrNo('Go on?'))) throw new Failure('failed', 'Nothing was changed.');
 }

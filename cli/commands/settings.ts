@@ -25,6 +25,7 @@ import {
   describeNewCounters,
 } from '../channel/fault-model.ts';
 import { confirmFinalChanges, describeFinalChanges } from '../channel/final-changes.ts';
+import { describeNeeds } from '../channel/needs.ts';
 import { counterSourceOf, nameCounters } from '../channel/rest-counters.ts';
 import { writersAfterAnyone } from '../channel/writers.ts';
 import { findResponders } from '../client/responders.ts';
@@ -56,7 +57,7 @@ export const settingsCommand = channelCommand('settings')
   .description('show or change the settings of the channel, which are the same for all orderers')
   .argument('[name=value...]', 'settings to change')
   .addOption(countersOption())
-  .option('--yes', 'do not ask on a terminal before a change that cannot be undone')
+  .option('--yes', 'do not ask on a terminal before a change that is final or costly')
   .addHelpText(
     'after',
     `\nWithout arguments, it lists all settings.\n${manualHint}\n\n${anyoneWarning}`,
@@ -150,8 +151,10 @@ async function changeSettings(
   const limit = findLimit(access);
   const fit = fitToOwnLimit(before, requested, limit);
   let writersNote: string | undefined;
+  const settingsAfter = ({ settings }: ChannelConfig) =>
+    withFittingBatches({ ...fit?.change, ...requested }, settings);
   const createChange: CreateChange = async (config) => {
-    const settings = withFittingBatches({ ...fit?.change, ...requested }, config.settings);
+    const settings = settingsAfter(config);
     const consenters =
       requested.faultModel === 'hybrid' && (await listCounters(access, config, counters));
     const change = { settings, ...(consenters && { consenters }) };
@@ -165,12 +168,13 @@ async function changeSettings(
     writersNote = note;
     return { ...change, writers };
   };
-  const finalChanges = describeFinalChanges(before.channel, previous, requested);
+  const after = { ...before, settings: { ...previous, ...settingsAfter(before) } };
+  const notes = describeNeeds(before, after);
+  notes.push(...describeFinalChanges(before.channel, previous, requested));
   // Nobody is told of a change that would be refused.
-  if (finalChanges.length > 0) await checkChange(access, createChange);
-  await confirmFinalChanges(finalChanges, yes);
+  if (notes.length > 0) await checkChange(access, createChange);
+  await confirmFinalChanges(notes, yes);
   await changeConfig(access, createChange);
-  const after = { ...before, settings: { ...previous, ...requested } };
   const unfit = describeUnfitLimit(after, limit);
   return { before, writersNote, limitNotes: fit?.notes ?? (unfit ? [unfit] : []) };
 }

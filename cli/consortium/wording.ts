@@ -11,6 +11,7 @@ import type { ChannelTerms, Terms } from '../../ledger/consortium/terms.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { parseSerializedIdentity } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import { describeNeeds } from '../channel/needs.ts';
 import { type Chain, genesisOf, refusal } from './chains.ts';
 
 /** What a proposal does to one channel. `chain` and `before` are undefined if it founds the channel. */
@@ -81,6 +82,7 @@ function describeEffect({ part, chain, before, after }: Effect): string[] {
       'No anchor of the consortium proves that this is all. Compared with an empty channel, the proposal:',
       ...describeChange(undefined, after).map((line) => `  ${line}`),
     );
+  lines.push(...describeNeeds(before, after));
   if (membersOf(before) === membersOf(after)) return lines;
   const { quorum, n, f } = after.faultModel;
   const faulty = f === 1 ? 'one' : f;

@@ -56,9 +56,13 @@ export const headroomOf = (limitBytes: number): number =>
 const largestBlockOf = ({ blockBytesPreferred, envelopeBytesMax }: ChannelSettings): number =>
   Math.max(blockBytesPreferred, envelopeBytesMax);
 
+/** The most that a summary takes (`summary.ts`). */
+export const summaryBytesOf = ({ duplicateWindow, window, blockEnvelopesMax }: ChannelSettings) =>
+  36 * Math.max(duplicateWindow, window * blockEnvelopesMax);
+
 /** The most that a channel under full load cannot delete. */
 function keptBytesMax({ settings, ordererCount }: Sizing, shareBytes: number): number {
-  const { window, checkpointInterval, duplicateWindow, blockEnvelopesMax } = settings;
+  const { window, checkpointInterval, duplicateWindow } = settings;
   const ledgerBlocks = 2 * window + checkpointInterval;
   // Each orderer has up to half a window of undecided batches, and admits no more than about 16.
   const journalBlocks = 2 * window + ordererCount * Math.min(window / 2, 16);
@@ -66,7 +70,7 @@ function keptBytesMax({ settings, ordererCount }: Sizing, shareBytes: number): n
   const blocks = overheadFactor * (ledgerBlocks + journalBlocks) * largestBlockOf(settings);
   // Without `hardened` there is no summary, and the remembered transactions stay whole.
   const remembered = settings.hardened
-    ? 36 * Math.max(duplicateWindow, window * blockEnvelopesMax)
+    ? summaryBytesOf(settings)
     : duplicateWindow * settings.envelopeBytesMax;
   return blocks + files + remembered + smallFilesBytes;
 }

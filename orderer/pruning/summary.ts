@@ -12,7 +12,7 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
-import type { ChannelConfig } from '../../ledger/config/config.ts';
+import type { NextConfig } from '../../ledger/config/config.ts';
 import { summaryBytesMax } from '../../ledger/config/limits.ts';
 import type { Crypto } from '../../ledger/crypto-interface.ts';
 import { concat, equalBytes, toUtf8 } from '../../ledger/protobuf.ts';
@@ -56,7 +56,7 @@ export const pieceBytes = 5 << 20;
 const signersMax = 1_000;
 const label = toUtf8('verbatim/summary/1');
 
-export const hasSummaries = ({ settings }: ChannelConfig): boolean =>
+export const hasSummaries = ({ settings }: NextConfig): boolean =>
   settings.hardened && settings.pruning === 'allowed';
 
 /** The channel goes on between two pieces. */
