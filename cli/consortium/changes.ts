@@ -18,7 +18,7 @@ import { describeCreator } from '../../ledger/creator.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { empty, equalBytes } from '../../ledger/protobuf.ts';
 import { canonicalPem } from '../../ledger/public-key.ts';
-import { requireRemovable } from '../machine/orderer-ids.ts';
+import { idsUpTo, requireRemovable } from '../machine/orderer-ids.ts';
 import { isFastPathDefault } from '../network/fast-path.ts';
 import { genesisOf } from './chains.ts';
 
@@ -71,18 +71,21 @@ export function foundNetwork(channel: string, cards: readonly Card[]): ChannelTe
   return [foundingOf(channel, agreed)];
 }
 
-/** A number is never used again, so that old evidence does not seem to name the newcomer. */
+/**
+ * The newcomer gets the lowest number that was never used, so that old evidence does not seem to name it. An earlier
+ * proposal may have taken the highest one.
+ */
 export function addSeat(configs: Configs, card: Card): ChannelTerms[] {
-  const highest = configs
-    .flatMap(configsUpTo)
-    .reduce((max, { consenters }) => Math.max(max, ...consenters.map(({ id }) => id)), 0);
+  const all = configs.flatMap(configsUpTo).flatMap(({ consenters }) => consenters);
+  const used = new Set(all.map(({ id }) => id));
+  const unused = idsUpTo(used.size + 1).find((id) => !used.has(id))!;
   const members = configs.flatMap(({ consortium }) => consortium?.members ?? []);
   const listed = members.find(({ name }) => name === card.name)?.orderer;
   const orderer = listed ?? configs.map((config) => ordererWith(config, card)).find(Boolean);
   const lacking = configs.filter(({ consenters }) => !consenters.some(({ id }) => id === orderer));
   if (lacking.length === 0)
     throw new Error(`orderer ${orderer} has the name or the key of this card already`);
-  return placeCard(lacking, orderer ?? highest + 1, card);
+  return placeCard(lacking, orderer ?? unused, card);
 }
 
 export const replaceSeat = (configs: Configs, who: string, card: Card): ChannelTerms[] =>

@@ -74,7 +74,9 @@ export async function joinNetwork(
   const isNewcomer = !isListedIn(first, keyFolder);
   if (isNewcomer && start) {
     useOrdererKey(ordererKeyFile(keyFolder), part.addresses.api, introduction);
-    await fetchHeightAt(others, first).catch(explainDenial('the proposal is outdated'));
+    await fetchHeightAt(others, first).catch(
+      explainDenial('the proposal is outdated, or so large that a member must `apply` it first'),
+    );
   }
 
   const roots = configs.map(trustedBytes);

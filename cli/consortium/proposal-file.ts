@@ -2,6 +2,7 @@
 import { armor, armoredBytesMax, unarmor } from '../../base/armor.ts';
 import { toHex } from '../../base/text.ts';
 import { listedChannelsMax } from '../../ledger/config/consortium.ts';
+import { consentersMax } from '../../ledger/config/membership.ts';
 import type { Approval } from '../../ledger/consortium/approvals.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import {
@@ -34,7 +35,8 @@ const copiesMax = 256;
 const configsMax = 100_000;
 const approvalsMax = 256;
 const approvalBytesMax = 512;
-const partsMax = 4_096;
+/** For a restart, each member adds a statement and a signature to each channel. */
+const partsMax = 2 * consentersMax * (1 + listedChannelsMax);
 
 const fields = { kind: 1, terms: 2, chains: 3, approvals: 4, parts: 5 } as const;
 const blocksField = 1;

@@ -11,6 +11,7 @@ import type { ChannelTerms, Terms } from '../../ledger/consortium/terms.ts';
 import { nodeCrypto } from '../../ledger/crypto/node.ts';
 import { parseSerializedIdentity } from '../../ledger/envelope.ts';
 import { equalBytes } from '../../ledger/protobuf.ts';
+import { anchorBytesMax, configsUpTo } from '../../ledger/verify/anchor.ts';
 import { describeNeeds } from '../channel/needs.ts';
 import { type Chain, genesisOf, refusal } from './chains.ts';
 
@@ -42,6 +43,7 @@ export function describeProposal(
     requirePlainWriters(effect);
     requireKnownChannels(effect, effects, first);
     requireKnownMembers(effect, effects, first);
+    if (!effect.isInForce) requireSameNumbers(effect, effects[0]!);
     const text = describeEffect(effect).join('\n');
     channelsByText.set(text, [...(channelsByText.get(text) ?? []), effect.part.channel]);
   }
@@ -123,12 +125,16 @@ function requirePlainWriters({ before, after }: Effect): void {
 
 /** Every orderer joins a listed channel, and a hash does not say who rules there. */
 function requireKnownChannels(
-  { part, chain, before }: Effect,
+  { part, chain, before, isInForce }: Effect,
   effects: readonly Effect[],
   first: Chain | undefined,
 ): void {
   for (const { name, genesis } of part.kind === 'agreed' ? part.agreed.channels : []) {
     if (before?.consortium?.channels.some((listed) => listed.name === name)) continue;
+    // Each later config repeats all names, and every proposal and anchor has all configs.
+    const configs = chain && !isInForce ? configsUpTo(chain.config) : [];
+    if (configs.reduce((sum, { bytes }) => sum + bytes.length, 0) > 0.85 * anchorBytesMax)
+      throw refusal('it adds a channel, although the configs nearly fill an anchor already');
     const other = effects.find((effect) => effect.part.channel === name);
     const isShown =
       other?.after.consortium !== undefined &&
@@ -152,4 +158,15 @@ function requireKnownMembers(
     throw refusal(
       `the channel ${part.channel} would have other members than ${known.channel}, and no anchor proves who they are now. Name a new anchor of each with --anchor`,
     );
+}
+
+/** An orderer has one number in its settings, and could not vote in a channel that lists it under another. */
+function requireSameNumbers({ part, before, after }: Effect, first: Effect): void {
+  for (const { id, identity } of after.consenters) {
+    const other = first.after.consenters.find((each) => each.identity === identity)?.id ?? id;
+    if (other !== id && !before?.consenters.some((each) => each.id === id))
+      throw refusal(
+        `orderer ${other} of the channel ${first.part.channel} would be orderer ${id} in ${part.channel}`,
+      );
+  }
 }

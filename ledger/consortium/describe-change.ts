@@ -100,11 +100,11 @@ function describeSettings(before: ChannelSettings, after: ChannelSettings): stri
 function describeSeats(before: Before, after: NextConfig): string[] {
   const idsOf = (config: Before) => config?.consenters.map(({ id }) => id) ?? [];
   const [oldIds, newIds] = [idsOf(before), idsOf(after)];
-  const isReordered =
-    oldIds.filter((id) => newIds.includes(id)).join() !==
-    newIds.filter((id) => oldIds.includes(id)).join();
+  // Unless a sentence says otherwise, the orderers keep their order, and new ones follow them.
+  const ids = [...new Set([...oldIds, ...newIds])];
+  const isReordered = ids.filter((id) => newIds.includes(id)).join() !== newIds.join();
   return [
-    ...[...new Set([...oldIds, ...newIds])].flatMap((id) => describeSeat(id, before, after)),
+    ...ids.flatMap((id) => describeSeat(id, before, after)),
     ...(isReordered ? [`Changes the order of the orderers to ${newIds.join(', ')}.`] : []),
   ];
 }

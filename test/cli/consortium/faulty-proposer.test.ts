@@ -3,19 +3,20 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { approveChange } from '../../../cli/consortium/approve.ts';
-import { addSeat, replaceSeat } from '../../../cli/consortium/changes.ts';
+import { addChannel, addSeat, replaceSeat } from '../../../cli/consortium/changes.ts';
 import { draftChange } from '../../../cli/consortium/draft.ts';
 import { joinNetwork } from '../../../cli/consortium/join.ts';
 import { provideCard } from '../../../cli/consortium/own-card.ts';
 import { otherUrls } from '../../../cli/consortium/own-orderer.ts';
-import { writeProposal } from '../../../cli/consortium/proposal-file.ts';
+import { type Proposal, writeProposal } from '../../../cli/consortium/proposal-file.ts';
 import { reviewOn, reviewProposal } from '../../../cli/consortium/review.ts';
 import { rootOf, type VerifiedConfig } from '../../../client/light/configs.ts';
 import { type ConfigContent, encodeConfig } from '../../../ledger/config/encode-config.ts';
 import { encodeFirstBlock } from '../../../ledger/config/genesis.ts';
-import { agreedPartOf, withOwnParts } from '../../../ledger/consortium/agreed-part.ts';
-import { changeOf, ownChangeOf } from '../../../ledger/consortium/terms.ts';
-import { nodeCrypto } from '../../../ledger/crypto/node.ts';
+import type { ChannelSettings } from '../../../ledger/config/settings.ts';
+import { agreedPartOf, withCard, withOwnParts } from '../../../ledger/consortium/agreed-part.ts';
+import { type ChannelTerms, changeOf, ownChangeOf } from '../../../ledger/consortium/terms.ts';
+import { generateSigner, nodeCrypto } from '../../../ledger/crypto/node.ts';
 import { serializedIdentity } from '../../../ledger/envelope.ts';
 import {
   formatIntroduction,
@@ -112,4 +113,64 @@ t.test('join: no address of a member keeps another orderer from starting', async
   chain.apply(approved(draftChange([chain.config], [part]), [delta]));
   writeFileSync(introductionFile(folder), formatIntroduction({ urls: otherUrls(chain.config, 1) }));
   t.doesNotThrow(() => readIntroduction(folder));
+});
+
+t.test('approve: shows the seat of a newcomer, whose number blocks no later one', async (t) => {
+  const chain = new ProposedChain();
+  const highest = 2 ** 32 - 1;
+  const { seats } = withCard(agreedPartOf(chain.config), highest, epsilon.card, true);
+  const linesOf = (proposal: Proposal) =>
+    reviewOn(proposal, [{ config: chain.config, shown: chain.config, root: chain.config }]).lines;
+  t.notMatch(linesOf(chain.propose({ seats })).join(), 'the order of the orderers');
+  const seatedFirst = chain.propose({ seats: [seats.at(-1)!, ...seats.slice(0, -1)] });
+  t.match(linesOf(seatedFirst).join(), `the order of the orderers to ${highest}, 1, 2, 3, 4.`);
+  chain.apply(approved(seatedFirst, parties));
+  const [member, orderer] = [generateSigner('ed25519').signer, generateSigner('ed25519').signer];
+  const card = cardOf(nodeCrypto, { name: 'zeta', member, orderer });
+  const next = draftChange([chain.config], addSeat([chain.config], card));
+  t.match(linesOf(next).join(), /Adds the member zeta .* and its orderer 5\./);
+});
+
+t.test('approve: refuses to give an orderer different numbers in two channels', async (t) => {
+  const { config } = new ProposedChain();
+  const configs = [config, makeUp(config, 'trade')];
+  const chains = configs.map((each) => ({ config: each, shown: each, root: each }));
+  const review = (...ids: readonly number[]) => {
+    const parts = configs.map((each, at) =>
+      changeOf(each, withCard(agreedPartOf(each), ids[at]!, epsilon.card, true)),
+    );
+    return reviewOn(draftChange(configs, parts), chains);
+  };
+  t.doesNotThrow(() => review(5, 5));
+  t.throws(() => review(5, 6), /orderer 5 of the channel main would be orderer 6 in trade/);
+});
+
+t.test('approve: says what settings need, and refuses those that cannot run', async (t) => {
+  const chain = new ProposedChain();
+  const proposalOf = (settings: Partial<ChannelSettings>) =>
+    chain.propose({ settings: { ...chain.config.settings, ...settings } });
+  const review = (settings: Partial<ChannelSettings>) =>
+    reviewOn(proposalOf(settings), [
+      { config: chain.config, shown: chain.config, root: undefined },
+    ]).lines.join('\n');
+  t.notMatch(review({ window: 512 }), 'can need');
+  t.match(review({ duplicateWindow: 2 ** 24 }), /can need 2\.7 GB of memory/);
+  t.match(review({ window: 8_192 }), /can need 10\d\.\d GB of disk/);
+  const unprunable = { window: 8_192, pruning: 'allowed' } as const;
+  t.throws(() => review(unprunable), /blockEnvelopesMax must be at most 4092/);
+  chain.apply(approved(proposalOf(unprunable)));
+  t.match(chain.config.settings, unprunable, 'it takes effect if an earlier version orders it');
+  t.doesNotThrow(() => review({ depth: 1 }), 'the other settings can then still be changed');
+});
+
+t.test('approve: further channels leave room in the anchor for other changes', async (t) => {
+  const { config } = new ProposedChain();
+  const review = (earlierBytes: number, parts: readonly ChannelTerms[]) => {
+    const long = { ...config, previous: { ...config, bytes: new Uint8Array(earlierBytes) } };
+    return reviewOn(draftChange([long], parts), [{ config: long, shown: long, root: long }]);
+  };
+  // That is the size of the configs that add 999 channels with short names.
+  t.doesNotThrow(() => review(53e6, addChannel(config, 'trade')));
+  t.throws(() => review(60e6, addChannel(config, 'trade')), /nearly fill an anchor/);
+  t.doesNotThrow(() => review(60e6, addSeat([config], epsilon.card)));
 });

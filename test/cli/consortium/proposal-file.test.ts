@@ -66,3 +66,9 @@ t.test('proposal file: changed bytes are refused, or are approved and say the sa
   }
   t.equal(texts.size, 1);
 });
+
+t.test('proposal file: a restart has room for all members in all channels', async (t) => {
+  const parts = Array.from({ length: 2 * 64 * 1_000 }, () => Uint8Array.of(1));
+  const restart = { ...proposal, kind: 'restart', parts } as const;
+  t.equal(decodeProposal(encodeProposal(restart))?.parts.length, parts.length);
+});
