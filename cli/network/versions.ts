@@ -1,29 +1,24 @@
 /** The channel settings that keep orderers of earlier versions out of a channel, and the checks for them. */
 import type { ClusterJson } from '../../api/json-types.ts';
 import type { ChannelConfig } from '../../ledger/config/config.ts';
-import { type ChannelSettings, defaultSettings } from '../../ledger/config/settings.ts';
+import type { ChannelSettings } from '../../ledger/config/settings.ts';
+import { type VersionGate, versionGates } from '../../orderer/encoding/protocol-versions.ts';
 import { Failure } from '../terminal/failure.ts';
 
-/** The protocol between orderers that each setting needs, unless it has its default. The newest first. */
-const protocols = {
-  hardened: 11,
-  proofs: 10,
-  strictBlocks: 9,
-  faultModel: 5,
-  fastPath: 4,
-} as const;
+export type LaterSetting = VersionGate['setting'];
 
-export type LaterSetting = keyof typeof protocols;
+const protocolOf = (name: LaterSetting): number =>
+  versionGates.find(({ setting }) => setting === name)!.protocolMin;
 
 /** The settings that keep earlier versions out of a channel with these settings, the newest first. */
 export const laterSettingsOf = (settings: ChannelSettings): LaterSetting[] =>
-  (Object.keys(protocols) as LaterSetting[]).filter(
-    (name) => settings[name] !== defaultSettings[name],
+  versionGates.flatMap((gate) =>
+    settings[gate.setting] === gate.earlierValue ? [] : gate.setting,
   );
 
 /** True if every version that can take part in a channel with these settings knows `setting`. */
 export const impliesSupport = (settings: ChannelSettings, setting: LaterSetting): boolean =>
-  laterSettingsOf(settings).some((name) => protocols[name] >= protocols[setting]);
+  laterSettingsOf(settings).some((name) => protocolOf(name) >= protocolOf(setting));
 
 /** `hardened` builds on `strictBlocks`, so it switches that setting on, and is switched off with it. */
 export function withImpliedSettings<Requested extends Partial<ChannelSettings>>(
@@ -53,7 +48,7 @@ export function requireVersions(reports: readonly VersionReport[], setting: Late
   if (earlier.length === 0) return;
   throw new Failure(
     'failed',
-    `${setting} needs protocol ${protocols[setting]}, and these orderers run an earlier version: ${earlier.join(', ')}. Upgrade them first. Nothing was changed.`,
+    `${setting} needs protocol ${protocolOf(setting)}, and these orderers run an earlier version: ${earlier.join(', ')}. Upgrade them first. Nothing was changed.`,
   );
 }
 

@@ -212,40 +212,30 @@ export function completeSettings(overrides: Partial<ChannelSettings>): ChannelSe
 
 /** The constraints on settings: whether each one holds, and its error message. */
 function settingConstraints(settings: ChannelSettings): (readonly [boolean, string])[] {
-  const { window, checkpointInterval, depth, duplicateWindow } = settings;
-  const { batchEnvelopesMax, blockEnvelopesMax } = settings;
-  const { envelopeBytesMax, batchBytesMax, blockBytesPreferred, blockBytesMax } = settings;
+  const { window, duplicateWindow, blockEnvelopesMax, batchBytesMax, blockBytesMax } = settings;
   const rangeConstraints = settingFields.map(([name, , max]) => {
     const value = settings[name];
     const isValid = Number.isSafeInteger(value) && value >= 1 && value <= max;
     return [isValid, `${name} must be a whole number from 1 to ${max}`] as const;
   });
+  const atMost = (name: keyof ChannelSettings, max: number, text = `${max}`) =>
+    [Number(settings[name]) <= max, `${name} must be at most ${text}`] as const;
+  const envelopeBytes = batchBytesMax - batchHeaderBytes;
+  const isKnownModel = faultModelNames.includes(settings.faultModel);
   return [
     ...rangeConstraints,
-    [
-      faultModelNames.includes(settings.faultModel),
-      'faultModel must be byzantine, hybrid or crash',
-    ],
+    [isKnownModel, 'faultModel must be byzantine, hybrid or crash'],
     [Number.isInteger(Math.log2(window)), 'window must be a power of two'],
-    [checkpointInterval <= window / 2, 'checkpointInterval must be at most half of window'],
-    [depth <= window, 'depth must be at most window'],
-    [batchEnvelopesMax <= blockEnvelopesMax, 'batchEnvelopesMax must be at most blockEnvelopesMax'],
-    [blockEnvelopesMax <= duplicateWindow, 'blockEnvelopesMax must be at most duplicateWindow'],
-    [
-      blockEnvelopesMax <= blockEnvelopesLimit,
-      `blockEnvelopesMax must be at most ${blockEnvelopesLimit}`,
-    ],
-    [
-      envelopeBytesMax <= batchBytesMax - batchHeaderBytes,
-      `envelopeBytesMax must be at most batchBytesMax less ${batchHeaderBytes}`,
-    ],
-    [batchBytesMax <= blockBytesMax, 'batchBytesMax must be at most blockBytesMax'],
+    atMost('checkpointInterval', window / 2, 'half of window'),
+    atMost('depth', window, 'window'),
+    atMost('batchEnvelopesMax', blockEnvelopesMax, 'blockEnvelopesMax'),
+    atMost('blockEnvelopesMax', duplicateWindow, 'duplicateWindow'),
+    atMost('blockEnvelopesMax', blockEnvelopesLimit),
+    atMost('envelopeBytesMax', envelopeBytes, `batchBytesMax less ${batchHeaderBytes}`),
+    atMost('batchBytesMax', blockBytesMax, 'blockBytesMax'),
     [blockBytesMax < 2 ** 32, 'blockBytesMax must be below 2^32'],
-    [blockBytesPreferred >= 1, 'blockBytesPreferred must be at least 1'],
-    [blockBytesPreferred <= blockBytesMax, 'blockBytesPreferred must be at most blockBytesMax'],
-    [
-      blockBytesPreferred <= contentBytesMax,
-      `blockBytesPreferred must be at most ${contentBytesMax}`,
-    ],
+    [settings.blockBytesPreferred >= 1, 'blockBytesPreferred must be at least 1'],
+    atMost('blockBytesPreferred', blockBytesMax, 'blockBytesMax'),
+    atMost('blockBytesPreferred', contentBytesMax),
   ];
 }
