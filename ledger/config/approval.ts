@@ -62,7 +62,7 @@ export function encodeApprovals({ statement, approvals }: ApprovedStatement): Ui
   return encodeMessage('ConfigUpdateEnvelope', { configUpdate: statement, signatures });
 }
 
-/** Maximum number of approvals in an update. Bounds the cost of verifying them. */
+/** Maximum number of approvals in an update, or in a step of a restart. Bounds the cost of verifying them. */
 export const approvalsMax = 100;
 
 /** Undefined unless the bytes are encoded exactly as `encodeApprovals` encodes them. */

@@ -7,6 +7,7 @@
 import type { RestartAnswerJson } from '../../api/json-types.ts';
 import { attempt } from '../../base/attempt.ts';
 import { toHex } from '../../base/text.ts';
+import { approvalsMax } from '../../ledger/config/approval.ts';
 import type { Crypto, Signer } from '../../ledger/crypto-interface.ts';
 import { encodeList, splitList } from '../../ledger/envelope.ts';
 import { empty, fromUtf8, toUtf8 } from '../../ledger/protobuf.ts';
@@ -50,7 +51,6 @@ export type StepRequest = Step & {
 export type Answer = Omit<RestartAnswerJson, 'claim'>;
 
 const headBytesMax = 1_000;
-const approvalsMax = 32;
 
 export const isOrder = ({ kind }: Step): boolean => orders.some((each) => each === kind);
 
