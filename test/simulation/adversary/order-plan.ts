@@ -17,6 +17,8 @@ export const sources = [
   /** The batches that wait to be ordered, with the lowest or the highest number first. */
   'waiting',
   'waiting, reversed',
+  /** Only the first waiting batch of each origin. */
+  'waiting, first',
   /** A reference that has taken effect before, as it was or with other fields. */
   'obsolete',
   'invented',
@@ -47,6 +49,8 @@ export type OrderPlan = {
    * of the view timeout. So whatever stops a timer shows as a long wait.
    */
   readonly patience: number;
+  /** What it orders then. Default: `waiting`. */
+  readonly lastResort?: Source | undefined;
   /** If present, its last vote leaves this long before the next tick of each receiver. */
   readonly voteLeadMs?: number | undefined;
   /** This orderer gets none of its proposals and batches. */
@@ -89,5 +93,6 @@ export function drawOrderPlan(random: SeededRandom, scope: PlanScope): OrderPlan
     patience: random.pick([0.3, 0.6, 0.7, 2]),
     leftOutId: random.chance(0.25) ? (ordererId + 1 + random.below(n - 1)) % n : undefined,
     hasSearchedNothing: random.chance(0.15),
+    lastResort: random.chance(0.3) ? 'waiting, first' : undefined,
   };
 }

@@ -103,10 +103,8 @@ export class OwnOrder {
     const step = this.#loop[this.#sequences++ % this.#loop.length]!;
     if (!isActivePrimary(this.#setup)) return void this.#references.make(step.source, channel);
     const hasWaiting = this.#references.make('waiting', channel).length > 0;
-    this.#propose(
-      hasWaiting && this.#isNearSuspicion() ? { count: 1, source: 'waiting' } : step,
-      channel,
-    );
+    const lastResort = { count: 1, source: this.#plan.lastResort ?? 'waiting' };
+    this.#propose(hasWaiting && this.#isNearSuspicion() ? lastResort : step, channel);
   }
 
   #isNearSuspicion(): boolean {

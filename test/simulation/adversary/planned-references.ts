@@ -93,6 +93,10 @@ export class PlannedReferences {
         return waiting;
       case 'waiting, reversed':
         return waiting.reverse();
+      case 'waiting, first':
+        return waiting.filter(
+          (each) => each === waiting.find(({ origin }) => origin === each.origin),
+        );
       case 'obsolete':
         return obsolete.slice(-1);
       case 'invented':
