@@ -161,6 +161,10 @@ function readMetadata(metadata: Uint8Array): Partial<ChannelSettings> {
   };
 }
 
+/** No decided block has more bytes of envelopes. One batch may exceed the preferred size, and is then alone in its block. */
+export const decidedBytesMax = ({ blockBytesPreferred, batchBytesMax }: ChannelSettings): number =>
+  Math.max(blockBytesPreferred, batchBytesMax);
+
 /** Tags and lengths around payload and signature of an envelope, which Fabric does not count. */
 const envelopeFramingBytes = 16;
 

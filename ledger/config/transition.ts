@@ -5,7 +5,7 @@ import { publicKeyId } from '../public-key.ts';
 import { type ChannelConfig, type ConfigRejection, type NextConfig, rejection } from './config.ts';
 import { summaryBytesMax, windowMin } from './limits.ts';
 import type { Consenter, Restart } from './membership.ts';
-import { type ChannelSettings, defaultSettings } from './settings.ts';
+import { type ChannelSettings, decidedBytesMax, defaultSettings } from './settings.ts';
 
 export function checkTransition(
   current: ChannelConfig,
@@ -81,10 +81,9 @@ export function findSettingsHazard(
 
 /** The highest `blockEnvelopesMax` with which the summary of a pruned channel can hold the IDs of `window` blocks. */
 export function summarizedEnvelopesMax(settings: ChannelSettings): number {
-  const { hardened, pruning, window, blockBytesPreferred, batchBytesMax } = settings;
+  const { hardened, pruning, window } = settings;
   // An ID has 32 bytes, and the smallest envelope has more than half as many.
-  const areBlocksSmall =
-    2 * window * Math.max(blockBytesPreferred, batchBytesMax) <= summaryBytesMax;
+  const areBlocksSmall = 2 * window * decidedBytesMax(settings) <= summaryBytesMax;
   if (!hardened || pruning === 'forbidden' || areBlocksSmall) return Number.POSITIVE_INFINITY;
   // One MiB is left for the lengths, and for the start of the Merkle tree.
   return Math.floor((summaryBytesMax - 2 ** 20) / 32 / window);

@@ -8,6 +8,7 @@ import { type Block, encodeBlock, parseBlock } from '../../ledger/block.ts';
 import { areAllValid } from '../../ledger/bulk/bulk.ts';
 import { unsignedBlock } from '../../ledger/certificate.ts';
 import { orderOf } from '../../ledger/config/config.ts';
+import { decidedBytesMax } from '../../ledger/config/settings.ts';
 import { computeEnvelopeId, encodeList, isConfigEnvelope } from '../../ledger/envelope.ts';
 import { concat, equalBytes } from '../../ledger/protobuf.ts';
 import { clockAheadMsMax } from '../../ledger/types.ts';
@@ -80,7 +81,8 @@ function checkPlace(channel: Channel, previous: Block, block: Block, bytes: Uint
 
 async function checkContent(channel: Channel, block: Block): Promise<Objection | undefined> {
   const { crypto, scanner, rows } = channel.services;
-  const { blockEnvelopesMax, blockBytesMax, batchEnvelopesMax } = channel.config.settings;
+  const { settings } = channel.config;
+  const { blockEnvelopesMax, batchEnvelopesMax } = settings;
   const { data } = block;
   if (isConfigBlock(block)) {
     const { timeMs } = orderOf(block);
@@ -91,7 +93,7 @@ async function checkContent(channel: Channel, block: Block): Promise<Objection |
     );
   }
   const bytes = data.reduce((sum, envelope) => sum + envelope.length, 0);
-  if (data.length === 0 || data.length > blockEnvelopesMax || bytes > blockBytesMax)
+  if (data.length === 0 || data.length > blockEnvelopesMax || bytes > decidedBytesMax(settings))
     return fault('it is empty, or larger than a block may be');
   const step = Math.min(batchEnvelopesMax, rows.rowsMax);
   for (let from = 0; from < data.length; from += step) {

@@ -39,6 +39,18 @@ async function startLongChain(pruning: 'allowed' | 'forbidden' = 'allowed') {
   return { ...channel, envelopesOf, check };
 }
 
+t.test('restart: a block is invalid if no proposal could have so many bytes', async (t) => {
+  const sizes = { envelopeBytesMax: 9_000, batchBytesMax: 20_000, blockBytesPreferred: 30_000 };
+  const { scenario, administrator } = await startChannel('byzantine', { settings: sizes });
+  async function check(length: number) {
+    const data = Array.from({ length }, () => scenario.clients.createEnvelope(8_000));
+    const block = await administrator.during(forgeBlock(scenario.orderers[1]!, data));
+    return administrator.during(checkBlocks(scenario.channelOf(1), [block]));
+  }
+  t.strictSame(await check(3), { accepted: 1 });
+  t.match(await check(4), { accepted: 0, isInvalid: true, why: /larger/ });
+});
+
 for (const wait of ['decided', 'certified'] as const) {
   t.test(
     `restart: keeps a ${wait} block after one that repeats a forgotten envelope`,
