@@ -33,8 +33,10 @@ export class Admission {
   readonly #incoming = { envelopes: 0, bytes: 0 };
   /** Set between two epochs. */
   #pause: { readonly over: Promise<undefined>; readonly end: () => void } | undefined;
-  readonly resubmitter = new Resubmitter(({ list, pending }) =>
-    this.submit(list, { wait: 'admitted', timeoutMs: 0 }, pending.searchedHeight),
+  readonly resubmitter = new Resubmitter(
+    ({ list, pending }) =>
+      this.submit(list, { wait: 'admitted', timeoutMs: 0 }, pending.searchedHeight),
+    () => this.#dependencies.pool.undecidedCount + this.#dependencies.pool.openBatch.count > 0,
   );
   /** Reads the chain of the current epoch. */
   readonly #chainView: ChainView;
@@ -86,12 +88,13 @@ export class Admission {
   }
 
   /**
-   * The first block that must be searched if the envelopes that were sealed since this time have to be admitted again.
-   * Infinite if all of those are decided.
+   * The first block that must be searched for the envelopes that wait to be admitted again, or that may have to be and were
+   * sealed since this time. Infinite if there are none.
    */
   firstBlockToSearch(sealedSinceMs: number): number {
-    return [...this.#dependencies.pool.sealedBatches, ...this.resubmitter.waitingBatches]
+    return [...this.#dependencies.pool.sealedBatches]
       .filter(({ progress, sealedAtMs }) => progress === 'admitted' && sealedAtMs >= sealedSinceMs)
+      .concat(this.resubmitter.waitingBatches)
       .reduce(
         (first, { searchedHeight }) => Math.min(first, searchedHeight),
         Number.POSITIVE_INFINITY,

@@ -8,6 +8,7 @@
  *
  * A faulty primary makes a whole batch stale with a copy of one of its envelopes, which is then in the chain. It could repeat that
  * for ever if new envelopes kept joining the others. So admission takes no new ones while any waits for its third batch.
+ * The batches then go one at a time, because only the first ones of an origin have a deadline, and a long queue would turn stale.
  */
 import type { RejectionCode } from '../../api/json-types.ts';
 import type { EnvelopePool } from './envelope-pool.ts';
@@ -21,13 +22,18 @@ const retryableRejections: readonly RejectionCode[] = ['pool-full', 'catching-up
 
 export class Resubmitter {
   readonly #submit: (resubmission: Resubmission) => Promise<SubmissionResult | undefined>;
+  readonly #hasUndecided: () => boolean;
   readonly #waiting: Resubmission[] = [];
   #isResubmitting = false;
   /** Batches that have failed after an earlier one, and whose envelopes are not decided yet. */
   #starvingCount = 0;
 
-  constructor(submit: (resubmission: Resubmission) => Promise<SubmissionResult | undefined>) {
+  constructor(
+    submit: (resubmission: Resubmission) => Promise<SubmissionResult | undefined>,
+    hasUndecided: () => boolean,
+  ) {
     this.#submit = submit;
+    this.#hasUndecided = hasUndecided;
   }
 
   /** True while envelopes wait for the next tick. */
@@ -65,6 +71,7 @@ export class Resubmitter {
     if (this.#isResubmitting) return;
     this.#isResubmitting = true;
     for (let next = this.#waiting[0]; next !== undefined; next = this.#waiting[0]) {
+      if (this.isStarving && this.#hasUndecided()) break;
       const result = (await this.#submit(next)) as SubmissionResult;
       const rejections = rejectionsOf(result);
       if ([...rejections.values()].some((code) => retryableRejections.includes(code))) break;
