@@ -8,9 +8,9 @@ export const stalledOrderBugs: readonly Mutant[] = [
     id: 'M620',
     bug: 'watches no batch while it lags',
     file: `${shared}/primary-watch`,
-    was: 'countDueTicks(state, isInPause)',
+    was: 'countDueTicks(state, isInPause, deadline)',
     becomes:
-      '(state.newestCheckpoint.sequence > state.decided ? 0 : countDueTicks(state, isInPause))',
+      '(state.newestCheckpoint.sequence > state.decided ? 0 : countDueTicks(state, isInPause, deadline))',
     tests: ['consensus/due-batches'],
   },
   {
@@ -150,6 +150,30 @@ export const stalledOrderBugs: readonly Mutant[] = [
     file: 'orderer/pruning/pruner',
     was: 'if (number > last)',
     becomes: 'if (false)',
+    tests: ['simulation/stale-censorship'],
+  },
+  {
+    id: 'M1106',
+    bug: 'judges a primary under the speed limit only by the clock',
+    file: `${shared}/due-batches`,
+    was: 'passedShare * deadline',
+    becomes: '0',
+    tests: ['simulation/stale-censorship'],
+  },
+  {
+    id: 'M1107',
+    bug: 'blames a primary for the time in which the speed limit holds it back',
+    file: `${shared}/due-batches`,
+    was: '!isHeldBack(state)',
+    becomes: 'true',
+    tests: ['simulation/stale-censorship'],
+  },
+  {
+    id: 'M1108',
+    bug: 'sends a whole queue of starving batches again at once',
+    file: 'orderer/admission/resubmission',
+    was: 'this.isStarving && this.#hasUndecided()',
+    becomes: 'false',
     tests: ['simulation/stale-censorship'],
   },
 ];

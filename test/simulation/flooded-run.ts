@@ -33,6 +33,7 @@ function observe({ orderers, eventQueue, checker }: SimulatedCluster): OrderObse
       ({ config, decided, lowWatermark, newestCheckpoint }) =>
         newestCheckpoint.sequence > decided || sequence >= lowWatermark + config.window,
     ),
+    isAtSpeedLimit: replicas.some(({ speedLimit }) => speedLimit.usedBlocks > 0),
   };
 }
 

@@ -17,11 +17,12 @@ type Flood = {
   readonly plan: Partial<OrderPlan> & Pick<OrderPlan, 'steps'>;
   readonly settings: Partial<ChannelSettings>;
   readonly profile?: ProfileOverrides;
+  readonly n?: number;
 };
 
 /** By default the primary lies, and orders the waiting batches before it would be suspected for them. */
-async function findFailures(faultModel: FaultModelName, { plan, settings, profile }: Flood) {
-  const timed = timedProfile(faultModel, faultModel === 'byzantine' ? 4 : 3);
+async function findFailures(faultModel: FaultModelName, { plan, settings, profile, n }: Flood) {
+  const timed = timedProfile(faultModel, n ?? (faultModel === 'byzantine' ? 4 : 3));
   const pace = { fromMs: floodStartMs, sequencesMax: 1500, intervalMs: 1, burst: 4, depth: 16 };
   const orderPlan = { ordererId: 0, patience: 0.6, ...pace, ...plan };
   const sizes = { window: 16, checkpointInterval: 4, depth: 8, batchEnvelopesMax: 5 };
@@ -44,6 +45,14 @@ async function findFailures(faultModel: FaultModelName, { plan, settings, profil
 const blocks = [{ count: 1, source: 'own block' }] as const;
 const pruned = { pruning: 'allowed', duplicateWindow: 10 } as const;
 
+const oneStaleBatch = {
+  ordererId: 1,
+  steps: [{ count: 1, source: 'own batch' }],
+  fromMs: floodStartMs + 400,
+  sequencesMax: 1,
+  hasSearchedNothing: true,
+} as const;
+
 const floods: Readonly<Record<string, Flood>> = {
   'a primary cannot keep a batch below the horizon': { plan: { steps: blocks }, settings: pruned },
   'nor with the smallest window': {
@@ -57,6 +66,16 @@ const floods: Readonly<Record<string, Flood>> = {
   'nor with a duplicate window that is longer than the horizon': {
     plan: { steps: blocks },
     settings: { pruning: 'allowed', duplicateWindow: 200 },
+  },
+  'nor if one backup has a much longer view timeout': {
+    plan: { steps: blocks, patience: 0.55, depth: 3 },
+    settings: { pruning: 'allowed', duplicateWindow: 200 },
+    profile: { rate: 15, keyDevices: [null, null, { signMs: 100, isSerial: false }] },
+  },
+  'nor by serving a long queue so slowly that each batch is stale at its turn': {
+    plan: { steps: blocks, lastResort: 'waiting, first', patience: 0.45, depth: 3 },
+    settings: { ...pruned, batchEnvelopesMax: 1, blockEnvelopesMax: 4, duplicateWindow: 64 },
+    profile: { rate: 240, safetyMs: floodStartMs + 200 },
   },
   'a primary cannot spoil each batch with a copy of its newest envelope': {
     plan: {
@@ -78,6 +97,17 @@ const floods: Readonly<Record<string, Flood>> = {
   'a backup cannot have the primary replaced with stale batches that it hides from it': {
     plan: { steps: blocks, ordererId: 1, leftOutId: 0, hasSearchedNothing: true },
     settings: { ...pruned, window: 8, blockEnvelopesMax: 20, duplicateWindow: 20 },
+  },
+  'nor because the speed limit lets few of the due batches pass': {
+    plan: oneStaleBatch,
+    settings: { ...pruned, window: 8, referencesMax: 2 },
+    profile: { rate: 120 },
+  },
+  'nor if each batch fills a block': {
+    n: 7,
+    plan: oneStaleBatch,
+    settings: { pruning: 'allowed', batchEnvelopesMax: 10, duplicateWindow: 120 },
+    profile: { rate: 500 },
   },
 };
 

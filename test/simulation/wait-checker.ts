@@ -4,7 +4,8 @@
  *
  * A view may keep an envelope waiting for 200 ms for each share of a block at its orderer. A flood gains the time in which
  * it keeps an orderer from judging the primary, and the time in which it turns the duplicate window over. It gains
- * neither once two windows of sequences have passed the envelope.
+ * neither once two windows of sequences have passed the envelope. The speed limit makes that turn slow, so the time in which it
+ * holds the order back has a bound of its own.
  */
 import type { ChannelSettings } from '../../ledger/config/settings.ts';
 
@@ -19,15 +20,19 @@ export type OrderObservation = {
   readonly envelopes: number;
   /** True if one of them lags, or has no room for a further sequence. */
   readonly isBlocked: boolean;
+  readonly isAtSpeedLimit: boolean;
 };
 
 type Wait = {
   readonly ordererId: number;
   readonly admittedMs: number;
   readonly shares: number;
+  /** The same with those that were admitted soon after it, because a stale batch goes to the end of the queue. */
+  queueShares: number;
   /** The observation from which the present view is judged. */
   start: OrderObservation;
   countedMs: number;
+  limitedMs: number;
   timeoutFactor: number;
   /** The last time at which the flood could gain anything. */
   floodUntilMs: number;
@@ -44,6 +49,8 @@ export type WaitCheckerOptions = {
 
 /** An orderer notices within this time that its batches keep turning stale. */
 const noticeMs = 400;
+/** For each share: two lifetimes of a batch, of three view timeouts each. */
+const limitedMsMax = 900;
 
 export class WaitChecker {
   readonly #options: WaitCheckerOptions;
@@ -62,15 +69,20 @@ export class WaitChecker {
 
   onAdmitted(ordererId: number, envelopeId: string): void {
     const { n, settings } = this.#options;
-    const ahead = [...this.#waits.values()].filter((wait) => wait.ordererId === ordererId).length;
+    const ahead = [...this.#waits.values()].filter((wait) => wait.ordererId === ordererId);
     const share = Math.min(settings.blockEnvelopesMax / n, settings.referencesMax, 32);
-    const start = this.#last;
+    const [start, shares] = [this.#last, 1 + Math.floor(ahead.length / share)];
+    for (const wait of ahead)
+      if (start.nowMs <= wait.floodUntilMs + noticeMs)
+        wait.queueShares = Math.max(wait.queueShares, shares);
     this.#waits.set(envelopeId, {
       ordererId,
       admittedMs: start.nowMs,
-      shares: 1 + Math.floor(ahead / share),
+      shares,
+      queueShares: shares,
       start,
       countedMs: 0,
+      limitedMs: 0,
       timeoutFactor: start.timeoutFactor,
       floodUntilMs: start.nowMs,
     });
@@ -89,13 +101,17 @@ export class WaitChecker {
   #advance(wait: Wait, now: OrderObservation): void {
     const { n, settings, waitMsMax, reportViolation } = this.#options;
     const { window, depth, duplicateWindow, blockEnvelopesMax } = settings;
-    if (now.view !== wait.start.view) Object.assign(wait, { start: now, countedMs: 0 });
+    if (now.view !== wait.start.view)
+      Object.assign(wait, { start: now, countedMs: 0, limitedMs: 0 });
     wait.timeoutFactor = Math.max(wait.timeoutFactor, now.timeoutFactor);
     const mayGain = now.sequence - wait.start.sequence <= 2 * window + depth + 2 * n;
     const mayBeStale = now.envelopes - wait.start.envelopes > duplicateWindow - blockEnvelopesMax;
     if (mayGain) wait.floodUntilMs = now.nowMs;
+    const passedMs = now.nowMs - this.#last.nowMs;
+    const mayBeLimited = wait.limitedMs < wait.queueShares * wait.timeoutFactor * limitedMsMax;
     if (mayGain && mayBeStale) wait.countedMs = 0;
-    else if (!mayGain || !now.isBlocked) wait.countedMs += now.nowMs - this.#last.nowMs;
+    else if (now.isAtSpeedLimit && mayBeLimited) wait.limitedMs += passedMs;
+    else if (!mayGain || !now.isBlocked) wait.countedMs += passedMs;
     if (wait.countedMs <= wait.shares * wait.timeoutFactor * waitMsMax) return;
     const waitedMs = (now.nowMs - wait.admittedMs).toFixed(0);
     reportViolation(
@@ -112,6 +128,6 @@ export class WaitChecker {
     if (duplicateWindow >= 16 * blockEnvelopesMax) return;
     for (const wait of this.#waits.values())
       if (wait.ordererId === ordererId && admittedMs <= wait.floodUntilMs + noticeMs)
-        wait.countedMs = 0;
+        wait.countedMs = wait.limitedMs = 0;
   }
 }

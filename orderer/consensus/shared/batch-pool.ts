@@ -83,6 +83,7 @@ export function addBatch(
     readyAt,
     dueTicks: 0,
     firstPausedAt: undefined,
+    lifetimeFrom: undefined,
   };
   if (index === queue.length) queue.push(batch);
   else queue.splice(index, 0, batch);

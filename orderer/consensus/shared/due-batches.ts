@@ -15,9 +15,12 @@
  * Its time also stands still in a *pause*, in which this replica cannot judge the primary. But a primary can cause pauses:
  * with a flood of other sequences, it keeps the window full or a backup behind. So they excuse it only until the order has
  * passed the batch by more sequences than a correct primary needs to reach it.
+ *
+ * After a stale batch, the deadline is also counted in blocks (`speed-limit.ts`).
  */
 
 import { isSameReference } from '../references.ts';
+import { isHeldBack, measurePassedShare } from './speed-limit.ts';
 import { findSlot, type PooledBatch, type SharedState } from './state.ts';
 
 /**
@@ -26,8 +29,8 @@ import { findSlot, type PooledBatch, type SharedState } from './state.ts';
  */
 const dueBatchesMax = 32;
 
-/** Call once per tick. Returns the most ticks for which a batch has been due. */
-export function countDueTicks(state: SharedState, isPaused: boolean): number {
+/** Call once per tick. Returns the most ticks for which a batch has been due, or the same share of `deadline` in blocks. */
+export function countDueTicks(state: SharedState, isPaused: boolean, deadline = 0): number {
   const { config, pool, decided, newestCheckpoint } = state;
   // The others may be half a window beyond the newest checkpoint. From there, a correct primary empties its pipeline, and
   // serves every origin twice.
@@ -37,12 +40,17 @@ export function countDueTicks(state: SharedState, isPaused: boolean): number {
   const shares = Math.max(2, busyOrigins.length);
   let longest = 0;
   for (const waiting of busyOrigins) {
+    let isNext = true;
     for (const batch of dueBatchesOf(state, waiting, shares)) {
       if (pool.unacknowledged?.has(batch.reference.digest)) continue;
       if (isPaused) batch.firstPausedAt ??= Math.max(decided, newestCheckpoint.sequence);
       const isExcused = isPaused && decided - (batch.firstPausedAt as number) < sequencesMax;
-      if (!isExcused && !awaitsAssembly(state, batch)) batch.dueTicks++;
-      longest = Math.max(longest, batch.dueTicks);
+      if (awaitsAssembly(state, batch)) continue;
+      if (!isExcused && !isHeldBack(state)) batch.dueTicks++;
+      if (!isNext) batch.lifetimeFrom = undefined;
+      const passedShare = isNext ? measurePassedShare(state, batch) : 0;
+      longest = Math.max(longest, batch.dueTicks, isExcused ? 0 : passedShare * deadline);
+      isNext = false;
     }
   }
   return longest;
@@ -95,5 +103,5 @@ export function resetDueTicks({ pool, ticks }: SharedState): void {
 
 export function restartDueTime(batch: PooledBatch): void {
   batch.dueTicks = 0;
-  batch.firstPausedAt = undefined;
+  batch.firstPausedAt = batch.lifetimeFrom = undefined;
 }

@@ -43,7 +43,7 @@ export function initialSharedState<Config extends ReplicaConfig, Slot extends Sh
     certified: sequence,
     agreedTime: 0,
     uncertifiedBytes: 0,
-    speedLimit: { ticksLeft: 0, above: 0, usedBlocks: 0 },
+    speedLimit: { ticksLeft: 0, above: 0, usedBlocks: 0, passedBlocks: 0 },
     pendingCheckpoints: [],
     checkpoints: listOf(n, () => listOf(window / checkpointInterval, none)),
     transferTarget: 0,

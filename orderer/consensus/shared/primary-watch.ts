@@ -106,7 +106,8 @@ function updateTimers(state: SharedState): void {
   const isInPause = isPaused(state);
   if (isEpochOver || !hasSequenceUnderWay(state)) timers.undecided = 0;
   else if (!isInPause) timers.undecided++;
-  timers.oldestDue = isEpochOver ? 0 : countDueTicks(state, isInPause);
+  const deadline = dueShare * timeoutTicks(state);
+  timers.oldestDue = isEpochOver ? 0 : countDueTicks(state, isInPause, deadline);
 
   const isSlow = !isInPause && isNeglectingBatches(state);
   timers.slowPrimary = Math.max(0, Math.min(slowTicksMax, timers.slowPrimary + (isSlow ? 1 : -1)));

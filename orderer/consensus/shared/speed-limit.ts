@@ -12,11 +12,16 @@
  *
  * A correct primary keeps a closer limit than the backups. Its proposals would otherwise queue up at them, and each new batch
  * would miss its deadline behind those.
+ *
+ * Under the limit, a clock alone cannot judge the primary. A correct one may need more blocks to reach a batch than the limit
+ * lets pass within a view timeout. And a backup with a long timeout would still be waiting when faster ones have let the batch
+ * turn stale. So time stands still while the limit holds the order back, and a batch is also overdue when most of its lifetime
+ * has passed. A correct primary serves the origins in turn, so that is measured only for the next batch of each.
  */
 
 import type { ReplicaConfig } from '../config.ts';
 import type { Sequence } from '../types.ts';
-import { isViewActive, primaryOf, type SharedState } from './state.ts';
+import { isViewActive, type PooledBatch, primaryOf, type SharedState } from './state.ts';
 
 /** Under the limit, the lifetime of a batch lasts this many view timeouts. */
 const lifetimeTimeouts = 3;
@@ -24,6 +29,8 @@ const lifetimeTimeouts = 3;
 const lifetimeBlocksMin = 12;
 /** The share of a lifetime that may be used up or in flight. */
 const burstShare = { primary: 1 / 6, backup: 1 / 3 };
+/** A batch is overdue after this share of its lifetime. The rest is for its way from the origin. */
+const overdueShare = 3 / 4;
 /** Backups keep the limit for this many view timeouts after a stale batch, and a primary twice as long. */
 const durationTimeouts = 64;
 
@@ -86,6 +93,22 @@ export function useSpeedLimit(
   // The others may decide faster without this replica. If they then need its vote, it must not make up for all that.
   const blocksMax = burstShare.backup * lifetimeBlocks(config);
   speedLimit.usedBlocks = Math.min(speedLimit.usedBlocks + blocks, blocksMax);
+  speedLimit.passedBlocks += blocks;
+}
+
+/** True while the order runs as fast as the limit allows. */
+export const isHeldBack = (state: SharedState): boolean =>
+  state.speedLimit.usedBlocks > 0 && hasRecentStaleBatch(state);
+
+/**
+ * Call in each tick for the next batch of an origin. Returns how much of the blocks that may pass it have done so; at 1 it is
+ * overdue. A burst just before its arrival counts too, because its origin has not seen those blocks.
+ */
+export function measurePassedShare(state: SharedState, batch: PooledBatch): number {
+  const { passedBlocks, usedBlocks } = state.speedLimit;
+  if (!hasRecentStaleBatch(state)) return 0;
+  batch.lifetimeFrom ??= passedBlocks - usedBlocks;
+  return (passedBlocks - batch.lifetimeFrom) / (overdueShare * lifetimeBlocks(state.config));
 }
 
 /**

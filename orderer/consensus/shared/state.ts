@@ -188,6 +188,8 @@ export type SpeedLimit = {
   above: Sequence;
   /** How many blocks the decisions are ahead of the time that has passed. */
   usedBlocks: number;
+  /** How many blocks have been decided under any limit. */
+  passedBlocks: number;
 };
 
 /** A checkpoint of our own; `signed` once its signature was asked for. */
@@ -216,6 +218,8 @@ export type PooledBatch = {
   /** Ticks for which it has been due, and the sequence at which a pause first stopped them (`due-batches.ts`). */
   dueTicks: number;
   firstPausedAt: Sequence | undefined;
+  /** While it is the next batch of its origin under the speed limit: the `passedBlocks` from which its lifetime counts. */
+  lifetimeFrom: number | undefined;
 };
 
 export function primaryOf(state: SharedState, view: View): ReplicaId {
