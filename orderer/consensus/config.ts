@@ -30,6 +30,8 @@ export type ReplicaConfig = FaultModel & {
   /** Local: T₀, and the interval between proposals that are not full, in ticks. */
   readonly viewTimeoutTicks: number;
   readonly paceTicks: number;
+  /** Local: the length of a tick. Default: 10. */
+  readonly tickMs?: number;
   /**
    * Local: ticks after which a disconnected primary is suspected although no work is pending.
    * Undefined: the next batch ends its view.

@@ -6,9 +6,9 @@
  * floods the chain with blocks, and then orders the waiting batch just before its deadline. Backups cannot blame it for
  * a stale batch, because a faulty origin makes those at will.
  *
- * So nobody is blamed. Instead, replicas vote more slowly for some time after a stale batch, so that the chain needs
- * longer to outrun a batch than its deadline allows. The primary must then order the next batch with its envelopes, or is
- * suspected for that batch as for any other. With the default settings, the limit is about 290,000 envelopes a second.
+ * So nobody is blamed. Instead, replicas vote more slowly for some time after a stale batch. Each batch can then reach a correct
+ * primary within its *lifetime*, the blocks that may pass before it is stale. So a primary must order the next batch with its
+ * envelopes, or is suspected for it. With the default settings, the limit is about 290,000 envelopes a second.
  *
  * A correct primary keeps a closer limit than the backups. Its proposals would otherwise queue up at them, and each new batch
  * would miss its deadline behind those.
@@ -23,8 +23,11 @@ import type { ReplicaConfig } from '../config.ts';
 import type { Sequence } from '../types.ts';
 import { isViewActive, type PooledBatch, primaryOf, type SharedState } from './state.ts';
 
-/** Under the limit, the lifetime of a batch lasts this many view timeouts. */
-const lifetimeTimeouts = 3;
+/**
+ * Under the limit, the lifetime of a batch lasts this long, or this many measured timeouts if that is longer. The setting
+ * `viewTimeoutMs` does not count: it may be ten minutes, and the channel would then all but stop.
+ */
+const lifetime = { ms: 450, timeouts: 3 };
 /** However short that lifetime is, this many blocks may pass in that time. A correct primary needs them for its deadlines. */
 const lifetimeBlocksMin = 12;
 /** The share of a lifetime that may be used up or in flight. */
@@ -112,16 +115,17 @@ export function measurePassedShare(state: SharedState, batch: PooledBatch): numb
 }
 
 /**
- * Call once per tick. A backup whose view timeout follows a slow network must let less pass in each tick. A primary does not
- * know their timeouts, so it takes the shortest. Doublings do not count, so that they give a primary more room.
+ * Call once per tick. A backup that measures a slow network must let less pass in each tick, because batches take longer to
+ * arrive. A primary does not know what the backups measure.
  */
 export function refillSpeedLimit(state: SharedState, ticksPassed: number): void {
   const { speedLimit, config, timers } = state;
   if (speedLimit.ticksLeft === 0) return;
   speedLimit.ticksLeft = Math.max(0, speedLimit.ticksLeft - ticksPassed);
-  const timeout = Math.max(config.viewTimeoutTicks, isPrimary(state) ? 0 : timers.measuredTimeout);
+  const measuredTicks = isPrimary(state) ? 0 : lifetime.timeouts * timers.measuredTimeout;
+  const lifetimeTicks = Math.max(lifetime.ms / (config.tickMs ?? 10), measuredTicks);
   const blocks = Math.max(lifetimeBlocksMin, lifetimeBlocks(config));
-  const refill = (ticksPassed * blocks) / (lifetimeTimeouts * timeout);
+  const refill = (ticksPassed * blocks) / lifetimeTicks;
   speedLimit.usedBlocks =
     speedLimit.ticksLeft > 0 ? Math.max(0, speedLimit.usedBlocks - refill) : 0;
 }
