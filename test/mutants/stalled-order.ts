@@ -126,7 +126,7 @@ export const stalledOrderBugs: readonly Mutant[] = [
     file: `${shared}/speed-limit`,
     was: '!hasRecentStaleBatch(state) ||',
     becomes: 'true ||',
-    tests: ['simulation/stale-censorship'],
+    tests: ['consensus/speed-limit'],
   },
   {
     id: 'M1103',

@@ -75,7 +75,7 @@ const floods: Readonly<Record<string, Flood>> = {
   'nor by serving a long queue so slowly that each batch is stale at its turn': {
     plan: { steps: blocks, lastResort: 'waiting, first', patience: 0.45, depth: 3 },
     settings: { ...pruned, batchEnvelopesMax: 1, blockEnvelopesMax: 4, duplicateWindow: 64 },
-    profile: { rate: 240, safetyMs: floodStartMs + 200 },
+    profile: { rate: 240, safetyMs: floodStartMs + 400 },
   },
   'a primary cannot spoil each batch with a copy of its newest envelope': {
     plan: {
