@@ -147,8 +147,11 @@ export class ExtremeChannel {
    * orderer gets none if it may be down.
    */
   async orderLoad(): Promise<void> {
-    const { envelopeBytesMax, batchEnvelopesMax, batchBytesMax, duplicateWindow } =
-      this.config.settings;
+    const { settings } = this.config;
+    const { envelopeBytesMax, batchEnvelopesMax, duplicateWindow } = settings;
+    // With pruning, a batch is full at the preferred size of a block.
+    const preferred = settings.pruning === 'allowed' ? settings.blockBytesPreferred : Infinity;
+    const batchBytesMax = Math.min(settings.batchBytesMax, preferred);
     const clients = this.#clients.slice(this.config.faultModel.f > 0 ? 1 : 0).slice(-3);
     await this.#order([this.#signWithSize(envelopeBytesMax)], clients[0]!);
     const batch = Math.min(batchEnvelopesMax, Math.floor(batchBytesMax / this.#sign().length));
