@@ -330,7 +330,7 @@ export class SimulatedOrderer {
     );
     const { metrics, ...given } = environment;
     // The statistics follow the real clock, so their size would differ between two runs of one seed.
-    surroundings.push(metrics.statistics, this.key);
+    surroundings.push(metrics.statistics, this.key, this.storage.disk);
     surroundings.push(...Object.values(given).filter((part) => typeof part === 'object'));
     this.#process = { epochs, journal, store, surroundings };
     await epochs.start(journalReplay, state);
