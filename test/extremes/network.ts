@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Test } from 'tap';
 import { findFreeBasePort } from '../../cli/machine/ports.ts';
 import { joinChannel } from '../../cli/network/channels.ts';
@@ -80,6 +81,8 @@ export async function runCases(t: Test, run: Run): Promise<void> {
   });
   const folderOf = (id: number) => home.ordererHome(network.home, id);
   if (channels[0]!.config.faultModel.f > 0) {
+    // A replica notices a connection only at its next tick.
+    await sleep(2 * Number(run.variables?.['VERBATIM_TICK_MS'] ?? 10));
     await kill(folderOf(1));
     await step('order without the first orderer', async (channel) => {
       await channel.orderLoad();
