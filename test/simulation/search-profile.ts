@@ -176,7 +176,7 @@ function drawFeatures(random: SeededRandom, n: number, isPruned: boolean, signMs
 function drawFloodedRun(random: SeededRandom, faultModel: FaultModelName, n: number) {
   const timed = timedProfile(faultModel, n);
   const isPruned = random.chance(0.6);
-  const window = random.pick([8, 16, 16, 32, 256]);
+  const window = random.pick([8, 16, 16, 32, 256, 256, 256]);
   const batchEnvelopesMax = random.pick([3, 5]);
   const blockEnvelopesMax = n * batchEnvelopesMax;
   return {

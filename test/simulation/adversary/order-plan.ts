@@ -69,14 +69,19 @@ export type PlanScope = {
 export function drawOrderPlan(random: SeededRandom, scope: PlanScope): OrderPlan {
   const { ordererId, n, window, fromMs } = scope;
   const counts = [1, 1, 1, 2, n - 1, window / 2, window + 2, 2 * window];
+  // A lie that must be kept up is rarely drawn step by step. So some plans mislead with all waiting batches, in one way.
+  const keepsMisleading = random.chance(1 / 3);
   const drawStep = (): OrderStep => {
     const source = random.pick([...sources, 'own block', 'waiting', 'waiting'] as const);
-    const isMisleading = random.chance(source.startsWith('waiting') ? 0.5 : 0.1);
+    const count = random.pick(counts);
+    const isWaiting = source.startsWith('waiting');
+    if (isWaiting && keepsMisleading) return { count, source, forOthers: 'nothing' };
+    const isMisleading = random.chance(isWaiting ? 0.3 : 0.1);
     const forOthers = random.chance(0.5) ? 'nothing' : random.pick(sources);
-    return { count: random.pick(counts), source, forOthers: isMisleading ? forOthers : undefined };
+    return { count, source, forOthers: isMisleading ? forOthers : undefined };
   };
-  // Timers see the order only at ticks. So a third of the plans work in rounds from one tick to the next.
-  const pace = random.chance(1 / 3)
+  // Timers see the order only at ticks. So half of the plans work in rounds from one tick to the next.
+  const pace = random.chance(0.5)
     ? {
         intervalMs: 10,
         burst: random.pick([1, n - 1, n - 1]),
