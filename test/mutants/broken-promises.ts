@@ -165,6 +165,6 @@ export const brokenPromises: readonly BrokenPromise[] = [
     was: 'decision?.references.some((named) => isSameReference(named, reference)) === true',
     becomes: 'decision !== undefined',
     tests: ['consensus/due-batches'],
-    search: { faultModel: 'byzantine', seeds: [] },
+    search: { faultModel: 'byzantine', seeds: [53, 546] },
   },
 ];

@@ -30,8 +30,10 @@ function observe({ orderers, eventQueue, checker }: SimulatedCluster): OrderObse
     sequence,
     envelopes: checker.envelopes,
     isBlocked: replicas.some(
-      ({ config, decided, lowWatermark, newestCheckpoint }) =>
-        newestCheckpoint.sequence > decided || sequence >= lowWatermark + config.window,
+      ({ config, decided, certified, lowWatermark, newestCheckpoint }) =>
+        newestCheckpoint.sequence > decided ||
+        sequence >= lowWatermark + config.window ||
+        decided - certified > 2 * config.depth,
     ),
     isAtSpeedLimit: replicas.some(({ speedLimit }) => speedLimit.usedBlocks > 0),
   };

@@ -18,7 +18,7 @@ export type OrderObservation = {
   /** The highest decided sequence, and the number of envelopes in the chain. */
   readonly sequence: number;
   readonly envelopes: number;
-  /** True if one of them lags, or has no room for a further sequence. */
+  /** True if one of them lags with its decisions or signatures, or has no room for a further sequence. */
   readonly isBlocked: boolean;
   readonly isAtSpeedLimit: boolean;
 };
