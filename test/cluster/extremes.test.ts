@@ -81,7 +81,10 @@ function* longRuns(): Generator<[string, Run]> {
   for (const orderers of [1, 2]) yield [`${orderers} orderers`, { cases: pairsTogether, orderers }];
   yield ['large batches in a small pool', { cases: [largeBatches], variables: lowestOwn }];
   yield ["the orderer's slowest settings", { cases: [{}, allLowest], variables: slowestOwn }];
-  yield ['the most channels', { cases: Array(channelsMax).fill({}), orderers: 2 }];
+  yield [
+    'the most channels',
+    { cases: [{}, allLowest], idleChannels: channelsMax - 2, orderers: 2 },
+  ];
   // So many processes on one machine need longer than the default for a decision.
   const variables = { VERBATIM_TICK_MS: '100', VERBATIM_VIEW_TIMEOUT_MS: '20000' };
   const most = { orderers: consentersMax, variables };

@@ -35,6 +35,8 @@ export type Run = Pick<NetworkOptions, 'faultModel' | 'provider'> & {
   readonly orderers?: number;
   /** The orderers' own settings, as variables. */
   readonly variables?: Readonly<Record<string, string>>;
+  /** Further channels, which are joined first, and then only opened at each start. */
+  readonly idleChannels?: number;
   /** The first channel becomes that of a consortium, in which each orderer has a member. */
   readonly hasMembers?: boolean;
   /** A channel with a larger window is pruned only after its settings are changed back. Default: 16. */
@@ -145,7 +147,7 @@ function withPruning(channel: ExtremeChannel, settings: ChannelSettings): Channe
 }
 
 async function startNetwork(t: Test, run: Run) {
-  const { cases, orderers = 4, variables, hasMembers = false, ...options } = run;
+  const { cases, orderers = 4, variables, hasMembers = false, idleChannels = 0, ...options } = run;
   const network = await initNetwork(join(await makeTempFolder(t), 'home'), {
     ...options,
     channel: channelName(0),
@@ -174,12 +176,12 @@ async function startNetwork(t: Test, run: Run) {
   };
   const urls = network.orderers.map((id) => home.apiUrl(network, id));
   const channels = [new ExtremeChannel(genesis, urls, keys)];
-  for (let index = 1; index < cases.length; index++) {
+  for (let index = 1; index < idleChannels + cases.length; index++) {
     const clientKey = keys.client.signer.publicKeyPem;
     const channel = channelName(index);
     const block = createGenesisBlock({ ...config, ...config.settings, channel, clientKey });
     await Promise.all(urls.map((url, at) => joinChannel(url, network.orderers[at]!, block)));
-    channels.push(new ExtremeChannel(block, urls, keys));
+    if (index > idleChannels) channels.push(new ExtremeChannel(block, urls, keys));
   }
   if (hasMembers) {
     assert.equal(cases.length, 1, 'only the first channel gets members');
