@@ -176,7 +176,8 @@ function drawFeatures(random: SeededRandom, n: number, isPruned: boolean, signMs
 function drawFloodedRun(random: SeededRandom, faultModel: FaultModelName, n: number) {
   const timed = timedProfile(faultModel, n);
   const isPruned = random.chance(0.6);
-  const window = random.pick([8, 16, 16, 32, 256, 256, 256]);
+  // A flood can make batches stale only with pruning. It may delay them for two windows, which must fit into the run.
+  const window = random.pick(isPruned ? [8, 16, 16, 32, 256] : [16, 256, 256, 256]);
   const batchEnvelopesMax = random.pick([3, 5]);
   const blockEnvelopesMax = n * batchEnvelopesMax;
   return {

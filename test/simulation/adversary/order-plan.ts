@@ -26,6 +26,16 @@ export const sources = [
 
 export type Source = (typeof sources)[number];
 
+const floodSources: readonly Source[] = [
+  'own block',
+  'own block',
+  'own block',
+  'own batch',
+  'copy',
+  'repetition',
+  'obsolete',
+];
+
 export type OrderStep = {
   /** The step makes this many sequences. */
   readonly count: number;
@@ -69,25 +79,30 @@ export type PlanScope = {
 export function drawOrderPlan(random: SeededRandom, scope: PlanScope): OrderPlan {
   const { ordererId, n, window, fromMs } = scope;
   const counts = [1, 1, 1, 2, n - 1, window / 2, window + 2, 2 * window];
-  // A lie that must be kept up is rarely drawn step by step. So some plans mislead with all waiting batches, in one way.
-  const keepsMisleading = random.chance(1 / 3);
+  // A lie that must be kept up is rarely drawn step by step. So one plan in three misleads whenever it orders waiting
+  // batches, and one in three orders them only as its last resort, and fills the time before with its own.
+  const habit = random.pick(['none', 'misleading', 'flooding'] as const);
+  const isFlooding = habit === 'flooding';
   const drawStep = (): OrderStep => {
-    const source = random.pick([...sources, 'own block', 'waiting', 'waiting'] as const);
     const count = random.pick(counts);
+    if (isFlooding) return { count, source: random.pick(floodSources) };
+    const source = random.pick([...sources, 'own block', 'waiting', 'waiting'] as const);
     const isWaiting = source.startsWith('waiting');
-    if (isWaiting && keepsMisleading) return { count, source, forOthers: 'nothing' };
+    if (isWaiting && habit === 'misleading') return { count, source, forOthers: 'nothing' };
     const isMisleading = random.chance(isWaiting ? 0.3 : 0.1);
     const forOthers = random.chance(0.5) ? 'nothing' : random.pick(sources);
     return { count, source, forOthers: isMisleading ? forOthers : undefined };
   };
-  // Timers see the order only at ticks. So half of the plans work in rounds from one tick to the next.
-  const pace = random.chance(0.5)
-    ? {
-        intervalMs: 10,
-        burst: random.pick([1, n - 1, n - 1]),
-        voteLeadMs: random.between(0.7, 1.5),
-      }
-    : { intervalMs: random.pick([1, 1, 3, 10, 30]), burst: random.pick([1, n - 1, 16]) };
+  const intervalsMs = isFlooding ? [1, 1, 1, 3] : [1, 1, 3, 10, 30];
+  // Timers see the order only at ticks. So most other plans work in rounds from one tick to the next.
+  const pace =
+    !isFlooding && random.chance(0.6)
+      ? {
+          intervalMs: 10,
+          burst: random.pick([1, n - 1, n - 1]),
+          voteLeadMs: random.between(0.7, 1.5),
+        }
+      : { intervalMs: random.pick(intervalsMs), burst: random.pick([1, n - 1, 16]) };
   return {
     ordererId,
     fromMs,
@@ -95,7 +110,7 @@ export function drawOrderPlan(random: SeededRandom, scope: PlanScope): OrderPlan
     steps: Array.from({ length: random.pick([1, 1, 2, 3, 4]) }, drawStep),
     ...pace,
     depth: random.pick([n - 1, 16, window]),
-    patience: random.pick([0.3, 0.6, 0.7, 2]),
+    patience: random.pick(isFlooding ? [0.3, 0.6, 0.7] : [0.3, 0.6, 0.7, 2]),
     leftOutId: random.chance(0.25) ? (ordererId + 1 + random.below(n - 1)) % n : undefined,
     hasSearchedNothing: random.chance(0.15),
     lastResort: random.chance(0.3) ? 'waiting, first' : undefined,
