@@ -1,6 +1,13 @@
 /**
- * Answers a client whose list is admitted: at once for `wait=admitted`, and otherwise when the batches with its
- * envelopes have reached the requested stage, or the time is up.
+ * Answers a client whose list of envelopes is admitted.
+ *
+ * A client says how long it wants to wait: until its envelopes are `admitted`, `decided` or `certified`. But the envelopes
+ * of one list may be in several batches, and each batch advances by itself. So the client waits for one batch after the
+ * other. It is answered when the last one has reached the stage, when its time is up, or when it has hung up.
+ *
+ * Usually that is all, and the place of each envelope follows from its batch. But a batch can also take effect without
+ * one of its envelopes: another orderer may have had the same ID ordered first, or a new config may have removed the
+ * writer. For such a batch, `#rejectLate` looks into the chain before it answers.
  */
 import type { RejectionCode } from '../../api/json-types.ts';
 import { findConflicts, findPlaces } from './chain-lookup.ts';
@@ -9,7 +16,11 @@ import type { PendingBatch } from './pending-batch.ts';
 import type { Submission } from './submission-queue.ts';
 import type { SubmissionResult } from './submission-result.ts';
 
-/** These say nothing against an envelope. If it was sent to the others before, they may order it, or have done so. */
+/**
+ * These rejections describe the state of this orderer, and say nothing against the envelope. Suppose that an envelope was
+ * sent to the others in a batch, and this orderer cannot admit it again because it is shutting down. The others may still
+ * order it. So the client must not get one of these codes, which it would take to mean "in no block".
+ */
 export const codesOfThisOrderer: ReadonlySet<RejectionCode> = new Set([
   'shutting-down',
   'recovering',
@@ -46,7 +57,8 @@ export class Answers {
       if (awaited !== undefined) awaited.whenReached(stage, waitForNextBatch);
       else if (stage === 'certified' || this.#getDependencies().chain.mayReportDecided()) end();
       else {
-        // This orderer may not report a decision now, so the client waits for the certificate.
+        // This orderer does not vote at present, and an operator's restart could give the decided place to another
+        // envelope. Only a certified place is final then, so the client waits for that.
         stage = 'certified';
         waitForNextBatch();
       }
@@ -70,18 +82,21 @@ export class Answers {
   }
 
   /**
-   * Finds out what became of envelopes whose batches have not simply taken effect. One is rejected only if
-   * it is certain that it was not ordered. If that is unknown, it stays `admitted`.
+   * Finds out what became of envelopes whose batches have not simply taken effect. A client that gets a rejection may send
+   * the same payment again under a new ID, so a rejection must be certain. There are four cases:
+   *
+   * - The chain has the ID with the same bytes. The client gets that place.
+   * - The chain has the ID with other bytes. The envelope is rejected as an `identity-conflict`.
+   * - The chain lacks the ID, and validation has rejected the envelope when it was admitted again. The client gets that code.
+   * - Anything else is *unconfirmed*, for example if the block cannot be read. The envelope stays `admitted`.
    */
   async #rejectLate(
     { list, options }: Submission,
     result: SubmissionResult,
   ): Promise<SubmissionResult> {
-    // The chain is read only after the turn of the channel in which the wait has ended.
+    // The wait ends in the middle of a turn of the channel, which is still changing the chain. So that turn ends first.
     await Promise.resolve();
     const [earlyRejections, hasTimedOut] = [result.rejectedCount, !result.isComplete];
-    // An envelope ID that the chain had before may belong to an envelope with other content. Its block
-    // may have left the duplicate window.
     const { chain } = this.#getDependencies();
     const lateCodes = result.doubtfulRows();
     const { places, newRows } = await findPlaces(chain, [...lateCodes.keys()], result);
@@ -91,6 +106,7 @@ export class Answers {
       if (code === undefined || codesOfThisOrderer.has(code)) result.markUnconfirmed(row);
       else result.reject(row, code);
     }
+    // Comparing the bytes needs the certified block. A client whose time is up does not wait for it once more.
     const timeoutMs = hasTimedOut ? 0 : options.timeoutMs;
     for (const { row, place, code } of await findConflicts(chain, list, places, timeoutMs)) {
       if (code === 'identity-conflict') result.reject(row, code, place);

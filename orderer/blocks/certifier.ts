@@ -1,7 +1,16 @@
 /**
- * Collects the signatures of decided blocks, until a quorum of them forms the certificate
- * (protocol.md §3.9). Votes do not wait for this. A signature is verified only when the certificate
- * of its block or of one shortly before it is asked for, and only while the block lacks a quorum.
+ * Collects the signatures of decided blocks, until a quorum of them forms the *certificate* (protocol.md §3.9).
+ *
+ * A decision convinces only the replicas that took part in it. A client needs a proof that it can keep, so each replica
+ * signs the block that it has assembled, and sends the signature to the others. Votes do not wait for this. That leaves
+ * three problems, which make up this file:
+ *
+ * - Signatures arrive in any order, and often before this replica has decided the block. They wait in `#unverified`,
+ *   one for each replica and block, and for at most two windows of blocks.
+ * - Verifying a signature is costly, and a block needs only a quorum of them. So none is verified
+ *   when it arrives. `tryCertify` and `takeCertified` verify as many as a block lacks, when its certificate is wanted.
+ * - Signatures get lost with a connection. So `tick` sends the own ones again, and requests those of the others. A replica
+ *   that has the certificate answers with all its signatures, and so *forwards* those of other replicas.
  */
 
 import { strict as assert } from 'node:assert';
@@ -133,9 +142,11 @@ export class Certifier {
   }
 
   /**
-   * Receives a signature over a block. For a block that is decided here, `from` may forward
-   * signatures of other replicas. 'malformed': no correct replica would send this. 'request': the
-   * block is certified here, and the sender requests signatures, which `readSignatures` returns.
+   * Receives a frame with a signature over a block, a request for signatures, or both. The result says what the caller does:
+   *
+   * - `malformed`: no correct replica would send this frame.
+   * - `request`: the sender lacks the certificate of a block that is certified here, and is to get it.
+   * - `handled`: nothing.
    */
   onSignature(from: ReplicaId, bytes: Uint8Array): 'handled' | 'malformed' | 'request' {
     const frame = readSignatureFrame(bytes, this.#headerBytesMax);
@@ -164,7 +175,8 @@ export class Certifier {
     if (uncertified === undefined)
       this.#explain('the block is not decided here yet', signer, number);
     if (signer === from) this.#keepUnverified(number, received);
-    // A forwarded signature is verified at once, so that a forged one displaces no other.
+    // Only one signature of each replica can wait. If a forwarded one waited there, a liar could replace the true
+    // signature of a correct replica by a forged one. So a forwarded signature is verified at once.
     else if (uncertified !== undefined && this.#isUseful(uncertified, received))
       return this.#addSignatures([{ uncertified, received }]).length > 0 ? 'malformed' : 'handled';
     return 'handled';
@@ -194,7 +206,7 @@ export class Certifier {
     const uncertified = this.#uncertified[index];
     if (uncertified === undefined) return false;
     if (uncertified.own?.signature !== undefined) this.#addOwnSignature(uncertified);
-    // A further signature takes the place of an invalid one.
+    // Each round verifies only as many as the block lacks. If one is invalid, the next round takes a further one.
     while (this.#unverified[index] !== undefined) this.#verifyBlocks(index, index + 1);
     return this.#isComplete(uncertified);
   }
@@ -251,8 +263,8 @@ export class Certifier {
     }
     if (equalBytes(frame.headerDer, headerDer) && equalBytes(frame.metadataValue, metadataValue))
       return true;
-    // Either the signer is faulty or this replica is. In that case state transfer brings the right
-    // block.
+    // The signer has assembled another block. That does not show who is wrong, so nobody is banned. If this replica
+    // is wrong, a state transfer brings it the right block.
     this.#explain('the signer has another block with this number', replica, number);
     return false;
   }
@@ -317,8 +329,9 @@ export class Certifier {
   }
 
   /**
-   * Returns this replica's signatures for blocks that still lack a certificate, to be sent again.
-   * The one for the first block also requests the missing signatures of all blocks.
+   * Returns the frames to send for blocks that have waited too long for their certificates. The signature of this replica
+   * may have been lost, so it goes to all again. Those of the others may have been lost, too, so they are requested. One
+   * request, for the first such block, is enough, because its answer has the signatures of the later blocks as well.
    */
   tick(): AddressedFrame[] {
     const due: AddressedFrame[] = [];
@@ -327,7 +340,8 @@ export class Certifier {
       uncertified.ageTicks++;
       if (uncertified.ageTicks % resendTicks > 0) continue;
       const { block, own } = uncertified;
-      // If the channel has stopped, a restart needs the signatures that have arrived.
+      // The channel may have stopped for good. An operator's restart can prove a block only with signatures that were
+      // verified and written to the signature file, so those that have arrived are verified now.
       this.tryCertify(block.number);
       const signatures = uncertified.signatures.length;
       const reason = 'too few signatures';
@@ -346,7 +360,7 @@ export class Certifier {
     return due;
   }
 
-  /** The successors of this replica that get the next request. */
+  /** Chooses whom to ask: the replicas after this one, twice as many at each repetition, because the first may be down. */
   #selectAsked(uncertified: UncertifiedBlock): AddressedFrame['to'] {
     const n = this.#prefixes.length;
     const length = askedReplicasMin * 2 ** uncertified.requests++;

@@ -1,4 +1,17 @@
-/** Tells the other stages what has become of a decided sequence: it is assembled, and then appended. */
+/**
+ * Tells the other stages what has become of a decided sequence.
+ *
+ * The protocol decides only a list of references to batches. What those mean is known when the stage of blocks has
+ * *assembled* the sequence. Each batch then has one of three fates:
+ *
+ * - It is *effective*: its number is used up, and its envelopes are in the block, except for duplicates.
+ * - It is effective and *stale*: its number is used up, but it came too late for its envelopes (`blocks/stale-batches.ts`).
+ * - It is *obsolete*: its number was used up before, so it has no effect. A stored batch that the sequence does not name
+ *   becomes obsolete, too, if another batch has just used its number.
+ *
+ * Several stages wait for that: admission to answer clients or to admit envelopes again, the payload stage to free its
+ * memory, and the protocol to go on. The order in which they are told matters, so it stands here, in one place.
+ */
 import type { Admission } from '../admission/admission.ts';
 import type { CarrierWatch } from '../admission/carrier-watch.ts';
 import type { Gathering } from '../admission/gathering.ts';
@@ -51,6 +64,7 @@ export class Outcomes {
     const { journalCompactor, ownBatches } = this.#stages;
     const { sequence, state, effective, hasDuplicates, block, envelopeIds } = assembled;
     const dropped = this.#dropBatchesWithoutEffect(assembled);
+    // Only a sequence with a checkpoint has a state. The journal must have it before this replica signs the checkpoint.
     if (state !== '') journalCompactor.appendState(sequence);
     // This answers the clients with `wait=decided`.
     const isCertificateAwaited = ownBatches.onDecided(effective, hasDuplicates, block, envelopeIds);
@@ -84,7 +98,8 @@ export class Outcomes {
     if (rejection !== undefined) ownBatches.onRejected(proposedWithoutEffect, rejection);
     const storedAndObsolete = payload.life.onOrdered(assembled);
     payload.dropObsoleteBeforeSigning(storedAndObsolete);
-    // Own batches are found by their numbers. So an obsolete one must be gone before another with its number counts.
+    // Own batches are found by their numbers. After the loss of a disk, an old batch 7 of this orderer may take effect
+    // while a new batch 7 waits. The new one is taken back here, or `onDecided` would tell its clients that it is ordered.
     admission.resubmitter.add(ownBatches.takeBack(stale));
     admission.resubmitter.add(ownBatches.takeBack(storedAndObsolete));
     const dropped = [...proposedWithoutEffect, ...storedAndObsolete];
@@ -92,7 +107,11 @@ export class Outcomes {
     return dropped;
   }
 
-  /** Fabric's clients send an envelope to all orderers. Those that hold a copy wait for the batch that carries it. */
+  /**
+   * Fabric's clients send each envelope to all orderers, and ordering all those copies would multiply the work. So most
+   * orderers hold their copy back while another one carries the envelope (`admission/carrier-watch.ts`). They can drop it
+   * now, unless the batch was stale, and so has left its envelopes out.
+   */
   #releaseSpareCopies({ effective, stale }: AssembledSequence): void {
     const { carriers, payload } = this.#stages;
     if (!carriers.isBusy) return;
@@ -116,6 +135,7 @@ export class Outcomes {
       obsolete,
       isEpochEnd,
     });
+    // Waiting for the clients that have just been answered is of use only if no later sequence is in flight.
     if (consensus.accepted !== sequence) return;
     const hasWaitingBatches = payload.hasUnorderedBatches;
     gathering.begin({ effective, hasWaitingBatches, primary: consensus.primary });

@@ -1,6 +1,13 @@
 /**
- * Creates the stages of a channel for one epoch, and connects them. A stage never calls another one directly: it calls
- * its *port*, and this file says where that call leads. This is the way of one transaction with `wait=certified`.
+ * Creates the stages of a channel for one epoch, and connects them.
+ *
+ * A transaction passes five stages: admission, payload, the replica with the protocol, blocks and delivery. They need
+ * each other in both directions. For example, the replica asks the payload stage for a batch, and the payload stage
+ * tells the replica when it has one. If they imported each other, none could be read or tested alone. So a stage never
+ * calls another one directly. It calls its *port*, a few functions that it declares itself, and the `#make…` methods
+ * below say where each call leads. A port looks its target up when it is called, so it may name a stage that is made later.
+ *
+ * The price is that no other file shows the whole way of a transaction. This is that way, with `wait=certified`.
  *
  * At the orderer that the client submits to, its *origin*:
  *   1. `handleSubmit`              api/rest/routes/submit.ts      makes a list of envelopes of the request
@@ -99,7 +106,10 @@ export class Stages {
   readonly #proposedConfigs: ProposedConfigs;
   readonly #batchTimer: BatchTimer;
 
-  /** `previous`: the stages of the previous epoch. Their clients and readers stay connected. */
+  /**
+   * A new config may change the members and every limit, so each epoch gets new stages. But clients that wait, and readers
+   * of the chain, must not notice that. So admission and delivery are taken over from the `previous` stages.
+   */
   constructor(
     options: NodeOptions,
     dependencies: ChannelDependencies,
@@ -135,7 +145,8 @@ export class Stages {
       new BatchBuffer(dependencies.bufferPool),
       {
         ...settings,
-        // A limit of the disk relies on the size of blocks (`pruning/disk-budget.ts`).
+        // A block has at least one whole batch, so a large batch makes a block above the preferred size. A limit of the
+        // disk is computed from that size (`pruning/disk-budget.ts`), so with pruning, batches keep to it as well.
         batchBytesPreferred:
           settings.pruning === 'allowed' ? settings.blockBytesPreferred : undefined,
         poolBytesMax: () => options.poolBytesMax(epoch.config),
@@ -354,8 +365,8 @@ export class Stages {
             outcomes.recordLatency(sequence);
           },
           onAppended: (sequence) => outcomes.onAppended(sequence),
-          // For the core, a sequence is certified once its block is durable. It may then sign a checkpoint,
-          // whose state must be in the journal, too.
+          // When the core hears that a sequence is certified, it may sign a checkpoint, and so promise that this replica
+          // has the block and the state even after a power cut. The block is durable now, and the state is in the journal.
           onDurable: (sequence) =>
             journal.whenDurable(() => {
               this.replica.input({ kind: 'certified', sequence });
@@ -383,7 +394,7 @@ export class Stages {
     this.deliver.notifySubscribers();
   }
 
-  /** The duration of a sequence bounds how long returning clients are awaited. */
+  /** Call in each turn. `Gathering` measures how long sequences take, because it waits for clients a multiple of that time. */
   noteSequenceInFlight(): void {
     const { accepted } = this.consensus;
     if (accepted > this.blocks.state.sequence) this.gathering.onSequenceInFlight(accepted);

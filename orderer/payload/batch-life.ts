@@ -261,9 +261,14 @@ export class BatchLife {
   }
 
   /**
-   * An obsolete batch is kept for peers that lag, in the account of its origin: a faulty origin could otherwise fill the
-   * accounts for offered batches. A batch that comes from one of those found that account full, so it is kept only
-   * if a proposal names it. The window bounds the number of such batches.
+   * Finds the batches whose numbers can no longer take effect, makes them `obsolete`, and returns them.
+   *
+   * Such a batch is not deleted at once, because a peer that lags may still ask for it. But it must not stay in one of the
+   * accounts for offered batches (`batch-store.ts`). A faulty origin could otherwise fill those with batches that it then
+   * makes obsolete, and leave no room for the ones that the primary has to order. So the batch moves to the account of its origin.
+   *
+   * That account was full, or the batch would have been there from the start. So a batch that moves is kept only if a proposal
+   * or the decision names it, because no peer will ask for another one. The window bounds the number of those.
    */
   #endObsolete(
     batches: Iterable<StoredBatch>,
@@ -284,6 +289,10 @@ export class BatchLife {
     return obsolete;
   }
 
+  /**
+   * Changes the state of a batch, and tells those that wait for the new state. Each replica attests a valid config, even if
+   * it has not validated it itself, because a config becomes `ready` only with more attestations than other batches need.
+   */
   #enter(stored: StoredBatch, state: BatchState, endSequence = 0): void {
     this.#store.move(stored, state, endSequence);
     this.#verifier.onStateChange(stored);
@@ -298,21 +307,35 @@ export class BatchLife {
     this.#store.delete(stored);
   }
 
+  /**
+   * Tells the core that it may vote for proposals with this batch. A vote promises that this replica can deliver the batch
+   * until the sequence is over. But at a checkpoint, `onCheckpoint` deletes old batches that cannot become `ready`. So such a
+   * batch is written to the journal again before the vote, which makes it a recent one.
+   */
   #allowVotes(stored: StoredBatch): void {
     const { batch } = stored;
     if (!this.#canBecomeReady(stored.state, batch)) this.#store.keepForWindow(stored);
     this.#dependencies.port.onVotable(batch.reference, batch.isConfig ? 'config' : 'batches');
   }
 
-  /** Batches can share a register, for example those of two incarnations. One gets it when the other has been ordered. */
+  /**
+   * Tells all replicas that this one has the batch, and has found it valid.
+   *
+   * An attestation overwrites a register at each peer, and two batches can need the same register: number 7 of an origin from
+   * before its restart, and number 7 from after it. If they overwrote each other in turn, or each replica kept another one,
+   * neither would collect enough attestations. So the batch in the register keeps it while it can still take effect, with two
+   * exceptions: this replica no longer stores it, or the new batch goes first (`goesFirst`). A late batch tries again in each tick.
+   */
   #attest(stored: StoredBatch): void {
     const { port } = this.#dependencies;
     const { state, batch } = stored;
     const { reference } = batch;
+    // A batch beyond the window would take the register of the batch W numbers below it, which is needed first.
     if (isUnordered(state) && !port.canTakeEffectNext(reference)) return;
     const current = this.#attestations.inRegister(this.#options.self, reference);
     if (current?.digest === reference.digest) return;
     if (current !== undefined && port.canTakeEffect(current)) {
+      // The verdict on a batch can arrive after its decision. It then displaces none that still waits.
       if (!isUnordered(state)) return;
       if (this.#store.get(current.digest) !== undefined && goesFirst(current, reference)) return;
     }

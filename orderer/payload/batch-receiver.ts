@@ -1,7 +1,16 @@
 /**
- * Takes in the batches of other orderers, whether pushed, requested or replayed. It checks, in this order, that a
- * batch is missing, has room, is signed by its origin, and has only admissible envelopes. Then it stores the batch,
- * and its life begins (`batch-life.ts`).
+ * Decides whether a batch of another orderer is stored. A batch arrives in one of three ways: its origin pushes it, a
+ * holder sends it on request, or the journal replays it after a start.
+ *
+ * A faulty orderer can send any number of batches, with any content, and in the name of others. None of that may fill
+ * the memory, or keep out the batch of a correct origin. So `#receive` asks four questions, the cheapest first:
+ *
+ * 1. Is the batch of any use? Not if it is stored, is known to be invalid, or has a number that has taken effect.
+ * 2. Is there room for it (`findAccount`)?
+ * 3. Has its origin signed it? Otherwise a holder could use up the numbers of a correct origin, or have it banned.
+ * 4. Are all its envelopes well-formed and admissible? If not, the signature proves that the origin is faulty.
+ *
+ * Then the batch is stored, and its life begins (`batch-life.ts`). The signatures of its envelopes are verified there.
  */
 
 import { areAllValid } from '../../ledger/bulk/bulk.ts';
@@ -57,14 +66,16 @@ export class BatchReceiver {
     if (received?.split !== envelopesOffset || received.reference.origin !== peer) return false;
     const outcome = this.#receive(peer, received, 'push');
     if (outcome === 'unsigned') return this.#parts.unsigned.onPush(peer, received.reference);
-    // The push counts as an offer, so the batch is requested when there is room.
+    // The origin does not push the batch again. So it is noted as a holder, and is asked when there is room.
     if (outcome === 'no-room') this.#parts.fetcher.onOffer(received.reference, peer, 0);
     return true;
   }
 
   /**
    * Receives a batch that was requested, or that its origin sends as a reminder. False if no correct replica would send it.
-   * The request need not be open any more, because a slow link may take longer than the fetcher waits.
+   *
+   * On a slow link, a response may arrive after the fetcher has given up waiting for it. If it were dropped then, a large
+   * batch would never arrive. So a response counts whether or not its request is still open.
    */
   onResponse(peer: PeerId, bytes: Uint8Array): boolean {
     const { bulk } = this.#dependencies;
@@ -75,7 +86,11 @@ export class BatchReceiver {
     return this.#parts.unsigned.onResponse(received, () => this.#store(received, account));
   }
 
-  /** Restores a batch from the journal. */
+  /**
+   * Restores a batch from the journal, which keeps it until the sequence `journalled`. This replica may have voted for the
+   * batch, so it is stored even if there is no room. The journal may have several copies of it, and one that an earlier
+   * version has written may lack the signature of the origin. The life of the batch begins with the first copy that has it.
+   */
   replay(bytes: Uint8Array, journalled: number): void {
     const { bulk, port } = this.#dependencies;
     const { store, life } = this.#parts;
@@ -141,7 +156,17 @@ export class BatchReceiver {
     return false;
   }
 
-  /** The account against which a batch from this sender would count. Undefined if it cannot be stored now. */
+  /**
+   * Returns the account against which a batch from this sender would count, or undefined if it cannot be stored now.
+   * `batch-store.ts` explains the accounts.
+   *
+   * A batch that a proposal needs is always stored, because this replica could not vote otherwise. Any other batch must be
+   * able to take effect next, and counts against its origin.
+   *
+   * But a faulty origin can fill its account at the primary, and give a further batch only to the backups. They would then
+   * suspect a primary that has no room for it. So if a replica other than the origin attests the batch and sends it, one of
+   * two further accounts is used. The origin counts as one attester, because it has signed the batch.
+   */
   findAccount(id: BatchId | Reference, sender: PeerId): Account | undefined {
     const { store, fetcher, attestations } = this.#parts;
     const ofOrigin = store.originAccounts[id.origin]!;

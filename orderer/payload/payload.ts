@@ -1,9 +1,19 @@
 /**
- * Distributes batches: sends own ones to all orderers, receives those of others, and fetches missing ones from any
- * holder. This file connects the parts to the channel. `batch-life.ts` shows what becomes of a batch.
+ * Brings the envelopes of each batch to all orderers.
  *
- * Batches are written to all peers, and only missing ones are requested. Requesting every batch from its
- * origin would take a round trip before any replica can vote.
+ * A proposal of the primary names batches only by their digests, so that the primary need not send the bytes of all
+ * clients. But a replica may vote only for batches that it has. So each orderer, the *origin*, sends its own batches to
+ * all others as soon as it has sealed them. Waiting for requests would cost a round trip before any replica can vote.
+ *
+ * A batch can still be missing: a connection breaks, or a faulty origin sends it to only some replicas. Then the
+ * replica fetches it from any *holder*. It learns of holders from *attestations*, in which a replica says that it has
+ * a batch and has found it valid, and from the votes for a proposal that names the batch.
+ *
+ * This file connects the parts to each other and to the channel:
+ *
+ * - `batch-receiver.ts` checks a batch that arrives, and `batch-store.ts` keeps it.
+ * - `batch-life.ts` decides when a stored batch may be proposed and voted for. Read it next.
+ * - `batch-fetcher.ts` requests missing batches, and `batch-server.ts` answers such requests.
  */
 
 import { strict as assert } from 'node:assert';
@@ -97,7 +107,7 @@ export class PayloadStage {
       assert.fail('an orderer signs only its own batches');
     this.#beingSigned.push(batch);
     signBatch(this.#options, this.#dependencies, batch, () => {
-      // It has become obsolete meanwhile.
+      // A key in a device signs later, and `dropObsoleteBeforeSigning` may have given the batch up by then.
       if (this.#beingSigned[0] !== batch) return;
       this.#beingSigned.shift();
       this.#broadcast(batch);
@@ -108,8 +118,9 @@ export class PayloadStage {
   }
 
   /**
-   * Gives up the batches that wait for their signature and can no longer take effect, and adds them to `obsolete`. After
-   * the loss of its disk, an orderer can find their numbers taken by batches that it had sealed before.
+   * An orderer that has lost its disk has forgotten which numbers it had given to its batches. One of those batches may be
+   * ordered while a new one with the same number waits for its signature, and the new one can then never take effect. This
+   * gives such batches up, and adds them to `obsolete`, so that their envelopes are admitted again.
    */
   dropObsoleteBeforeSigning(obsolete: Reference[]): void {
     if (this.#beingSigned.length === 0) return;
@@ -144,12 +155,15 @@ export class PayloadStage {
   }
 
   /**
-   * Gets batches that the core needs for a proposal. `voters`: the replicas that are known to support that proposal.
-   * `areVoted`: b+1 replicas have voted for it.
+   * Gets the batches that the core needs before it can vote for a proposal. `voters` are the replicas that are known to
+   * support that proposal. `areVoted` is true if b+1 replicas have voted for it, and so at least one correct replica.
    *
-   * A batch whose number has taken effect adds nothing to a block, and perhaps no replica stores it any more. So it
-   * gets a vote without its payload. That is why a faulty primary can get an *alias* decided: such a number with
-   * the digest of another batch. Nothing that concerns an alias may touch that batch.
+   * A proposal may name a batch whose number has taken effect before. That batch adds nothing to a block, and all replicas
+   * may have deleted it, so waiting for it could stop the channel. Such a reference gets a vote without its payload.
+   *
+   * A faulty primary can exploit that. It proposes an *alias*: a used number together with the digest of another batch,
+   * which still waits. The alias is decided, because nobody checks its digest. So a batch is never found by its digest alone,
+   * or the alias would change the state of the waiting batch.
    */
   fetch(references: readonly Reference[], voters: readonly ReplicaId[], areVoted: boolean): void {
     const { port } = this.#dependencies;
@@ -170,8 +184,9 @@ export class PayloadStage {
   }
 
   /**
-   * A correct primary has all that it proposes, so it is asked first. In the end every replica is asked: a faulty
-   * primary may have given its own batch to all but this one.
+   * Chooses whom to ask for a missing batch. A correct primary has all that it proposes, so it is asked first, and then the
+   * other known holders. The origin follows them, because it has already failed to deliver the batch. All remaining replicas
+   * come last: a faulty primary may have given its own batch to all but this one, which then knows no correct holder.
    */
   #request(reference: Reference, voters: readonly ReplicaId[], areVoted: boolean): void {
     const { digest, origin } = reference;
@@ -188,7 +203,10 @@ export class PayloadStage {
     this.#fetcher.onNeeded(reference, holders, areVoted);
   }
 
-  /** Ends the replay: sends the own batches that are not ordered to all orderers again. */
+  /**
+   * Call when the journal is replayed. This orderer may have crashed before an own batch had reached the others, so it sends
+   * all that are not ordered again.
+   */
   resume(): void {
     for (const { batch, state } of this.#store.unordered)
       if (batch.reference.origin === this.#options.self && state !== 'unsigned')
