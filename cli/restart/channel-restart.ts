@@ -1,10 +1,19 @@
 /**
- * The steps that change one stopped channel (protocol.md §9). They have no I/O of their own, so the commands for REST
- * and for Fabric and the simulator all run them.
+ * Restarts the chain of a channel that has stopped for good (protocol.md §9).
  *
- * Each answer is signed together with its request, and each order is approved for one replica, process and epoch
- * (`orderer/restart/steps.ts`). Of the replicas, b may lie. With `hardened`, b may also refuse a step, but none may
- * be silent before step 4, or down in it.
+ * Suppose that two of four orderers have lost their disks. They have forgotten their votes, so they may not vote again
+ * in this epoch, and the other two are no quorum. Not even the config that would begin a new epoch can be ordered. So
+ * the administrators sign the next block themselves: the *restart block*.
+ *
+ * The difficulty is to find the place for that block. A client may have been told of a block that no ledger has yet,
+ * because only the journals have the votes for it. The restart must keep such *voted blocks*, and it can learn of them
+ * only by asking the replicas, of which b may lie. Meanwhile a liar may complete a quorum, and so add a further block.
+ *
+ * So the command takes the steps below. They have no I/O of their own, so that the commands for REST and for Fabric and
+ * the simulator all run them. A replica signs each answer together with the request, so that a liar cannot answer for
+ * it. Each order is approved for one replica, process and epoch, so that a liar cannot replay it
+ * (`orderer/restart/steps.ts`). With `hardened`, b replicas may refuse a step. But none may be silent before step 4, or
+ * down in it, because a silent replica may be a correct one that still votes.
  *
  * 1. The operator names the longest certified chain, and the replicas fetch it (`choose-chain.ts`). Of two chains
  *    that have parted, the one that b+1 replicas have counts, or else the one with a restart block. If only b have
@@ -107,13 +116,14 @@ export class ChannelRestart {
     return this.#wait.wait();
   }
 
-  /** Changes nothing. */
+  /** Finds out which voted blocks the restart would keep, and what it would lose. It changes nothing. */
   async plan(chain: CommonChain, round = 0): Promise<RestartPlan> {
     const { record, acceptedLosses, runtime, own } = this.surveyor.options;
     const { passedOn, print } = this.#options;
     const earlier = passedOn?.read(chain.height).map((block) => withoutSignatures(block)!);
     const isEarly = findAwaited(this.surveyor.options, chain).some((id) => id !== own);
-    // If an interrupted command has signed the restart block, no voted block may be kept in its place.
+    // An interrupted command may have signed the restart block for this place, and a liar may have that block. A voted
+    // block with the same number would then fork the chain, so the journals are not asked.
     const asked = isEarly || record?.find(chain.tip) ? withoutJournals(chain) : chain;
     const deadlines = this.#repairDeadlinesMs;
     for (; ; await pause(runtime, 2_000)) {
@@ -130,12 +140,16 @@ export class ChannelRestart {
   }
 
   /**
-   * Ends the voting, and certifies the blocks that only journals have. Returns the chain that the restart block may
-   * follow, undefined if the channel is ordering, or `passed on` if further operators have to sign.
+   * Ends the voting, and certifies the blocks that only journals have: steps 1 to 4. Returns the chain that the restart
+   * block may follow, undefined if the channel is ordering, or `passed on` if further operators have to sign.
    *
-   * Ledger and journal of an orderer are final only after it has abstained, because a liar can complete a quorum at
-   * any moment. So the chain is surveyed again after that, and also after the reports: a liar may complete a block
-   * of an interrupted restart, and an orderer reports no block that its ledger has.
+   * The chain can grow while the command looks at it. Suppose that two correct replicas have signed block 100, and a liar
+   * holds the third signature back. It releases the signature just after the survey, and the command would put the restart
+   * block in the place of a certified one. So what a replica reports is final only after it has abstained, and the loop
+   * surveys the chain again after that.
+   *
+   * The loop surveys once more after the reports. A replica reports only voted blocks that its ledger lacks. If a liar
+   * completes a block of an interrupted restart between the survey and the report, that block appears in neither.
    */
   async keepVotedBlocks(checkPlan: CheckPlan) {
     let [round, hasMore] = [0, true];
@@ -168,7 +182,11 @@ export class ChannelRestart {
     return undefined;
   }
 
-  /** Returns those that refuse. A correct orderer never does so for long, but one that does not answer may still vote. */
+  /**
+   * Orders all replicas to abstain, and returns those that refuse. A correct replica never refuses for long, so a few
+   * refusals come from liars, and must not stop the restart. But a replica that does not answer may be correct and still
+   * vote. So the command stops for it, unless the operator has accepted the loss of what it knows.
+   */
   async #endVotes({ config, peers, laggards }: CommonChain): Promise<{ id: number }[]> {
     const all = takingOrders(this.surveyor.options, [...peers, ...laggards]);
     const { refusals } = await this.#repeat(
@@ -184,7 +202,7 @@ export class ChannelRestart {
     return open;
   }
 
-  /** False if further operators have to sign. */
+  /** Has the replicas sign the kept blocks, and append those that a quorum has signed. False if further operators have to sign. */
   async #certify(chain: CommonChain, kept: readonly Uint8Array[]): Promise<boolean> {
     const { config, height, peers } = chain;
     const { passedOn } = this.#options;
@@ -216,8 +234,12 @@ export class ChannelRestart {
   }
 
   /**
-   * An orderer that has signed a block copies no other one in its place, even if a liar hides where a longer chain parts
-   * from it. So an orderer that has crashed meanwhile must be back, and is asked again with its new challenge.
+   * Returns the answers of the replicas to the order to sign these blocks.
+   *
+   * Suppose that a correct replica crashes before it has signed, and the restart goes on without it. When it returns, a liar
+   * could show it a longer chain that parts from the chosen one, and it would copy that. A replica that has signed a block
+   * copies no other one in its place. So the command stops until the crashed replica is back. Its new process has a new
+   * challenge, which a survey reads before the order is given again.
    */
   async #collectSignatures(chain: CommonChain, blocks: readonly Uint8Array[]): Promise<Answer[]> {
     const result = 'signed the voted blocks';
@@ -236,11 +258,13 @@ export class ChannelRestart {
   }
 
   /**
-   * Ends the restart with a block of the administrator, and returns its number.
+   * Ends the restart with a block of the administrator, and returns its number: steps 5 to 7.
    *
-   * If an earlier command has signed a block for this place, a liar may have it, so no other can take its number. But
-   * it is not announced again: the orderers may have voted in its epoch, and may have been restored since. They only
-   * store it, and a new block follows it.
+   * An earlier command may have signed a block for this place, and then been interrupted. A liar may have that block, so a
+   * second one with its number would fork the chain. The earlier block is therefore used again.
+   *
+   * But it is not announced again. An announcement tells a replica that it has never voted in the epoch of that block. The
+   * replicas may have done so since, and forgotten it in a restore. So they only store the block, and a new restart follows it.
    */
   async finish(
     chain: CommonChain,
@@ -251,7 +275,7 @@ export class ChannelRestart {
     const signed = record?.find(chain.tip);
     const block = signed ?? (await createBlock(chain));
     if (signed === undefined) await this.announce(chain, block);
-    // The signed block is valid by itself, so it leaves the administrator only when it is remembered.
+    // Whoever has the signed block can use it. So it is on disk before it is sent, where the next command will find it.
     await record?.remember(block);
     await this.append(chain, [block]);
     await record?.forget();
@@ -274,7 +298,10 @@ export class ChannelRestart {
     throw new Failure('rejected', `Restart block rejected: ${audited}.`);
   }
 
-  /** All orderers are told before any gets the block: one that fetched it before its announcement would not vote. */
+  /**
+   * A replica that finds the restart block in the chain cannot know whether it has voted in that epoch and forgotten it, and so
+   * does not vote. Only one that is told of the block beforehand may. So all are told before any of them gets the signed block.
+   */
   async announce(chain: CommonChain, block: Uint8Array): Promise<void> {
     // Without the setting, there may be orderers of earlier versions. They accept only a signed announcement.
     const announcement = chain.config.settings.strictBlocks ? withoutSignatures(block)! : block;
@@ -298,6 +325,7 @@ export class ChannelRestart {
     throw refusalFailure(config.channel, result, refusals);
   }
 
+  /** Asks the peers until all have taken the step, or the time is up. That time is shorter if at most `tolerated` refuse. */
   async #repeat(peers: readonly RestartPeer[], step: Step, tolerated: number) {
     const { runtime } = this.surveyor.options;
     const answers = new Map<RestartPeer, Answer>();

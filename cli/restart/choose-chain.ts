@@ -1,9 +1,14 @@
 /**
- * Chooses the chain that a restart continues, and keeps all correct orderers on it. The certificates of a chain that
- * an earlier restart has abandoned still verify, so a liar can show several chains in turn.
+ * Chooses the chain that a restart continues, and keeps all correct orderers on it.
  *
- * The rule: before the command names a tip, it revokes all orders to follow another one, and then reads the ledgers
- * again. It stops while a consenter has certified blocks outside the chosen chain, unless their loss is accepted.
+ * There can be more than one chain. Suppose that the orderers were restored from a backup with 100 blocks, although the
+ * chain had 120, and were restarted from there. The old blocks 100 to 119 are *abandoned*, but their certificates still
+ * verify. In the next restart, a liar that has kept them can show the old chain, the new one, or each in turn.
+ *
+ * The command names a tip, and the orderers copy the blocks up to it. If the liar then makes the command name another
+ * tip, some correct orderers may still be copying the first chain, and they end up on different chains. So before the command
+ * names a tip, it revokes all orders to follow another one, and then reads the ledgers again (`prepare`). And it stops
+ * while a consenter has certified blocks outside the chosen chain, unless the operator accepts their loss (`choose`).
  */
 
 import { attempt } from '../../base/attempt.ts';
@@ -28,7 +33,10 @@ export class ChainChoice {
   readonly givenUp = new Set<number>();
   /** The tip that the command is about to name, or has named. */
   #tip = '';
-  /** Those that have shown that tip. They cannot take it back, or a liar could keep the command changing it. */
+  /**
+   * The consenters that have shown that tip. They count in later choices, too. A liar could otherwise show a chain and hide
+   * it in turn, and the command would change its tip for ever.
+   */
   #holders: readonly Shown[] = [];
   /** The members that follow no other tip, and those of them whose ledgers were compared with it afterwards. */
   readonly #revoked = new Set<number>();
@@ -76,7 +84,11 @@ export class ChainChoice {
     );
   }
 
-  /** Takes the next step of the rule after a survey. True if the tip may be named, false if another survey must follow. */
+  /**
+   * Call after each survey. Returns true if the tip may be named, and false if another survey must follow. For a new tip,
+   * the first call revokes all earlier orders to follow. Only then do the ledgers stand still, so a later call compares them
+   * with the chosen chain.
+   */
   async prepare({ tip, config, holders, members, followers }: ChannelSurvey): Promise<boolean> {
     if (tip !== this.#tip) {
       [this.#tip, this.#holders] = [tip, holders];
@@ -94,14 +106,18 @@ export class ChainChoice {
     }
     const ends = members.flatMap(({ id, end }) => (end && !this.#compared.has(id) ? end : []));
     if (ends.length === 0 || holders.length === 0) return true;
-    // If b+1 consenters have the chain, or without `hardened`, the orderers copy it even without an order.
+    // The comparison can prevent only what the order would cause. If b+1 consenters have the chain, or without `hardened`,
+    // the orderers copy it by themselves.
     const needsOrder = config.settings.hardened && idsOf(holders).length <= config.faultModel.b;
     if (needsOrder && !(await this.#compare(holders, ends))) return false;
     for (const { id } of members) this.#compared.add(id);
     return true;
   }
 
-  /** A refusal counts, too: a correct orderer refuses only after a new start, which has ended its orders. */
+  /**
+   * An order to follow no tip revokes the earlier one. A refusal is as good: a correct orderer refuses only if its process has
+   * started anew, which has ended its orders, too. But one that does not answer may still be copying, so the command stops.
+   */
   async #revoke(channel: string, { id, ask }: Member): Promise<void> {
     await ask({ kind: 'follow' }).catch(({ message }: Error) => {
       if (!this.#mayLose({ id }))
@@ -111,8 +127,13 @@ export class ChainChoice {
   }
 
   /**
-   * Chains that part at a kept block have the same configs there, so only headers tell them apart. False if the holders
-   * withhold their headers, or if these show a new pair of parted chains, which the next choice has to weigh.
+   * Checks that each of the shorter chains in `ends` is a beginning of the chosen one.
+   *
+   * Chains usually part at a restart block, and then their configs differ. But they can also part at a voted block that one
+   * restart has kept and another has not. Their configs are then the same, and only the hashes in their headers differ.
+   *
+   * Returns false if the headers show a new pair of parted chains, which the next choice has to weigh. It also returns false
+   * if the holders withhold the headers, unless they may have pruned them.
    */
   async #compare(holders: readonly Shown[], ends: readonly ChainEnd[]): Promise<boolean> {
     const chain = holders[0]!;
@@ -128,8 +149,11 @@ export class ChainChoice {
   }
 
   /**
-   * The chains that conflict with the restart block that an interrupted command has signed. A liar may have that
-   * block, so none of them can be continued. But if b+1 consenters have such chains, the record is outdated.
+   * Returns the chains that cannot be continued, because an interrupted command has signed a restart block for a place at
+   * which they have another block. A liar may have the signed block, and could fork the chain with it at any time.
+   *
+   * But the channel may have been restarted from another folder since, which knew nothing of that block. If b+1 consenters
+   * have such chains, a correct one does. Then the record of the signed block is outdated, and no chain is displaced.
    */
   #findDisplaced(all: readonly Shown[]): Shown[] {
     const { record } = this.#options;
@@ -143,8 +167,11 @@ export class ChainChoice {
   }
 
   /**
-   * Of two parted chains, one that b+1 consenters have wins. If that does not decide, one with a restart block of its
-   * own wins, and then one whose loss is not accepted.
+   * Says how much speaks for `own` against a `rival` that has parted from it. Each reason outweighs all later ones:
+   *
+   * 1. More than b consenters are on its side, so a correct one is.
+   * 2. It has a restart block that the rival lacks. The administrators have then chosen it before.
+   * 3. The operator has not accepted the loss of its consenter.
    */
   #weigh(own: Shown, rival: Shown, all: readonly Shown[]): number {
     const liars = Math.max(own.config.faultModel.b, rival.config.faultModel.b);
@@ -182,8 +209,11 @@ function hasOwnRestart(own: ChainEnd, other: ChainEnd): boolean {
 }
 
 /**
- * Follows the hashes of a chain back from its tip. A certificate alone does not show to which chain a block belongs.
- * The tips that the chain of these holders had at these heights, as far back as one of them serves true headers.
+ * Returns the tips that the chain of these holders had at these heights.
+ *
+ * A holder cannot simply be asked for the block at a height: it could answer with an abandoned block, whose certificate is
+ * valid. So this follows the hashes back from the tip. A holder that serves false or too few headers is replaced by the next
+ * one. If none is left, the lower heights are missing from the result.
  */
 export async function readEarlierTips(
   { sha256 }: Crypto,

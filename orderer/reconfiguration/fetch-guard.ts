@@ -1,16 +1,23 @@
 /**
- * Keeps abandoned blocks out of the ledger of a restored or new orderer (protocol.md §9). A restart cannot revoke
- * their certificates, so a liar could serve them to an orderer that lacks the restart block. With `hardened`, an
- * orderer that does not vote therefore appends a fetched block only if
+ * Keeps abandoned blocks out of the ledger of a restored or new orderer (protocol.md §9).
  *
- * - b+1 other consenters have it, or
- * - hashes link the block to an anchor (`anchor-search.ts`), such as the block that a restart has named last.
+ * Suppose that a chain had 120 blocks when the orderers were restored from a backup with 100, and were restarted from there.
+ * The old blocks 100 to 119 are *abandoned*, but a restart cannot revoke their certificates. Later, one orderer is restored
+ * from the same backup, and fetches what it lacks. It has never seen the restart block, so if a liar serves it the abandoned
+ * blocks, they pass every check, and it ends up on a chain of its own.
  *
- * Below the anchor that an orderer was given, only hash links to that count: the consenters there may be former ones.
+ * So with `hardened`, a certificate is not enough for an orderer that does not vote. It appends a fetched block only if
  *
- * That the orderer has signed a block does not suffice: after an interruption, the next command may choose another chain.
+ * - b+1 other consenters have it, of which one is correct (they are its *witnesses*), or
+ * - hashes link the block to an *anchor*: a later block that is known to be in the present chain (`anchor-search.ts`).
  *
- * Such an orderer neither assembles blocks nor transfers state until b+1 others vote in its epoch.
+ * It is not enough that this orderer has signed the block in a restart. That command may have been interrupted, and the next
+ * one may have chosen another chain.
+ *
+ * A new orderer may have been given an anchor by its operator. Below that anchor, witnesses do not count, because the
+ * consenters of those old configs may have left long ago, and more than b of their keys may be in the wrong hands.
+ *
+ * Abandoned blocks could also arrive as decisions or in a state transfer. `isEpochInDoubt` closes those ways.
  */
 import { attempt } from '../../base/attempt.ts';
 import { toHex } from '../../base/text.ts';
@@ -51,7 +58,10 @@ export type FetchGuardDependencies = Pick<
 /** A silent orderer makes a question take this long, but only if the answers of the others do not decide it. */
 const witnessTimeoutMsMin = 2_000;
 
-/** An old or an abandoned config may have had a fault model with fewer liars. */
+/**
+ * The most liars that any of these configs tolerates. A liar chooses which configs it serves, and an old or abandoned one may
+ * tolerate fewer liars than there are today. So no single config can say how many witnesses are enough.
+ */
 const liarsIn = (configs: readonly ChannelConfig[]): number =>
   configs.reduce((most, { faultModel }) => Math.max(most, faultModel.b), 0);
 
@@ -65,7 +75,10 @@ export class FetchGuard {
   /** `live`: b+1 others were seen to vote in this epoch, so no restart had ended it. `ended`: one ends it. */
   #epoch: 'unknown' | 'live' | 'ended' = 'unknown';
   #refusedHeight = 0;
-  /** The download may fill a slow link. So this grows to twice the time that witnesses have needed, even too late. */
+  /**
+   * On a slow link, the answers of the witnesses queue up behind the download, and would always miss a fixed limit. So the limit
+   * grows to twice the time that they have needed, even if they came too late.
+   */
   #witnessTimeoutMs = witnessTimeoutMsMin;
   #isClosed = false;
 
@@ -73,7 +86,10 @@ export class FetchGuard {
     this.#dependencies = dependencies;
   }
 
-  /** `later`: the configs among the blocks in question. The setting may have been switched on after the backup. */
+  /**
+   * An orderer that votes has the newest restart block, and needs no guard. `later` are the configs among the fetched blocks.
+   * They count, too, because `hardened` may have been switched on after the backup was taken.
+   */
   #isNeeded(later: readonly ChannelConfig[] = []): boolean {
     const { consensus } = this.#dependencies.channel();
     if (consensus.self >= 0 && !consensus.recovering) return false;
@@ -83,8 +99,9 @@ export class FetchGuard {
   }
 
   /**
-   * True while nothing may be assembled or transferred. A liar could replay an abandoned checkpoint, and in `hybrid`
-   * the proofs and signatures of abandoned decisions.
+   * True while this orderer may neither assemble blocks nor transfer state. A restart may have ended the epoch that its backup
+   * shows. A liar could then replay a checkpoint of that epoch, and in `hybrid` also its decisions with their proofs and
+   * signatures. The doubt ends when b+1 others report that they vote in this epoch, because a correct one would not after a restart.
    */
   get isEpochInDoubt(): boolean {
     if (this.#trusted !== undefined) return true;
@@ -100,7 +117,10 @@ export class FetchGuard {
     return Math.max(this.#refusedHeight, (this.#trustedSearch ?? this.#search)?.readHeight ?? 0);
   }
 
-  /** How many of these consecutive certified blocks may be appended. */
+  /**
+   * Returns how many of these consecutive certified blocks may be appended now. If the result is 0, a search for hash links
+   * may have begun, and the caller asks again later.
+   */
   readonly confirm = async (
     blocks: readonly FetchedBlock[],
     later: readonly ChannelConfig[],
@@ -111,7 +131,7 @@ export class FetchGuard {
     if (trusted === undefined) this.#trustedSearch = undefined;
     else if (last !== undefined) {
       if (blocks[0]!.number <= trusted.number) return this.#countLinked(blocks, trusted);
-      // A skip of pruned blocks passes the anchor.
+      // The blocks begin above the anchor, because the source has pruned it. They must then come with all its configs.
       const { anchored = [] } = this.#dependencies;
       const missing = anchored.filter(({ block }) => block >= store.height);
       const passed = new Set(later.map(({ hash }) => toHex(hash)));
@@ -135,7 +155,10 @@ export class FetchGuard {
     return 0;
   };
 
-  /** The block of the given anchor, while the ledger is on the way to it. A restart from an older backup ends that. */
+  /**
+   * The block of the anchor that the operator has given, while the ledger is on the way to it. After a restart from an older
+   * backup, the ledger has a config that the anchor lacks. It will then never reach that block, so the anchor no longer counts.
+   */
   get #trusted(): Anchor | undefined {
     const { anchored, configs, store } = this.#dependencies;
     const last = anchored?.at(-1);
@@ -145,6 +168,7 @@ export class FetchGuard {
     return { number: last.block, hash: toHex(last.hash) };
   }
 
+  /** Counts the blocks from which hashes are known to lead to the given anchor. If there are none, it starts the search. */
   #countLinked(blocks: readonly FetchedBlock[], trusted: Anchor): number {
     const { remoteChains, configs } = this.#dependencies;
     const last = blocks.findLastIndex(
@@ -166,6 +190,10 @@ export class FetchGuard {
     return 0;
   }
 
+  /**
+   * Counts the first blocks that need no witnesses, because a restart has named them, or the search has linked them to an
+   * anchor. A block in whose place this orderer has signed or expects another one is never among them.
+   */
   #countKnown(blocks: readonly FetchedBlock[]): number {
     const unknown = blocks.findIndex(({ number, headerHash }) => {
       const promised = this.#dependencies.promisedHash(number);
@@ -200,7 +228,8 @@ export class FetchGuard {
     return new AnchorSearch({
       ...this.#dependencies,
       isOwn: (consenter) => isSelf(consenter) && attempt(() => signer(consenter)) !== undefined,
-      // A channel that has shrunk since the own ledger may have no more than a quorum of running orderers.
+      // The channel may have shrunk since the backup, and only a quorum of it may be running. Asking for as many witnesses
+      // as the larger config needed would then keep this orderer out for ever.
       isWitnessed: (block, config) => {
         const b = Math.min(liarsIn([configs.newest, config]), config.faultModel.quorum - 1);
         return this.#isWitnessed(block, config, b);
@@ -216,8 +245,9 @@ export class FetchGuard {
     const { remoteChains, crypto, timers, isSelf } = this.#dependencies;
     const witnesses = new Set<Consenter>();
     const others = config.consenters.filter((consenter) => !this.#isClosed && !isSelf(consenter));
-    // An address counts once, because an owner's orderer may answer without proving its key. But it is asked for each
-    // consenter that has it: a liar can list the address of a correct orderer as its own.
+    // Two consenters may have the same address. The orderers of a single owner answer without proving their keys, so
+    // one liar there would count twice; that is why an address counts once. But it is asked once for each consenter. A liar
+    // could otherwise list the address of a correct orderer as its own, and that orderer would fail to prove the liar's key.
     const counted = new Set<string>();
     const owners = new Map(
       others.flatMap((consenter) =>
@@ -274,7 +304,10 @@ export class FetchGuard {
     this.#dependencies.onRevoked();
   }
 
-  /** A restart takes this ledger for final, so no liar may add a block that it has held back. */
+  /**
+   * Call when a restart has made this orderer abstain. The command takes its ledger for final from then on. So all earlier
+   * confirmations end, or a liar could still add a block that it has held back.
+   */
   onRestart(): void {
     this.#epoch = 'ended';
     this.follow(undefined);
