@@ -81,6 +81,21 @@ t.test('due batches: their time stops only for a decision that names them', asyn
 });
 
 t.test(
+  'due batches: one that was decided without this replica is no cause of any kind',
+  async (t) => {
+    const { state, references } = createBackup([{}]);
+    const decision = { content: 'batches', sequence: 1, time: 0, references } as const;
+    state.slots[1] = { sequence: 1, decision, decidedAt: 0, payloadBytes: 0 };
+    state.decided = state.accepted = 1;
+    const connected = Array(4).fill(true);
+    const tick = { kind: 'tick', clock: 0, missedTicks: 0, connected } as const;
+    for (let count = 0; count < 100; count++)
+      watchPrimary(state, passTime(state, tick), { push: () => undefined });
+    t.has(state, { suspectedView: -1, timers: { slowPrimary: 0 } });
+  },
+);
+
+t.test(
   'due batches: their time begins again when an earlier batch appears, and not for a later one',
   async (t) => {
     const { state, references } = createBackup([{ number: 5 }]);

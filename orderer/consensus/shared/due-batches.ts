@@ -38,6 +38,7 @@ export function countDueTicks(state: SharedState, isPaused: boolean, deadline = 
   // Idle origins need no share. But none gets more than half, because a block of large batches may be full with that.
   const busyOrigins = pool.waitingByOrigin.filter((waiting) => waiting.length > 0);
   const shares = Math.max(2, busyOrigins.length);
+  const decidedBatches = findDecidedBatches(state);
   let longest = 0;
   for (const waiting of busyOrigins) {
     let isNext = true;
@@ -45,7 +46,7 @@ export function countDueTicks(state: SharedState, isPaused: boolean, deadline = 
       if (pool.unacknowledged?.has(batch.reference.digest)) continue;
       if (isPaused) batch.firstPausedAt ??= Math.max(decided, newestCheckpoint.sequence);
       const isExcused = isPaused && decided - (batch.firstPausedAt as number) < sequencesMax;
-      if (awaitsAssembly(state, batch)) continue;
+      if (decidedBatches.has(batch)) continue;
       if (!isExcused && !isHeldBack(state)) batch.dueTicks++;
       if (!isNext) batch.lifetimeFrom = undefined;
       const passedShare = isNext ? measurePassedShare(state, batch) : 0;
@@ -57,12 +58,18 @@ export function countDueTicks(state: SharedState, isPaused: boolean, deadline = 
 }
 
 /**
- * True if a decision names the batch, so that the rest is the work of this replica. That it has accepted the batch for a
- * decided sequence does not suffice: the primary may have given the others another proposal, which was decided.
+ * The batches that a decision names and that are not assembled yet, so that the rest is the work of this replica. The sequence
+ * for which it has accepted a batch says nothing about that. The primary may have given the others another proposal, which was
+ * decided. And the others may have decided the batch before this replica had it.
  */
-function awaitsAssembly(state: SharedState, { sequence, reference }: PooledBatch): boolean {
-  const decision = sequence > state.assembled ? findSlot(state, sequence)?.decision : undefined;
-  return decision?.references.some((named) => isSameReference(named, reference)) === true;
+export function findDecidedBatches(state: SharedState): Set<PooledBatch> {
+  const batches = new Set<PooledBatch>();
+  for (let sequence = state.assembled + 1; sequence <= state.decided; sequence++)
+    for (const named of findSlot(state, sequence)?.decision?.references ?? []) {
+      const batch = state.pool.batches.get(named.digest);
+      if (batch !== undefined && isSameReference(named, batch.reference)) batches.add(batch);
+    }
+  return batches;
 }
 
 /**

@@ -5,7 +5,7 @@
  */
 
 import { hasWaitingBatches, isFree } from './batch-pool.ts';
-import { countDueTicks } from './due-batches.ts';
+import { countDueTicks, findDecidedBatches } from './due-batches.ts';
 import type { Outbox } from './message.ts';
 import { hasRoom } from './proposing.ts';
 import { isViewActive, primaryOf, type SharedState, type SuspicionCause } from './state.ts';
@@ -121,8 +121,10 @@ function updateTimers(state: SharedState): void {
 function isNeglectingBatches(state: SharedState): boolean {
   const { pool, accepted, decided, ticks, config } = state;
   if (accepted - decided >= config.depth / 4) return false;
+  const decidedBatches = findDecidedBatches(state);
   for (const waiting of pool.waitingByOrigin) {
     for (const batch of waiting) {
+      if (decidedBatches.has(batch)) continue;
       if (!isFree(state, batch) || pool.unacknowledged?.has(batch.reference.digest)) continue;
       if (ticks - batch.readyAt > 2 * config.paceTicks + 1) return true;
     }
