@@ -15,6 +15,7 @@ import {
   withUnknownOutcome,
 } from './request.ts';
 import { pause, retryPauseMs } from './retry-pause.ts';
+import { doubledTimeoutMs } from './stall-timer.ts';
 
 export type DataSubmission = {
   readonly path: string;
@@ -53,7 +54,7 @@ export async function submitToOne(
       try {
         await fetchSmallJson(`${orderer}/chain`, {
           ...request,
-          timeoutMs: silenceMs * 2 ** (round - 1),
+          timeoutMs: doubledTimeoutMs(silenceMs, round - 1),
         });
         isSent = true;
         const result = await fetchSmallJson<TransactionJson>(`${orderer}/${path}`, {

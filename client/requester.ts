@@ -15,6 +15,7 @@ import {
   type ResponseContent,
   withToken,
 } from './request.ts';
+import { doubledTimeoutMs } from './stall-timer.ts';
 import {
   firstPageStart,
   type PageStart,
@@ -87,7 +88,7 @@ export class Requester {
   /** The orderer may wait for `waitMs` before it responds. */
   attempt<T>(path: string, content: RequestContent, read: Read<T>, waitMs = 0): Attempt<T> {
     return async (orderer, signal, failedAttempts) => {
-      const timeoutMs = waitMs + responseTimeoutMs * 2 ** failedAttempts;
+      const timeoutMs = waitMs + doubledTimeoutMs(responseTimeoutMs, failedAttempts);
       const options = {
         ...content,
         fetch: this.fetch,

@@ -5,6 +5,7 @@
 import type { OrdererRanking } from './orderer-ranking.ts';
 import { isTemporary, totalFailure } from './request.ts';
 import { pause, retryPauseMs } from './retry-pause.ts';
+import { doubledTimeoutMs } from './stall-timer.ts';
 
 export class StreamAttempts {
   readonly #ranking: OrdererRanking;
@@ -29,7 +30,7 @@ export class StreamAttempts {
 
   /** Grows while no orderer responds: the network may be slow. */
   get firstByteTimeoutMs(): number {
-    return this.#ranking.defaultSilenceMs * 2 ** Math.max(0, this.#rounds - 1);
+    return doubledTimeoutMs(this.#ranking.defaultSilenceMs, this.#rounds - 1);
   }
 
   /** Resolves to the next orderer, after a pause if all were tried in a short time. */
