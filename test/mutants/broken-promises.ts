@@ -155,7 +155,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
       { file: 'orderer/admission/resubmission', was: 'this.#starvingCount > 0', becomes: 'false' },
     ],
     tests: ['simulation/stale-censorship'],
-    search: { faultModel: 'byzantine', seeds: [] },
+    search: { faultModel: 'byzantine', seeds: [97, 102, 130] },
   },
   {
     id: 'M1101',
@@ -163,8 +163,9 @@ export const brokenPromises: readonly BrokenPromise[] = [
     bug: 'stops the time of a batch for any decision of the sequence for which it was accepted',
     file: 'orderer/consensus/shared/due-batches',
     was: 'decidedBatches.has(batch)',
-    becomes: 'batch.sequence > state.assembled && batch.sequence <= decided',
+    becomes:
+      'decidedBatches.has(batch) || (batch.sequence > state.assembled && batch.sequence <= decided)',
     tests: ['consensus/due-batches'],
-    search: { faultModel: 'byzantine', seeds: [53, 546] },
+    search: { faultModel: 'byzantine', seeds: [48, 203, 278] },
   },
 ];

@@ -79,14 +79,17 @@ export type PlanScope = {
 export function drawOrderPlan(random: SeededRandom, scope: PlanScope): OrderPlan {
   const { ordererId, n, window, fromMs } = scope;
   const counts = [1, 1, 1, 2, n - 1, window / 2, window + 2, 2 * window];
-  // A lie that must be kept up is rarely drawn step by step. So one plan in three misleads whenever it orders waiting
-  // batches, and one in three orders them only as its last resort, and fills the time before with its own.
+  // A lie that must be kept up is rarely drawn step by step. So one plan in three mostly orders waiting batches, and
+  // misleads whenever it does. One in three orders them only as its last resort, and fills the time before with its own.
   const habit = random.pick(['none', 'misleading', 'flooding'] as const);
   const isFlooding = habit === 'flooding';
   const drawStep = (): OrderStep => {
     const count = random.pick(counts);
     if (isFlooding) return { count, source: random.pick(floodSources) };
-    const source = random.pick([...sources, 'own block', 'waiting', 'waiting'] as const);
+    const source =
+      habit === 'misleading' && random.chance(0.6)
+        ? 'waiting'
+        : random.pick([...sources, 'own block', 'waiting', 'waiting'] as const);
     const isWaiting = source.startsWith('waiting');
     if (isWaiting && habit === 'misleading') return { count, source, forOthers: 'nothing' };
     const isMisleading = random.chance(isWaiting ? 0.3 : 0.1);
